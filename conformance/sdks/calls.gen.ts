@@ -18,12 +18,13 @@ import * as namespace from "@corvo/gen/corvo/v1/namespace_pb.js";
 import * as output from "@corvo/gen/corvo/v1/output_pb.js";
 import * as schedule from "@corvo/gen/corvo/v1/schedule_pb.js";
 import * as scheduling from "@corvo/gen/corvo/v1/scheduling_pb.js";
+import * as step from "@corvo/gen/corvo/v1/step_pb.js";
 import * as storage from "@corvo/gen/corvo/v1/storage_pb.js";
 import * as webhook from "@corvo/gen/corvo/v1/webhook_pb.js";
 
 export const generatedCalls = {
   "serverInfo": { method: worker.WorkerService.method.getServerInfo, ...{"args":[],"fields":{}} },
-  "retry": { method: job.JobService.method.retryJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","fromStep":"from_step","fromStart":"from_start"}} },
+  "retry": { method: job.JobService.method.retryJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","fromStep":"from_step","fromStart":"from_start","keepSteps":"keep_steps"}} },
   "cancel": { method: job.JobService.method.cancelJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note"},"result":"status"} },
   "hold": { method: job.JobService.method.holdJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note"}} },
   "approve": { method: job.JobService.method.approveJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note","holdId":"hold_id"}} },
@@ -56,6 +57,7 @@ export const generatedCalls = {
   "setAgeing": { method: scheduling.SchedulingService.method.setAgeing, ...{"args":["name","ageingMs"],"fields":{"name":"name","ageingMs":"ageing_ms"}} },
   "groups": { method: scheduling.SchedulingService.method.listGroups, ...{"args":["name"],"fields":{"name":"name","group":"group","limit":"limit"}} },
   "demand": { method: scheduling.SchedulingService.method.getDemand, ...{"args":["queues"],"fields":{"queues":"queues","max":"max"}} },
+  "previewRetry": { method: step.StepService.method.previewRetry, ...{"args":["jobId"],"fields":{"jobId":"job_id","fromStep":"from_step","fromStart":"from_start","keepSteps":"keep_steps"}} },
   "setRetention": { method: storage.StorageService.method.setRetention, ...{"args":["queue"],"fields":{"queue":"name","completedMs":"completed_ms","deadMs":"dead_ms","cancelledMs":"cancelled_ms","maxBytes":"max_bytes"}} },
   "removeRetention": { method: storage.StorageService.method.removeRetention, ...{"args":["queue"],"fields":{"queue":"name"}} },
   "setTextIndex": { method: storage.StorageService.method.setTextIndex, ...{"args":["queue","enabled"],"fields":{"queue":"name","enabled":"enabled"}} },

@@ -161,7 +161,8 @@ func (c *Client) ServerInfo(ctx context.Context) (ServerInfo, error) {
 // back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The request
 // fails with `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS`
 // if another job now holds its unique key. A job that was rejected, or that finished while it or a child job was
-// waiting for a decision, is held again.
+// waiting for a decision, is held again. If the job has steps, `PreviewRetry` tells you which of them will run
+// again.
 //
 // jobID: The ID of the job.
 func (c *Client) Retry(ctx context.Context, jobID string, options ...CallOption) error {
@@ -631,6 +632,33 @@ func (c *Client) Demand(ctx context.Context, queues []string, o DemandOptions) (
 	request.Max = check.int32("max", o.Max)
 	response, err := checkedCall(ctx, c, check, c.rpc.scheduling.GetDemand, request)
 	return decodeDemand(response), err
+}
+
+// PreviewRetryOptions holds the options of [Client.PreviewRetry].
+type PreviewRetryOptions struct {
+	// FromStep previews a retry from this step.
+	FromStep string
+
+	// FromStart previews a retry from the beginning.
+	FromStart bool
+
+	// KeepSteps previews a retry that keeps the records of all other steps.
+	KeepSteps bool
+}
+
+// PreviewRetry lists the steps that `Retry` would run again with the same options, and those that it would keep.
+// It changes nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has
+// not finished, the response is empty.
+//
+// jobID: The ID of the job.
+func (c *Client) PreviewRetry(ctx context.Context, jobID string, o PreviewRetryOptions) (PreviewRetryResult, error) {
+	check, request := new(argumentCheck), new(corvov1.PreviewRetryRequest)
+	request.JobId = jobID
+	request.FromStep = o.FromStep
+	request.FromStart = o.FromStart
+	request.KeepSteps = o.KeepSteps
+	response, err := checkedCall(ctx, c, check, c.rpc.step.PreviewRetry, request)
+	return decodePreviewRetryResult(response), err
 }
 
 // SetRetentionOptions holds the options of [Client.SetRetention].
@@ -1218,8 +1246,8 @@ func (g *Search) Tasks(ctx context.Context) ([]BulkTask, error) {
 
 // ListBulkItemsOptions holds the options of [Search.TaskItems].
 type ListBulkItemsOptions struct {
-	// Outcome returns only jobs with this outcome: `done`, `not_found`, `wrong_state`, `refused` or `waiting`. By
-	// default you get all jobs.
+	// Outcome returns only jobs with this outcome: `done`, `not_found`, `wrong_state`, `needs_from_step`, `refused`
+	// or `waiting`. By default you get all jobs.
 	Outcome string
 }
 
@@ -3678,7 +3706,8 @@ type BulkItemOutcome struct {
 	JobID string
 
 	// `done` if the job was changed, or `waiting` if the task has not reached it yet. A job that was skipped has
-	// `not_found`, `wrong_state` or `refused`.
+	// `not_found`, `wrong_state`, `needs_from_step` or `refused`. `needs_from_step` means that the job has steps
+	// and has completed or compensated, so you must retry it by itself with `from_step` or `from_start`.
 	Outcome string
 }
 
@@ -5192,6 +5221,52 @@ func decodeDemand(message *corvov1.GetDemandResponse) (value Demand) {
 	return value
 }
 
+// PreviewRetryResult is the result of `PreviewRetry`. Both lists are in the order in which the steps were
+// created.
+type PreviewRetryResult struct {
+	// RepeatedSteps is the steps that run again or continue when the handler reaches them.
+	RepeatedSteps []PreviewedStep
+
+	// KeptSteps is the steps that return their recorded result or error.
+	KeptSteps []PreviewedStep
+}
+
+func decodePreviewRetryResult(message *corvov1.PreviewRetryResponse) (value PreviewRetryResult) {
+	if message == nil {
+		return value
+	}
+	value.RepeatedSteps = mapList(message.GetRepeatedSteps(), func(item *corvov1.PreviewedStep) PreviewedStep { return decodePreviewedStep(item) })
+	value.KeptSteps = mapList(message.GetKeptSteps(), func(item *corvov1.PreviewedStep) PreviewedStep { return decodePreviewedStep(item) })
+	return value
+}
+
+// PreviewedStep is what a retry does with one step.
+type PreviewedStep struct {
+	// Name is the step's name.
+	Name string
+
+	// Kind is what the step does.
+	Kind StepKind
+
+	// State is the step's state before the retry.
+	State StepState
+
+	// NewKey is true if the step's function gets a new idempotency key, so that other services perform its action a
+	// second time.
+	NewKey bool
+}
+
+func decodePreviewedStep(message *corvov1.PreviewedStep) (value PreviewedStep) {
+	if message == nil {
+		return value
+	}
+	value.Name = message.GetName()
+	value.Kind = StepKind(enumWord("STEP_KIND_", message.GetKind()))
+	value.State = StepState(enumWord("STEP_STATE_", message.GetState()))
+	value.NewKey = message.GetNewKey()
+	return value
+}
+
 // WebhookInfo is a webhook with its settings and delivery statistics.
 type WebhookInfo struct {
 	// ID is the webhook's ID. It starts with `wh_`, unless you chose the ID yourself.
@@ -5987,6 +6062,39 @@ const (
 
 	// Enqueues a job for each of the last 100 missed runs, oldest first.
 	CatchUpAll CatchUp = "all"
+)
+
+// StepKind is what a step does.
+type StepKind string
+
+// The values of [StepKind].
+const (
+	// The step runs a function on the worker.
+	StepKindRun StepKind = "run"
+
+	// The step waits for a signal, an answer, another step or a deadline.
+	StepKindWait StepKind = "wait"
+
+	// The step enqueues a child job and takes its result.
+	StepKindCall StepKind = "call"
+)
+
+// StepState is the state of a step.
+type StepState string
+
+// The values of [StepState].
+const (
+	// The step has started and has not finished.
+	StepStateOpen StepState = "open"
+
+	// The step has finished without an error. This includes a wait that timed out and a question that was rejected.
+	StepStateCompleted StepState = "completed"
+
+	// The step has failed, and is not run again unless you retry the job.
+	StepStateFailed StepState = "failed"
+
+	// The step was still open when its job finished.
+	StepStateCancelled StepState = "cancelled"
 )
 
 // EventType is the types of events. Events, filters and webhooks name a type in lower case and without the

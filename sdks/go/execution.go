@@ -54,6 +54,7 @@ type execution struct {
 	attemptsLeft int
 	used         map[string]bool // the names that the handler has reached
 	unreached    int             // stored records that it has not reached
+	failures []string // the failed steps whose errors the handler has received
 	hasNewStep   bool
 	busy         int // steps that run their function or talk to the server
 	waiters      map[*stepWaiter]bool
@@ -234,12 +235,24 @@ func (e *execution) perform(ctx context.Context, kind corvov1.StepKind, names []
 		defer func() { e.leave(o) }()
 		if problem := e.claim(kind, names); problem != nil {
 			o = problem
+		} else if problem := e.prepareStart(kind, names); problem != nil {
+			o = problem
 		} else if err := recoverPanic(func() error { o = work(); return nil }); err != nil {
 			o = outcomeOf(err)
 		}
 	}()
 	if e.haltedWith() != nil {
 		return e.awaitHalt(ctx)
+	}
+	return nil
+}
+
+// prepareStart reports the handler's failures if one of these steps is about to start, as opposed to being replayed.
+func (e *execution) prepareStart(kind corvov1.StepKind, names []string) *outcome {
+	for _, name := range names {
+		if record, _ := e.record(name); record == nil || (kind == corvov1.StepKind_STEP_KIND_RUN && !isFinished(record)) {
+			return e.reportFailures(name)
+		}
 	}
 	return nil
 }

@@ -64,16 +64,14 @@ type Revision struct {
 	Checkpoint any
 	// Note is a message of at most 4 KiB, which the handler reads from [Delivery].RevisionNote.
 	Note string
-	// KeepSteps keeps the recorded steps, although they were computed from the old payload or checkpoint.
-	KeepSteps bool
 }
 
 // Revise returns a held job to its queue with changes, and resets its attempts. If you replace the payload or checkpoint of
-// a job with recorded steps, you must also use [WithFromStep], [WithFromStart] or KeepSteps, and the job asks its questions again.
+// a job with recorded steps, you must also use [WithFromStep], [WithFromStart] or [WithKeepSteps], and the job asks its questions again.
 func (c *Client) Revise(ctx context.Context, id string, revision Revision, options ...CallOption) error {
 	check := new(argumentCheck)
 	request := &corvov1.RejectJobRequest{
-		JobId: id, Revise: true, Note: revision.Note, KeepSteps: revision.KeepSteps,
+		JobId: id, Revise: true, Note: revision.Note,
 		PayloadJson: check.json("payload", revision.Payload), CheckpointJson: check.json("checkpoint", revision.Checkpoint),
 	}
 	_, err := checkedCall(ctx, c, check, c.rpc.job.RejectJob, request, options...)

@@ -206,13 +206,18 @@ func WithNote(note string) CallOption { return fieldOption{"WithNote", "note", v
 func WithHoldID(id string) CallOption { return fieldOption{"WithHoldID", "hold_id", validText(id)} }
 
 // WithFromStep makes [Client.Retry] or [Client.Revise] run this step again, and all steps that followed it. By default, a
-// dead, cancelled or revised job continues after its completed steps.
+// job continues after its completed steps. A completed step that runs again gets a new [StepRun].Key.
 func WithFromStep(name string) CallOption {
 	return fieldOption{"WithFromStep", "from_step", validText(name)}
 }
 
-// WithFromStart makes [Client.Retry] or [Client.Revise] run all steps again. This is the default for a completed job.
+// WithFromStart makes [Client.Retry] or [Client.Revise] run all steps again. The completed steps get new keys.
 func WithFromStart() CallOption { return fieldOption{"WithFromStart", "from_start", true} }
+
+// WithKeepSteps keeps the records of all steps that you do not name. For [Client.Retry], it limits [WithFromStep] to that one
+// step, or lets a job continue although it has completed or compensated. For [Client.Revise], it keeps the recorded steps
+// although they were computed from the old payload or checkpoint.
+func WithKeepSteps() CallOption { return fieldOption{"WithKeepSteps", "keep_steps", true} }
 
 // RequestIDOption is the option that [WithRequestID] returns. It is valid for new jobs and for other changes.
 type RequestIDOption string

@@ -15,6 +15,8 @@ const stepCacheBytesMax = 64 << 20
 type stepRecords struct {
 	jobID   string
 	byName  map[string]*corvov1.StepRecord
+	// generations has the generations of the steps' keys, for the steps whose generation is not 0.
+	generations map[string]uint32
 	cursor  string
 	version uint32
 	bytes   int

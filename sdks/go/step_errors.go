@@ -43,11 +43,14 @@ func (e *StepError) Error() string { return fmt.Sprintf("step %q failed: %s", e.
 // Is reports whether target is [StepFailed] or the error's Reason.
 func (e *StepError) Is(target error) bool { return target == StepFailed || target == e.Reason }
 
-// failureOf returns the error of a finished step, or nil if it has completed.
-func failureOf(record *corvov1.StepRecord) error {
+// failureOf returns the error of a finished step, or nil if it has completed. The caller passes it to the handler.
+func (e *execution) failureOf(record *corvov1.StepRecord) error {
 	if record.State == corvov1.StepState_STEP_STATE_COMPLETED {
 		return nil
 	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.failures = append(e.failures, record.Name)
 	return &StepError{record.Name, cmp.Or(record.Error, "it was cancelled"), Reason(record.ErrorReason)}
 }
 

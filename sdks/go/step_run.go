@@ -32,7 +32,8 @@ func WithReserveUSD(amount float64) StepOption { return func(s *StepRun) { s.res
 type StepRun struct {
 	// Name is the step's name.
 	Name string
-	// Key is "<job ID>/<iteration>/<name>", which is the same in every attempt. Pass it to other systems as an idempotency key.
+	// Key is "<job ID>/<iteration>/<name>". Pass it to other systems as an idempotency key. It is the same in every attempt, and
+	// changes only if [WithFromStep] or [WithFromStart] repeats the step after it has completed. It then has "<iteration>.<generation>".
 	Key string
 
 	execution    *execution
@@ -99,7 +100,7 @@ func (e *execution) run(ctx context.Context, name string, options []StepOption, 
 		if record, version = e.record(name); isFinished(record) {
 			return nil
 		}
-		step := &StepRun{Name: name, Key: e.job.stepKey(name), execution: e, afterVersion: version}
+		step := &StepRun{Name: name, Key: e.stepKey(name), execution: e, afterVersion: version}
 		for _, option := range options {
 			option(step)
 		}
@@ -115,10 +116,15 @@ func (e *execution) run(ctx context.Context, name string, options []StepOption, 
 	return record, err
 }
 
-func (d *Delivery) stepKey(name string) string {
-	iteration := 1
+func (e *execution) stepKey(name string) string {
+	d, iteration := e.job, 1
 	if d.Agent != nil {
 		iteration = max(1, d.Agent.Iteration)
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if generation := e.records.generations[name]; generation > 0 {
+		return fmt.Sprintf("%s/%d.%d/%s", d.ID, iteration, generation, name)
 	}
 	return fmt.Sprintf("%s/%d/%s", d.ID, iteration, name)
 }
@@ -200,7 +206,7 @@ func (e *execution) hasNestedStep() bool { return errors.Is(e.haltedWith(), Nest
 
 // decode reads the result of a finished step into the value that result points to, or returns the step's failure.
 func (e *execution) decode(ctx context.Context, record *corvov1.StepRecord, result any) error {
-	if err := failureOf(record); err != nil {
+	if err := e.failureOf(record); err != nil {
 		return err
 	}
 	if err := recoverPanic(func() error { return unmarshal(record.ResultJson, result) }); err != nil {

@@ -125,7 +125,7 @@ func First(ctx context.Context, name string, timeout time.Duration, contenders .
 	if err != nil {
 		return Winner{}, err
 	}
-	return Winner{WinnerChild, record.TriggerName, rawJSON(child[0].ResultJson)}, failureOf(child[0])
+	return Winner{WinnerChild, record.TriggerName, rawJSON(child[0].ResultJson)}, e.failureOf(child[0])
 }
 
 func waitUpTo(timeout time.Duration) *corvov1.StepWait {
@@ -163,7 +163,7 @@ func waitStep(ctx context.Context, name string, wait *corvov1.StepWait) (*execut
 	if err != nil {
 		return nil, nil, err
 	}
-	return e, records[0], failureOf(records[0])
+	return e, records[0], e.failureOf(records[0])
 }
 
 func waitKind(question string) string {

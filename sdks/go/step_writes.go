@@ -104,6 +104,19 @@ func (e *execution) write(name string, writes ...*corvov1.StepWrite) (result *co
 	return result, nil
 }
 
+// reportFailures tells the server which failures the handler has received. A new step must not start before that is stored.
+func (e *execution) reportFailures(name string) *outcome {
+	var writes []*corvov1.StepWrite
+	e.mu.Lock()
+	e.failures = slices.DeleteFunc(e.failures, func(failed string) bool { return e.records.byName[failed].GetHandledVersion() > 0 })
+	for _, failed := range e.failures {
+		writes = append(writes, &corvov1.StepWrite{Name: failed, Handled: true})
+	}
+	e.mu.Unlock()
+	_, o := e.write(name, writes...)
+	return o
+}
+
 // rejectedStep makes the job dead if another attempt would be rejected in the same way, and otherwise fails the attempt.
 func rejectedStep(name string, err *Error) *outcome {
 	problem := stepProblem(err.Reason, name, "cannot be recorded: "+err.Message)
@@ -153,6 +166,10 @@ func (e *execution) listChanges() *Error {
 	defer e.mu.Unlock()
 	if changes.Restarted {
 		e.records = newStepRecords(e.job.ID)
+	}
+	if changes.Generations != nil {
+		e.records.generations = changes.Generations
+		e.records.bytes += 300 * len(changes.Generations)
 	}
 	e.apply(changes.Steps, changes.Cursor, changes.Version)
 	return nil

@@ -4,7 +4,7 @@
 // shows the records that have changed since the job's previous `write`. `steps A` lists all records. These are the words:
 //
 //   run:NAME:RESULT:USD   failed:NAME   sleep:NAME:MS   wait:NAME:SIGNALS:MS   first:NAME:STEPS:SIGNALS   ask:NAME:QUESTION:MS
-//   call:NAME:QUEUE:SEQUENCE   detach:NAME:QUEUE   reserve:NAME:USD   settle:NAME:USD
+//   call:NAME:QUEUE:SEQUENCE   detach:NAME:QUEUE   reserve:NAME:USD   settle:NAME:USD   handled:NAME
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { encodeWriteStepsRequest, type StepWriteInit } from "@corvo/gen/corvo/v1/step_fast.js";
@@ -37,7 +37,8 @@ export function stepLine(
   if (verb === "steps") {
     if (page === undefined) return "not found";
     const unread = page.unreadSignals.map(({ name, valueJson }) => `unread ${name} ${valueJson}`);
-    return names.text([...page.steps.map(showStep), ...unread].join(" | ") || "none");
+    const generations = Object.entries(page.generations).map(([name, count]) => `generation ${name} ${count}`);
+    return names.text([...page.steps.map(showStep), ...unread, ...generations].join(" | ") || "none");
   }
   const results = latestResults.get(bench) ?? new Map<string, StepUpdateResult>();
   latestResults.set(bench, results);
@@ -76,6 +77,7 @@ export function parseWrite(word: string): StepWriteInit {
     reserve: { reserveUsd: Number(first) },
     settle: { settle: { costUsd: Number(first) } },
     failed: { run: { error: "boom" } },
+    handled: { handled: true },
     sleep: { wait: { timeoutMs: Number(first) } },
     wait: { wait: { signals: list(first), timeoutMs } },
     first: { wait: { steps: list(first), signals: list(second) } },
@@ -116,5 +118,7 @@ function showStep(step: StepRecord): string {
     usage && `cost=${usage.costUsd}`,
     costEstimated && "estimated",
   ];
-  return [...parts, resultJson, errorReason, error, ...costs].filter(Boolean).join(" ");
+  return [...parts, resultJson, errorReason, error, step.handledVersion && "(handled)", ...costs]
+    .filter(Boolean)
+    .join(" ");
 }

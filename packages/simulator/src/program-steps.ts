@@ -110,7 +110,8 @@ function randomSpec(rng: Rng, mix: Mix): Spec {
     }
     case "retry": {
       const from = rng.oneIn(6) ? { fromStart: true } : { fromStep: rng.oneIn(2) ? rng.pick(allNames) : "" };
-      return { do: "onJob", job: job("finishedWithSteps"), command: { verb: "retry", ...from } };
+      const keepSteps = from.fromStep?.endsWith("1");
+      return { do: "onJob", job: job("finishedWithSteps"), command: { verb: "retry", ...from, keepSteps } };
     }
     case "ack": {
       const item = { job: job("active"), fence: "right", result: rng.pick(["", "1", largeObject("child")]) } as const;
@@ -185,23 +186,27 @@ function randomWrite(rng: Rng, mix: Mix): StepWrite {
   }
 }
 
-/** Makes an update's versions and deadlines absolute, and drops its references to steps that the job does not have. */
+/** Makes an update's versions and deadlines absolute, and fits its references to the steps that the job has. */
 export function resolveUpdate(
   spec: UpdateSpec,
   job: Job | undefined,
   nowMs: number,
 ): Pick<StepUpdate, "steps" | "suspend"> {
   const recorded = new Set(job?.steps.map(({ name }) => name));
+  // An update with an odd number of writes first reports that the handler has received the job's failures.
+  const failed = job?.steps.filter(({ state }) => state === "failed" && spec.items.length % 2 === 1) ?? [];
+  const handled = failed.map(({ name }) => ({ name, afterVersion: 0, handled: true }));
+  const latestVersion = (job?.stepsVersion ?? 0) + failed.filter((step) => step.handledVersion === 0).length;
   const steps = spec.items.map(({ wait, afterVersion, ...write }) => {
     const awaited = wait?.steps?.filter((name) => recorded.has(name) && name !== write.name);
     if (!write.reserveUsd) recorded.add(write.name);
     return {
       ...write,
-      afterVersion: Math.max(0, (job?.stepsVersion ?? 0) + afterVersion),
+      afterVersion: Math.max(0, latestVersion + afterVersion),
       wait: wait && { ...wait, steps: awaited, deadlineMs: wait.deadlineMs && nowMs + wait.deadlineMs },
     };
   });
   const awaited = spec.suspend?.steps.filter((name) => recorded.has(name)) ?? [];
   const count = Math.min(spec.suspend?.count ?? 0, awaited.length);
-  return { steps, suspend: awaited.length > 0 ? { steps: awaited, count } : undefined };
+  return { steps: [...handled, ...steps], suspend: awaited.length > 0 ? { steps: awaited, count } : undefined };
 }

@@ -6,15 +6,21 @@ import type { ApiStep, StepRecord, StepsRecord } from "./model/command.js";
 import type { Subject } from "./subject.js";
 
 export class StepReader {
-  readonly #copies = new Map<string, { cursor: string; steps: Map<string, ApiStep> }>();
+  readonly #copies = new Map<
+    string,
+    { cursor: string; steps: Map<string, ApiStep>; generations: StepsRecord["generations"] }
+  >();
 
   read(subject: Subject, jobId: string): StepsRecord {
-    const { cursor, steps } = this.#copies.get(jobId) ?? { cursor: "", steps: new Map<string, ApiStep>() };
+    const copy = this.#copies.get(jobId) ?? { cursor: "", steps: new Map<string, ApiStep>(), generations: {} };
+    const { cursor, steps } = copy;
     const page = subject.steps(jobId, cursor);
     if (page.restarted) steps.clear();
     for (const step of page.steps) steps.set(step.name, step);
-    this.#copies.set(jobId, { cursor: page.cursor, steps });
+    const { generations } = cursor === "" || page.restarted ? page : copy;
+    this.#copies.set(jobId, { cursor: page.cursor, steps, generations });
     return {
+      generations,
       steps: [...steps.values()].sort((a, b) => a.createdVersion - b.createdVersion).map(predictedFields),
       unreadSignals: page.unreadSignals.map(({ name, value }) => ({ name, value })),
     };

@@ -145,6 +145,11 @@ func jsonOr(value any, fallback string) (string, error) {
 func (r *recorder) writeStep(jobID string, write *corvov1.StepWrite) {
 	s := r.steps
 	record := s.open(write.Name)
+	if write.Handled {
+		record.HandledVersion = uint32(len(s.changes) + 1)
+		s.changed(record)
+		return
+	}
 	record.ReservedUsd, record.Usage = write.ReserveUsd, cmp.Or(write.Run.GetUsage(), write.Settle)
 	r.report("", "", record.Usage)
 	switch wait := write.Wait; {

@@ -17,6 +17,7 @@ import * as schedulePb from "@corvo/gen/corvo/v1/schedule_pb.js";
 import * as schedulingPb from "@corvo/gen/corvo/v1/scheduling_pb.js";
 import * as searchPb from "@corvo/gen/corvo/v1/search_pb.js";
 import * as statsPb from "@corvo/gen/corvo/v1/stats_pb.js";
+import * as stepPb from "@corvo/gen/corvo/v1/step_pb.js";
 import * as storagePb from "@corvo/gen/corvo/v1/storage_pb.js";
 import * as webhookPb from "@corvo/gen/corvo/v1/webhook_pb.js";
 import * as workerPb from "@corvo/gen/corvo/v1/worker_pb.js";
@@ -26,9 +27,9 @@ import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import type { CallOptions, ChangeOptions } from "./client-options.js";
 import { exactJson } from "./json.js";
 import { callOptionNames, changeOptionNames, checkOptions } from "./option-names.js";
-import type { Page, CancelStatus, Priority, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, ServerInfo, Explanation, JobFilter, JobCounts, TextMatch, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, QueueInfo, ClearResult, ClusterStatus, WorkerInfo, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
+import type { Page, CancelStatus, Priority, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, ServerInfo, Explanation, JobFilter, JobCounts, TextMatch, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, QueueInfo, ClearResult, ClusterStatus, WorkerInfo, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, Demand, PreviewRetryResult, WebhookInfo, SavedWebhook, WebhookDelivery, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, PreviewRetryOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
 import type { Caller } from "./connection.js";
-import { decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, decodeServerInfo, decodeExplanation, encodeJobFilter, decodeJobCounts, decodeTextMatch, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeQueueInfo, decodeClearResult, decodeClusterStatus, decodeWorkerInfo, decodeEventPage, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeJobToken, decodeScheduleInfo, decodeScheduleRun, decodeQueueGroups, decodeDemand, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "./converters.gen.js";
+import { decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, decodeServerInfo, decodeExplanation, encodeJobFilter, decodeJobCounts, decodeTextMatch, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeQueueInfo, decodeClearResult, decodeClusterStatus, decodeWorkerInfo, decodeEventPage, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeJobToken, decodeScheduleInfo, decodeScheduleRun, decodeQueueGroups, decodeDemand, decodePreviewRetryResult, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "./converters.gen.js";
 import { WorkCalls } from "./work-calls.js";
 
 /** Reads the history of agent jobs, replays them, and manages approval policies. Use it as `client.agents`. */
@@ -1259,16 +1260,18 @@ export class ClientBase extends WorkCalls {
    * scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails
    * with `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if
    * another job now holds its unique key. A job that was rejected, or that finished while it or a child job was
-   * waiting for a decision, is held again.
+   * waiting for a decision, is held again. If the job has steps, `previewRetry` tells you which of them will run
+   * again.
    *
    * @param jobId The ID of the job.
    */
   async retry(jobId: string, options: RetryJobOptions = {}): Promise<void> {
-    checkOptions("retry", options, { ...changeOptionNames, fromStep: true, fromStart: true });
+    checkOptions("retry", options, { ...changeOptionNames, fromStep: true, fromStart: true, keepSteps: true });
     const request = {
       jobId: convert.checkedType("jobId", jobId, "string"),
       fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", convert.notEmpty("fromStep", options.fromStep), "string"),
       fromStart: options.fromStart === undefined ? undefined : convert.checkedType("fromStart", options.fromStart, "boolean"),
+      keepSteps: options.keepSteps === undefined ? undefined : convert.checkedType("keepSteps", options.keepSteps, "boolean"),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).retryJob({ ...request, requestId }, call));
   }
@@ -1773,6 +1776,25 @@ export class ClientBase extends WorkCalls {
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(schedulingPb.SchedulingService).getDemand(request, call));
     return decodeDemand(response);
+  }
+
+  /**
+   * Lists the steps that `retry` would run again with the same options, and those that it would keep. It changes
+   * nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not
+   * finished, the response is empty.
+   *
+   * @param jobId The ID of the job.
+   */
+  async previewRetry(jobId: string, options: PreviewRetryOptions = {}): Promise<PreviewRetryResult> {
+    checkOptions("previewRetry", options, { ...callOptionNames, fromStep: true, fromStart: true, keepSteps: true });
+    const request = {
+      jobId: convert.checkedType("jobId", jobId, "string"),
+      fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", options.fromStep, "string"),
+      fromStart: options.fromStart === undefined ? undefined : convert.checkedType("fromStart", options.fromStart, "boolean"),
+      keepSteps: options.keepSteps === undefined ? undefined : convert.checkedType("keepSteps", options.keepSteps, "boolean"),
+    };
+    const response = await this.caller.read(options, (call) => this.caller.stub(stepPb.StepService).previewRetry(request, call));
+    return decodePreviewRetryResult(response);
   }
 
   /**

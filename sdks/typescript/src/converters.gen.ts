@@ -20,13 +20,14 @@ import * as schedulePb from "@corvo/gen/corvo/v1/schedule_pb.js";
 import * as schedulingPb from "@corvo/gen/corvo/v1/scheduling_pb.js";
 import * as searchPb from "@corvo/gen/corvo/v1/search_pb.js";
 import * as statsPb from "@corvo/gen/corvo/v1/stats_pb.js";
+import * as stepPb from "@corvo/gen/corvo/v1/step_pb.js";
 import * as webhookPb from "@corvo/gen/corvo/v1/webhook_pb.js";
 import * as workerPb from "@corvo/gen/corvo/v1/worker_pb.js";
 import * as convert from "./conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "./option-names.js";
-import type { WaitCode, JobState, SequenceMode, HoldKind, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, Explanation, WaitReason, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, QueueInfo, Retention, ClearResult, ClusterStatus, SnapshotInfo, NodeInfo, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, WorkerInfo, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
+import type { WaitCode, JobState, SequenceMode, HoldKind, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, Explanation, WaitReason, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, QueueInfo, Retention, ClearResult, ClusterStatus, SnapshotInfo, NodeInfo, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, WorkerInfo, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
 
 export function decodeIterationInfo(message: agentPb.Iteration): IterationInfo {
   return {
@@ -1000,6 +1001,22 @@ export function decodeDemand(message: schedulingPb.GetDemandResponse): Demand {
     active: Number(message.active),
     runnable: Number(message.runnable),
     demand: Number(message.demand),
+  };
+}
+
+export function decodePreviewRetryResult(message: stepPb.PreviewRetryResponse): PreviewRetryResult {
+  return {
+    repeatedSteps: message.repeatedSteps.map((item) => decodePreviewedStep(item)),
+    keptSteps: message.keptSteps.map((item) => decodePreviewedStep(item)),
+  };
+}
+
+export function decodePreviewedStep(message: stepPb.PreviewedStep): PreviewedStep {
+  return {
+    name: message.name,
+    kind: convert.enumWord(stepPb.StepKindSchema, message.kind) as StepKind,
+    state: convert.enumWord(stepPb.StepStateSchema, message.state) as StepState,
+    newKey: message.newKey,
   };
 }
 

@@ -85,7 +85,10 @@ type LogFunction = (message: string, fields?: Record<string, unknown>) => void;
 
 /** The argument of a step's function. */
 export interface StepRun extends OutputCalls {
-  /** `<job ID>/<iteration>/<step name>`, which is the same in every attempt. Use it as an idempotency key. */
+  /**
+   * `<job ID>/<iteration>/<step name>`. Use it as an idempotency key. It is the same in every attempt, and changes only
+   * if `fromStep` or `fromStart` repeats the step after it has completed. It then has `<iteration>.<generation>`.
+   */
   readonly key: string;
   /** Reports tokens and cost, even if the function then fails. Several calls add up, under the last model that you name. */
   usage(usage: Usage): void;

@@ -138,7 +138,6 @@ async function enqueueChildren(
   const { detached = false, ...options } = given;
   checkedType("detached", detached, "boolean");
   const { journal } = execution;
-  const afterVersion = journal.records.version;
   const children = names.map((name, i) => ({ name, payload: payloads[i] }));
   const missing = children.filter(({ name }) => !execution.claim(name, StepKind.CALL));
   // A long list takes several updates, so the server would notice this only after it has started many children.
@@ -146,6 +145,9 @@ async function enqueueChildren(
     const message = "A job can have at most 10,000 steps. Split the work over several levels of child jobs.";
     throw new CorvoError(message, { code: "invalid_argument", reason: "TOO_LARGE" });
   }
+  const reported = missing.length > 0 && execution.reportFailures();
+  if (reported) await reported;
+  const afterVersion = journal.records.version;
   const requests = traced(await checkedRequests(missing.map(({ payload }) => ({ job, payload, options }))));
   const writes = missing.map(({ name }, i) =>
     journal
@@ -160,6 +162,8 @@ async function wait(call: Call, condition: () => StepWrite["wait"], question = "
   const { execution, name } = call;
   const { journal } = execution;
   const stored = execution.claim(name, StepKind.WAIT);
+  const reported = !stored && execution.reportFailures();
+  if (reported) await reported;
   if (!stored)
     await journal.write({
       name,

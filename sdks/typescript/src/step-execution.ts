@@ -55,6 +55,8 @@ export class Execution {
   private readonly names = new Set<string>();
   /** The waiting calls, by the names of their open steps. */
   private readonly waiters = new Map<string, Waiter[]>();
+  /** The calls that have rejected with a step's failure. The handler has received those that it awaits. */
+  private failures: { name: string; promise: { readonly isAwaited: boolean } }[] = [];
   /** The number of calls that are running a function or talking to the server. */
   private busy = 0;
   private isCheckScheduled = false;
@@ -91,8 +93,10 @@ export class Execution {
       },
       (thrown) => {
         if (!(thrown instanceof StepFailed)) this.fail(name, thrown);
+        else this.failures.push({ name: thrown.step, promise });
         if (!this.isClosing) {
-          promise.catch(() => {}); // The handler may be awaiting another step first.
+          // The handler may be awaiting another step first. This does not count as awaiting the promise.
+          Promise.prototype.then.call(promise, undefined, () => {});
           reject(thrown);
         }
         this.leave();
@@ -141,6 +145,16 @@ export class Execution {
     if (!record || record.kind === kind) return record;
     const [before, now] = [record.kind, kind].map((one) => StepKind[one].toLowerCase());
     throw stepChanged(`It was recorded with the kind "${before}", but now has the kind "${now}".`);
+  }
+
+  /** Tells the server which failures the handler has received. A new step must not start before that is stored. */
+  reportFailures(): Promise<unknown> | undefined {
+    if (this.failures.length === 0) return undefined;
+    const { byName } = this.journal.records;
+    this.failures = this.failures.filter(({ name }) => byName.get(name)?.handledVersion === 0);
+    const received = this.failures.filter(({ promise }) => promise.isAwaited);
+    if (received.length === 0) return undefined;
+    return Promise.all(received.map(({ name }) => this.journal.write({ name, handled: true })));
   }
 
   /** Halts the handler because of an error in a step call, as opposed to an error in a step's function. */

@@ -19,9 +19,10 @@ class RunningStep extends OutputWriter implements StepRun {
   readonly key: string;
   used: Usage | undefined;
 
-  constructor(delivery: Delivery, name: string) {
+  constructor(delivery: Delivery, name: string, generation: number | undefined) {
     super(delivery, name);
-    this.key = `${delivery.job.id}/${delivery.job.agent?.iteration || 1}/${name}`;
+    const { id, agent } = delivery.job;
+    this.key = `${id}/${agent?.iteration || 1}${generation ? `.${generation}` : ""}/${name}`;
   }
 
   get usage(): StepRun["usage"] {
@@ -42,9 +43,11 @@ class RunningStep extends OutputWriter implements StepRun {
 /** Resolves when the step has a finished record. Rejects if its function has failed, or could not run. */
 export async function runStep(execution: Execution, name: string, run: (step: StepRun) => unknown, reserveUsd: number) {
   const { journal, delivery } = execution;
+  const reported = execution.reportFailures();
+  if (reported) await reported;
   const afterVersion = journal.records.version;
   if (reserveUsd > 0 && !(await reserve(execution, name, reserveUsd))) return;
-  const step = new RunningStep(delivery, name);
+  const step = new RunningStep(delivery, name, journal.records.generations.get(name));
   const startMs = performance.now();
   const record = (resultJson: string, error: string) => {
     const durationMs = BigInt(Math.max(0, Math.round(performance.now() - startMs)));

@@ -111,7 +111,7 @@ export class Journal {
     const { job, backend } = this.delivery;
     for (let hasMore = true; hasMore; ) {
       const page = await backend.list(job.id, this.records.cursor);
-      if (page.restarted && this.records.byName.size > 0) {
+      if (page.restarted && this.records.cursor !== "") {
         // The handler has already used records that may no longer exist, for example after a restore from a backup.
         if (!this.isLoading)
           throw new CorvoError("The job's steps were replaced.", {

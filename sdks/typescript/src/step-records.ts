@@ -7,17 +7,22 @@ export interface Changes {
   readonly steps: readonly StepRecord[];
   readonly cursor: string;
   readonly version: number;
+  readonly generations?: Readonly<Record<string, number>>;
 }
 
 /** All records of one job, as they were at `cursor`. */
 export class Records {
   readonly byName = new Map<string, StepRecord>();
+  /** The generations of the steps' keys, for the steps whose generation is not 0. */
+  readonly generations = new Map<string, number>();
   cursor = "";
   version = 0;
   /** An estimate of the memory that this object uses. */
   bytes = 400;
 
-  apply({ steps, cursor, version }: Changes): void {
+  apply({ steps, cursor, version, generations = {} }: Changes): void {
+    for (const [name, generation] of Object.entries(generations)) this.generations.set(name, generation);
+    this.bytes += 600 * Object.keys(generations).length;
     for (const record of steps) {
       this.bytes += bytesOf(record) - bytesOf(this.byName.get(record.name));
       this.byName.set(record.name, record);

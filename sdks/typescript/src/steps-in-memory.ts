@@ -99,7 +99,8 @@ export class InMemorySteps {
     return [...this.records.values()].filter(({ state }) => state === StepState.OPEN);
   }
 
-  private write({ name, afterVersion, run, wait, call, reserveUsd, settle }: StepWrite): void {
+  private write({ name, afterVersion, run, wait, call, reserveUsd, settle, handled }: StepWrite): void {
+    if (handled) return this.change(this.records.get(name)!, { handledVersion: this.changes.length + 1 });
     const kind = wait ? StepKind.WAIT : call ? StepKind.CALL : StepKind.RUN;
     const origin = { createdVersion: this.changes.length + 1, startedAt: timestampFromMs(this.nowMs), afterVersion };
     const record = this.records.get(name) ?? create(StepRecordSchema, { name, kind, state: StepState.OPEN, ...origin });

@@ -29,6 +29,12 @@ export type Overlap = "skip" | "allow" | "buffer_one" | "cancel_previous";
  */
 export type CatchUp = "last" | "none" | "all";
 
+/** What a step does. */
+export type StepKind = "run" | "wait" | "call";
+
+/** The state of a step. */
+export type StepState = "open" | "completed" | "failed" | "cancelled";
+
 /**
  * How the delay between attempts grows: `exponential`, `linear`, `fixed` or `none`. To keep jobs that failed
  * together from retrying together, use `full_jitter` (a random delay up to the exponential delay) or
@@ -1064,7 +1070,8 @@ export interface BulkItemOutcome {
   jobId: string;
   /**
    * `done` if the job was changed, or `waiting` if the task has not reached it yet. A job that was skipped has
-   * `not_found`, `wrong_state` or `refused`.
+   * `not_found`, `wrong_state`, `needs_from_step` or `refused`. `needs_from_step` means that the job has steps
+   * and has completed or compensated, so you must retry it by itself with `from_step` or `from_start`.
    */
   outcome: string;
 }
@@ -1911,6 +1918,29 @@ export interface Demand {
   demand: number;
 }
 
+/** The result of `previewRetry`. Both lists are in the order in which the steps were created. */
+export interface PreviewRetryResult {
+  /** The steps that run again or continue when the handler reaches them. */
+  repeatedSteps: PreviewedStep[];
+  /** The steps that return their recorded result or error. */
+  keptSteps: PreviewedStep[];
+}
+
+/** What a retry does with one step. */
+export interface PreviewedStep {
+  /** The step's name. */
+  name: string;
+  /** What the step does. */
+  kind: StepKind;
+  /** The step's state before the retry. */
+  state: StepState;
+  /**
+   * True if the step's function gets a new idempotency key, so that other services perform its action a second
+   * time.
+   */
+  newKey: boolean;
+}
+
 /** A webhook with its settings and delivery statistics. */
 export interface WebhookInfo {
   /** The webhook's ID. It starts with `wh_`, unless you chose the ID yourself. */
@@ -2228,14 +2258,22 @@ export interface Page<Item> {
 export interface RetryJobOptions extends ChangeOptions {
   /**
    * Runs a finished job again from this step, by removing the step's record and the records of all steps that
-   * followed it. By default, a dead or cancelled job continues after its completed steps.
+   * followed it. The completed steps among them get new idempotency keys. By default, a job continues after its
+   * completed steps, and a job with steps that has completed or compensated for a failure is rejected with
+   * `WRONG_STATE`.
    */
   fromStep?: string;
   /**
-   * Runs a finished job again from the beginning, by removing all of its steps. This is the default for a
-   * completed job.
+   * Runs a finished job again from the beginning, by removing all of its steps. The completed steps get new
+   * idempotency keys.
    */
   fromStart?: boolean;
+  /**
+   * Keeps the records of all steps that you do not name. With `fromStep`, only that step runs again, and not
+   * those that followed it. Without it, the job continues after its recorded steps even if it has completed or
+   * compensated.
+   */
+  keepSteps?: boolean;
 }
 
 /** The options of `client.cancel`. */
@@ -2376,6 +2414,16 @@ export interface ListGroupsOptions extends CallOptions {
 export interface DemandOptions extends CallOptions {
   /** The most jobs with limits or a group that `runnable` counts, up to 10,000. The default is 1,000. */
   max?: number;
+}
+
+/** The options of `client.previewRetry`. */
+export interface PreviewRetryOptions extends CallOptions {
+  /** Previews a retry from this step. */
+  fromStep?: string;
+  /** Previews a retry from the beginning. */
+  fromStart?: boolean;
+  /** Previews a retry that keeps the records of all other steps. */
+  keepSteps?: boolean;
 }
 
 /** The options of `client.setRetention`. */
@@ -2556,8 +2604,8 @@ export interface FulltextOptions extends CallOptions {
 /** The options of `client.search.taskItems`. */
 export interface ListBulkItemsOptions extends CallOptions {
   /**
-   * Returns only jobs with this outcome: `done`, `not_found`, `wrong_state`, `refused` or `waiting`. By default
-   * you get all jobs.
+   * Returns only jobs with this outcome: `done`, `not_found`, `wrong_state`, `needs_from_step`, `refused` or
+   * `waiting`. By default you get all jobs.
    */
   outcome?: string;
   /** How many items each request loads. The default is 200. */

@@ -282,7 +282,10 @@ var clientVerbs = map[string]clientVerb{
 		if a.FromStart {
 			options = append(options, corvo.WithFromStart())
 		}
-		return c.Revise(ctx, a.ID, corvo.Revision{Payload: value(a.Payload), Checkpoint: value(a.Checkpoint), Note: a.Note, KeepSteps: a.KeepSteps}, options...)
+		if a.KeepSteps {
+			options = append(options, corvo.WithKeepSteps())
+		}
+		return c.Revise(ctx, a.ID, corvo.Revision{Payload: value(a.Payload), Checkpoint: value(a.Checkpoint), Note: a.Note}, options...)
 	}),
 	"invoke": invoke,
 	"batches.create": func(ctx context.Context, c *corvo.Client, a args) (any, error) {

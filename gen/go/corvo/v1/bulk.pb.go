@@ -977,8 +977,8 @@ type ListBulkItemsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the background task.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Returns only jobs with this outcome: `done`, `not_found`, `wrong_state`, `refused` or `waiting`. By default you get
-	// all jobs.
+	// Returns only jobs with this outcome: `done`, `not_found`, `wrong_state`, `needs_from_step`, `refused` or
+	// `waiting`. By default you get all jobs.
 	Outcome string `protobuf:"bytes,2,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	// The maximum number of jobs per page, from 1 to 10,000. The default is 1,000.
 	Limit int32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
@@ -1127,7 +1127,8 @@ type BulkItemOutcome struct {
 	// The ID of the job.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// `done` if the job was changed, or `waiting` if the task has not reached it yet. A job that was skipped has
-	// `not_found`, `wrong_state` or `refused`.
+	// `not_found`, `wrong_state`, `needs_from_step` or `refused`. `needs_from_step` means that the job has steps and has
+	// completed or compensated, so you must retry it by itself with `from_step` or `from_start`.
 	Outcome       string `protobuf:"bytes,2,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

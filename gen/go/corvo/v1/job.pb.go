@@ -1031,10 +1031,15 @@ type RetryJobRequest struct {
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// Runs a finished job again from this step, by removing the step's record and the records of all steps that followed
-	// it. By default, a dead or cancelled job continues after its completed steps.
+	// it. The completed steps among them get new idempotency keys. By default, a job continues after its completed steps,
+	// and a job with steps that has completed or compensated for a failure is rejected with `WRONG_STATE`.
 	FromStep string `protobuf:"bytes,120,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
-	// Runs a finished job again from the beginning, by removing all of its steps. This is the default for a completed job.
-	FromStart     bool `protobuf:"varint,121,opt,name=from_start,json=fromStart,proto3" json:"from_start,omitempty"`
+	// Runs a finished job again from the beginning, by removing all of its steps. The completed steps get new
+	// idempotency keys.
+	FromStart bool `protobuf:"varint,121,opt,name=from_start,json=fromStart,proto3" json:"from_start,omitempty"`
+	// Keeps the records of all steps that you do not name. With `from_step`, only that step runs again, and not those
+	// that followed it. Without it, the job continues after its recorded steps even if it has completed or compensated.
+	KeepSteps     bool `protobuf:"varint,122,opt,name=keep_steps,json=keepSteps,proto3" json:"keep_steps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1100,6 +1105,13 @@ func (x *RetryJobRequest) GetFromStep() string {
 func (x *RetryJobRequest) GetFromStart() bool {
 	if x != nil {
 		return x.FromStart
+	}
+	return false
+}
+
+func (x *RetryJobRequest) GetKeepSteps() bool {
+	if x != nil {
+		return x.KeepSteps
 	}
 	return false
 }
@@ -2307,7 +2319,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"f\n" +
 	"\x13BulkGetJobsResponse\x12)\n" +
 	"\x04jobs\x18\x01 \x03(\v2\r.corvo.v1.JobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xce\x01\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xed\x01\n" +
 	"\x0fRetryJobRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
@@ -2316,7 +2328,9 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\tfrom_step\x18x \x01(\tB\n" +
 	"\x8a\xb5\x18\x06`\xff\x01\xe8\x01\x01R\bfromStep\x12\x1d\n" +
 	"\n" +
-	"from_start\x18y \x01(\bR\tfromStart:\x06\x9a\xb5\x18\x02\b\x01\"2\n" +
+	"from_start\x18y \x01(\bR\tfromStart\x12\x1d\n" +
+	"\n" +
+	"keep_steps\x18z \x01(\bR\tkeepSteps:\x06\x9a\xb5\x18\x02\b\x01\"2\n" +
 	"\x10RetryJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xa6\x01\n" +
 	"\x10CancelJobRequest\x12\x1d\n" +

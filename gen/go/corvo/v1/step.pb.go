@@ -221,8 +221,8 @@ type StepRecord struct {
 	// Why the server failed the step: `CHILD_DEAD`, `CHILD_CANCELLED`, `CHILD_DELETED`, `TOO_LARGE` or
 	// `BUDGET_EXCEEDED`. It is empty if the step's function failed.
 	ErrorReason string `protobuf:"bytes,6,opt,name=error_reason,json=errorReason,proto3" json:"error_reason,omitempty"`
-	// The version of the job's steps that the worker knew when it started this step. This step follows every step whose
-	// `finished_version` is between 1 and this value.
+	// The version of the job's steps that the worker knew when it started this step. This step follows every completed step
+	// whose `finished_version`, and every failed step whose `handled_version`, is between 1 and this value.
 	AfterVersion uint32 `protobuf:"varint,7,opt,name=after_version,json=afterVersion,proto3" json:"after_version,omitempty"`
 	// The version at which the record was created. Sort by this field to list steps in the order of their creation.
 	CreatedVersion uint32 `protobuf:"varint,8,opt,name=created_version,json=createdVersion,proto3" json:"created_version,omitempty"`
@@ -263,9 +263,12 @@ type StepRecord struct {
 	// True if the cost includes a whole reservation, because the worker did not report the real cost.
 	CostEstimated bool `protobuf:"varint,26,opt,name=cost_estimated,json=costEstimated,proto3" json:"cost_estimated,omitempty"`
 	// The ID of the step's question. Pass it to `ApproveJob` or `RejectJob` to answer the question.
-	HoldId        string `protobuf:"bytes,27,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	HoldId string `protobuf:"bytes,27,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
+	// The version at which the handler went on to another step after it had received this step's failure, or 0 if it has
+	// not done so. A plain retry does not run such a step again.
+	HandledVersion uint32 `protobuf:"varint,30,opt,name=handled_version,json=handledVersion,proto3" json:"handled_version,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *StepRecord) Reset() {
@@ -487,7 +490,14 @@ func (x *StepRecord) GetHoldId() string {
 	return ""
 }
 
-// A change to one step. Set exactly one of `run`, `wait`, `call`, `reserve_usd` and `settle`.
+func (x *StepRecord) GetHandledVersion() uint32 {
+	if x != nil {
+		return x.HandledVersion
+	}
+	return 0
+}
+
+// A change to one step. Set exactly one of `run`, `wait`, `call`, `reserve_usd`, `settle` and `handled`.
 type StepWrite struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The step's name, which must be unique within its job.
@@ -506,7 +516,10 @@ type StepWrite struct {
 	ReserveUsd float64 `protobuf:"fixed64,6,opt,name=reserve_usd,json=reserveUsd,proto3" json:"reserve_usd,omitempty"`
 	// Replaces the step's reservation with this usage and leaves the step open. Send it when the function has failed and
 	// will be retried. Without a reservation, only the first report for a step counts under each lease.
-	Settle        *UsageReport `protobuf:"bytes,7,opt,name=settle,proto3" json:"settle,omitempty"`
+	Settle *UsageReport `protobuf:"bytes,7,opt,name=settle,proto3" json:"settle,omitempty"`
+	// Reports that the handler has received this step's failure, and is about to start another step. Wait for the
+	// response before you start that step. If this step has not failed, the update fails with `STEP_CHANGED`.
+	Handled       bool `protobuf:"varint,10,opt,name=handled,proto3" json:"handled,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -588,6 +601,13 @@ func (x *StepWrite) GetSettle() *UsageReport {
 		return x.Settle
 	}
 	return nil
+}
+
+func (x *StepWrite) GetHandled() bool {
+	if x != nil {
+		return x.Handled
+	}
+	return false
 }
 
 // The outcome of a step's function.
@@ -1310,6 +1330,10 @@ type ListStepsResponse struct {
 	Restarted bool `protobuf:"varint,5,opt,name=restarted,proto3" json:"restarted,omitempty"`
 	// The job's unread signals, oldest first. They are listed only when `has_more` is false.
 	UnreadSignals []*UnreadSignal `protobuf:"bytes,6,rep,name=unread_signals,json=unreadSignals,proto3" json:"unread_signals,omitempty"`
+	// How often a retry or a revision has made each completed step run again, by the step's name. Steps that are not listed
+	// have the generation 0. The generation is part of the step's idempotency key. Only a response that starts from the
+	// beginning has this field.
+	Generations map[string]uint32 `protobuf:"bytes,7,rep,name=generations,proto3" json:"generations,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1388,7 +1412,234 @@ func (x *ListStepsResponse) GetUnreadSignals() []*UnreadSignal {
 	return nil
 }
 
+func (x *ListStepsResponse) GetGenerations() map[string]uint32 {
+	if x != nil {
+		return x.Generations
+	}
+	return nil
+}
+
 func (x *ListStepsResponse) GetLogIndex() uint64 {
+	if x != nil {
+		return x.LogIndex
+	}
+	return 0
+}
+
+// The parameters of `PreviewRetry`.
+type PreviewRetryRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The ID of the job.
+	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	// Previews a retry from this step.
+	FromStep string `protobuf:"bytes,2,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
+	// Previews a retry from the beginning.
+	FromStart bool `protobuf:"varint,3,opt,name=from_start,json=fromStart,proto3" json:"from_start,omitempty"`
+	// Previews a retry that keeps the records of all other steps.
+	KeepSteps bool `protobuf:"varint,4,opt,name=keep_steps,json=keepSteps,proto3" json:"keep_steps,omitempty"`
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
+	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PreviewRetryRequest) Reset() {
+	*x = PreviewRetryRequest{}
+	mi := &file_corvo_v1_step_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PreviewRetryRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PreviewRetryRequest) ProtoMessage() {}
+
+func (x *PreviewRetryRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_step_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PreviewRetryRequest.ProtoReflect.Descriptor instead.
+func (*PreviewRetryRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_step_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *PreviewRetryRequest) GetJobId() string {
+	if x != nil {
+		return x.JobId
+	}
+	return ""
+}
+
+func (x *PreviewRetryRequest) GetFromStep() string {
+	if x != nil {
+		return x.FromStep
+	}
+	return ""
+}
+
+func (x *PreviewRetryRequest) GetFromStart() bool {
+	if x != nil {
+		return x.FromStart
+	}
+	return false
+}
+
+func (x *PreviewRetryRequest) GetKeepSteps() bool {
+	if x != nil {
+		return x.KeepSteps
+	}
+	return false
+}
+
+func (x *PreviewRetryRequest) GetMinIndex() uint64 {
+	if x != nil {
+		return x.MinIndex
+	}
+	return 0
+}
+
+// What a retry does with one step.
+type PreviewedStep struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The step's name.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// What the step does.
+	Kind StepKind `protobuf:"varint,2,opt,name=kind,proto3,enum=corvo.v1.StepKind" json:"kind,omitempty"`
+	// The step's state before the retry.
+	State StepState `protobuf:"varint,3,opt,name=state,proto3,enum=corvo.v1.StepState" json:"state,omitempty"`
+	// True if the step's function gets a new idempotency key, so that other services perform its action a second time.
+	NewKey        bool `protobuf:"varint,4,opt,name=new_key,json=newKey,proto3" json:"new_key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PreviewedStep) Reset() {
+	*x = PreviewedStep{}
+	mi := &file_corvo_v1_step_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PreviewedStep) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PreviewedStep) ProtoMessage() {}
+
+func (x *PreviewedStep) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_step_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PreviewedStep.ProtoReflect.Descriptor instead.
+func (*PreviewedStep) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_step_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *PreviewedStep) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *PreviewedStep) GetKind() StepKind {
+	if x != nil {
+		return x.Kind
+	}
+	return StepKind_STEP_KIND_UNSPECIFIED
+}
+
+func (x *PreviewedStep) GetState() StepState {
+	if x != nil {
+		return x.State
+	}
+	return StepState_STEP_STATE_UNSPECIFIED
+}
+
+func (x *PreviewedStep) GetNewKey() bool {
+	if x != nil {
+		return x.NewKey
+	}
+	return false
+}
+
+// The result of `PreviewRetry`. Both lists are in the order in which the steps were created.
+type PreviewRetryResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The steps that run again or continue when the handler reaches them.
+	RepeatedSteps []*PreviewedStep `protobuf:"bytes,1,rep,name=repeated_steps,json=repeatedSteps,proto3" json:"repeated_steps,omitempty"`
+	// The steps that return their recorded result or error.
+	KeptSteps []*PreviewedStep `protobuf:"bytes,2,rep,name=kept_steps,json=keptSteps,proto3" json:"kept_steps,omitempty"`
+	// The position in the replicated log that this response reflects.
+	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PreviewRetryResponse) Reset() {
+	*x = PreviewRetryResponse{}
+	mi := &file_corvo_v1_step_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PreviewRetryResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PreviewRetryResponse) ProtoMessage() {}
+
+func (x *PreviewRetryResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_step_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PreviewRetryResponse.ProtoReflect.Descriptor instead.
+func (*PreviewRetryResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_step_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *PreviewRetryResponse) GetRepeatedSteps() []*PreviewedStep {
+	if x != nil {
+		return x.RepeatedSteps
+	}
+	return nil
+}
+
+func (x *PreviewRetryResponse) GetKeptSteps() []*PreviewedStep {
+	if x != nil {
+		return x.KeptSteps
+	}
+	return nil
+}
+
+func (x *PreviewRetryResponse) GetLogIndex() uint64 {
 	if x != nil {
 		return x.LogIndex
 	}
@@ -1422,7 +1673,7 @@ type SignalJobRequest struct {
 
 func (x *SignalJobRequest) Reset() {
 	*x = SignalJobRequest{}
-	mi := &file_corvo_v1_step_proto_msgTypes[13]
+	mi := &file_corvo_v1_step_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1434,7 +1685,7 @@ func (x *SignalJobRequest) String() string {
 func (*SignalJobRequest) ProtoMessage() {}
 
 func (x *SignalJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_step_proto_msgTypes[13]
+	mi := &file_corvo_v1_step_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1447,7 +1698,7 @@ func (x *SignalJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignalJobRequest.ProtoReflect.Descriptor instead.
 func (*SignalJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_step_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_step_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SignalJobRequest) GetJobId() string {
@@ -1519,7 +1770,7 @@ type SignalJobResponse struct {
 
 func (x *SignalJobResponse) Reset() {
 	*x = SignalJobResponse{}
-	mi := &file_corvo_v1_step_proto_msgTypes[14]
+	mi := &file_corvo_v1_step_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1531,7 +1782,7 @@ func (x *SignalJobResponse) String() string {
 func (*SignalJobResponse) ProtoMessage() {}
 
 func (x *SignalJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_step_proto_msgTypes[14]
+	mi := &file_corvo_v1_step_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1544,7 +1795,7 @@ func (x *SignalJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignalJobResponse.ProtoReflect.Descriptor instead.
 func (*SignalJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_step_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_step_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SignalJobResponse) GetJobId() string {
@@ -1565,7 +1816,7 @@ var File_corvo_v1_step_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_step_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xec\a\n" +
+	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x95\b\n" +
 	"\n" +
 	"StepRecord\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12.\n" +
@@ -1599,7 +1850,8 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x05usage\x18\x18 \x01(\v2\x15.corvo.v1.UsageReportR\x05usage\x12!\n" +
 	"\freserved_usd\x18\x19 \x01(\x01R\vreservedUsd\x12%\n" +
 	"\x0ecost_estimated\x18\x1a \x01(\bR\rcostEstimated\x12\x1f\n" +
-	"\ahold_id\x18\x1b \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x06holdId\"\xb0\x02\n" +
+	"\ahold_id\x18\x1b \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x06holdId\x12'\n" +
+	"\x0fhandled_version\x18\x1e \x01(\rR\x0ehandledVersion\"\xca\x02\n" +
 	"\tStepWrite\x12\x1d\n" +
 	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12#\n" +
 	"\rafter_version\x18\x02 \x01(\rR\fafterVersion\x12'\n" +
@@ -1608,7 +1860,9 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x04call\x18\x05 \x01(\v2\x12.corvo.v1.StepCallR\x04call\x127\n" +
 	"\vreserve_usd\x18\x06 \x01(\x01B\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00\x80\x84.AR\n" +
 	"reserveUsd\x12-\n" +
-	"\x06settle\x18\a \x01(\v2\x15.corvo.v1.UsageReportR\x06settle\"\xc8\x01\n" +
+	"\x06settle\x18\a \x01(\v2\x15.corvo.v1.UsageReportR\x06settle\x12\x18\n" +
+	"\ahandled\x18\n" +
+	" \x01(\bR\ahandled\"\xc8\x01\n" +
 	"\vStepOutcome\x12,\n" +
 	"\vresult_json\x18\x01 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\n" +
 	"resultJson\x12!\n" +
@@ -1663,15 +1917,37 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12%\n" +
 	"\n" +
 	"value_json\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\tvalueJson\x123\n" +
-	"\asent_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x06sentAt:\x06\x9a\xb5\x18\x02\b\x01\"\x8f\x02\n" +
+	"\asent_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x06sentAt:\x06\x9a\xb5\x18\x02\b\x01\"\x9f\x03\n" +
 	"\x11ListStepsResponse\x122\n" +
 	"\x05steps\x18\x01 \x03(\v2\x14.corvo.v1.StepRecordB\x06\x8a\xb5\x18\x02\x18\x01R\x05steps\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\rR\aversion\x12\x19\n" +
 	"\bhas_more\x18\x04 \x01(\bR\ahasMore\x12\x1c\n" +
 	"\trestarted\x18\x05 \x01(\bR\trestarted\x12=\n" +
-	"\x0eunread_signals\x18\x06 \x03(\v2\x16.corvo.v1.UnreadSignalR\runreadSignals\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xb0\x02\n" +
+	"\x0eunread_signals\x18\x06 \x03(\v2\x16.corvo.v1.UnreadSignalR\runreadSignals\x12N\n" +
+	"\vgenerations\x18\a \x03(\v2,.corvo.v1.ListStepsResponse.GenerationsEntryR\vgenerations\x12\x1c\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x1a>\n" +
+	"\x10GenerationsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xb6\x01\n" +
+	"\x13PreviewRetryRequest\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12$\n" +
+	"\tfrom_step\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\bfromStep\x12\x1d\n" +
+	"\n" +
+	"from_start\x18\x03 \x01(\bR\tfromStart\x12\x1d\n" +
+	"\n" +
+	"keep_steps\x18\x04 \x01(\bR\tkeepSteps\x12\x1c\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xa7\x01\n" +
+	"\rPreviewedStep\x12\x1a\n" +
+	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12.\n" +
+	"\x04kind\x18\x02 \x01(\x0e2\x12.corvo.v1.StepKindB\x06\x8a\xb5\x18\x02\x18\x01R\x04kind\x121\n" +
+	"\x05state\x18\x03 \x01(\x0e2\x13.corvo.v1.StepStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x17\n" +
+	"\anew_key\x18\x04 \x01(\bR\x06newKey\"\xc4\x01\n" +
+	"\x14PreviewRetryResponse\x12F\n" +
+	"\x0erepeated_steps\x18\x01 \x03(\v2\x17.corvo.v1.PreviewedStepB\x06\x8a\xb5\x18\x02\x18\x01R\rrepeatedSteps\x12>\n" +
+	"\n" +
+	"kept_steps\x18\x02 \x03(\v2\x17.corvo.v1.PreviewedStepB\x06\x8a\xb5\x18\x02\x18\x01R\tkeptSteps\x12$\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xb0\x02\n" +
 	"\x10SignalJobRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x1d\n" +
 	"\x05queue\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x05queue\x12&\n" +
@@ -1704,14 +1980,16 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x13WAIT_TRIGGER_SIGNAL\x10\x01\x12\x15\n" +
 	"\x11WAIT_TRIGGER_STEP\x10\x02\x12\x17\n" +
 	"\x13WAIT_TRIGGER_ANSWER\x10\x03\x12\x18\n" +
-	"\x14WAIT_TRIGGER_TIMEOUT\x10\x042\xc8\x03\n" +
+	"\x14WAIT_TRIGGER_TIMEOUT\x10\x042\xdc\x04\n" +
 	"\vStepService\x12\x96\x01\n" +
 	"\n" +
 	"WriteSteps\x12\x1b.corvo.v1.WriteStepsRequest\x1a\x1c.corvo.v1.WriteStepsResponse\"M\x92\xb5\x18\f2\n" +
 	"STEP_ERROR\xa2\xb5\x18\x1b\n" +
 	"\x05steps\x12\x05write\x18\x05 \x03*\aupdates\xaa\xb5\x18\x02\bo\x82\xd3\xe4\x93\x02\x12:\x01*\"\r/api/v1/steps\x12\x80\x01\n" +
 	"\tListSteps\x12\x1a.corvo.v1.ListStepsRequest\x1a\x1b.corvo.v1.ListStepsResponse\":\xa2\xb5\x18\x10\n" +
-	"\x04jobs\x12\x04read\x18\x04 \x03\x82\xd3\xe4\x93\x02\x1d\x12\x1b/api/v1/jobs/{job_id}/steps\x90\x02\x01\x12\x9c\x01\n" +
+	"\x04jobs\x12\x04read\x18\x04 \x03\x82\xd3\xe4\x93\x02\x1d\x12\x1b/api/v1/jobs/{job_id}/steps\x90\x02\x01\x12\x91\x01\n" +
+	"\fPreviewRetry\x12\x1d.corvo.v1.PreviewRetryRequest\x1a\x1e.corvo.v1.PreviewRetryResponse\"B\xa2\xb5\x18\x10\n" +
+	"\x04jobs\x12\x04read\x18\x03 \x03\x82\xd3\xe4\x93\x02%\x12#/api/v1/jobs/{job_id}/retry-preview\x90\x02\x01\x12\x9c\x01\n" +
 	"\tSignalJob\x12\x1a.corvo.v1.SignalJobRequest\x1a\x1b.corvo.v1.SignalJobResponse\"V\x92\xb5\x18\x102\fSIGNAL_ERROR`\x01\xa2\xb5\x18\x14\n" +
 	"\asignals\x12\x05write\x18\x05 \x03\xaa\xb5\x18\f\bp\x12\x06signal \x01\x82\xd3\xe4\x93\x02\x14:\x01*\"\x0f/api/v1/signalsB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
@@ -1728,7 +2006,7 @@ func file_corvo_v1_step_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_step_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_corvo_v1_step_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_corvo_v1_step_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_corvo_v1_step_proto_goTypes = []any{
 	(StepKind)(0),                 // 0: corvo.v1.StepKind
 	(StepState)(0),                // 1: corvo.v1.StepState
@@ -1746,50 +2024,61 @@ var file_corvo_v1_step_proto_goTypes = []any{
 	(*ListStepsRequest)(nil),      // 13: corvo.v1.ListStepsRequest
 	(*UnreadSignal)(nil),          // 14: corvo.v1.UnreadSignal
 	(*ListStepsResponse)(nil),     // 15: corvo.v1.ListStepsResponse
-	(*SignalJobRequest)(nil),      // 16: corvo.v1.SignalJobRequest
-	(*SignalJobResponse)(nil),     // 17: corvo.v1.SignalJobResponse
-	(*timestamppb.Timestamp)(nil), // 18: google.protobuf.Timestamp
-	(*UsageReport)(nil),           // 19: corvo.v1.UsageReport
-	(*EnqueueRequest)(nil),        // 20: corvo.v1.EnqueueRequest
-	(*LimitReport)(nil),           // 21: corvo.v1.LimitReport
-	(*FrameError)(nil),            // 22: corvo.v1.FrameError
+	(*PreviewRetryRequest)(nil),   // 16: corvo.v1.PreviewRetryRequest
+	(*PreviewedStep)(nil),         // 17: corvo.v1.PreviewedStep
+	(*PreviewRetryResponse)(nil),  // 18: corvo.v1.PreviewRetryResponse
+	(*SignalJobRequest)(nil),      // 19: corvo.v1.SignalJobRequest
+	(*SignalJobResponse)(nil),     // 20: corvo.v1.SignalJobResponse
+	nil,                           // 21: corvo.v1.ListStepsResponse.GenerationsEntry
+	(*timestamppb.Timestamp)(nil), // 22: google.protobuf.Timestamp
+	(*UsageReport)(nil),           // 23: corvo.v1.UsageReport
+	(*EnqueueRequest)(nil),        // 24: corvo.v1.EnqueueRequest
+	(*LimitReport)(nil),           // 25: corvo.v1.LimitReport
+	(*FrameError)(nil),            // 26: corvo.v1.FrameError
 }
 var file_corvo_v1_step_proto_depIdxs = []int32{
 	0,  // 0: corvo.v1.StepRecord.kind:type_name -> corvo.v1.StepKind
 	1,  // 1: corvo.v1.StepRecord.state:type_name -> corvo.v1.StepState
-	18, // 2: corvo.v1.StepRecord.started_at:type_name -> google.protobuf.Timestamp
-	18, // 3: corvo.v1.StepRecord.finished_at:type_name -> google.protobuf.Timestamp
-	18, // 4: corvo.v1.StepRecord.deadline:type_name -> google.protobuf.Timestamp
+	22, // 2: corvo.v1.StepRecord.started_at:type_name -> google.protobuf.Timestamp
+	22, // 3: corvo.v1.StepRecord.finished_at:type_name -> google.protobuf.Timestamp
+	22, // 4: corvo.v1.StepRecord.deadline:type_name -> google.protobuf.Timestamp
 	2,  // 5: corvo.v1.StepRecord.trigger:type_name -> corvo.v1.WaitTrigger
-	19, // 6: corvo.v1.StepRecord.usage:type_name -> corvo.v1.UsageReport
+	23, // 6: corvo.v1.StepRecord.usage:type_name -> corvo.v1.UsageReport
 	5,  // 7: corvo.v1.StepWrite.run:type_name -> corvo.v1.StepOutcome
 	6,  // 8: corvo.v1.StepWrite.wait:type_name -> corvo.v1.StepWait
 	7,  // 9: corvo.v1.StepWrite.call:type_name -> corvo.v1.StepCall
-	19, // 10: corvo.v1.StepWrite.settle:type_name -> corvo.v1.UsageReport
-	19, // 11: corvo.v1.StepOutcome.usage:type_name -> corvo.v1.UsageReport
-	18, // 12: corvo.v1.StepWait.deadline:type_name -> google.protobuf.Timestamp
-	20, // 13: corvo.v1.StepCall.job:type_name -> corvo.v1.EnqueueRequest
-	21, // 14: corvo.v1.Suspension.limits:type_name -> corvo.v1.LimitReport
+	23, // 10: corvo.v1.StepWrite.settle:type_name -> corvo.v1.UsageReport
+	23, // 11: corvo.v1.StepOutcome.usage:type_name -> corvo.v1.UsageReport
+	22, // 12: corvo.v1.StepWait.deadline:type_name -> google.protobuf.Timestamp
+	24, // 13: corvo.v1.StepCall.job:type_name -> corvo.v1.EnqueueRequest
+	25, // 14: corvo.v1.Suspension.limits:type_name -> corvo.v1.LimitReport
 	4,  // 15: corvo.v1.StepUpdate.steps:type_name -> corvo.v1.StepWrite
 	8,  // 16: corvo.v1.StepUpdate.suspend:type_name -> corvo.v1.Suspension
 	9,  // 17: corvo.v1.WriteStepsRequest.updates:type_name -> corvo.v1.StepUpdate
-	22, // 18: corvo.v1.StepUpdateResult.error:type_name -> corvo.v1.FrameError
+	26, // 18: corvo.v1.StepUpdateResult.error:type_name -> corvo.v1.FrameError
 	3,  // 19: corvo.v1.StepUpdateResult.steps:type_name -> corvo.v1.StepRecord
 	11, // 20: corvo.v1.WriteStepsResponse.results:type_name -> corvo.v1.StepUpdateResult
-	18, // 21: corvo.v1.UnreadSignal.sent_at:type_name -> google.protobuf.Timestamp
+	22, // 21: corvo.v1.UnreadSignal.sent_at:type_name -> google.protobuf.Timestamp
 	3,  // 22: corvo.v1.ListStepsResponse.steps:type_name -> corvo.v1.StepRecord
 	14, // 23: corvo.v1.ListStepsResponse.unread_signals:type_name -> corvo.v1.UnreadSignal
-	10, // 24: corvo.v1.StepService.WriteSteps:input_type -> corvo.v1.WriteStepsRequest
-	13, // 25: corvo.v1.StepService.ListSteps:input_type -> corvo.v1.ListStepsRequest
-	16, // 26: corvo.v1.StepService.SignalJob:input_type -> corvo.v1.SignalJobRequest
-	12, // 27: corvo.v1.StepService.WriteSteps:output_type -> corvo.v1.WriteStepsResponse
-	15, // 28: corvo.v1.StepService.ListSteps:output_type -> corvo.v1.ListStepsResponse
-	17, // 29: corvo.v1.StepService.SignalJob:output_type -> corvo.v1.SignalJobResponse
-	27, // [27:30] is the sub-list for method output_type
-	24, // [24:27] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	21, // 24: corvo.v1.ListStepsResponse.generations:type_name -> corvo.v1.ListStepsResponse.GenerationsEntry
+	0,  // 25: corvo.v1.PreviewedStep.kind:type_name -> corvo.v1.StepKind
+	1,  // 26: corvo.v1.PreviewedStep.state:type_name -> corvo.v1.StepState
+	17, // 27: corvo.v1.PreviewRetryResponse.repeated_steps:type_name -> corvo.v1.PreviewedStep
+	17, // 28: corvo.v1.PreviewRetryResponse.kept_steps:type_name -> corvo.v1.PreviewedStep
+	10, // 29: corvo.v1.StepService.WriteSteps:input_type -> corvo.v1.WriteStepsRequest
+	13, // 30: corvo.v1.StepService.ListSteps:input_type -> corvo.v1.ListStepsRequest
+	16, // 31: corvo.v1.StepService.PreviewRetry:input_type -> corvo.v1.PreviewRetryRequest
+	19, // 32: corvo.v1.StepService.SignalJob:input_type -> corvo.v1.SignalJobRequest
+	12, // 33: corvo.v1.StepService.WriteSteps:output_type -> corvo.v1.WriteStepsResponse
+	15, // 34: corvo.v1.StepService.ListSteps:output_type -> corvo.v1.ListStepsResponse
+	18, // 35: corvo.v1.StepService.PreviewRetry:output_type -> corvo.v1.PreviewRetryResponse
+	20, // 36: corvo.v1.StepService.SignalJob:output_type -> corvo.v1.SignalJobResponse
+	33, // [33:37] is the sub-list for method output_type
+	29, // [29:33] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_step_proto_init() }
@@ -1806,7 +2095,7 @@ func file_corvo_v1_step_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_step_proto_rawDesc), len(file_corvo_v1_step_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   15,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -62,7 +62,7 @@ class JobService(Protocol):
         scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
         `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
         holds its unique key. A job that was rejected, or that finished while it or a child job was waiting for a decision, is
-        held again.
+        held again. If the job has steps, `PreviewRetry` tells you which of them will run again.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -361,7 +361,7 @@ class JobServiceClient(ConnectClient):
         scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
         `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
         holds its unique key. A job that was rejected, or that finished while it or a child job was waiting for a decision, is
-        held again.
+        held again. If the job has steps, `PreviewRetry` tells you which of them will run again.
         """
         return await self.execute_unary(
             request=request,
@@ -592,7 +592,7 @@ class JobServiceSync(Protocol):
         scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
         `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
         holds its unique key. A job that was rejected, or that finished while it or a child job was waiting for a decision, is
-        held again.
+        held again. If the job has steps, `PreviewRetry` tells you which of them will run again.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -889,7 +889,7 @@ class JobServiceClientSync(ConnectClientSync):
         scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
         `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
         holds its unique key. A job that was rejected, or that finished while it or a child job was waiting for a decision, is
-        held again.
+        held again. If the job has steps, `PreviewRetry` tells you which of them will run again.
         """
         return self.execute_unary(
             request=request,

@@ -120,7 +120,7 @@ class JobServiceServicer:
         scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
         `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
         holds its unique key. A job that was rejected, or that finished while it or a child job was waiting for a decision, is
-        held again.
+        held again. If the job has steps, `PreviewRetry` tells you which of them will run again.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

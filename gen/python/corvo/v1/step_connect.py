@@ -21,7 +21,7 @@ from connectrpc.protocol import ProtocolType
 from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DEFAULT_READ_MAX_BYTES, Endpoint, EndpointSync
 from pyqwest import Client, SyncClient
 
-from .step_pb2 import ListStepsRequest, ListStepsResponse, SignalJobRequest, SignalJobResponse, WriteStepsRequest, WriteStepsResponse
+from .step_pb2 import ListStepsRequest, ListStepsResponse, PreviewRetryRequest, PreviewRetryResponse, SignalJobRequest, SignalJobResponse, WriteStepsRequest, WriteStepsResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterable, Mapping
@@ -40,7 +40,7 @@ _GZIP_COMPRESSION = GzipCompression()
 class StepService(Protocol):
     """
     Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once
-    a step has finished, its record never changes, so a handler that runs again can skip the work that it has done.
+    a step has finished, its outcome never changes, so a handler that runs again can skip the work that it has done.
     """
     async def write_steps(self, request: WriteStepsRequest, ctx: RequestContext[WriteStepsRequest, WriteStepsResponse], /) -> WriteStepsResponse:
         """
@@ -53,6 +53,14 @@ class StepService(Protocol):
     async def list_steps(self, request: ListStepsRequest, ctx: RequestContext[ListStepsRequest, ListStepsResponse], /) -> ListStepsResponse:
         """
         Returns a job's steps and its unread signals. They remain available after the job has finished.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def preview_retry(self, request: PreviewRetryRequest, ctx: RequestContext[PreviewRetryRequest, PreviewRetryResponse], /) -> PreviewRetryResponse:
+        """
+        Lists the steps that `RetryJob` would run again with the same options, and those that it would keep. It changes
+        nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
+        the response is empty.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -100,6 +108,17 @@ class StepServiceASGIApplication(ConnectASGIApplication[StepService]):
                     ),
                     function=svc.list_steps,
                 ),
+                "/corvo.v1.StepService/PreviewRetry": Endpoint.unary(
+                    method=MethodInfo(
+                        name="PreviewRetry",
+                        service_name="corvo.v1.StepService",
+                        input=PreviewRetryRequest,
+                        output=PreviewRetryResponse,
+                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.preview_retry,
+                ),
                 "/corvo.v1.StepService/SignalJob": Endpoint.unary(
                     method=MethodInfo(
                         name="SignalJob",
@@ -127,7 +146,7 @@ class StepServiceASGIApplication(ConnectASGIApplication[StepService]):
 class StepServiceClient(ConnectClient):
     """
     Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once
-    a step has finished, its record never changes, so a handler that runs again can skip the work that it has done.
+    a step has finished, its outcome never changes, so a handler that runs again can skip the work that it has done.
     """
     def __init__(
         self,
@@ -203,6 +222,33 @@ class StepServiceClient(ConnectClient):
             timeout_ms=timeout_ms,
             use_get=use_get,
         )
+    async def preview_retry(
+        self,
+        request: PreviewRetryRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> PreviewRetryResponse:
+        """
+        Lists the steps that `RetryJob` would run again with the same options, and those that it would keep. It changes
+        nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
+        the response is empty.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="PreviewRetry",
+                service_name="corvo.v1.StepService",
+                input=PreviewRetryRequest,
+                output=PreviewRetryResponse,
+                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+            use_get=use_get,
+        )
     async def signal_job(
         self,
         request: SignalJobRequest,
@@ -232,7 +278,7 @@ class StepServiceClient(ConnectClient):
 class StepServiceSync(Protocol):
     """
     Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once
-    a step has finished, its record never changes, so a handler that runs again can skip the work that it has done.
+    a step has finished, its outcome never changes, so a handler that runs again can skip the work that it has done.
     """
     def write_steps(self, request: WriteStepsRequest, ctx: RequestContext[WriteStepsRequest, WriteStepsResponse], /) -> WriteStepsResponse:
         """
@@ -245,6 +291,14 @@ class StepServiceSync(Protocol):
     def list_steps(self, request: ListStepsRequest, ctx: RequestContext[ListStepsRequest, ListStepsResponse], /) -> ListStepsResponse:
         """
         Returns a job's steps and its unread signals. They remain available after the job has finished.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def preview_retry(self, request: PreviewRetryRequest, ctx: RequestContext[PreviewRetryRequest, PreviewRetryResponse], /) -> PreviewRetryResponse:
+        """
+        Lists the steps that `RetryJob` would run again with the same options, and those that it would keep. It changes
+        nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
+        the response is empty.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -290,6 +344,17 @@ class StepServiceWSGIApplication(ConnectWSGIApplication):
                     ),
                     function=service.list_steps,
                 ),
+                "/corvo.v1.StepService/PreviewRetry": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="PreviewRetry",
+                        service_name="corvo.v1.StepService",
+                        input=PreviewRetryRequest,
+                        output=PreviewRetryResponse,
+                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.preview_retry,
+                ),
                 "/corvo.v1.StepService/SignalJob": EndpointSync.unary(
                     method=MethodInfo(
                         name="SignalJob",
@@ -317,7 +382,7 @@ class StepServiceWSGIApplication(ConnectWSGIApplication):
 class StepServiceClientSync(ConnectClientSync):
     """
     Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once
-    a step has finished, its record never changes, so a handler that runs again can skip the work that it has done.
+    a step has finished, its outcome never changes, so a handler that runs again can skip the work that it has done.
     """
     def __init__(
         self,
@@ -386,6 +451,33 @@ class StepServiceClientSync(ConnectClientSync):
                 service_name="corvo.v1.StepService",
                 input=ListStepsRequest,
                 output=ListStepsResponse,
+                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+            use_get=use_get,
+        )
+    def preview_retry(
+        self,
+        request: PreviewRetryRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> PreviewRetryResponse:
+        """
+        Lists the steps that `RetryJob` would run again with the same options, and those that it would keep. It changes
+        nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
+        the response is empty.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="PreviewRetry",
+                service_name="corvo.v1.StepService",
+                input=PreviewRetryRequest,
+                output=PreviewRetryResponse,
                 idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
                 stream_type=StreamType.UNARY,
             ),

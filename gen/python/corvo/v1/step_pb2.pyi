@@ -80,6 +80,7 @@ class StepRecord(_message.Message):
     RESERVED_USD_FIELD_NUMBER: _ClassVar[int]
     COST_ESTIMATED_FIELD_NUMBER: _ClassVar[int]
     HOLD_ID_FIELD_NUMBER: _ClassVar[int]
+    HANDLED_VERSION_FIELD_NUMBER: _ClassVar[int]
     name: str
     kind: StepKind
     state: StepState
@@ -107,7 +108,8 @@ class StepRecord(_message.Message):
     reserved_usd: float
     cost_estimated: bool
     hold_id: str
-    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., error_reason: _Optional[str] = ..., after_version: _Optional[int] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., signals: _Optional[_Iterable[str]] = ..., steps: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., trigger: _Optional[_Union[WaitTrigger, str]] = ..., trigger_name: _Optional[str] = ..., approved: _Optional[bool] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ...) -> None: ...
+    handled_version: int
+    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., error_reason: _Optional[str] = ..., after_version: _Optional[int] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., signals: _Optional[_Iterable[str]] = ..., steps: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., trigger: _Optional[_Union[WaitTrigger, str]] = ..., trigger_name: _Optional[str] = ..., approved: _Optional[bool] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ..., handled_version: _Optional[int] = ...) -> None: ...
 
 class StepWrite(_message.Message):
     __slots__ = ()
@@ -118,6 +120,7 @@ class StepWrite(_message.Message):
     CALL_FIELD_NUMBER: _ClassVar[int]
     RESERVE_USD_FIELD_NUMBER: _ClassVar[int]
     SETTLE_FIELD_NUMBER: _ClassVar[int]
+    HANDLED_FIELD_NUMBER: _ClassVar[int]
     name: str
     after_version: int
     run: StepOutcome
@@ -125,7 +128,8 @@ class StepWrite(_message.Message):
     call: StepCall
     reserve_usd: float
     settle: _worker_pb2.UsageReport
-    def __init__(self, name: _Optional[str] = ..., after_version: _Optional[int] = ..., run: _Optional[_Union[StepOutcome, _Mapping]] = ..., wait: _Optional[_Union[StepWait, _Mapping]] = ..., call: _Optional[_Union[StepCall, _Mapping]] = ..., reserve_usd: _Optional[float] = ..., settle: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ...) -> None: ...
+    handled: bool
+    def __init__(self, name: _Optional[str] = ..., after_version: _Optional[int] = ..., run: _Optional[_Union[StepOutcome, _Mapping]] = ..., wait: _Optional[_Union[StepWait, _Mapping]] = ..., call: _Optional[_Union[StepCall, _Mapping]] = ..., reserve_usd: _Optional[float] = ..., settle: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., handled: _Optional[bool] = ...) -> None: ...
 
 class StepOutcome(_message.Message):
     __slots__ = ()
@@ -241,12 +245,20 @@ class UnreadSignal(_message.Message):
 
 class ListStepsResponse(_message.Message):
     __slots__ = ()
+    class GenerationsEntry(_message.Message):
+        __slots__ = ()
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: int
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
     STEPS_FIELD_NUMBER: _ClassVar[int]
     CURSOR_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
     HAS_MORE_FIELD_NUMBER: _ClassVar[int]
     RESTARTED_FIELD_NUMBER: _ClassVar[int]
     UNREAD_SIGNALS_FIELD_NUMBER: _ClassVar[int]
+    GENERATIONS_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     steps: _containers.RepeatedCompositeFieldContainer[StepRecord]
     cursor: str
@@ -254,8 +266,45 @@ class ListStepsResponse(_message.Message):
     has_more: bool
     restarted: bool
     unread_signals: _containers.RepeatedCompositeFieldContainer[UnreadSignal]
+    generations: _containers.ScalarMap[str, int]
     log_index: int
-    def __init__(self, steps: _Optional[_Iterable[_Union[StepRecord, _Mapping]]] = ..., cursor: _Optional[str] = ..., version: _Optional[int] = ..., has_more: _Optional[bool] = ..., restarted: _Optional[bool] = ..., unread_signals: _Optional[_Iterable[_Union[UnreadSignal, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, steps: _Optional[_Iterable[_Union[StepRecord, _Mapping]]] = ..., cursor: _Optional[str] = ..., version: _Optional[int] = ..., has_more: _Optional[bool] = ..., restarted: _Optional[bool] = ..., unread_signals: _Optional[_Iterable[_Union[UnreadSignal, _Mapping]]] = ..., generations: _Optional[_Mapping[str, int]] = ..., log_index: _Optional[int] = ...) -> None: ...
+
+class PreviewRetryRequest(_message.Message):
+    __slots__ = ()
+    JOB_ID_FIELD_NUMBER: _ClassVar[int]
+    FROM_STEP_FIELD_NUMBER: _ClassVar[int]
+    FROM_START_FIELD_NUMBER: _ClassVar[int]
+    KEEP_STEPS_FIELD_NUMBER: _ClassVar[int]
+    MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
+    job_id: str
+    from_step: str
+    from_start: bool
+    keep_steps: bool
+    min_index: int
+    def __init__(self, job_id: _Optional[str] = ..., from_step: _Optional[str] = ..., from_start: _Optional[bool] = ..., keep_steps: _Optional[bool] = ..., min_index: _Optional[int] = ...) -> None: ...
+
+class PreviewedStep(_message.Message):
+    __slots__ = ()
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    NEW_KEY_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    kind: StepKind
+    state: StepState
+    new_key: bool
+    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., new_key: _Optional[bool] = ...) -> None: ...
+
+class PreviewRetryResponse(_message.Message):
+    __slots__ = ()
+    REPEATED_STEPS_FIELD_NUMBER: _ClassVar[int]
+    KEPT_STEPS_FIELD_NUMBER: _ClassVar[int]
+    LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    repeated_steps: _containers.RepeatedCompositeFieldContainer[PreviewedStep]
+    kept_steps: _containers.RepeatedCompositeFieldContainer[PreviewedStep]
+    log_index: int
+    def __init__(self, repeated_steps: _Optional[_Iterable[_Union[PreviewedStep, _Mapping]]] = ..., kept_steps: _Optional[_Iterable[_Union[PreviewedStep, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class SignalJobRequest(_message.Message):
     __slots__ = ()

@@ -27,7 +27,7 @@ if _version_not_supported:
 
 class StepServiceStub:
     """Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once
-    a step has finished, its record never changes, so a handler that runs again can skip the work that it has done.
+    a step has finished, its outcome never changes, so a handler that runs again can skip the work that it has done.
     """
 
     def __init__(self, channel):
@@ -46,6 +46,11 @@ class StepServiceStub:
                 request_serializer=corvo_dot_v1_dot_step__pb2.ListStepsRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_step__pb2.ListStepsResponse.FromString,
                 _registered_method=True)
+        self.PreviewRetry = channel.unary_unary(
+                '/corvo.v1.StepService/PreviewRetry',
+                request_serializer=corvo_dot_v1_dot_step__pb2.PreviewRetryRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_step__pb2.PreviewRetryResponse.FromString,
+                _registered_method=True)
         self.SignalJob = channel.unary_unary(
                 '/corvo.v1.StepService/SignalJob',
                 request_serializer=corvo_dot_v1_dot_step__pb2.SignalJobRequest.SerializeToString,
@@ -55,7 +60,7 @@ class StepServiceStub:
 
 class StepServiceServicer:
     """Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once
-    a step has finished, its record never changes, so a handler that runs again can skip the work that it has done.
+    a step has finished, its outcome never changes, so a handler that runs again can skip the work that it has done.
     """
 
     def WriteSteps(self, request, context):
@@ -69,6 +74,15 @@ class StepServiceServicer:
 
     def ListSteps(self, request, context):
         """Returns a job's steps and its unread signals. They remain available after the job has finished.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def PreviewRetry(self, request, context):
+        """Lists the steps that `RetryJob` would run again with the same options, and those that it would keep. It changes
+        nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
+        the response is empty.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -96,6 +110,11 @@ def add_StepServiceServicer_to_server(servicer, server):
                     request_deserializer=corvo_dot_v1_dot_step__pb2.ListStepsRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_step__pb2.ListStepsResponse.SerializeToString,
             ),
+            'PreviewRetry': grpc.unary_unary_rpc_method_handler(
+                    servicer.PreviewRetry,
+                    request_deserializer=corvo_dot_v1_dot_step__pb2.PreviewRetryRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_step__pb2.PreviewRetryResponse.SerializeToString,
+            ),
             'SignalJob': grpc.unary_unary_rpc_method_handler(
                     servicer.SignalJob,
                     request_deserializer=corvo_dot_v1_dot_step__pb2.SignalJobRequest.FromString,
@@ -111,7 +130,7 @@ def add_StepServiceServicer_to_server(servicer, server):
  # This class is part of an EXPERIMENTAL API.
 class StepService:
     """Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once
-    a step has finished, its record never changes, so a handler that runs again can skip the work that it has done.
+    a step has finished, its outcome never changes, so a handler that runs again can skip the work that it has done.
     """
 
     @staticmethod
@@ -158,6 +177,33 @@ class StepService:
             '/corvo.v1.StepService/ListSteps',
             corvo_dot_v1_dot_step__pb2.ListStepsRequest.SerializeToString,
             corvo_dot_v1_dot_step__pb2.ListStepsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def PreviewRetry(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.StepService/PreviewRetry',
+            corvo_dot_v1_dot_step__pb2.PreviewRetryRequest.SerializeToString,
+            corvo_dot_v1_dot_step__pb2.PreviewRetryResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -237,8 +237,9 @@ export const methods = {
   ]},
   retryJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/retry","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
-    {"name":"from_step","kind":"text","help":["Runs a finished job again from this step, by removing the step's record and the records of all steps that followed it.","By default, a dead or cancelled job continues after its completed steps."]},
-    {"name":"from_start","kind":"bool","help":["Runs a finished job again from the beginning, by removing all of its steps.","This is the default for a completed job."]},
+    {"name":"from_step","kind":"text","help":["Runs a finished job again from this step, by removing the step's record and the records of all steps that followed it.","The completed steps among them get new idempotency keys."]},
+    {"name":"from_start","kind":"bool","help":["Runs a finished job again from the beginning, by removing all of its steps.","The completed steps get new idempotency keys."]},
+    {"name":"keep_steps","kind":"bool","help":["Keeps the records of all steps that you do not name.","With {from_step}, only that step runs again, and not those that followed it.","Without it, the job continues after its recorded steps even if it has completed or compensated."]},
   ]},
   cancelJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/cancel","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
@@ -416,7 +417,7 @@ export const methods = {
   ]},
   listBulkItems: {"routes":[{"verb":"GET","path":"/api/v1/bulk/{id}/items","hasBody":false}],"isRead":true,"rowsField":"items","paging":{"cursorField":"cursor","nextField":"cursor","pageDefault":1000,"pageMax":10000},"fields":[
     {"name":"id","kind":"text","help":["The ID of the background task."]},
-    {"name":"outcome","kind":"text","help":["Shows only jobs with this outcome: done, not_found, wrong_state, refused or waiting.","By default you get all jobs."]},
+    {"name":"outcome","kind":"text","help":["Shows only jobs with this outcome: done, not_found, wrong_state, needs_from_step, refused or waiting.","By default you get all jobs."]},
     {"name":"limit","kind":"integer","help":["The maximum number of jobs per page, from 1 to 10,000.","The default is 1,000."]},
     {"name":"cursor","kind":"text","help":["The cursor from the previous response, to get the next page.","Omit it to get the first page."]},
   ]},
@@ -666,6 +667,12 @@ export const methods = {
   listSteps: {"routes":[{"verb":"GET","path":"/api/v1/jobs/{job_id}/steps","hasBody":false}],"isRead":true,"rowsField":"steps","fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
     {"name":"cursor","kind":"text","help":["Shows only the records that have changed since the response that had this cursor.","By default you get all records."]},
+  ]},
+  previewRetry: {"routes":[{"verb":"GET","path":"/api/v1/jobs/{job_id}/retry-preview","hasBody":false}],"isRead":true,"rowsField":"repeated_steps","fields":[
+    {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
+    {"name":"from_step","kind":"text","help":["Previews a retry from this step."]},
+    {"name":"from_start","kind":"bool","help":["Previews a retry from the beginning."]},
+    {"name":"keep_steps","kind":"bool","help":["Previews a retry that keeps the records of all other steps."]},
   ]},
   signalJob: {"routes":[{"verb":"POST","path":"/api/v1/signals","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","help":["The ID of the job."]},

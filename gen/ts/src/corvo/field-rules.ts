@@ -683,6 +683,11 @@ export const ListStepsRequestRules = /*@__PURE__*/ (() => ({
   cursor: { ...noRules, maxLength: 128 },
 }))();
 
+export const PreviewRetryRequestRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, required: true },
+  fromStep: { ...noRules, maxLength: 255 },
+}))();
+
 export const SignalJobRequestRules = /*@__PURE__*/ (() => ({
   queue: { ...noRules, maxLength: 255 },
   uniqueKey: { ...noRules, maxLength: 255 },

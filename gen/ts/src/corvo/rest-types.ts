@@ -133,6 +133,7 @@ export interface Responses {
   getDemand: GetDemandResponse;
   writeSteps: WriteStepsResponse;
   listSteps: ListStepsResponse;
+  previewRetry: PreviewRetryResponse;
   signalJob: SignalJobResponse;
   setRetention: SetRetentionResponse;
   removeRetention: RemoveRetentionResponse;
@@ -1064,7 +1065,13 @@ export interface ListStepsResponse {
   has_more?: boolean;
   restarted?: boolean;
   unread_signals?: UnreadSignal[];
+  generations?: Record<string, number>;
   log_index?: number;
+}
+
+export interface PreviewRetryResponse {
+  repeated_steps: PreviewedStep[];
+  kept_steps: PreviewedStep[];
 }
 
 export interface SignalJobResponse {
@@ -1663,12 +1670,20 @@ export interface StepRecord {
   reserved_usd?: number;
   cost_estimated?: boolean;
   hold_id?: string;
+  handled_version?: number;
 }
 
 export interface UnreadSignal {
   name: string;
   value?: unknown;
   sent_at?: string;
+}
+
+export interface PreviewedStep {
+  name: string;
+  kind: string;
+  state: string;
+  new_key?: boolean;
 }
 
 export interface Subscription {

@@ -57,6 +57,8 @@ export function factsIn(d: JobDocumentReader) {
     approvedStep: copy(d.approvedStepStart, d.approvedStepEnd),
     approvedNanos: d.approvedNanos,
     approvals: d.approvals,
+    coveredByApproval: d.coveredByApproval,
+    failedFence: d.failedFence,
     lineage: copy(d.lineageStart, d.lineageEnd),
     exceededLimits: copy(d.exceededLimitsStart, d.exceededLimitsEnd),
     parentStep: copy(d.parentStepStart, d.parentStepEnd),

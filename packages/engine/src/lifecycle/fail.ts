@@ -5,9 +5,17 @@ import { putText, putUint32 } from "@corvo/gen/corvo/fast/runtime.js";
 import { EnqueueRequestReader, FailRequestReader, FailResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { durationMs, limits, type Refusal, rangeIs, refuse, rejectAsInvalid } from "@corvo/protocol";
 import { type Command, staleLookup } from "../core/command.js";
-import { changeDocument, type DocumentEdit, edit, readDocument, shortenFailure } from "../core/document.js";
+import {
+  changeDocument,
+  type DocumentEdit,
+  edit,
+  readDocument,
+  shortenFailure,
+  updateFacts,
+} from "../core/document.js";
 import { always, type JobRef } from "../core/hooks.js";
 import { assign, enter, leave } from "../core/lists.js";
+import { hasRecordsFlag } from "../core/owned-records.js";
 import { findJob, notFound } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { cutText, putTimestampField, textOf } from "../core/tables/bytes.js";
@@ -45,6 +53,8 @@ export function fail(s: State, c: Command): Refusal | undefined {
   if (isStaleLease(s, row, r)) return staleFence(s, id, r);
   const refusal = applyReports(s, row, r);
   if (refusal !== undefined) return refusal;
+  // A retry of a job with steps needs to know whether its handler gave up or was interrupted.
+  if (jobs.hasFlag(row, hasRecordsFlag)) updateFacts(s, row, { failedFence: jobs.fence(row) });
 
   const change = edit.clear(c.buf);
   change.errorStart = r.errorStart;

@@ -141,6 +141,9 @@ export function removeHold(s: State, row: number, hold: Hold, decision?: Decisio
   const others = holdsOf(s, row).filter(({ id }) => id !== hold.id);
   saveHolds(s, row, others);
   countForAncestors(s, row, hold, -1);
+  // The consent to a repetition covers that retry. Whatever made it necessary makes it necessary the next time.
+  const isReleased = (decision === "approved" || decision === "revised") && hold.kind !== HoldKind.REPETITION;
+  if (isReleased && rulesOf(s, hold).needsDecision) updateFacts(s, row, { coveredByApproval: 1 });
   rulesOf(s, hold).ended?.(s, row, hold, decision);
 }
 

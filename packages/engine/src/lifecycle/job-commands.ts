@@ -135,10 +135,17 @@ function retry(s: State, c: Command): Refusal | undefined {
 
 const retryRequest = new RetryJobRequestReader();
 
+/** Which steps a retry repeats. See `RetryJobRequest`. */
+export interface RetryOptions {
+  readonly fromStep: string;
+  readonly fromStart: boolean;
+  readonly keepSteps: boolean;
+}
+
 /** Returns which steps a retry asks to repeat. Other commands have the defaults. */
-export function retryOptions(c: Command): { fromStep: string; fromStart: boolean } {
+export function retryOptions(c: Command): RetryOptions {
   const r = retryRequest.read(c.buf, c.start, c.verb === Verb.RETRY ? c.end : c.start);
-  return { fromStep: textOf(c.buf, r.fromStepStart, r.fromStepEnd), fromStart: r.fromStart };
+  return { fromStep: textOf(c.buf, r.fromStepStart, r.fromStepEnd), fromStart: r.fromStart, keepSteps: r.keepSteps };
 }
 
 /** Runs a dead job once more. Its attempts are not reset, so it is dead again after its next failure. */

@@ -5,6 +5,7 @@ export { validateEnqueue, validateEnqueueBatch, validateEnqueueWebhook } from ".
 export { FieldLimits } from "./field-limits.js";
 export * from "./frame.js";
 export * from "./heartbeat.js";
+export { retryViolation } from "./message-rules.js";
 export { convertedRefusal, hasRawRelations, relationsInSteps } from "./relations-in-steps.js";
 export { parseHttpUrl, urlViolation } from "./urls.js";
 export { defaultOptions, type ValidationOptions, type ValidRequest } from "./validate-request.js";

@@ -53,10 +53,15 @@ function rule<Desc extends DescMessage>(schema: Desc, check: Rule<MessageShape<D
   return [schema, check as Rule<Message>];
 }
 
+/** Checks the options that `RetryJob` and `PreviewRetry` share. */
+export function retryViolation(options: { fromStep: string; fromStart: boolean; keepSteps: boolean }) {
+  if (!options.fromStart) return undefined;
+  if (options.fromStep !== "") return conflict("from_step", "from_start");
+  return options.keepSteps ? conflict("keep_steps", "from_start") : undefined;
+}
+
 const messageRules = new Map([
-  rule(RetryJobRequestSchema, ({ fromStep, fromStart }) =>
-    fromStep !== "" && fromStart ? conflict("from_step", "from_start") : undefined,
-  ),
+  rule(RetryJobRequestSchema, retryViolation),
   rule(SignalJobRequestSchema, ({ jobId, queue, uniqueKey }) => {
     if (jobId !== "") return queue + uniqueKey === "" ? undefined : conflict(queue ? "queue" : "unique_key", "job_id");
     if (queue !== "" && uniqueKey !== "") return undefined;

@@ -73,11 +73,11 @@ function ofStep(name: string, found: Violation): Violation {
 
 function writeViolation(r: readers.StepWriteReader, options: ValidationOptions): Violation | undefined {
   const { buf } = r;
-  if (+r.hasRun + +r.hasWait + +r.hasCall + +r.hasSettle + Math.sign(r.reserveUsd) !== 1)
+  if (+r.hasRun + +r.hasWait + +r.hasCall + +r.hasSettle + +r.handled + Math.sign(r.reserveUsd) !== 1)
     return aboutField(
       "INVALID_VALUE",
       "",
-      'must have exactly one of "run", "wait", "call", "reserve_usd" and "settle".',
+      'must have exactly one of "run", "wait", "call", "reserve_usd", "settle" and "handled".',
     );
   if (r.hasRun) {
     const o = outcome.read(buf, r.runStart, r.runEnd);

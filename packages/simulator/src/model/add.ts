@@ -127,6 +127,8 @@ export function addJob(state: State, given: NewJob, of?: JobOrigin): { jobId: st
     uses: [],
     steps: [],
     stepsVersion: 0,
+    generations: {},
+    keptDeadlines: new Map(),
     signals: [],
     output: [],
     outputSent: 0,

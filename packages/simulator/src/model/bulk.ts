@@ -2,6 +2,7 @@
 
 import type { BulkCommand, BulkTaskRecord, BulkWord, Command, CommandOf, Outcome } from "./command.js";
 import type { State } from "./state.js";
+import { needsFromStep } from "./steps.js";
 
 type Run = (single: Command) => Outcome;
 
@@ -41,7 +42,10 @@ export function bulk(state: State, command: BulkCommand, run: Run): Outcome {
 function doOne(state: State, action: Parameters<typeof single>[0], jobId: string, run: Run): BulkWord {
   const job = state.jobs.get(jobId);
   if (action.action === "retry" && (job?.state === "active" || job?.state === "held")) return "wrong_state";
-  return wordOf(run(single(action, jobId)), state.jobs.has(jobId));
+  const mayRestart = action.action === "retry" || (action.action === "requeue" && job?.state === "dead");
+  const needsChoice = mayRestart && job !== undefined && needsFromStep(job);
+  const word = wordOf(run(single(action, jobId)), state.jobs.has(jobId));
+  return word === "wrong_state" && needsChoice ? "needs_from_step" : word;
 }
 
 export function single(
@@ -166,7 +170,14 @@ export function bulkTaskRecord(task: BulkTask): BulkTaskRecord {
       total: all.length,
     },
     ...{ processed: all.length - count("waiting"), affected: count("done"), notFound: count("not_found") },
-    ...{ wrongState: count("wrong_state"), refused: count("refused"), createdMs, stepMs, endedMs },
+    ...{
+      wrongState: count("wrong_state"),
+      needsFromStep: count("needs_from_step"),
+      refused: count("refused"),
+      createdMs,
+      stepMs,
+      endedMs,
+    },
     items: ids.map((jobId, i) => ({ jobId, outcome: all[i] })),
   };
 }

@@ -152,6 +152,7 @@ export interface StepWrite {
   call?: { job: NewJob; detached: boolean };
   reserveUsd?: number;
   settle?: UsageReport;
+  handled?: boolean;
 }
 
 export interface StepUpdate {
@@ -212,7 +213,7 @@ export interface BulkCommand {
   of?: { serial: number; block: number; places: number[] };
 }
 /** The outcome for one job of a bulk operation. */
-export type BulkWord = "done" | "not_found" | "wrong_state" | "refused" | "again";
+export type BulkWord = "done" | "not_found" | "wrong_state" | "needs_from_step" | "refused" | "again";
 
 /** The commands whose shape differs from their request, mostly so that programs and tests can omit fields. */
 type HandWrittenCommand =
@@ -261,7 +262,15 @@ type HandWrittenCommand =
     }
   | { verb: "heartbeat"; jobs: Record<string, HeartbeatUpdate> }
   | ({ verb: "lifecycle"; correlation: number; fetchCount: number; acks: AckItem[]; enqueues: NewJob[] } & FetchFrom)
-  | { verb: JobVerb; jobId: string; holdId?: string; note?: string; fromStep?: string; fromStart?: boolean }
+  | {
+      verb: JobVerb;
+      jobId: string;
+      holdId?: string;
+      note?: string;
+      fromStep?: string;
+      fromStart?: boolean;
+      keepSteps?: boolean;
+    }
   | { verb: "appendOutput"; chunks: OutputChunk[] }
   | { verb: "writeSteps"; updates: StepUpdate[] }
   | { verb: "signal"; jobId: string; queue?: string; uniqueKey?: string; name: string; value: string }

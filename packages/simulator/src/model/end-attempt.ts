@@ -95,10 +95,12 @@ export function acknowledge(state: State, item: AckItem, keepAbsentResult: boole
     job.completedMs = state.nowMs;
     state.ended(job, "succeeded", { result, sentResult: item.result, exit: stepWord === "exit" });
   }
-  if (word === "continue" && job.steps.length > 0) {
+  if (word === "continue" && job.steps.length + job.keptDeadlines.size + Object.keys(job.generations).length > 0) {
     closeSteps(state, job);
     job.steps = [];
     job.stepsVersion = 0;
+    job.generations = {};
+    job.keptDeadlines.clear();
     job.iteration = iteration + 1;
   }
   return {

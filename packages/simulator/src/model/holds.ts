@@ -5,7 +5,7 @@ import type { CommandOf, Outcome } from "./command.js";
 import { withAncestors } from "./inheritance.js";
 import { joinLimits, unknownLimit } from "./limits.js";
 import type { Handlers, Job, State } from "./state.js";
-import { findStep, finishStep, isLate, isOpenQuestion, reviseSteps, rewindSteps, type Step } from "./steps.js";
+import { findStep, finishStep, follows, isLate, isOpenQuestion, reviseSteps, rewindSteps, type Step } from "./steps.js";
 import { ended } from "./workflows.js";
 
 export interface Hold {
@@ -92,8 +92,11 @@ export function holdRepetition(state: State, job: Job, before: Pick<Job, "state"
     job.steps.some((step) => step.approved || (step.kind === "call" && job.hasApprovedDescendant));
   const repeats =
     before.state === "completed" || removed.some((step) => step.kind === "call" || step.state === "completed");
-  if (!holdForLiveChild(state, job, removed) && isApproved && repeats)
+  if (holdForLiveChild(state, job, removed)) return;
+  if (isApproved && repeats)
     hold(state, job, { kind: "repetition", reason: "the job may repeat work without asking for approval again" });
+  else if (job.isCoveredByApproval && removed.some((step) => step.kind !== "wait" && step.state === "completed"))
+    hold(state, job, { kind: "repetition", reason: "the job would repeat approved work with new keys" });
 }
 
 /** Holds a job if one of these steps has been removed although its child is unfinished, and reports whether it did. */
@@ -134,6 +137,7 @@ function decide(state: State, command: CommandOf<"approve" | "reject" | "revise"
     const refusal =
       command.verb === "revise" ? revise(state, job, decided, command) : approve(state, job, decided, holdId);
     if (refusal) return refusal;
+    job.isCoveredByApproval ||= needsDecision(decided) && decided.kind !== "repetition";
   }
   return { kind: "done", status: job.state };
 }
@@ -194,7 +198,7 @@ function revise(state: State, job: Job, decided: Hold, command: CommandOf<"revis
   if ((payload || checkpoint) && job.steps.length > 0 && !(fromStep || command.fromStart || command.keepSteps))
     return { kind: "refused", code: "invalid_argument", reason: "REQUIRED" };
   const from = findStep(job, fromStep ?? "");
-  const kept = job.steps.filter((step) => step !== from && step.afterVersion < (from?.finishedVersion || Infinity));
+  const kept = job.steps.filter((step) => step !== from && !(from && follows(step, from)));
   const usesOldInput = kept.some(
     (step) => step.kind === "call" && (step.state === "open" || job.hasApprovedDescendant),
   );

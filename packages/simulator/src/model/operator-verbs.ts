@@ -10,7 +10,7 @@ import { freed } from "./schedules.js";
 import { joinSequence, leaveSequence } from "./sequences.js";
 import type { Handlers } from "./state.js";
 import { type Job, priorityOf, type State } from "./state.js";
-import { findStep, rewindSteps } from "./steps.js";
+import { findStep, needsFromStep, rewindSteps } from "./steps.js";
 import { ended, revived } from "./workflows.js";
 
 export const operatorCommands: Handlers = {
@@ -69,6 +69,8 @@ function jobVerb(state: State, command: CommandOf<PlainVerb>): Outcome {
   const unknown = joinsLimits && unknownLimit(state, job);
   if (unknown) return unknown;
   if (fromStep && !findStep(job, fromStep)) return { kind: "refused", code: "not_found", reason: "NOT_FOUND" };
+  if (joinsLimits && !fromStep && !fromStart && !command.keepSteps && needsFromStep(job))
+    return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
   if (joinsLimits) joinLimits(state, job);
   const before = joinsLimits && { state: job.state, steps: job.steps };
   if (before) rewindSteps(job, command);

@@ -37,6 +37,7 @@ export interface StepRecord extends Omit<ApiStep, Unpredicted | "usage" | "reser
 /** A job's steps in the order of their creation, and its unread signals. */
 export interface StepsRecord {
   steps: StepRecord[];
+  generations: Record<string, number>;
   unreadSignals: { name: string; value: string }[];
 }
 
@@ -202,6 +203,7 @@ export interface BulkTaskRecord {
   affected: number;
   notFound: number;
   wrongState: number;
+  needsFromStep: number;
   refused: number;
   createdMs: number;
   stepMs: number;

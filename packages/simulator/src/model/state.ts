@@ -165,6 +165,14 @@ export interface Job {
   /** The job's steps, in the order of their creation. */
   steps: Step[];
   stepsVersion: number;
+  /** How often each completed function was made to run again, by the name of its step. */
+  generations: Record<string, number>;
+  /** The deadlines of the waits that were cancelled with the job, and have not started again. */
+  keptDeadlines: Map<string, number>;
+  /** The fencing token of the latest lease that the worker ended by reporting an error. */
+  failedFence?: number;
+  /** Whether a person has released the job from a hold, or had approved something for its parent. */
+  isCoveredByApproval?: boolean;
   /** Whether the job has had a step, or was enqueued by one, since it was added or retried. */
   inStartedWorkflow?: boolean;
   /** Whether the job has ever had a step or a signal. */

@@ -36,6 +36,8 @@ function updateError(state: State, job: Job, { fence, steps, suspend }: StepUpda
   // Only the worker can finish an open `run` step, so nothing may wait for it.
   const awaitable = new Set(job.steps.filter((step) => step.kind !== "run" || !isOpen(step)).map(({ name }) => name));
   for (const write of steps) {
+    if (write.handled && findStep(job, write.name)?.state !== "failed") return "STEP_CHANGED";
+    if (write.handled) continue;
     const recorded = write.wait && findStep(job, write.name);
     if (recorded && recorded.question !== (write.wait!.question ?? "")) return "STEP_CHANGED";
     if ((kinds.get(write.name) ?? kindOf(write)) !== kindOf(write)) return "STEP_CHANGED";
@@ -69,7 +71,8 @@ function update(state: State, given: StepUpdate): StepUpdateOutcome {
   const spending: Spending = {};
   for (const write of given.steps) {
     const known = findStep(job, write.name);
-    if (kindOf(write) === "run") writeRun(state, job, write, spending);
+    if (write.handled) known!.handledVersion ||= known!.version = ++job.stepsVersion;
+    else if (kindOf(write) === "run") writeRun(state, job, write, spending);
     else if (!known && write.wait) startWait(state, job, write);
     else if (!known) startCall(state, job, write);
   }
@@ -108,6 +111,7 @@ function addStep(state: State, job: Job, write: StepWrite): Step {
     errorReason: "",
     afterVersion: Math.min(write.afterVersion, job.stepsVersion),
     finishedVersion: 0,
+    handledVersion: 0,
     version: 0,
     signals: write.wait?.signals ?? [],
     steps: write.wait?.steps ?? [],
@@ -167,7 +171,9 @@ function reserveFor(state: State, job: Job, write: StepWrite, spending: Spending
 /** A wait finishes at once if one of its steps has finished, if one of its signals is unread, or if it has no time. */
 function startWait(state: State, job: Job, write: StepWrite): void {
   const step = addStep(state, job, write);
-  step.deadlineMs = write.wait!.deadlineMs ?? state.nowMs + (write.wait!.timeoutMs ?? waitMsMax);
+  const { deadlineMs, timeoutMs = waitMsMax } = write.wait!;
+  step.deadlineMs = job.keptDeadlines.get(step.name) ?? deadlineMs ?? state.nowMs + timeoutMs;
+  job.keptDeadlines.delete(step.name);
   changeStep(state, job, step);
   const [first] = job.steps
     .filter((other) => step.steps.includes(other.name) && !isOpen(other))
@@ -183,6 +189,8 @@ function startWait(state: State, job: Job, write: StepWrite): void {
 function startCall(state: State, job: Job, write: StepWrite): void {
   const childJobId = addChild(state, job, write.call!.job).jobId;
   state.jobs.get(childJobId)!.inStartedWorkflow = true;
+  state.jobs.get(childJobId)!.isCoveredByApproval =
+    job.isCoveredByApproval || job.wasApproved || job.hasApprovedDescendant;
   changeStep(state, job, addStep(state, job, write), { childJobId });
 }
 

@@ -120,19 +120,41 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
   });
 }
 
+export function follows(later: Step, earlier: Step): boolean {
+  const version = earlier.state === "completed" ? earlier.finishedVersion : earlier.handledVersion;
+  return version > 0 && version <= later.afterVersion;
+}
+
+/** Reports whether a step started after the job had handled all the failures that it ever handled. */
+const followsAllHandled = (job: Job, step: Step): boolean =>
+  job.steps.every((other) => other.handledVersion === 0 || follows(step, other));
+
+/** Reports whether a finished job has completed or compensated, so that a plain retry is rejected. */
+export function needsFromStep(job: Job): boolean {
+  if (job.state === "completed") return job.steps.length > 0;
+  if (job.state !== "dead" || job.failedFence !== job.fence) return false;
+  const later = job.steps.filter((step) => followsAllHandled(job, step));
+  const hasHandled = job.steps.some((step) => step.handledVersion > 0);
+  return hasHandled && later.length > 0 && later.every((step) => step.state === "completed");
+}
+
 /** Removes the steps that a retry of a finished job runs again. The signals that they had taken become unread. */
-export function rewindSteps(job: Job, { fromStep = "", fromStart = false }): void {
-  const follows = (later: Step, earlier: Step): boolean => earlier.finishedVersion <= later.afterVersion;
+export function rewindSteps(job: Job, { fromStep = "", fromStart = false, keepSteps = false }): void {
   const from = findStep(job, fromStep);
-  const isRemoved = (step: Step): boolean => {
+  const isRepeated = (step: Step): boolean => {
     // A race is decided again if its winner runs again.
-    if (step.trigger === "step" && isRemoved(findStep(job, step.triggerName)!)) return true;
-    if (step.state === "cancelled") return true;
-    if (from) return step === from || follows(step, from);
-    if (fromStart || job.state === "completed") return true;
-    return step.state === "failed" && !job.steps.some((other) => follows(other, step));
+    if (fromStart || (step.trigger === "step" && isRepeated(findStep(job, step.triggerName)!))) return true;
+    if (from) return step === from || (!keepSteps && follows(step, from));
+    return step.state === "failed" && followsAllHandled(job, step);
   };
-  removeSteps(job, inOrderOfChange(job.steps).filter(isRemoved));
+  if (from || fromStart) job.keptDeadlines.clear();
+  const cancelled = job.steps.filter((step) => step.state === "cancelled" && !isRepeated(step));
+  for (const { kind, name, question, deadlineMs } of cancelled)
+    if (kind === "wait" && !question) job.keptDeadlines.set(name, deadlineMs!);
+  removeSteps(
+    job,
+    inOrderOfChange(job.steps).filter((step) => isRepeated(step) || cancelled.includes(step)),
+  );
 }
 
 /** Removes the steps that a reviewer has chosen, all questions if the job gets new input, and what waits for either. */
@@ -146,8 +168,9 @@ export function reviseSteps(
     const needed = isOpen(step) ? step.steps : step.trigger === "step" ? [step.triggerName] : [];
     if (fromStart || needed.some((name) => isRemoved(findStep(job, name)!))) return true;
     if (step.question && (payload || checkpoint)) return true;
-    return step === from || step.afterVersion >= (from?.finishedVersion || Infinity);
+    return step === from || (from !== undefined && follows(step, from));
   };
+  if (from || fromStart) job.keptDeadlines.clear();
   const removed = inOrderOfChange(job.steps).filter(isRemoved);
   if (removed.length === 0) return;
   closeSteps(state, job, removed, Boolean(payload || checkpoint));
@@ -158,14 +181,20 @@ export function reviseSteps(
 function removeSteps(job: Job, removed: Step[]): void {
   job.steps = job.steps.filter((step) => !removed.includes(step));
   job.stepsVersion = Math.max(0, ...job.steps.map(({ version }) => version));
+  for (const { name, kind, state } of removed)
+    if (kind === "run" && state === "completed") {
+      job.generations[name] = (job.generations[name] ?? 0) + 1;
+      job.keptDeadlines.delete(name);
+    }
   const waits = removed.filter(({ trigger }) => trigger === "signal");
   job.signals.unshift(
     ...waits.map((wait) => ({ name: wait.triggerName, value: wait.result, sentMs: wait.finishedAtMs! })),
   );
 }
 
-export function stepsRecord({ steps, signals }: Job): StepsRecord {
+export function stepsRecord({ steps, signals, generations }: Job): StepsRecord {
   return {
+    generations,
     steps: steps.map(({ made: _made, version: _version, settledFence: _settledFence, ...record }) => record),
     unreadSignals: signals.map(({ name, value }) => ({ name, value })),
   };

@@ -136,6 +136,7 @@ function fail(state: State, command: CommandOf<"fail">): Outcome {
   const stray = strayReport(job, command.limits);
   if (stray) return stray;
   applyReports(state, job, command.limits);
+  job.failedFence = job.fence;
   const remaining = failAttempt(state, job, command.error, command.backtrace, command);
   return remaining === 0
     ? { kind: "failed", status: job.state as "dead" | "held", attemptsRemaining: 0 }

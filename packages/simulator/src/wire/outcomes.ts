@@ -26,7 +26,7 @@ export function decodeOutcome(verb: Verb, bytes: Uint8Array): Outcome {
   return { kind: "done", status: status as string, ...(Object.keys(fields).length > 0 && { fields }) };
 }
 
-const bulkOutcomes = ["done", "not_found", "wrong_state", "refused", "again"] as const;
+const bulkOutcomes = ["done", "not_found", "wrong_state", "refused", "again", "needs_from_step"] as const;
 
 const converters: { [V in Verb]?: (response: ResponseOf<V>) => Outcome } = {
   enqueue: enqueued,

@@ -28,6 +28,8 @@ from .types_gen import (
     LimitKeyState,
     Overlap,
     CatchUp,
+    StepKind,
+    StepState,
     Backoff,
     EventType,
     CancelStatus,
@@ -105,6 +107,8 @@ from .types_gen import (
     QueueGroups,
     GroupInfo,
     Demand,
+    PreviewRetryResult,
+    PreviewedStep,
     WebhookInfo,
     SavedWebhook,
     WebhookDelivery,
@@ -186,6 +190,8 @@ from .types_gen import (
     decode_queue_groups,
     decode_group_info,
     decode_demand,
+    decode_preview_retry_result,
+    decode_previewed_step,
     decode_webhook_info,
     decode_saved_webhook,
     decode_webhook_delivery,
@@ -734,8 +740,8 @@ class SearchBase(Calls):
 
         Args:
             task_id: The ID of the background task.
-            outcome: Returns only jobs with this outcome: `done`, `not_found`, `wrong_state`, `refused` or
-                `waiting`. By default you get all jobs.
+            outcome: Returns only jobs with this outcome: `done`, `not_found`, `wrong_state`,
+                `needs_from_step`, `refused` or `waiting`. By default you get all jobs.
         """
         request = bulk_pb2.ListBulkItemsRequest(
             id=task_id,
@@ -1520,20 +1526,25 @@ class ClientBase(Calls):
         result: ServerInfo = decode_server_info(response)
         return result
 
-    async def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, request_id: str | None = None) -> None:
+    async def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, request_id: str | None = None) -> None:
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
         back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The
         request fails with `WRONG_STATE` if the job is pending or has a hold other than a question, and with
         `ALREADY_EXISTS` if another job now holds its unique key. A job that was rejected, or that finished while
-        it or a child job was waiting for a decision, is held again.
+        it or a child job was waiting for a decision, is held again. If the job has steps, `preview_retry` tells
+        you which of them will run again.
 
         Args:
             job_id: The ID of the job.
             from_step: Runs a finished job again from this step, by removing the step's record and the
-                records of all steps that followed it. By default, a dead or cancelled job continues after its
-                completed steps.
-            from_start: Runs a finished job again from the beginning, by removing all of its steps. This is
-                the default for a completed job.
+                records of all steps that followed it. The completed steps among them get new idempotency keys.
+                By default, a job continues after its completed steps, and a job with steps that has completed or
+                compensated for a failure is rejected with `WRONG_STATE`.
+            from_start: Runs a finished job again from the beginning, by removing all of its steps. The
+                completed steps get new idempotency keys.
+            keep_steps: Keeps the records of all steps that you do not name. With `from_step`, only that step
+                runs again, and not those that followed it. Without it, the job continues after its recorded
+                steps even if it has completed or compensated.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -1541,6 +1552,7 @@ class ClientBase(Calls):
             job_id=job_id,
             from_step=None if from_step is None else convert.not_empty("from_step", from_step),
             from_start=from_start,
+            keep_steps=keep_steps,
         )
         await self._change(request, job_pb2.RetryJobResponse, request_id)
 
@@ -2082,6 +2094,27 @@ class ClientBase(Calls):
         result: Demand = decode_demand(response)
         return result
 
+    async def preview_retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None) -> PreviewRetryResult:
+        """Lists the steps that `retry` would run again with the same options, and those that it would keep. It
+        changes nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that
+        has not finished, the response is empty.
+
+        Args:
+            job_id: The ID of the job.
+            from_step: Previews a retry from this step.
+            from_start: Previews a retry from the beginning.
+            keep_steps: Previews a retry that keeps the records of all other steps.
+        """
+        request = step_pb2.PreviewRetryRequest(
+            job_id=job_id,
+            from_step=from_step,
+            from_start=from_start,
+            keep_steps=keep_steps,
+        )
+        response = await self._connection.call(request, step_pb2.PreviewRetryResponse)
+        result: PreviewRetryResult = decode_preview_retry_result(response)
+        return result
+
     async def set_retention(self, queue: str, *, completed: Duration | None = None, dead: Duration | None = None, cancelled: Duration | None = None, max_bytes: int | None = None, request_id: str | None = None) -> None:
         """Sets how long a queue keeps its finished jobs, and how much disk space they may use. Settings that you
         omit stay as they are. The change also applies to jobs that have already finished, so a shorter retention
@@ -2542,8 +2575,8 @@ class SyncSearchBase(SyncCalls):
 
         Args:
             task_id: The ID of the background task.
-            outcome: Returns only jobs with this outcome: `done`, `not_found`, `wrong_state`, `refused` or
-                `waiting`. By default you get all jobs.
+            outcome: Returns only jobs with this outcome: `done`, `not_found`, `wrong_state`,
+                `needs_from_step`, `refused` or `waiting`. By default you get all jobs.
         """
         return iterate(self._calls.task_items(task_id, outcome=outcome))
 
@@ -3093,24 +3126,29 @@ class SyncClientBase(SyncCalls):
         """Returns the server's version and limits. You do not need credentials to call this method."""
         return run(self._calls.server_info())
 
-    def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, request_id: str | None = None) -> None:
+    def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, request_id: str | None = None) -> None:
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
         back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The
         request fails with `WRONG_STATE` if the job is pending or has a hold other than a question, and with
         `ALREADY_EXISTS` if another job now holds its unique key. A job that was rejected, or that finished while
-        it or a child job was waiting for a decision, is held again.
+        it or a child job was waiting for a decision, is held again. If the job has steps, `preview_retry` tells
+        you which of them will run again.
 
         Args:
             job_id: The ID of the job.
             from_step: Runs a finished job again from this step, by removing the step's record and the
-                records of all steps that followed it. By default, a dead or cancelled job continues after its
-                completed steps.
-            from_start: Runs a finished job again from the beginning, by removing all of its steps. This is
-                the default for a completed job.
+                records of all steps that followed it. The completed steps among them get new idempotency keys.
+                By default, a job continues after its completed steps, and a job with steps that has completed or
+                compensated for a failure is rejected with `WRONG_STATE`.
+            from_start: Runs a finished job again from the beginning, by removing all of its steps. The
+                completed steps get new idempotency keys.
+            keep_steps: Keeps the records of all steps that you do not name. With `from_step`, only that step
+                runs again, and not those that followed it. Without it, the job continues after its recorded
+                steps even if it has completed or compensated.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
-        return run(self._calls.retry(job_id, from_step=from_step, from_start=from_start, request_id=request_id))
+        return run(self._calls.retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps, request_id=request_id))
 
     def cancel(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> CancelStatus:
         """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
@@ -3505,6 +3543,19 @@ class SyncClientBase(SyncCalls):
                 1,000.
         """
         return run(self._calls.demand(queues, max=max))
+
+    def preview_retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None) -> PreviewRetryResult:
+        """Lists the steps that `retry` would run again with the same options, and those that it would keep. It
+        changes nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that
+        has not finished, the response is empty.
+
+        Args:
+            job_id: The ID of the job.
+            from_step: Previews a retry from this step.
+            from_start: Previews a retry from the beginning.
+            keep_steps: Previews a retry that keeps the records of all other steps.
+        """
+        return run(self._calls.preview_retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps))
 
     def set_retention(self, queue: str, *, completed: Duration | None = None, dead: Duration | None = None, cancelled: Duration | None = None, max_bytes: int | None = None, request_id: str | None = None) -> None:
         """Sets how long a queue keeps its finished jobs, and how much disk space they may use. Settings that you

@@ -27,6 +27,8 @@ __all__ = [
     "LimitKeyState",
     "Overlap",
     "CatchUp",
+    "StepKind",
+    "StepState",
     "Backoff",
     "EventType",
     "CancelStatus",
@@ -104,6 +106,8 @@ __all__ = [
     "QueueGroups",
     "GroupInfo",
     "Demand",
+    "PreviewRetryResult",
+    "PreviewedStep",
     "WebhookInfo",
     "SavedWebhook",
     "WebhookDelivery",
@@ -135,6 +139,10 @@ CatchUp = Literal["last", "none", "all"]
 """What a schedule does about runs that it missed while the server was down. A run counts as missed if it is more
 than a minute late, not counting jitter.
 """
+StepKind = Literal["run", "wait", "call"]
+"""What a step does."""
+StepState = Literal["open", "completed", "failed", "cancelled"]
+"""The state of a step."""
 Backoff = Literal["exponential", "linear", "fixed", "none", "full_jitter", "equal_jitter"]
 """How the delay between attempts grows: `exponential`, `linear`, `fixed` or `none`. To keep jobs that failed
 together from retrying together, use `full_jitter` (a random delay up to the exponential delay) or `equal_jitter`
@@ -1741,7 +1749,9 @@ class BulkItemOutcome:
     Attributes:
         job_id: The ID of the job.
         outcome: `done` if the job was changed, or `waiting` if the task has not reached it yet. A job that
-            was skipped has `not_found`, `wrong_state` or `refused`.
+            was skipped has `not_found`, `wrong_state`, `needs_from_step` or `refused`. `needs_from_step` means
+            that the job has steps and has completed or compensated, so you must retry it by itself with
+            `from_step` or `from_start`.
     """
 
     job_id: str
@@ -3138,6 +3148,53 @@ def decode_demand(message: scheduling_pb2.GetDemandResponse) -> Demand:
         active=message.active,
         runnable=message.runnable,
         demand=message.demand,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class PreviewRetryResult:
+    """The result of `preview_retry`. Both lists are in the order in which the steps were created.
+
+    Attributes:
+        repeated_steps: The steps that run again or continue when the handler reaches them.
+        kept_steps: The steps that return their recorded result or error.
+    """
+
+    repeated_steps: list[PreviewedStep]
+    kept_steps: list[PreviewedStep]
+
+
+def decode_preview_retry_result(message: step_pb2.PreviewRetryResponse) -> PreviewRetryResult:
+    return PreviewRetryResult(
+        repeated_steps=[decode_previewed_step(item) for item in message.repeated_steps],
+        kept_steps=[decode_previewed_step(item) for item in message.kept_steps],
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class PreviewedStep:
+    """What a retry does with one step.
+
+    Attributes:
+        name: The step's name.
+        kind: What the step does.
+        state: The step's state before the retry.
+        new_key: True if the step's function gets a new idempotency key, so that other services perform its
+            action a second time.
+    """
+
+    name: str
+    kind: StepKind
+    state: StepState
+    new_key: bool
+
+
+def decode_previewed_step(message: step_pb2.PreviewedStep) -> PreviewedStep:
+    return PreviewedStep(
+        name=message.name,
+        kind=convert.enum_word(step_pb2.StepKind, "STEP_KIND_", message.kind),
+        state=convert.enum_word(step_pb2.StepState, "STEP_STATE_", message.state),
+        new_key=message.new_key,
     )
 
 

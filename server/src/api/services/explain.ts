@@ -2,7 +2,7 @@
 
 import { type Explanation, jobStateNames, type Reason, ReasonCode } from "@corvo/engine";
 import { type ExplainReason, ExplainReasonSchema, type ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
-import { parseJobId, toMessage } from "@corvo/protocol";
+import { isRefusal, parseJobId, toMessage } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { readsOf } from "../../rpc/context.js";
 import { findJob, jobNotFound } from "../../rpc/find-job.js";
@@ -10,6 +10,7 @@ import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
 import { timestamp } from "../../util/messages.js";
 import type { ServiceDeps } from "./deps.js";
+import { previewRetry } from "./step.js";
 
 export const explainService = (deps: ServiceDeps): Handlers<typeof ExplainService> => ({
   async explainJob({ jobId }, context) {
@@ -49,6 +50,15 @@ async function nameMissingDependency(deps: ServiceDeps, call: Call, { id, reason
     reason.remedy = `corvo cancel ${id}`;
     return;
   }
+  if (reason.jobIds?.length) await recommendRetry(deps, call, reason.jobIds[0], reason);
+}
+
+/** Only a person can decide whether recorded steps may happen again, so such a job's remedy is to look at them. */
+async function recommendRetry(deps: ServiceDeps, call: Call, jobId: string, reason: Reason): Promise<void> {
+  const preview = await previewRetry(deps, call, jobId);
+  const isRejected = preview !== undefined && isRefusal(preview);
+  if (isRejected) reason.message += ` A plain retry is not possible. ${preview.message}`;
+  reason.remedy = `corvo ${isRejected ? "steps" : "retry"} ${jobId}`;
 }
 
 /** Returns the main reason why a job is not running, or undefined if the job is not live. */
@@ -76,8 +86,8 @@ async function explainFinished(deps: ServiceDeps, call: Call, jobId: string): Pr
     name: state,
     atMs,
     detail: detail.slice(0, 1024),
-    remedy: `corvo retry ${jobId}`,
   };
+  await recommendRetry(deps, call, jobId, reason);
   return {
     id: jobId,
     queue: job.queue,

@@ -1,6 +1,7 @@
-// Lists the steps of unfinished and finished jobs, and sends signals. `WriteSteps` is in `../native`.
-import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
-import { commandRule, isRefusal, Verb } from "@corvo/protocol";
+// Lists the steps of unfinished and finished jobs, previews retries, and sends signals. `WriteSteps` is in `../native`.
+import { type PreviewRetryRequest, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
+import { commandRule, isRefusal, refusalOf, retryViolation, Verb } from "@corvo/protocol";
+import type { Call } from "@corvo/transport";
 import { diskRefusal } from "../../rpc/admission.js";
 import { command } from "../../rpc/commands.js";
 import { callerOf } from "../../rpc/context.js";
@@ -8,6 +9,20 @@ import type { RpcDeps } from "../../rpc/deps.js";
 import { jobNotFound, queryJob, withWarmValues } from "../../rpc/find-job.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
+import { toRpcError } from "../../util/messages.js";
+
+/** Returns what a retry would do with a job's steps, its error, or undefined if the job does not exist. */
+export function previewRetry(
+  deps: RpcDeps,
+  call: Call,
+  jobId: string,
+  { fromStep = "", fromStart = false, keepSteps = false }: Partial<PreviewRetryRequest> = {},
+) {
+  return queryJob(deps, () => callerOf(call), jobId, {
+    live: (engine, id) => (engine.findLive(id)?.id === jobId ? { repeatedSteps: [], keptSteps: [] } : undefined),
+    archived: (engine, bytes) => engine.previewRetry(bytes, { fromStep, fromStart, keepSteps }),
+  });
+}
 
 export function stepService(deps: RpcDeps): Handlers<typeof StepService> {
   const rule = commandRule(Verb.SIGNAL);
@@ -23,6 +38,15 @@ export function stepService(deps: RpcDeps): Handlers<typeof StepService> {
   return {
     signalJob: (request, context) =>
       (diskRefusal(deps, callOf(context), request.valueJson.length) ? signalIfRetried : signal)(request, context),
+
+    async previewRetry(request, context) {
+      const violation = retryViolation(request);
+      if (violation !== undefined) throw toRpcError(refusalOf(violation));
+      const preview = await previewRetry(deps, callOf(context), request.jobId, request);
+      if (preview === undefined) throw jobNotFound(request.jobId);
+      if (isRefusal(preview)) throw toRpcError(preview);
+      return preview;
+    },
 
     async listSteps({ jobId, cursor }, context) {
       const readPage = () =>

@@ -83,7 +83,11 @@ type JobDocument struct {
 	// The keys of the limits for which a reservation last held the job, one on each line.
 	ExceededLimits []byte `protobuf:"bytes,56,opt,name=exceeded_limits,json=exceededLimits,proto3" json:"exceeded_limits,omitempty"`
 	// How many of the job's questions were approved, including those whose steps have been removed.
-	Approvals     uint32 `protobuf:"varint,57,opt,name=approvals,proto3" json:"approvals,omitempty"`
+	Approvals uint32 `protobuf:"varint,57,opt,name=approvals,proto3" json:"approvals,omitempty"`
+	// 1 if a person has released the job from a hold, or had approved something for its parent when the job was called.
+	CoveredByApproval uint32 `protobuf:"varint,65,opt,name=covered_by_approval,json=coveredByApproval,proto3" json:"covered_by_approval,omitempty"`
+	// The fencing token of the latest lease that the worker ended by reporting an error. Only jobs with records have it.
+	FailedFence   uint64 `protobuf:"varint,66,opt,name=failed_fence,json=failedFence,proto3" json:"failed_fence,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -314,6 +318,84 @@ func (x *JobDocument) GetApprovals() uint32 {
 	return 0
 }
 
+func (x *JobDocument) GetCoveredByApproval() uint32 {
+	if x != nil {
+		return x.CoveredByApproval
+	}
+	return 0
+}
+
+func (x *JobDocument) GetFailedFence() uint64 {
+	if x != nil {
+		return x.FailedFence
+	}
+	return 0
+}
+
+// What a step's next run takes over from records that a retry or a revision has removed.
+type StepCarryOver struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The step's name.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// How often the step's function was made to run again after it had completed.
+	Generation uint32 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
+	// The deadline of a wait that was cancelled with its job, in Unix milliseconds, or 0.
+	DeadlineMs    float64 `protobuf:"fixed64,3,opt,name=deadline_ms,json=deadlineMs,proto3" json:"deadline_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StepCarryOver) Reset() {
+	*x = StepCarryOver{}
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StepCarryOver) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StepCarryOver) ProtoMessage() {}
+
+func (x *StepCarryOver) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StepCarryOver.ProtoReflect.Descriptor instead.
+func (*StepCarryOver) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *StepCarryOver) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *StepCarryOver) GetGeneration() uint32 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *StepCarryOver) GetDeadlineMs() float64 {
+	if x != nil {
+		return x.DeadlineMs
+	}
+	return 0
+}
+
 // What has happened to the descendants of a job while it was unfinished.
 type Descendants struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -331,7 +413,7 @@ type Descendants struct {
 
 func (x *Descendants) Reset() {
 	*x = Descendants{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[1]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -343,7 +425,7 @@ func (x *Descendants) String() string {
 func (*Descendants) ProtoMessage() {}
 
 func (x *Descendants) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[1]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -356,7 +438,7 @@ func (x *Descendants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Descendants.ProtoReflect.Descriptor instead.
 func (*Descendants) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{1}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Descendants) GetCostNanos() float64 {
@@ -398,7 +480,7 @@ type HoldList struct {
 
 func (x *HoldList) Reset() {
 	*x = HoldList{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -410,7 +492,7 @@ func (x *HoldList) String() string {
 func (*HoldList) ProtoMessage() {}
 
 func (x *HoldList) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -423,7 +505,7 @@ func (x *HoldList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldList.ProtoReflect.Descriptor instead.
 func (*HoldList) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{2}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *HoldList) GetHolds() []*v1.Hold {
@@ -450,7 +532,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -462,7 +544,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -475,7 +557,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{3}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Lineage) GetAncestors() []float64 {
@@ -523,7 +605,7 @@ type ExportedLineage struct {
 
 func (x *ExportedLineage) Reset() {
 	*x = ExportedLineage{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -535,7 +617,7 @@ func (x *ExportedLineage) String() string {
 func (*ExportedLineage) ProtoMessage() {}
 
 func (x *ExportedLineage) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -548,7 +630,7 @@ func (x *ExportedLineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportedLineage.ProtoReflect.Descriptor instead.
 func (*ExportedLineage) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ExportedLineage) GetAncestors() []string {
@@ -604,7 +686,7 @@ type IterationRecord struct {
 
 func (x *IterationRecord) Reset() {
 	*x = IterationRecord{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -616,7 +698,7 @@ func (x *IterationRecord) String() string {
 func (*IterationRecord) ProtoMessage() {}
 
 func (x *IterationRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -629,7 +711,7 @@ func (x *IterationRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IterationRecord.ProtoReflect.Descriptor instead.
 func (*IterationRecord) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *IterationRecord) GetId() uint32 {
@@ -711,7 +793,7 @@ type JobFailure struct {
 
 func (x *JobFailure) Reset() {
 	*x = JobFailure{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -723,7 +805,7 @@ func (x *JobFailure) String() string {
 func (*JobFailure) ProtoMessage() {}
 
 func (x *JobFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -736,7 +818,7 @@ func (x *JobFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobFailure.ProtoReflect.Descriptor instead.
 func (*JobFailure) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *JobFailure) GetAttempt() uint32 {
@@ -833,7 +915,7 @@ type ArchivedJob struct {
 
 func (x *ArchivedJob) Reset() {
 	*x = ArchivedJob{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -845,7 +927,7 @@ func (x *ArchivedJob) String() string {
 func (*ArchivedJob) ProtoMessage() {}
 
 func (x *ArchivedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -858,7 +940,7 @@ func (x *ArchivedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchivedJob.ProtoReflect.Descriptor instead.
 func (*ArchivedJob) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ArchivedJob) GetSeq() uint64 {
@@ -1000,7 +1082,7 @@ type OwnedRecord struct {
 
 func (x *OwnedRecord) Reset() {
 	*x = OwnedRecord{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1012,7 +1094,7 @@ func (x *OwnedRecord) String() string {
 func (*OwnedRecord) ProtoMessage() {}
 
 func (x *OwnedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1025,7 +1107,7 @@ func (x *OwnedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnedRecord.ProtoReflect.Descriptor instead.
 func (*OwnedRecord) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *OwnedRecord) GetKind() uint32 {
@@ -1046,7 +1128,7 @@ var File_corvo_internal_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\x96\b\n" +
+	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\xe9\b\n" +
 	"\vJobDocument\x12'\n" +
 	"\x0fcheckpoint_json\x18\x01 \x01(\fR\x0echeckpointJson\x12#\n" +
 	"\rprogress_json\x18\x02 \x01(\fR\fprogressJson\x12\x1f\n" +
@@ -1081,7 +1163,16 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\x0eapproved_nanos\x186 \x01(\x04R\rapprovedNanos\x12\x18\n" +
 	"\alineage\x187 \x01(\fR\alineage\x12'\n" +
 	"\x0fexceeded_limits\x188 \x01(\fR\x0eexceededLimits\x12\x1c\n" +
-	"\tapprovals\x189 \x01(\rR\tapprovals:\x06\x9a\xb5\x18\x02\b\x01\"\xa5\x01\n" +
+	"\tapprovals\x189 \x01(\rR\tapprovals\x12.\n" +
+	"\x13covered_by_approval\x18A \x01(\rR\x11coveredByApproval\x12!\n" +
+	"\ffailed_fence\x18B \x01(\x04R\vfailedFence:\x06\x9a\xb5\x18\x02\b\x01\"d\n" +
+	"\rStepCarryOver\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x02 \x01(\rR\n" +
+	"generation\x12\x1f\n" +
+	"\vdeadline_ms\x18\x03 \x01(\x01R\n" +
+	"deadlineMs\"\xa5\x01\n" +
 	"\vDescendants\x12\x1d\n" +
 	"\n" +
 	"cost_nanos\x18\x01 \x01(\x01R\tcostNanos\x12'\n" +
@@ -1160,28 +1251,29 @@ func file_corvo_internal_v1_job_proto_rawDescGZIP() []byte {
 	return file_corvo_internal_v1_job_proto_rawDescData
 }
 
-var file_corvo_internal_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_corvo_internal_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_corvo_internal_v1_job_proto_goTypes = []any{
 	(*JobDocument)(nil),     // 0: corvo.internal.v1.JobDocument
-	(*Descendants)(nil),     // 1: corvo.internal.v1.Descendants
-	(*HoldList)(nil),        // 2: corvo.internal.v1.HoldList
-	(*Lineage)(nil),         // 3: corvo.internal.v1.Lineage
-	(*ExportedLineage)(nil), // 4: corvo.internal.v1.ExportedLineage
-	(*IterationRecord)(nil), // 5: corvo.internal.v1.IterationRecord
-	(*JobFailure)(nil),      // 6: corvo.internal.v1.JobFailure
-	(*ArchivedJob)(nil),     // 7: corvo.internal.v1.ArchivedJob
-	(*OwnedRecord)(nil),     // 8: corvo.internal.v1.OwnedRecord
-	(*v1.Hold)(nil),         // 9: corvo.v1.Hold
+	(*StepCarryOver)(nil),   // 1: corvo.internal.v1.StepCarryOver
+	(*Descendants)(nil),     // 2: corvo.internal.v1.Descendants
+	(*HoldList)(nil),        // 3: corvo.internal.v1.HoldList
+	(*Lineage)(nil),         // 4: corvo.internal.v1.Lineage
+	(*ExportedLineage)(nil), // 5: corvo.internal.v1.ExportedLineage
+	(*IterationRecord)(nil), // 6: corvo.internal.v1.IterationRecord
+	(*JobFailure)(nil),      // 7: corvo.internal.v1.JobFailure
+	(*ArchivedJob)(nil),     // 8: corvo.internal.v1.ArchivedJob
+	(*OwnedRecord)(nil),     // 9: corvo.internal.v1.OwnedRecord
+	(*v1.Hold)(nil),         // 10: corvo.v1.Hold
 }
 var file_corvo_internal_v1_job_proto_depIdxs = []int32{
-	6, // 0: corvo.internal.v1.JobDocument.failures:type_name -> corvo.internal.v1.JobFailure
-	9, // 1: corvo.internal.v1.HoldList.holds:type_name -> corvo.v1.Hold
-	8, // 2: corvo.internal.v1.ArchivedJob.records:type_name -> corvo.internal.v1.OwnedRecord
-	3, // [3:3] is the sub-list for method output_type
-	3, // [3:3] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	7,  // 0: corvo.internal.v1.JobDocument.failures:type_name -> corvo.internal.v1.JobFailure
+	10, // 1: corvo.internal.v1.HoldList.holds:type_name -> corvo.v1.Hold
+	9,  // 2: corvo.internal.v1.ArchivedJob.records:type_name -> corvo.internal.v1.OwnedRecord
+	3,  // [3:3] is the sub-list for method output_type
+	3,  // [3:3] is the sub-list for method input_type
+	3,  // [3:3] is the sub-list for extension type_name
+	3,  // [3:3] is the sub-list for extension extendee
+	0,  // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_job_proto_init() }
@@ -1195,7 +1287,7 @@ func file_corvo_internal_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_job_proto_rawDesc), len(file_corvo_internal_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -39,6 +39,9 @@ const (
 	StepServiceWriteStepsProcedure = "/corvo.v1.StepService/WriteSteps"
 	// StepServiceListStepsProcedure is the fully-qualified name of the StepService's ListSteps RPC.
 	StepServiceListStepsProcedure = "/corvo.v1.StepService/ListSteps"
+	// StepServicePreviewRetryProcedure is the fully-qualified name of the StepService's PreviewRetry
+	// RPC.
+	StepServicePreviewRetryProcedure = "/corvo.v1.StepService/PreviewRetry"
 	// StepServiceSignalJobProcedure is the fully-qualified name of the StepService's SignalJob RPC.
 	StepServiceSignalJobProcedure = "/corvo.v1.StepService/SignalJob"
 )
@@ -51,6 +54,10 @@ type StepServiceClient interface {
 	WriteSteps(context.Context, *connect.Request[v1.WriteStepsRequest]) (*connect.Response[v1.WriteStepsResponse], error)
 	// Returns a job's steps and its unread signals. They remain available after the job has finished.
 	ListSteps(context.Context, *connect.Request[v1.ListStepsRequest]) (*connect.Response[v1.ListStepsResponse], error)
+	// Lists the steps that `RetryJob` would run again with the same options, and those that it would keep. It changes
+	// nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
+	// the response is empty.
+	PreviewRetry(context.Context, *connect.Request[v1.PreviewRetryRequest]) (*connect.Response[v1.PreviewRetryResponse], error)
 	// Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
 	// is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
 	// `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
@@ -81,6 +88,13 @@ func NewStepServiceClient(httpClient connect.HTTPClient, baseURL string, opts ..
 			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
 			connect.WithClientOptions(opts...),
 		),
+		previewRetry: connect.NewClient[v1.PreviewRetryRequest, v1.PreviewRetryResponse](
+			httpClient,
+			baseURL+StepServicePreviewRetryProcedure,
+			connect.WithSchema(stepServiceMethods.ByName("PreviewRetry")),
+			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+			connect.WithClientOptions(opts...),
+		),
 		signalJob: connect.NewClient[v1.SignalJobRequest, v1.SignalJobResponse](
 			httpClient,
 			baseURL+StepServiceSignalJobProcedure,
@@ -92,9 +106,10 @@ func NewStepServiceClient(httpClient connect.HTTPClient, baseURL string, opts ..
 
 // stepServiceClient implements StepServiceClient.
 type stepServiceClient struct {
-	writeSteps *connect.Client[v1.WriteStepsRequest, v1.WriteStepsResponse]
-	listSteps  *connect.Client[v1.ListStepsRequest, v1.ListStepsResponse]
-	signalJob  *connect.Client[v1.SignalJobRequest, v1.SignalJobResponse]
+	writeSteps   *connect.Client[v1.WriteStepsRequest, v1.WriteStepsResponse]
+	listSteps    *connect.Client[v1.ListStepsRequest, v1.ListStepsResponse]
+	previewRetry *connect.Client[v1.PreviewRetryRequest, v1.PreviewRetryResponse]
+	signalJob    *connect.Client[v1.SignalJobRequest, v1.SignalJobResponse]
 }
 
 // WriteSteps calls corvo.v1.StepService.WriteSteps.
@@ -105,6 +120,11 @@ func (c *stepServiceClient) WriteSteps(ctx context.Context, req *connect.Request
 // ListSteps calls corvo.v1.StepService.ListSteps.
 func (c *stepServiceClient) ListSteps(ctx context.Context, req *connect.Request[v1.ListStepsRequest]) (*connect.Response[v1.ListStepsResponse], error) {
 	return c.listSteps.CallUnary(ctx, req)
+}
+
+// PreviewRetry calls corvo.v1.StepService.PreviewRetry.
+func (c *stepServiceClient) PreviewRetry(ctx context.Context, req *connect.Request[v1.PreviewRetryRequest]) (*connect.Response[v1.PreviewRetryResponse], error) {
+	return c.previewRetry.CallUnary(ctx, req)
 }
 
 // SignalJob calls corvo.v1.StepService.SignalJob.
@@ -120,6 +140,10 @@ type StepServiceHandler interface {
 	WriteSteps(context.Context, *connect.Request[v1.WriteStepsRequest]) (*connect.Response[v1.WriteStepsResponse], error)
 	// Returns a job's steps and its unread signals. They remain available after the job has finished.
 	ListSteps(context.Context, *connect.Request[v1.ListStepsRequest]) (*connect.Response[v1.ListStepsResponse], error)
+	// Lists the steps that `RetryJob` would run again with the same options, and those that it would keep. It changes
+	// nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
+	// the response is empty.
+	PreviewRetry(context.Context, *connect.Request[v1.PreviewRetryRequest]) (*connect.Response[v1.PreviewRetryResponse], error)
 	// Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
 	// is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
 	// `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
@@ -146,6 +170,13 @@ func NewStepServiceHandler(svc StepServiceHandler, opts ...connect.HandlerOption
 		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
 		connect.WithHandlerOptions(opts...),
 	)
+	stepServicePreviewRetryHandler := connect.NewUnaryHandler(
+		StepServicePreviewRetryProcedure,
+		svc.PreviewRetry,
+		connect.WithSchema(stepServiceMethods.ByName("PreviewRetry")),
+		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+		connect.WithHandlerOptions(opts...),
+	)
 	stepServiceSignalJobHandler := connect.NewUnaryHandler(
 		StepServiceSignalJobProcedure,
 		svc.SignalJob,
@@ -158,6 +189,8 @@ func NewStepServiceHandler(svc StepServiceHandler, opts ...connect.HandlerOption
 			stepServiceWriteStepsHandler.ServeHTTP(w, r)
 		case StepServiceListStepsProcedure:
 			stepServiceListStepsHandler.ServeHTTP(w, r)
+		case StepServicePreviewRetryProcedure:
+			stepServicePreviewRetryHandler.ServeHTTP(w, r)
 		case StepServiceSignalJobProcedure:
 			stepServiceSignalJobHandler.ServeHTTP(w, r)
 		default:
@@ -175,6 +208,10 @@ func (UnimplementedStepServiceHandler) WriteSteps(context.Context, *connect.Requ
 
 func (UnimplementedStepServiceHandler) ListSteps(context.Context, *connect.Request[v1.ListStepsRequest]) (*connect.Response[v1.ListStepsResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.StepService.ListSteps is not implemented"))
+}
+
+func (UnimplementedStepServiceHandler) PreviewRetry(context.Context, *connect.Request[v1.PreviewRetryRequest]) (*connect.Response[v1.PreviewRetryResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.StepService.PreviewRetry is not implemented"))
 }
 
 func (UnimplementedStepServiceHandler) SignalJob(context.Context, *connect.Request[v1.SignalJobRequest]) (*connect.Response[v1.SignalJobResponse], error) {

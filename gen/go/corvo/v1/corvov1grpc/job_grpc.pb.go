@@ -53,7 +53,7 @@ type JobServiceClient interface {
 	// scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
 	// `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
 	// holds its unique key. A job that was rejected, or that finished while it or a child job was waiting for a decision, is
-	// held again.
+	// held again. If the job has steps, `PreviewRetry` tells you which of them will run again.
 	RetryJob(ctx context.Context, in *RetryJobRequest, opts ...grpc.CallOption) (*RetryJobResponse, error)
 	// Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
 	// sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
@@ -214,7 +214,7 @@ type JobServiceServer interface {
 	// scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
 	// `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
 	// holds its unique key. A job that was rejected, or that finished while it or a child job was waiting for a decision, is
-	// held again.
+	// held again. If the job has steps, `PreviewRetry` tells you which of them will run again.
 	RetryJob(context.Context, *RetryJobRequest) (*RetryJobResponse, error)
 	// Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
 	// sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.

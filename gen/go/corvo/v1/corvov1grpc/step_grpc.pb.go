@@ -23,9 +23,10 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	StepService_WriteSteps_FullMethodName = "/corvo.v1.StepService/WriteSteps"
-	StepService_ListSteps_FullMethodName  = "/corvo.v1.StepService/ListSteps"
-	StepService_SignalJob_FullMethodName  = "/corvo.v1.StepService/SignalJob"
+	StepService_WriteSteps_FullMethodName   = "/corvo.v1.StepService/WriteSteps"
+	StepService_ListSteps_FullMethodName    = "/corvo.v1.StepService/ListSteps"
+	StepService_PreviewRetry_FullMethodName = "/corvo.v1.StepService/PreviewRetry"
+	StepService_SignalJob_FullMethodName    = "/corvo.v1.StepService/SignalJob"
 )
 
 // StepServiceClient is the client API for StepService service.
@@ -33,7 +34,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once
-// a step has finished, its record never changes, so a handler that runs again can skip the work that it has done.
+// a step has finished, its outcome never changes, so a handler that runs again can skip the work that it has done.
 type StepServiceClient interface {
 	// Records steps for one or more running jobs, and suspends jobs that have to wait. The SDKs call this method for you.
 	// Each job's update is atomic, and succeeds or fails independently of the others. The request is safe to retry,
@@ -41,6 +42,10 @@ type StepServiceClient interface {
 	WriteSteps(ctx context.Context, in *WriteStepsRequest, opts ...grpc.CallOption) (*WriteStepsResponse, error)
 	// Returns a job's steps and its unread signals. They remain available after the job has finished.
 	ListSteps(ctx context.Context, in *ListStepsRequest, opts ...grpc.CallOption) (*ListStepsResponse, error)
+	// Lists the steps that `RetryJob` would run again with the same options, and those that it would keep. It changes
+	// nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
+	// the response is empty.
+	PreviewRetry(ctx context.Context, in *PreviewRetryRequest, opts ...grpc.CallOption) (*PreviewRetryResponse, error)
 	// Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
 	// is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
 	// `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
@@ -75,6 +80,16 @@ func (c *stepServiceClient) ListSteps(ctx context.Context, in *ListStepsRequest,
 	return out, nil
 }
 
+func (c *stepServiceClient) PreviewRetry(ctx context.Context, in *PreviewRetryRequest, opts ...grpc.CallOption) (*PreviewRetryResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PreviewRetryResponse)
+	err := c.cc.Invoke(ctx, StepService_PreviewRetry_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *stepServiceClient) SignalJob(ctx context.Context, in *SignalJobRequest, opts ...grpc.CallOption) (*SignalJobResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SignalJobResponse)
@@ -90,7 +105,7 @@ func (c *stepServiceClient) SignalJob(ctx context.Context, in *SignalJobRequest,
 // for forward compatibility.
 //
 // Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once
-// a step has finished, its record never changes, so a handler that runs again can skip the work that it has done.
+// a step has finished, its outcome never changes, so a handler that runs again can skip the work that it has done.
 type StepServiceServer interface {
 	// Records steps for one or more running jobs, and suspends jobs that have to wait. The SDKs call this method for you.
 	// Each job's update is atomic, and succeeds or fails independently of the others. The request is safe to retry,
@@ -98,6 +113,10 @@ type StepServiceServer interface {
 	WriteSteps(context.Context, *WriteStepsRequest) (*WriteStepsResponse, error)
 	// Returns a job's steps and its unread signals. They remain available after the job has finished.
 	ListSteps(context.Context, *ListStepsRequest) (*ListStepsResponse, error)
+	// Lists the steps that `RetryJob` would run again with the same options, and those that it would keep. It changes
+	// nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
+	// the response is empty.
+	PreviewRetry(context.Context, *PreviewRetryRequest) (*PreviewRetryResponse, error)
 	// Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
 	// is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
 	// `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
@@ -117,6 +136,9 @@ func (UnimplementedStepServiceServer) WriteSteps(context.Context, *WriteStepsReq
 }
 func (UnimplementedStepServiceServer) ListSteps(context.Context, *ListStepsRequest) (*ListStepsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListSteps not implemented")
+}
+func (UnimplementedStepServiceServer) PreviewRetry(context.Context, *PreviewRetryRequest) (*PreviewRetryResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PreviewRetry not implemented")
 }
 func (UnimplementedStepServiceServer) SignalJob(context.Context, *SignalJobRequest) (*SignalJobResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SignalJob not implemented")
@@ -178,6 +200,24 @@ func _StepService_ListSteps_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
+func _StepService_PreviewRetry_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PreviewRetryRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(StepServiceServer).PreviewRetry(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: StepService_PreviewRetry_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(StepServiceServer).PreviewRetry(ctx, req.(*PreviewRetryRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _StepService_SignalJob_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(SignalJobRequest)
 	if err := dec(in); err != nil {
@@ -210,6 +250,10 @@ var StepService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListSteps",
 			Handler:    _StepService_ListSteps_Handler,
+		},
+		{
+			MethodName: "PreviewRetry",
+			Handler:    _StepService_PreviewRetry_Handler,
 		},
 		{
 			MethodName: "SignalJob",

@@ -626,8 +626,8 @@ export type ListBulkItemsRequest = Message<"corvo.v1.ListBulkItemsRequest"> & {
   id: string;
 
   /**
-   * Returns only jobs with this outcome: `done`, `not_found`, `wrong_state`, `refused` or `waiting`. By default you get
-   * all jobs.
+   * Returns only jobs with this outcome: `done`, `not_found`, `wrong_state`, `needs_from_step`, `refused` or
+   * `waiting`. By default you get all jobs.
    *
    * @generated from field: string outcome = 2;
    */
@@ -714,7 +714,8 @@ export type BulkItemOutcome = Message<"corvo.v1.BulkItemOutcome"> & {
 
   /**
    * `done` if the job was changed, or `waiting` if the task has not reached it yet. A job that was skipped has
-   * `not_found`, `wrong_state` or `refused`.
+   * `not_found`, `wrong_state`, `needs_from_step` or `refused`. `needs_from_step` means that the job has steps and has
+   * completed or compensated, so you must retry it by itself with `from_step` or `from_start`.
    *
    * @generated from field: string outcome = 2;
    */

@@ -18,6 +18,7 @@ export class RetryJobRequestReader extends Reader {
   fromStepStart = 0;
   fromStepEnd = 0;
   fromStart = false;
+  keepSteps = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -32,6 +33,7 @@ export class RetryJobRequestReader extends Reader {
     this.fromStepStart = 0;
     this.fromStepEnd = 0;
     this.fromStart = false;
+    this.keepSteps = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -124,6 +126,22 @@ export class RetryJobRequestReader extends Reader {
           }
           break;
         }
+        case 122: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.keepSteps = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.keepSteps = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
@@ -156,6 +174,7 @@ export const RetryJobRequestTag = {
   validateOnly: 1520,
   fromStep: 962,
   fromStart: 968,
+  keepSteps: 976,
 } as const;
 
 /** What `encodeRetryJobRequest` writes. What is absent or zero is not written. */
@@ -165,6 +184,7 @@ export interface RetryJobRequestInit {
   validateOnly?: boolean;
   fromStep?: string | Uint8Array;
   fromStart?: boolean;
+  keepSteps?: boolean;
 }
 
 /** Writes the fields of corvo.v1.RetryJobRequest, without a length before them. */
@@ -173,6 +193,7 @@ export function encodeRetryJobRequest(w: Writer, init: RetryJobRequestInit): voi
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.fromStep !== undefined && init.fromStep.length > 0) putStringOrBytes(w, 962, init.fromStep);
   if (init.fromStart !== undefined && init.fromStart) putBool(w, 968, init.fromStart);
+  if (init.keepSteps !== undefined && init.keepSteps) putBool(w, 976, init.keepSteps);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 

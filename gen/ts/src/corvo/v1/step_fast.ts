@@ -65,6 +65,7 @@ export class StepRecordReader extends Reader {
   costEstimated = false;
   holdIdStart = 0;
   holdIdEnd = 0;
+  handledVersion = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -116,6 +117,7 @@ export class StepRecordReader extends Reader {
     this.costEstimated = false;
     this.holdIdStart = 0;
     this.holdIdEnd = 0;
+    this.handledVersion = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -600,6 +602,21 @@ export class StepRecordReader extends Reader {
           this.holdIdEnd = pos += n;
           break;
         }
+        case 30: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2048) !== 0) this.hasUnknown = true;
+          seen |= 2048;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.handledVersion = b;
+          } else {
+            this.pos = pos;
+            this.handledVersion = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -638,6 +655,7 @@ export const StepRecordTag = {
   reservedUsd: 201,
   costEstimated: 208,
   holdId: 218,
+  handledVersion: 240,
 } as const;
 
 /** What `encodeStepRecord` writes. What is absent or zero is not written. */
@@ -669,6 +687,7 @@ export interface StepRecordInit {
   reservedUsd?: number;
   costEstimated?: boolean;
   holdId?: string | Uint8Array;
+  handledVersion?: number;
 }
 
 let startedAtOfStepRecord = 0;
@@ -720,6 +739,7 @@ export function encodeStepRecord(w: Writer, init: StepRecordInit): void {
   if (init.reservedUsd !== undefined && (init.reservedUsd !== 0 || Object.is(init.reservedUsd, -0))) putDouble(w, 201, init.reservedUsd);
   if (init.costEstimated !== undefined && init.costEstimated) putBool(w, 208, init.costEstimated);
   if (init.holdId !== undefined && init.holdId.length > 0) putStringOrBytes(w, 218, init.holdId);
+  if (init.handledVersion !== undefined && init.handledVersion !== 0) putUint32(w, 240, init.handledVersion);
 }
 
 /** Reads corvo.v1.StepWrite. */
@@ -740,6 +760,7 @@ export class StepWriteReader extends Reader {
   settleStart = 0;
   settleEnd = 0;
   hasSettle = false;
+  handled = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -762,6 +783,7 @@ export class StepWriteReader extends Reader {
     this.settleStart = 0;
     this.settleEnd = 0;
     this.hasSettle = false;
+    this.handled = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -896,6 +918,22 @@ export class StepWriteReader extends Reader {
           this.hasSettle = true;
           break;
         }
+        case 10: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.handled = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.handled = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -913,6 +951,7 @@ export const StepWriteTag = {
   call: 42,
   reserveUsd: 49,
   settle: 58,
+  handled: 80,
 } as const;
 
 /** What `encodeStepWrite` writes. What is absent or zero is not written. */
@@ -924,6 +963,7 @@ export interface StepWriteInit {
   call?: StepCallInit;
   reserveUsd?: number;
   settle?: UsageReportInit;
+  handled?: boolean;
 }
 
 let runOfStepWrite = 0;
@@ -955,6 +995,7 @@ export function encodeStepWrite(w: Writer, init: StepWriteInit): void {
     encodeUsageReport(w, init.settle);
     settleOfStepWrite = endMessage(w, at);
   }
+  if (init.handled !== undefined && init.handled) putBool(w, 80, init.handled);
 }
 
 /** Reads corvo.v1.StepOutcome. */

@@ -20,7 +20,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/step.proto.
  */
 export const file_corvo_v1_step: GenFile = /*@__PURE__*/
-  fileDesc("ChNjb3J2by92MS9zdGVwLnByb3RvEghjb3J2by52MSLYBQoKU3RlcFJlY29yZBIUCgRuYW1lGAEgASgJQgaKtRgCGAESKAoEa2luZBgCIAEoDjISLmNvcnZvLnYxLlN0ZXBLaW5kQgaKtRgCGAESKgoFc3RhdGUYAyABKA4yEy5jb3J2by52MS5TdGVwU3RhdGVCBoq1GAIYARIbCgtyZXN1bHRfanNvbhgEIAEoCUIGirUYAggBEg0KBWVycm9yGAUgASgJEhQKDGVycm9yX3JlYXNvbhgGIAEoCRIVCg1hZnRlcl92ZXJzaW9uGAcgASgNEhcKD2NyZWF0ZWRfdmVyc2lvbhgIIAEoDRIYChBmaW5pc2hlZF92ZXJzaW9uGAkgASgNEi4KCnN0YXJ0ZWRfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi8KC2ZpbmlzaGVkX2F0GAsgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdhdHRlbXB0GAwgASgFEg8KB3NpZ25hbHMYDSADKAkSDQoFc3RlcHMYDiADKAkSEAoIcXVlc3Rpb24YDyABKAkSLAoIZGVhZGxpbmUYECABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiYKB3RyaWdnZXIYESABKA4yFS5jb3J2by52MS5XYWl0VHJpZ2dlchIUCgx0cmlnZ2VyX25hbWUYEiABKAkSEAoIYXBwcm92ZWQYEyABKAgSDQoFYWN0b3IYFCABKAkSDAoEbm90ZRgVIAEoCRIUCgxjaGlsZF9qb2JfaWQYFiABKAkSEAoIZGV0YWNoZWQYFyABKAgSJAoFdXNhZ2UYGCABKAsyFS5jb3J2by52MS5Vc2FnZVJlcG9ydBIUCgxyZXNlcnZlZF91c2QYGSABKAESFgoOY29zdF9lc3RpbWF0ZWQYGiABKAgSFwoHaG9sZF9pZBgbIAEoCUIGirUYAkABIvcBCglTdGVwV3JpdGUSFwoEbmFtZRgBIAEoCUIJirUYBVgBYP8BEhUKDWFmdGVyX3ZlcnNpb24YAiABKA0SIgoDcnVuGAMgASgLMhUuY29ydm8udjEuU3RlcE91dGNvbWUSIAoEd2FpdBgEIAEoCzISLmNvcnZvLnYxLlN0ZXBXYWl0EiAKBGNhbGwYBSABKAsyEi5jb3J2by52MS5TdGVwQ2FsbBIrCgtyZXNlcnZlX3VzZBgGIAEoAUIWirUYEnEAAAAAAAAAAHkAAAAAgIQuQRIlCgZzZXR0bGUYByABKAsyFS5jb3J2by52MS5Vc2FnZVJlcG9ydCKiAQoLU3RlcE91dGNvbWUSIAoLcmVzdWx0X2pzb24YASABKAlCC4q1GAcIATgByAEBEhoKBWVycm9yGAIgASgJQguKtRgHuAEB0AGAIBIvCgtkdXJhdGlvbl9tcxgDIAEoA0IairUYFjICbXNxAAAAAAAAAAB5AAAAIF5zHUISJAoFdXNhZ2UYBCABKAsyFS5jb3J2by52MS5Vc2FnZVJlcG9ydCLbAQoIU3RlcFdhaXQSHwoHc2lnbmFscxgBIAMoCUIOirUYCmhkogEFWAFg/wESHgoFc3RlcHMYAiADKAlCD4q1GAto6AeiAQVYAWD/ARIcCghxdWVzdGlvbhgDIAEoCUIKirUYBmCAILgBARIzCgp0aW1lb3V0X21zGAQgASgDQhqKtRgWMgJtc3EAAAAAAAAAAHkAAAAgXnMdQkgAiAEBEiwKCGRlYWRsaW5lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEINCgtfdGltZW91dF9tcyJDCghTdGVwQ2FsbBIlCgNqb2IYASABKAsyGC5jb3J2by52MS5FbnF1ZXVlUmVxdWVzdBIQCghkZXRhY2hlZBgCIAEoCCJ+CgpTdXNwZW5zaW9uEiAKBXN0ZXBzGAEgAygJQhGKtRgNWAFokE6iAQVYAWD/ARIcCgVjb3VudBgCIAEoDUINirUYCXkAAAAAAIjDQBIwCgZsaW1pdHMYjAEgAygLMhUuY29ydm8udjEuTGltaXRSZXBvcnRCCIq1GARQAWgEIqABCgpTdGVwVXBkYXRlEhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEg0KBWZlbmNlGAIgASgEEisKBXN0ZXBzGAMgAygLMhMuY29ydm8udjEuU3RlcFdyaXRlQgeKtRgDaJBOEhcKBmN1cnNvchgEIAEoCUIHirUYA2CAARIlCgdzdXNwZW5kGAUgASgLMhQuY29ydm8udjEuU3VzcGVuc2lvbiJnChFXcml0ZVN0ZXBzUmVxdWVzdBIyCgd1cGRhdGVzGAEgAygLMhQuY29ydm8udjEuU3RlcFVwZGF0ZUILirUYB1ABWAFo6AcSFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASLXAQoQU3RlcFVwZGF0ZVJlc3VsdBIjCgVlcnJvchgBIAEoCzIULmNvcnZvLnYxLkZyYW1lRXJyb3ISDQoFc3RhdGUYAiABKAkSIwoFc3RlcHMYAyADKAsyFC5jb3J2by52MS5TdGVwUmVjb3JkEg4KBmN1cnNvchgEIAEoCRIPCgd2ZXJzaW9uGAUgASgNEhAKCGhhc19tb3JlGAYgASgIEhUKDWF0dGVtcHRzX2xlZnQYByABKAUSIAoOcmV0cnlfYWZ0ZXJfbXMYCCABKA1CCIq1GAQyAm1zIlEKEldyaXRlU3RlcHNSZXNwb25zZRIzCgdyZXN1bHRzGAEgAygLMhouY29ydm8udjEuU3RlcFVwZGF0ZVJlc3VsdEIGirUYAhgBOgaatRgCCAEiVwoQTGlzdFN0ZXBzUmVxdWVzdBIWCgZqb2JfaWQYASABKAlCBoq1GAJYARIXCgZjdXJzb3IYAiABKAlCB4q1GANggAESEgoJbWluX2luZGV4GL8BIAEoBCJ1CgxVbnJlYWRTaWduYWwSFAoEbmFtZRgBIAEoCUIGirUYAhgBEhoKCnZhbHVlX2pzb24YAiABKAlCBoq1GAIIARIrCgdzZW50X2F0GAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcDoGmrUYAggBIsoBChFMaXN0U3RlcHNSZXNwb25zZRIrCgVzdGVwcxgBIAMoCzIULmNvcnZvLnYxLlN0ZXBSZWNvcmRCBoq1GAIYARIOCgZjdXJzb3IYAiABKAkSDwoHdmVyc2lvbhgDIAEoDRIQCghoYXNfbW9yZRgEIAEoCBIRCglyZXN0YXJ0ZWQYBSABKAgSLgoOdW5yZWFkX3NpZ25hbHMYBiADKAsyFi5jb3J2by52MS5VbnJlYWRTaWduYWwSEgoJbG9nX2luZGV4GMABIAEoBCLiAQoQU2lnbmFsSm9iUmVxdWVzdBIOCgZqb2JfaWQYASABKAkSFgoFcXVldWUYAiABKAlCB4q1GANg/wESGwoKdW5pcXVlX2tleRgDIAEoCUIHirUYA2D/ARIXCgRuYW1lGAQgASgJQgmKtRgFWAFg/wESHwoKdmFsdWVfanNvbhgFIAEoCUILirUYBwgBOAHIAQESGgoKZnJvbV90b2tlbhgGIAEoCEIGirUYAiABEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiOQoRU2lnbmFsSm9iUmVzcG9uc2USFgoGam9iX2lkGAEgASgJQgaKtRgCGAESDAoEc3RlcBgCIAEoCSpgCghTdGVwS2luZBIZChVTVEVQX0tJTkRfVU5TUEVDSUZJRUQQABIRCg1TVEVQX0tJTkRfUlVOEAESEgoOU1RFUF9LSU5EX1dBSVQQAhISCg5TVEVQX0tJTkRfQ0FMTBADKocBCglTdGVwU3RhdGUSGgoWU1RFUF9TVEFURV9VTlNQRUNJRklFRBAAEhMKD1NURVBfU1RBVEVfT1BFThABEhgKFFNURVBfU1RBVEVfQ09NUExFVEVEEAISFQoRU1RFUF9TVEFURV9GQUlMRUQQAxIYChRTVEVQX1NUQVRFX0NBTkNFTExFRBAEKo4BCgtXYWl0VHJpZ2dlchIcChhXQUlUX1RSSUdHRVJfVU5TUEVDSUZJRUQQABIXChNXQUlUX1RSSUdHRVJfU0lHTkFMEAESFQoRV0FJVF9UUklHR0VSX1NURVAQAhIXChNXQUlUX1RSSUdHRVJfQU5TV0VSEAMSGAoUV0FJVF9UUklHR0VSX1RJTUVPVVQQBDLIAwoLU3RlcFNlcnZpY2USlgEKCldyaXRlU3RlcHMSGy5jb3J2by52MS5Xcml0ZVN0ZXBzUmVxdWVzdBocLmNvcnZvLnYxLldyaXRlU3RlcHNSZXNwb25zZSJNkrUYDDIKU1RFUF9FUlJPUqK1GBsKBXN0ZXBzEgV3cml0ZRgFIAMqB3VwZGF0ZXOqtRgCCG+C0+STAhI6ASoiDS9hcGkvdjEvc3RlcHMSgAEKCUxpc3RTdGVwcxIaLmNvcnZvLnYxLkxpc3RTdGVwc1JlcXVlc3QaGy5jb3J2by52MS5MaXN0U3RlcHNSZXNwb25zZSI6kAIBorUYEAoEam9icxIEcmVhZBgEIAOC0+STAh0SGy9hcGkvdjEvam9icy97am9iX2lkfS9zdGVwcxKcAQoJU2lnbmFsSm9iEhouY29ydm8udjEuU2lnbmFsSm9iUmVxdWVzdBobLmNvcnZvLnYxLlNpZ25hbEpvYlJlc3BvbnNlIlaStRgQMgxTSUdOQUxfRVJST1JgAaK1GBQKB3NpZ25hbHMSBXdyaXRlGAUgA6q1GAwIcBIGc2lnbmFsIAGC0+STAhQ6ASoiDy9hcGkvdjEvc2lnbmFsc0IpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_flow, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChNjb3J2by92MS9zdGVwLnByb3RvEghjb3J2by52MSLxBQoKU3RlcFJlY29yZBIUCgRuYW1lGAEgASgJQgaKtRgCGAESKAoEa2luZBgCIAEoDjISLmNvcnZvLnYxLlN0ZXBLaW5kQgaKtRgCGAESKgoFc3RhdGUYAyABKA4yEy5jb3J2by52MS5TdGVwU3RhdGVCBoq1GAIYARIbCgtyZXN1bHRfanNvbhgEIAEoCUIGirUYAggBEg0KBWVycm9yGAUgASgJEhQKDGVycm9yX3JlYXNvbhgGIAEoCRIVCg1hZnRlcl92ZXJzaW9uGAcgASgNEhcKD2NyZWF0ZWRfdmVyc2lvbhgIIAEoDRIYChBmaW5pc2hlZF92ZXJzaW9uGAkgASgNEi4KCnN0YXJ0ZWRfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi8KC2ZpbmlzaGVkX2F0GAsgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdhdHRlbXB0GAwgASgFEg8KB3NpZ25hbHMYDSADKAkSDQoFc3RlcHMYDiADKAkSEAoIcXVlc3Rpb24YDyABKAkSLAoIZGVhZGxpbmUYECABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiYKB3RyaWdnZXIYESABKA4yFS5jb3J2by52MS5XYWl0VHJpZ2dlchIUCgx0cmlnZ2VyX25hbWUYEiABKAkSEAoIYXBwcm92ZWQYEyABKAgSDQoFYWN0b3IYFCABKAkSDAoEbm90ZRgVIAEoCRIUCgxjaGlsZF9qb2JfaWQYFiABKAkSEAoIZGV0YWNoZWQYFyABKAgSJAoFdXNhZ2UYGCABKAsyFS5jb3J2by52MS5Vc2FnZVJlcG9ydBIUCgxyZXNlcnZlZF91c2QYGSABKAESFgoOY29zdF9lc3RpbWF0ZWQYGiABKAgSFwoHaG9sZF9pZBgbIAEoCUIGirUYAkABEhcKD2hhbmRsZWRfdmVyc2lvbhgeIAEoDSKIAgoJU3RlcFdyaXRlEhcKBG5hbWUYASABKAlCCYq1GAVYAWD/ARIVCg1hZnRlcl92ZXJzaW9uGAIgASgNEiIKA3J1bhgDIAEoCzIVLmNvcnZvLnYxLlN0ZXBPdXRjb21lEiAKBHdhaXQYBCABKAsyEi5jb3J2by52MS5TdGVwV2FpdBIgCgRjYWxsGAUgASgLMhIuY29ydm8udjEuU3RlcENhbGwSKwoLcmVzZXJ2ZV91c2QYBiABKAFCFoq1GBJxAAAAAAAAAAB5AAAAAICELkESJQoGc2V0dGxlGAcgASgLMhUuY29ydm8udjEuVXNhZ2VSZXBvcnQSDwoHaGFuZGxlZBgKIAEoCCKiAQoLU3RlcE91dGNvbWUSIAoLcmVzdWx0X2pzb24YASABKAlCC4q1GAcIATgByAEBEhoKBWVycm9yGAIgASgJQguKtRgHuAEB0AGAIBIvCgtkdXJhdGlvbl9tcxgDIAEoA0IairUYFjICbXNxAAAAAAAAAAB5AAAAIF5zHUISJAoFdXNhZ2UYBCABKAsyFS5jb3J2by52MS5Vc2FnZVJlcG9ydCLbAQoIU3RlcFdhaXQSHwoHc2lnbmFscxgBIAMoCUIOirUYCmhkogEFWAFg/wESHgoFc3RlcHMYAiADKAlCD4q1GAto6AeiAQVYAWD/ARIcCghxdWVzdGlvbhgDIAEoCUIKirUYBmCAILgBARIzCgp0aW1lb3V0X21zGAQgASgDQhqKtRgWMgJtc3EAAAAAAAAAAHkAAAAgXnMdQkgAiAEBEiwKCGRlYWRsaW5lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEINCgtfdGltZW91dF9tcyJDCghTdGVwQ2FsbBIlCgNqb2IYASABKAsyGC5jb3J2by52MS5FbnF1ZXVlUmVxdWVzdBIQCghkZXRhY2hlZBgCIAEoCCJ+CgpTdXNwZW5zaW9uEiAKBXN0ZXBzGAEgAygJQhGKtRgNWAFokE6iAQVYAWD/ARIcCgVjb3VudBgCIAEoDUINirUYCXkAAAAAAIjDQBIwCgZsaW1pdHMYjAEgAygLMhUuY29ydm8udjEuTGltaXRSZXBvcnRCCIq1GARQAWgEIqABCgpTdGVwVXBkYXRlEhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEg0KBWZlbmNlGAIgASgEEisKBXN0ZXBzGAMgAygLMhMuY29ydm8udjEuU3RlcFdyaXRlQgeKtRgDaJBOEhcKBmN1cnNvchgEIAEoCUIHirUYA2CAARIlCgdzdXNwZW5kGAUgASgLMhQuY29ydm8udjEuU3VzcGVuc2lvbiJnChFXcml0ZVN0ZXBzUmVxdWVzdBIyCgd1cGRhdGVzGAEgAygLMhQuY29ydm8udjEuU3RlcFVwZGF0ZUILirUYB1ABWAFo6AcSFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASLXAQoQU3RlcFVwZGF0ZVJlc3VsdBIjCgVlcnJvchgBIAEoCzIULmNvcnZvLnYxLkZyYW1lRXJyb3ISDQoFc3RhdGUYAiABKAkSIwoFc3RlcHMYAyADKAsyFC5jb3J2by52MS5TdGVwUmVjb3JkEg4KBmN1cnNvchgEIAEoCRIPCgd2ZXJzaW9uGAUgASgNEhAKCGhhc19tb3JlGAYgASgIEhUKDWF0dGVtcHRzX2xlZnQYByABKAUSIAoOcmV0cnlfYWZ0ZXJfbXMYCCABKA1CCIq1GAQyAm1zIlEKEldyaXRlU3RlcHNSZXNwb25zZRIzCgdyZXN1bHRzGAEgAygLMhouY29ydm8udjEuU3RlcFVwZGF0ZVJlc3VsdEIGirUYAhgBOgaatRgCCAEiVwoQTGlzdFN0ZXBzUmVxdWVzdBIWCgZqb2JfaWQYASABKAlCBoq1GAJYARIXCgZjdXJzb3IYAiABKAlCB4q1GANggAESEgoJbWluX2luZGV4GL8BIAEoBCJ1CgxVbnJlYWRTaWduYWwSFAoEbmFtZRgBIAEoCUIGirUYAhgBEhoKCnZhbHVlX2pzb24YAiABKAlCBoq1GAIIARIrCgdzZW50X2F0GAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcDoGmrUYAggBIsECChFMaXN0U3RlcHNSZXNwb25zZRIrCgVzdGVwcxgBIAMoCzIULmNvcnZvLnYxLlN0ZXBSZWNvcmRCBoq1GAIYARIOCgZjdXJzb3IYAiABKAkSDwoHdmVyc2lvbhgDIAEoDRIQCghoYXNfbW9yZRgEIAEoCBIRCglyZXN0YXJ0ZWQYBSABKAgSLgoOdW5yZWFkX3NpZ25hbHMYBiADKAsyFi5jb3J2by52MS5VbnJlYWRTaWduYWwSQQoLZ2VuZXJhdGlvbnMYByADKAsyLC5jb3J2by52MS5MaXN0U3RlcHNSZXNwb25zZS5HZW5lcmF0aW9uc0VudHJ5EhIKCWxvZ19pbmRleBjAASABKAQaMgoQR2VuZXJhdGlvbnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKA06AjgBIoUBChNQcmV2aWV3UmV0cnlSZXF1ZXN0EhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEhoKCWZyb21fc3RlcBgCIAEoCUIHirUYA2D/ARISCgpmcm9tX3N0YXJ0GAMgASgIEhIKCmtlZXBfc3RlcHMYBCABKAgSEgoJbWluX2luZGV4GL8BIAEoBCKMAQoNUHJldmlld2VkU3RlcBIUCgRuYW1lGAEgASgJQgaKtRgCGAESKAoEa2luZBgCIAEoDjISLmNvcnZvLnYxLlN0ZXBLaW5kQgaKtRgCGAESKgoFc3RhdGUYAyABKA4yEy5jb3J2by52MS5TdGVwU3RhdGVCBoq1GAIYARIPCgduZXdfa2V5GAQgASgIIqABChRQcmV2aWV3UmV0cnlSZXNwb25zZRI3Cg5yZXBlYXRlZF9zdGVwcxgBIAMoCzIXLmNvcnZvLnYxLlByZXZpZXdlZFN0ZXBCBoq1GAIYARIzCgprZXB0X3N0ZXBzGAIgAygLMhcuY29ydm8udjEuUHJldmlld2VkU3RlcEIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASLiAQoQU2lnbmFsSm9iUmVxdWVzdBIOCgZqb2JfaWQYASABKAkSFgoFcXVldWUYAiABKAlCB4q1GANg/wESGwoKdW5pcXVlX2tleRgDIAEoCUIHirUYA2D/ARIXCgRuYW1lGAQgASgJQgmKtRgFWAFg/wESHwoKdmFsdWVfanNvbhgFIAEoCUILirUYBwgBOAHIAQESGgoKZnJvbV90b2tlbhgGIAEoCEIGirUYAiABEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiOQoRU2lnbmFsSm9iUmVzcG9uc2USFgoGam9iX2lkGAEgASgJQgaKtRgCGAESDAoEc3RlcBgCIAEoCSpgCghTdGVwS2luZBIZChVTVEVQX0tJTkRfVU5TUEVDSUZJRUQQABIRCg1TVEVQX0tJTkRfUlVOEAESEgoOU1RFUF9LSU5EX1dBSVQQAhISCg5TVEVQX0tJTkRfQ0FMTBADKocBCglTdGVwU3RhdGUSGgoWU1RFUF9TVEFURV9VTlNQRUNJRklFRBAAEhMKD1NURVBfU1RBVEVfT1BFThABEhgKFFNURVBfU1RBVEVfQ09NUExFVEVEEAISFQoRU1RFUF9TVEFURV9GQUlMRUQQAxIYChRTVEVQX1NUQVRFX0NBTkNFTExFRBAEKo4BCgtXYWl0VHJpZ2dlchIcChhXQUlUX1RSSUdHRVJfVU5TUEVDSUZJRUQQABIXChNXQUlUX1RSSUdHRVJfU0lHTkFMEAESFQoRV0FJVF9UUklHR0VSX1NURVAQAhIXChNXQUlUX1RSSUdHRVJfQU5TV0VSEAMSGAoUV0FJVF9UUklHR0VSX1RJTUVPVVQQBDLcBAoLU3RlcFNlcnZpY2USlgEKCldyaXRlU3RlcHMSGy5jb3J2by52MS5Xcml0ZVN0ZXBzUmVxdWVzdBocLmNvcnZvLnYxLldyaXRlU3RlcHNSZXNwb25zZSJNkrUYDDIKU1RFUF9FUlJPUqK1GBsKBXN0ZXBzEgV3cml0ZRgFIAMqB3VwZGF0ZXOqtRgCCG+C0+STAhI6ASoiDS9hcGkvdjEvc3RlcHMSgAEKCUxpc3RTdGVwcxIaLmNvcnZvLnYxLkxpc3RTdGVwc1JlcXVlc3QaGy5jb3J2by52MS5MaXN0U3RlcHNSZXNwb25zZSI6kAIBorUYEAoEam9icxIEcmVhZBgEIAOC0+STAh0SGy9hcGkvdjEvam9icy97am9iX2lkfS9zdGVwcxKRAQoMUHJldmlld1JldHJ5Eh0uY29ydm8udjEuUHJldmlld1JldHJ5UmVxdWVzdBoeLmNvcnZvLnYxLlByZXZpZXdSZXRyeVJlc3BvbnNlIkKQAgGitRgQCgRqb2JzEgRyZWFkGAMgA4LT5JMCJRIjL2FwaS92MS9qb2JzL3tqb2JfaWR9L3JldHJ5LXByZXZpZXcSnAEKCVNpZ25hbEpvYhIaLmNvcnZvLnYxLlNpZ25hbEpvYlJlcXVlc3QaGy5jb3J2by52MS5TaWduYWxKb2JSZXNwb25zZSJWkrUYEDIMU0lHTkFMX0VSUk9SYAGitRgUCgdzaWduYWxzEgV3cml0ZRgFIAOqtRgMCHASBnNpZ25hbCABgtPkkwIUOgEqIg8vYXBpL3YxL3NpZ25hbHNCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_flow, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * The stored record of one step.
@@ -72,8 +72,8 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   errorReason: string;
 
   /**
-   * The version of the job's steps that the worker knew when it started this step. This step follows every step whose
-   * `finished_version` is between 1 and this value.
+   * The version of the job's steps that the worker knew when it started this step. This step follows every completed step
+   * whose `finished_version`, and every failed step whose `handled_version`, is between 1 and this value.
    *
    * @generated from field: uint32 after_version = 7;
    */
@@ -218,6 +218,14 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
    * @generated from field: string hold_id = 27;
    */
   holdId: string;
+
+  /**
+   * The version at which the handler went on to another step after it had received this step's failure, or 0 if it has
+   * not done so. A plain retry does not run such a step again.
+   *
+   * @generated from field: uint32 handled_version = 30;
+   */
+  handledVersion: number;
 };
 
 /**
@@ -228,7 +236,7 @@ export const StepRecordSchema: GenMessage<StepRecord> = /*@__PURE__*/
   messageDesc(file_corvo_v1_step, 0);
 
 /**
- * A change to one step. Set exactly one of `run`, `wait`, `call`, `reserve_usd` and `settle`.
+ * A change to one step. Set exactly one of `run`, `wait`, `call`, `reserve_usd`, `settle` and `handled`.
  *
  * @generated from message corvo.v1.StepWrite
  */
@@ -284,6 +292,14 @@ export type StepWrite = Message<"corvo.v1.StepWrite"> & {
    * @generated from field: corvo.v1.UsageReport settle = 7;
    */
   settle?: UsageReport | undefined;
+
+  /**
+   * Reports that the handler has received this step's failure, and is about to start another step. Wait for the
+   * response before you start that step. If this step has not failed, the update fails with `STEP_CHANGED`.
+   *
+   * @generated from field: bool handled = 10;
+   */
+  handled: boolean;
 };
 
 /**
@@ -745,6 +761,15 @@ export type ListStepsResponse = Message<"corvo.v1.ListStepsResponse"> & {
   unreadSignals: UnreadSignal[];
 
   /**
+   * How often a retry or a revision has made each completed step run again, by the step's name. Steps that are not listed
+   * have the generation 0. The generation is part of the step's idempotency key. Only a response that starts from the
+   * beginning has this field.
+   *
+   * @generated from field: map<string, uint32> generations = 7;
+   */
+  generations: { [key: string]: number };
+
+  /**
    * The position in the replicated log that this response reflects.
    *
    * @generated from field: uint64 log_index = 192;
@@ -758,6 +783,133 @@ export type ListStepsResponse = Message<"corvo.v1.ListStepsResponse"> & {
  */
 export const ListStepsResponseSchema: GenMessage<ListStepsResponse> = /*@__PURE__*/
   messageDesc(file_corvo_v1_step, 12);
+
+/**
+ * The parameters of `PreviewRetry`.
+ *
+ * @generated from message corvo.v1.PreviewRetryRequest
+ */
+export type PreviewRetryRequest = Message<"corvo.v1.PreviewRetryRequest"> & {
+  /**
+   * The ID of the job.
+   *
+   * @generated from field: string job_id = 1;
+   */
+  jobId: string;
+
+  /**
+   * Previews a retry from this step.
+   *
+   * @generated from field: string from_step = 2;
+   */
+  fromStep: string;
+
+  /**
+   * Previews a retry from the beginning.
+   *
+   * @generated from field: bool from_start = 3;
+   */
+  fromStart: boolean;
+
+  /**
+   * Previews a retry that keeps the records of all other steps.
+   *
+   * @generated from field: bool keep_steps = 4;
+   */
+  keepSteps: boolean;
+
+  /**
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
+   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   *
+   * @generated from field: uint64 min_index = 191;
+   */
+  minIndex: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.PreviewRetryRequest.
+ * Use `create(PreviewRetryRequestSchema)` to create a new message.
+ */
+export const PreviewRetryRequestSchema: GenMessage<PreviewRetryRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_step, 13);
+
+/**
+ * What a retry does with one step.
+ *
+ * @generated from message corvo.v1.PreviewedStep
+ */
+export type PreviewedStep = Message<"corvo.v1.PreviewedStep"> & {
+  /**
+   * The step's name.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * What the step does.
+   *
+   * @generated from field: corvo.v1.StepKind kind = 2;
+   */
+  kind: StepKind;
+
+  /**
+   * The step's state before the retry.
+   *
+   * @generated from field: corvo.v1.StepState state = 3;
+   */
+  state: StepState;
+
+  /**
+   * True if the step's function gets a new idempotency key, so that other services perform its action a second time.
+   *
+   * @generated from field: bool new_key = 4;
+   */
+  newKey: boolean;
+};
+
+/**
+ * Describes the message corvo.v1.PreviewedStep.
+ * Use `create(PreviewedStepSchema)` to create a new message.
+ */
+export const PreviewedStepSchema: GenMessage<PreviewedStep> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_step, 14);
+
+/**
+ * The result of `PreviewRetry`. Both lists are in the order in which the steps were created.
+ *
+ * @generated from message corvo.v1.PreviewRetryResponse
+ */
+export type PreviewRetryResponse = Message<"corvo.v1.PreviewRetryResponse"> & {
+  /**
+   * The steps that run again or continue when the handler reaches them.
+   *
+   * @generated from field: repeated corvo.v1.PreviewedStep repeated_steps = 1;
+   */
+  repeatedSteps: PreviewedStep[];
+
+  /**
+   * The steps that return their recorded result or error.
+   *
+   * @generated from field: repeated corvo.v1.PreviewedStep kept_steps = 2;
+   */
+  keptSteps: PreviewedStep[];
+
+  /**
+   * The position in the replicated log that this response reflects.
+   *
+   * @generated from field: uint64 log_index = 192;
+   */
+  logIndex: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.PreviewRetryResponse.
+ * Use `create(PreviewRetryResponseSchema)` to create a new message.
+ */
+export const PreviewRetryResponseSchema: GenMessage<PreviewRetryResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_step, 15);
 
 /**
  * The parameters of `SignalJob`. Identify the job either by `job_id`, or by `queue` and `unique_key`.
@@ -829,7 +981,7 @@ export type SignalJobRequest = Message<"corvo.v1.SignalJobRequest"> & {
  * Use `create(SignalJobRequestSchema)` to create a new message.
  */
 export const SignalJobRequestSchema: GenMessage<SignalJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_step, 13);
+  messageDesc(file_corvo_v1_step, 16);
 
 /**
  * The result of `SignalJob`.
@@ -857,7 +1009,7 @@ export type SignalJobResponse = Message<"corvo.v1.SignalJobResponse"> & {
  * Use `create(SignalJobResponseSchema)` to create a new message.
  */
 export const SignalJobResponseSchema: GenMessage<SignalJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_step, 14);
+  messageDesc(file_corvo_v1_step, 17);
 
 /**
  * What a step does.
@@ -998,7 +1150,7 @@ export const WaitTriggerSchema: GenEnum<WaitTrigger> = /*@__PURE__*/
 
 /**
  * Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once
- * a step has finished, its record never changes, so a handler that runs again can skip the work that it has done.
+ * a step has finished, its outcome never changes, so a handler that runs again can skip the work that it has done.
  *
  * @generated from service corvo.v1.StepService
  */
@@ -1024,6 +1176,18 @@ export const StepService: GenService<{
     methodKind: "unary";
     input: typeof ListStepsRequestSchema;
     output: typeof ListStepsResponseSchema;
+  },
+  /**
+   * Lists the steps that `RetryJob` would run again with the same options, and those that it would keep. It changes
+   * nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
+   * the response is empty.
+   *
+   * @generated from rpc corvo.v1.StepService.PreviewRetry
+   */
+  previewRetry: {
+    methodKind: "unary";
+    input: typeof PreviewRetryRequestSchema;
+    output: typeof PreviewRetryResponseSchema;
   },
   /**
    * Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step

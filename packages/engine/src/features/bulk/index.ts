@@ -40,8 +40,24 @@ import { rememberedAnswer } from "../../lifecycle/request-ids.js";
 export const BulkState = { running: 1, completed: 2, cancelled: 3 } as const;
 export const bulkStateNames = ["", "running", "completed", "cancelled"] as const;
 /** Outcomes of a job. */
-export const BulkOutcome = { waiting: 0, done: 1, notFound: 2, wrongState: 3, refused: 4, again: 5 } as const;
-export const bulkOutcomeNames = ["waiting", "done", "not_found", "wrong_state", "refused", "waiting"] as const;
+export const BulkOutcome = {
+  waiting: 0,
+  done: 1,
+  notFound: 2,
+  wrongState: 3,
+  refused: 4,
+  again: 5,
+  needsFromStep: 6,
+} as const;
+export const bulkOutcomeNames = [
+  "waiting",
+  "done",
+  "not_found",
+  "wrong_state",
+  "refused",
+  "waiting",
+  "needs_from_step",
+] as const;
 
 const runningMax = 32;
 /** A task whose command is not larger is possible also while memory is short: some thousand jobs. */
@@ -82,6 +98,7 @@ export interface BulkTaskRecord {
   affected: number;
   notFound: number;
   wrongState: number;
+  needsFromStep: number;
   refused: number;
   createdMs: number;
   stepMs: number;
@@ -124,7 +141,7 @@ const tasks = defineTable({
   relativeTimers: true,
   value: BulkTaskTextSchema,
   numbers: ["processed", "affected", "notFound", "wrongState", "refused", "nextBlock", "endedMs", "stepMs"],
-  integers: ["state"],
+  integers: ["state", "needsFromStep"],
   flags: ["allNamespaces"],
   // A task lists jobs of all the queues that its creator could access.
   allows: (_s, { isConfinedAdmin, queueScope }, task) =>
@@ -281,7 +298,7 @@ function runChunk(s: State, c: Command): Refusal | undefined {
   s.tenant = tenant;
   s.needsResponse = needsResponse;
   if (task !== undefined && stored !== undefined) {
-    const counters = [undefined, "affected", "notFound", "wrongState", "refused"] as const;
+    const counters = [undefined, "affected", "notFound", "wrongState", "refused", undefined, "needsFromStep"] as const;
     for (const [i, at] of positions.entries()) {
       const counter = counters[outcomes[i]];
       if (known[at] !== BulkOutcome.waiting || counter === undefined) continue;
@@ -303,7 +320,8 @@ function bulkOutcome(refusal: Refusal | undefined): number {
   if (refusal === staleLookup) return BulkOutcome.again;
   // With a field, the error is about something that the job refers to, such as one of its limits.
   if (refusal.reason === "NOT_FOUND" && refusal.field === undefined) return BulkOutcome.notFound;
-  return refusal.reason === "WRONG_STATE" ? BulkOutcome.wrongState : BulkOutcome.refused;
+  if (refusal.reason !== "WRONG_STATE") return BulkOutcome.refused;
+  return refusal.field === "from_step" ? BulkOutcome.needsFromStep : BulkOutcome.wrongState;
 }
 
 function endTask(s: State, task: Task, state: number): void {
@@ -329,6 +347,7 @@ function readTask(s: State, tenant: Tenant, task: Task): BulkTaskRecord {
     affected,
     notFound,
     wrongState,
+    needsFromStep,
     refused,
     nextBlock,
     endedMs,
@@ -347,6 +366,7 @@ function readTask(s: State, tenant: Tenant, task: Task): BulkTaskRecord {
       affected,
       notFound,
       wrongState,
+      needsFromStep,
       refused,
       nextBlock,
       endedMs,

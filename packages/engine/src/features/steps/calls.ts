@@ -27,7 +27,7 @@ import { checkJobs } from "../../lifecycle/enqueue-list.js";
 import { textBytes } from "../../lifecycle/fetch.js";
 import { cancelJob } from "../../lifecycle/finish.js";
 import { inheritRejection, isRejected } from "../../lifecycle/holds.js";
-import { Inheritance } from "../../lifecycle/inheritance.js";
+import { descendantsOf, Inheritance } from "../../lifecycle/inheritance.js";
 import { joinsSequenceOf } from "../sequences/index.js";
 import { finishStep } from "./finish.js";
 import { stopListening } from "./listeners.js";
@@ -90,7 +90,9 @@ export function startCall(run: Run, name: string, afterVersion: number, call: Ca
   const childRow = liveJobRow(s, child.seq);
   s.jobs.setFlag(childRow, usesSteps);
   markStartedWorkflow(s, childRow);
-  updateFacts(s, childRow, { parentStep: encodeUtf8(name) });
+  const { coveredByApproval, approvals } = readDocument(s, run.row);
+  const isCovered = coveredByApproval + approvals + descendantsOf(s, run.row).approvals > 0;
+  updateFacts(s, childRow, { parentStep: encodeUtf8(name), coveredByApproval: Number(isCovered) });
   inheritance.adopt(childRow);
 }
 

@@ -11,16 +11,19 @@ import { command, defineFeature, onTimer, rawCommand } from "../../core/feature.
 import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { tenantOfJob, tenantOfQueue } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
+import { retryOptions } from "../../lifecycle/job-commands.js";
 import { countReservation, uncountReservation } from "../budgets/reservations.js";
 import { cancelOpenSteps, cancelOrphan, moveRefusal, reportToParent } from "./calls.js";
+import { carryOverRefusal } from "./carry-over.js";
 import { forfeitReservations } from "./costs.js";
 import { explainSteps } from "./explain.js";
 import { checkSteps } from "./invariants.js";
 import { questionRules } from "./questions.js";
 import { archivedSteps, currentCursor, liveSteps } from "./read.js";
 import { clearSteps, removeUnhandledFailures, reviseSteps, revisionRefusal, reviveSteps } from "./retry.js";
-import { retryRefusal } from "./selection.js";
+import { previewRetry, retryRefusal } from "./selection.js";
 import {
+  carryOverTable,
   findJournal,
   findRun,
   journalTable,
@@ -35,11 +38,11 @@ import { signalJob, timeOut } from "./waits.js";
 import { writeSteps } from "./write.js";
 
 export const steps = defineFeature({
-  tables: [journalTable, stepTable, signalTable, listenerTable, orphanTable],
+  tables: [journalTable, stepTable, signalTable, carryOverTable, listenerTable, orphanTable],
   jobFlags: [usesSteps],
   holds: [questionRules, { kind: HoldKind.REPETITION, needsDecision: true }],
   commands: [rawCommand(Verb.WRITE_STEPS, writeSteps), command(StepService.method.signalJob, signalJob)],
-  queries: { liveSteps, archivedSteps },
+  queries: { liveSteps, archivedSteps, previewRetry },
   timers: [
     onTimer(stepTable, timeOut),
     onTimer(orphanTable, (s, orphan) => {
@@ -64,7 +67,7 @@ export const steps = defineFeature({
     leaseEnded: forfeitReservations,
     iterationEnded(s, row) {
       const run = findRun(s, row);
-      if (!run?.journal.steps) return undefined;
+      if (!run?.journal.steps && !run?.journal.lastCarryOver) return undefined;
       clearSteps(run);
       return true;
     },
@@ -75,7 +78,10 @@ export const steps = defineFeature({
     },
     jobRemoved: (s, row) => findJournal(s, row)?.remove(),
     failedJobReleased: removeUnhandledFailures,
-    admitRetry: retryRefusal,
+    admitRetry(s, job) {
+      const options = retryOptions(s.command);
+      return retryRefusal(job, options) ?? carryOverRefusal(job, options);
+    },
     revived: (s, row, _request, job) => reviveSteps(s, row, job),
     restoredFromBackup(s) {
       for (const journal of journalTable.rows(s)) startEpoch(s, journal);

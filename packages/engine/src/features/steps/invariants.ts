@@ -11,6 +11,8 @@ import { isAwaited } from "./finish.js";
 import { asHold, awaitedQuestion } from "./questions.js";
 import { findStep, nameOf, readStep } from "./records.js";
 import {
+  carryOversOf,
+  carryOverTable,
   findRun,
   journalTable,
   listenerTable,
@@ -27,6 +29,7 @@ import {
 export function checkSteps(s: State): void {
   const { jobs } = s;
   let unowned = journalTable.count(s) + stepTable.count(s) + signalTable.count(s) + listenerTable.count(s);
+  unowned += carryOverTable.count(s);
   for (let row = 0; row < jobs.rows; row++) {
     if (jobs.state(row) === 0) continue;
     const run = findRun(s, row);
@@ -51,7 +54,7 @@ function checkJournal(run: Run): number {
     `row ${row} miscounts its steps or signals`,
   );
   ensure((steps.at(-1)?.version ?? 0) === journal.version, `the steps of row ${row} have the wrong version`);
-  let rows = 1 + steps.length + signals.length;
+  let rows = 1 + steps.length + signals.length + carryOversOf(s, journal).length;
   for (const [i, step] of steps.entries()) {
     ensure(i === 0 || steps[i - 1].version < step.version, `step ${step.serial} is out of order`);
     rows += checkStep(run, step);

@@ -20,34 +20,46 @@ import { decode, encodeUtf8, replaceField, textOf } from "../../core/tables/byte
 import { isReference } from "../../core/tables/value-reference.js";
 import type { Tenant } from "../../core/tenant.js";
 import type { ParsedId } from "../../lifecycle/reads.js";
-import { readStep, valueLength } from "./records.js";
-import { findJournal, type Journal, type Step, signalsOf, signalTable, stepsOf, stepTable } from "./tables.js";
+import { generationsIn } from "./carry-over.js";
+import { readStep, valueLength, versionOf } from "./records.js";
+import {
+  carryOversOf,
+  carryOverTable,
+  findJournal,
+  type Journal,
+  type Step,
+  signalsOf,
+  signalTable,
+  stepsOf,
+  stepTable,
+} from "./tables.js";
 
 /** A response takes no further records once it has this many bytes. */
 const responseBytesMax = 2 * 1024 * 1024;
 /** A page has at most this many records, and a `WriteSteps` result this many more than its update has written. */
 const pageStepsMax = 2000;
 
-/** A position in the history of a job's steps. A job without steps has an empty epoch. */
+/** A position in the history of a job's steps. A job without steps or carry-overs has an empty epoch. */
 interface Position {
   epoch: string;
   version: number;
 }
 
 function latestPosition(journal: Journal | undefined): Position {
-  if (!journal?.steps) return { epoch: "", version: 0 };
+  if (!journal?.steps && !journal?.lastCarryOver) return { epoch: "", version: 0 };
   return { epoch: `${journal.epochFence}-${journal.epochSerial}-`, version: journal.version };
 }
 
 function formatCursor({ epoch, version }: Position): string {
-  return version === 0 ? "" : epoch + version;
+  return epoch === "" ? "" : epoch + version;
 }
 
 /** Returns the version in a cursor, or undefined if the cursor does not lead to `latest`. */
 function parseCursor(cursor: string, latest: Position): number | undefined {
   if (cursor === "") return 0;
-  const version = cursor.startsWith(latest.epoch) ? Number(cursor.slice(latest.epoch.length)) : 0;
-  return Number.isInteger(version) && version > 0 && version <= latest.version ? version : undefined;
+  const isCurrent = latest.epoch !== "" && cursor.startsWith(latest.epoch);
+  const version = isCurrent ? Number(cursor.slice(latest.epoch.length)) : -1;
+  return Number.isInteger(version) && version >= 0 && version <= latest.version ? version : undefined;
 }
 
 export function currentCursor(s: State, row: number): string {
@@ -59,7 +71,8 @@ export function putChanges(s: State, row: number, cursor: string, written: numbe
   const { out } = s;
   const journal = findJournal(s, row);
   const latest = latestPosition(journal);
-  let version = parseCursor(cursor, latest);
+  // Only the first page of `ListSteps` has the generations, so a worker must not start without it.
+  let version = cursor === "" && journal?.lastCarryOver ? undefined : parseCursor(cursor, latest);
   if (version === undefined || latest.version - version > written + pageStepsMax || out.pos >= responseBytesMax)
     return encodeStepUpdateResult(out, { cursor, version, hasMore: version !== latest.version });
   for (const step of stepsOf(s, journal, version)) {
@@ -90,6 +103,7 @@ interface Source {
   latest: Position;
   stepsAfter(version: number): { version: number; bytes: Uint8Array }[];
   signals(): Uint8Array[];
+  carryOvers(): Uint8Array[];
 }
 
 /** Returns a page of an unfinished job's steps, or undefined if the job is not in memory. */
@@ -102,6 +116,7 @@ export function liveSteps(s: State, tenant: Tenant, id: ParsedId, cursor: string
     latest: latestPosition(journal),
     stepsAfter: (version) => stepsOf(s, journal, version),
     signals: () => signalsOf(s, journal).map(({ bytes }) => bytes),
+    carryOvers: () => carryOversOf(s, journal).map(({ bytes }) => bytes),
   });
 }
 
@@ -111,17 +126,19 @@ export function archivedSteps(s: State, _tenant: Tenant, record: Uint8Array, cur
   const reader = new StepRecordReader();
   const steps = archivedOwnedRecords(stepTable, job).map((bytes) => ({
     bytes,
-    version: reader.read(bytes).finishedVersion,
+    version: versionOf(reader.read(bytes)),
   }));
+  const epoch = steps.length === 0 ? "" : `f${job.fence}-${job.endedIndex}-${job.endedMs}-`;
   return readPage(s, cursor, {
     job,
-    latest: { epoch: `f${job.fence}-${job.endedIndex}-${job.endedMs}-`, version: steps.at(-1)?.version ?? 0 },
+    latest: { epoch, version: steps.at(-1)?.version ?? 0 },
     stepsAfter: (version) => steps.filter((step) => step.version > version),
     signals: () => archivedOwnedRecords(signalTable, job),
+    carryOvers: () => archivedOwnedRecords(carryOverTable, job),
   });
 }
 
-function readPage(s: State, cursor: string, { job, latest, stepsAfter, signals }: Source): StepPage {
+function readPage(s: State, cursor: string, { job, latest, stepsAfter, signals, carryOvers }: Source): StepPage {
   const values = new LazyValues(s, job);
   const from = parseCursor(cursor, latest);
   const steps: StepPage["steps"] = [];
@@ -144,7 +161,9 @@ function readPage(s: State, cursor: string, { job, latest, stepsAfter, signals }
     unreadSignals.push(signal);
   }
   const next = formatCursor({ epoch: latest.epoch, version });
-  return { steps, unreadSignals, cursor: next, version, hasMore, restarted: from === undefined, values: values.ranges };
+  const restarted = from === undefined;
+  const generations = cursor === "" || restarted ? generationsIn(carryOvers()) : {};
+  return { steps, unreadSignals, generations, cursor: next, version, hasMore, restarted, values: values.ranges };
 }
 
 /** If a field holds a reference, makes it return the value instead, and returns the value's length. */

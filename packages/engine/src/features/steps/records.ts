@@ -37,6 +37,11 @@ export function nameOf(r: StepRecordReader): string {
   return textOf(r.buf, r.nameStart, r.nameEnd);
 }
 
+/** Returns the version of a finished step's latest change. */
+export function versionOf(r: StepRecordReader): number {
+  return r.handledVersion || r.finishedVersion;
+}
+
 export function toTimestamp(ms: number): { seconds: number; nanos: number } {
   return { seconds: Math.floor(ms / 1000), nanos: (ms % 1000) * 1e6 };
 }
@@ -85,7 +90,7 @@ export function insertStep(run: Run, name: string, bytes: Uint8Array): Step {
   return step;
 }
 
-/** Replaces some fields of an open step's record. To finish a step, call `finishStep` instead. */
+/** Replaces some fields of a step's record. To finish a step, call `finishStep` instead. */
 export function changeStep(run: Run, step: Step, fields: StepRecordInit): void {
   const { s, journal } = run;
   journal.version++;

@@ -17,8 +17,10 @@ import { tenantOf } from "../../core/tenant.js";
 import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
 import { addHold, descendantHold, holdLater } from "../../lifecycle/holds.js";
 import { descendantsOf } from "../../lifecycle/inheritance.js";
+import { retryOptions } from "../../lifecycle/job-commands.js";
 import { endSuspension } from "../../lifecycle/suspension.js";
 import { cancelOpenSteps, wasMovedOutOfReach } from "./calls.js";
+import { clearCarryOvers, forgetDeadlines, renewKey, reviveCarryOvers, whyReviewNewKeys } from "./carry-over.js";
 import {
   addSignal,
   changeStep,
@@ -28,6 +30,7 @@ import {
   readStep,
   removeSignal,
   timestampMs,
+  versionOf,
   workOfRow,
 } from "./records.js";
 import { hasLostWinner, noSuchStep, selectFrom, selectRepeated, selectUnhandledFailures } from "./selection.js";
@@ -80,13 +83,14 @@ function keptCallRefusal({ s, row, journal }: Run, fromStep: string): Refusal | 
 export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void {
   if ((job.jobFlags & usesSteps) === 0) return;
   const steps = archivedOwnedRecords(stepTable, job);
-  const isRepeated = selectRepeated(s, job, steps);
+  const isRepeated = selectRepeated(steps, retryOptions(s.command));
   const run = findOrAddRun(s, row);
+  reviveCarryOvers(run, job, steps, isRepeated, retryOptions(s.command));
   const removed = new Set<string>();
   for (const bytes of steps) {
     const r = record.read(bytes);
     if (r.state !== StepState.CANCELLED && !isRepeated(r) && !hasLostWinner(r, removed)) {
-      run.journal.version = r.finishedVersion;
+      run.journal.version = versionOf(r);
       insertStep(run, nameOf(r), bytes);
       continue;
     }
@@ -96,7 +100,8 @@ export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void
     else if (isReference(result)) releaseValues(s, row, [parseReference(result)]);
   }
   for (const bytes of archivedOwnedRecords(signalTable, job)) restoreSignal(run, bytes);
-  const reason = whyReviewRetry(run, steps, removed, job.state === JobState.completed);
+  const reason =
+    whyReviewRetry(run, steps, removed, job.state === JobState.completed) ?? whyReviewNewKeys(run, steps, isRepeated);
   if (reason !== undefined) holdLater(s, row, { kind: HoldKind.REPETITION, reason });
 }
 
@@ -140,6 +145,7 @@ export function removeUnhandledFailures(s: State, row: number): void {
 export function reviseSteps(s: State, row: number, { hasNewInput, fromStep, fromStart }: Revision): void {
   const run = findRun(s, row);
   if (run === undefined) return;
+  if (fromStep !== "" || fromStart) forgetDeadlines(run);
   repeatSteps(run, hasNewInput, (steps) => {
     const isChosen = fromStep === "" ? () => fromStart : selectFrom(steps, fromStep);
     return (r) => isChosen(r) || (hasNewInput && r.questionEnd > 0);
@@ -170,6 +176,7 @@ function repeatSteps(run: Run, hasNewInput: boolean, select: typeof selectUnhand
     addHold(s, row, { kind: HoldKind.REPETITION, reason: duplicatesChild });
   cancelOpenSteps(run, repeated, hasNewInput);
   returnSignals(run, repeated);
+  for (const step of repeated) renewKey(run, readStep(step));
   removeSteps(run, repeated);
   return removed;
 }
@@ -213,6 +220,7 @@ function returnSignal(run: Run, r: StepRecordReader): void {
 /** Removes all steps of a running job, so that it can use their names again. It keeps the unread signals. */
 export function clearSteps(run: Run): void {
   cancelOpenSteps(run);
+  clearCarryOvers(run);
   removeSteps(run, stepsOf(run.s, run.journal));
 }
 

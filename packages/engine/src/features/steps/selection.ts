@@ -1,23 +1,56 @@
-// Decides which steps a job keeps when it is retried or revised.
+// Decides which steps a job keeps when it is retried or revised, and when a retry has to say where to start. The rules
+// and their reasons are in ARCHITECTURE.md, under "Retrying steps". Nothing here changes the state, so previews use it too.
 
-import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { StepRecordReader } from "@corvo/gen/corvo/v1/step_fast.js";
-import { StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
+import { type PreviewedStep, StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { formatJobId, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
-import { retryOptions } from "../../lifecycle/job-commands.js";
+import type { Tenant } from "../../core/tenant.js";
+import type { RetryOptions } from "../../lifecycle/job-commands.js";
 import { nameOf } from "./records.js";
 import { stepTable } from "./tables.js";
 
-const record = new StepRecordReader();
+/** A test for the steps that run again. */
+export type Selection = (r: StepRecordReader) => boolean;
 
-export function retryRefusal(s: State, job: ArchivedJobReader): Refusal | undefined {
-  const { fromStep } = retryOptions(s.command);
-  if (fromStep === "" || findRecord(archivedOwnedRecords(stepTable, job), fromStep) !== undefined) return undefined;
-  return noSuchStep(formatJobId(job.createdMs, job.seq), fromStep);
+const record = new StepRecordReader();
+const document = new JobDocumentReader();
+
+/** Returns why the steps of a finished job do not allow a retry with these options. */
+export function retryRefusal(job: ArchivedJobReader, options: RetryOptions): Refusal | undefined {
+  const { fromStep, fromStart, keepSteps } = options;
+  if (fromStep === "" && (fromStart || keepSteps || job.recordsCount === 0)) return undefined;
+  const steps = archivedOwnedRecords(stepTable, job);
+  const id = formatJobId(job.createdMs, job.seq);
+  if (fromStep !== "") return findRecord(steps, fromStep) ? undefined : noSuchStep(id, fromStep);
+  if (steps.length === 0) return undefined;
+  const choices =
+    'Use "from_start" (--from-start) to run all steps again, or "from_step" (--from-step) to run one step and those that followed it. Completed steps then get new keys, so their actions happen again.';
+  if (job.state === JobState.completed)
+    return refuse("WRONG_STATE", `Job "${id}" has completed its steps. ${choices}`, { field: "from_step" });
+  const failure = compensatedFailure(job, steps);
+  if (failure === undefined) return undefined;
+  const message = `Job "${id}" ran more steps after step ${quoted(failure)} had failed, so it may have undone its earlier work. ${choices} If nothing was undone, add "keep_steps" (--keep-steps) to "from_step" to run only the failed step, or use it alone to continue after the recorded steps.`;
+  return refuse("WRONG_STATE", message, { field: "from_step" });
+}
+
+/** Returns the step whose failure a job has handled last, if the handler then finished its steps and reported an error. */
+function compensatedFailure(job: ArchivedJobReader, steps: Uint8Array[]): string | undefined {
+  const handled = lastHandledVersion(steps);
+  const { failedFence } = document.read(job.buf, job.documentStart, job.documentEnd);
+  if (job.state !== JobState.dead || handled === 0 || failedFence !== job.fence) return undefined;
+  const later = steps.filter((bytes) => record.read(bytes).afterVersion >= handled);
+  // Without a record, the step that the handler went on to was interrupted.
+  if (later.length === 0 || later.some((bytes) => record.read(bytes).state !== StepState.COMPLETED)) return undefined;
+  return nameOf(record.read(steps.find((bytes) => record.read(bytes).handledVersion === handled)!));
+}
+
+function lastHandledVersion(steps: Uint8Array[]): number {
+  return steps.reduce((max, bytes) => Math.max(max, record.read(bytes).handledVersion), 0);
 }
 
 export function noSuchStep(id: string, fromStep: string): Refusal {
@@ -29,26 +62,72 @@ function findRecord(steps: readonly Uint8Array[], name: string): Uint8Array | un
   return steps.find((bytes) => nameOf(record.read(bytes)) === name);
 }
 
-/** Returns a test for the completed and failed steps that the current command runs again. */
-export function selectRepeated(s: State, job: ArchivedJobReader, steps: Uint8Array[]): (r: StepRecordReader) => boolean {
-  const { fromStep, fromStart } = retryOptions(s.command);
-  if (fromStep !== "") return selectFrom(steps, fromStep);
-  if (fromStart || job.state === JobState.completed) return () => true;
-  return selectUnhandledFailures(steps);
+/** Selects the steps that a retry starts afresh. Cancelled steps that it does not select continue instead. */
+export function selectRepeated(steps: Uint8Array[], { fromStep, fromStart, keepSteps }: RetryOptions): Selection {
+  if (fromStart) return () => true;
+  if (fromStep === "") return selectUnhandledFailures(steps);
+  return keepSteps ? withLostRaces(steps, (r) => nameOf(r) === fromStep) : selectFrom(steps, fromStep);
 }
 
-/** Selects a step and those that follow it. Nothing follows an open step. */
-export function selectFrom(steps: Uint8Array[], name: string): (r: StepRecordReader) => boolean {
-  const from = record.read(findRecord(steps, name)!).finishedVersion || Infinity;
-  return (r) => r.afterVersion >= from || nameOf(r) === name;
+/** Selects a step and those that follow it. Nothing follows an open step, or a failure that was not handled. */
+export function selectFrom(steps: Uint8Array[], name: string): Selection {
+  const { state, handledVersion, finishedVersion } = record.read(findRecord(steps, name)!);
+  const from = (state === StepState.COMPLETED ? finishedVersion : handledVersion) || Infinity;
+  return withLostRaces(steps, (r) => r.afterVersion >= from || nameOf(r) === name);
 }
 
-export function selectUnhandledFailures(steps: Uint8Array[]): (r: StepRecordReader) => boolean {
-  const followedUpTo = steps.reduce((max, bytes) => Math.max(max, record.read(bytes).afterVersion), 0);
-  return (r) => r.state === StepState.FAILED && r.finishedVersion > followedUpTo;
+/** A step that started before the last handled failure stays failed, because the handler may have undone what it needs. */
+export function selectUnhandledFailures(steps: Uint8Array[]): Selection {
+  const handled = lastHandledVersion(steps);
+  return withLostRaces(steps, (r) => r.state === StepState.FAILED && r.afterVersion >= handled);
 }
 
-/** A race must be decided again if its winner runs again. The winner finished earlier, so it was removed earlier. */
+/** Adds the races whose winners are selected. A winner has finished before its race. */
+function withLostRaces(steps: Uint8Array[], isChosen: Selection): Selection {
+  const names = new Set<string>();
+  for (const bytes of sortedBy("finishedVersion", steps)) {
+    const r = record.read(bytes);
+    if (isChosen(r) || hasLostWinner(r, names)) names.add(nameOf(r));
+  }
+  return (r) => names.has(nameOf(r));
+}
+
+function sortedBy(version: "createdVersion" | "finishedVersion", steps: Uint8Array[]): Uint8Array[] {
+  const keyed = steps.map((bytes) => ({ bytes, key: record.read(bytes)[version] }));
+  return keyed.sort((a, b) => a.key - b.key).map(({ bytes }) => bytes);
+}
+
+/** A race must be decided again if its winner runs again. */
 export function hasLostWinner(r: StepRecordReader, removed: ReadonlySet<string>): boolean {
   return r.trigger === WaitTrigger.STEP && removed.has(textOf(r.buf, r.triggerNameStart, r.triggerNameEnd));
+}
+
+/** Reports whether a step gets a new key if it runs again. A function that did not complete may have had its effect. */
+export function getsNewKey(r: StepRecordReader): boolean {
+  return r.kind === StepKind.RUN && r.state === StepState.COMPLETED;
+}
+
+type Previewed = Omit<PreviewedStep, "$typeName">;
+
+/** Returns what a retry would do with the steps in a finished job's record. The caller must have checked its access. */
+export function previewRetry(
+  _s: State,
+  _tenant: Tenant,
+  archived: Uint8Array,
+  options: RetryOptions,
+): { repeatedSteps: Previewed[]; keptSteps: Previewed[] } | Refusal {
+  const job = new ArchivedJobReader().read(archived);
+  const refusal = retryRefusal(job, options);
+  if (refusal !== undefined) return refusal;
+  const steps = archivedOwnedRecords(stepTable, job);
+  const isRepeated = selectRepeated(steps, options);
+  const repeatedSteps: Previewed[] = [];
+  const keptSteps: Previewed[] = [];
+  for (const bytes of sortedBy("createdVersion", steps)) {
+    const r = record.read(bytes);
+    const runs = isRepeated(r) || r.state === StepState.CANCELLED;
+    const step = { name: nameOf(r), kind: r.kind, state: r.state, newKey: runs && getsNewKey(r) };
+    (runs ? repeatedSteps : keptSteps).push(step);
+  }
+  return { repeatedSteps, keptSteps };
 }

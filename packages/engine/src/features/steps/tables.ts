@@ -2,6 +2,7 @@
 // Steps and signals are found by their job and their name, so no operation on one of them depends on how many there are.
 
 import { putDouble, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { StepCarryOverSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { StepRecordSchema, UnreadSignalSchema } from "@corvo/gen/corvo/v1/step_pb.js";
 import { jobFlag } from "../../core/feature.js";
 import { hasRecordsFlag } from "../../core/owned-records.js";
@@ -16,7 +17,7 @@ export const usesSteps = jobFlag(16);
  * The key is the job's sequence number.
  *
  * - `lastStep` and `lastSignal` are the serials at the ends of two linked lists. Steps are in the order of their latest
- *   change, and signals in the order in which they will be read.
+ *   change, and signals in the order in which they will be read. `lastCarryOver` ends the list of `carryOverTable`.
  * - `epochFence` and `epochSerial` are part of every cursor. See `startEpoch`.
  * - `size` counts towards `limits.stepsBytesMax`.
  * - `suspension` numbers the job's suspensions, and `needed` is how many more steps must finish before it resumes.
@@ -24,7 +25,7 @@ export const usesSteps = jobFlag(16);
 export const journalTable = defineTable({
   kind: 25,
   owner: "namespace",
-  numbers: ["lastStep", "lastSignal", "epochFence", "epochSerial", "size", "suspension"],
+  numbers: ["lastStep", "lastSignal", "lastCarryOver", "epochFence", "epochSerial", "size", "suspension"],
   integers: ["version", "steps", "signals", "needed"],
 });
 export type Journal = RowIn<typeof journalTable>;
@@ -60,6 +61,16 @@ export const signalTable = defineTable({
   integers: ["size"],
 });
 export type Signal = RowIn<typeof signalTable>;
+
+/** What steps take over from their removed records (see `carry-over.ts`). The key is `keyOf` the step's name. */
+export const carryOverTable = defineTable({
+  kind: 37,
+  owner: "job",
+  value: StepCarryOverSchema,
+  rowsOfJob: (s, row): AnyRow[] => carryOversOf(s, findJournal(s, row)),
+  numbers: ["prev", "next"],
+});
+type CarryOver = RowIn<typeof carryOverTable>;
 
 /** One row for each thing that an open wait listens for. The key is `keyOf` a `Topic`, and `step` is the wait's serial. */
 export const listenerTable = defineTable({ kind: 28, owner: "namespace", numbers: ["prev", "step"] });
@@ -126,6 +137,10 @@ export function stepsOf(s: State, journal: Journal | undefined, afterVersion = 0
 /** Returns the unread signals, oldest first. */
 export function signalsOf(s: State, journal: Journal | undefined): Signal[] {
   return listRows(s, signalTable, journal?.lastSignal ?? 0);
+}
+
+export function carryOversOf(s: State, journal: Journal | undefined): CarryOver[] {
+  return listRows(s, carryOverTable, journal?.lastCarryOver ?? 0);
 }
 
 /** Returns the end of a linked list in order, going back from the serial `last` for as long as the rows match. */

@@ -15,6 +15,7 @@ import { newHoldId } from "../../lifecycle/holds.js";
 import { findTargetJob, jobNotFound } from "../../lifecycle/job-commands.js";
 import { appendQuestion } from "../output/entries.js";
 import { holderOfKey } from "../unique-keys/index.js";
+import { takeDeadlineMs } from "./carry-over.js";
 import { finishStep, timedOut, triggeredByStep } from "./finish.js";
 import { isInTime, listen, oldestWait } from "./listeners.js";
 import {
@@ -42,7 +43,8 @@ const unread = new UnreadSignalReader();
 
 /** Records a new wait, which completes at once if what it waits for has already happened. */
 export function startWait(run: Run, name: string, afterVersion: number, wait: Wait): void {
-  const { signals, steps, question, deadlineMs } = wait;
+  const { signals, steps, question } = wait;
+  const deadlineMs = takeDeadlineMs(run, name) || wait.deadlineMs;
   const deadline = toTimestamp(deadlineMs);
   const holdId = question && newHoldId(run.s, run.row);
   const step = addStep(run, name, { kind: StepKind.WAIT, afterVersion, signals, steps, question, holdId, deadline });
@@ -61,7 +63,7 @@ function takeEarliest(run: Run, { signals, steps }: Wait): StepRecordInit | unde
   const step = steps
     .map((name) => findStep(run, name)!)
     .filter(({ isOpen }) => !isOpen)
-    .sort((a, b) => a.version - b.version)
+    .sort((a, b) => readStep(a).finishedVersion - readStep(b).finishedVersion)
     .at(0);
   const signal = signals
     .flatMap((name) => signalTable.find(run.s, run.journal.namespace, keyOf(run, name)) ?? [])

@@ -43,7 +43,17 @@ import {
 import { finishStep, resetAttempts, resumeOrWait } from "./finish.js";
 import { questionOf } from "./questions.js";
 import { putChanges } from "./read.js";
-import { addStep, countedSize, findStep, hasRoom, listenerSize, timestampMs, toTimestamp } from "./records.js";
+import {
+  addStep,
+  changeStep,
+  countedSize,
+  findStep,
+  hasRoom,
+  listenerSize,
+  readStep,
+  timestampMs,
+  toTimestamp,
+} from "./records.js";
 import { findOrAddRun, findRun, type Run, type Step } from "./tables.js";
 import { startWait, type Wait } from "./waits.js";
 
@@ -59,6 +69,8 @@ interface Write {
   outcome?: Outcome;
   wait?: Wait;
   call?: Call;
+  /** True if the write only reports that the handler goes on after the step's failure. */
+  handled?: boolean;
 }
 
 interface Outcome {
@@ -169,7 +181,8 @@ function readWrite(s: State, r: StepWriteReader): Write {
     write.outcome = { result, error: textOf(buf, o.errorStart, o.errorEnd), durationMs: o.durationMs };
     write.size += countedSize(r.runEnd - r.runStart);
     if (o.hasUsage) write.usage = readUsage(buf.subarray(o.usageStart, o.usageEnd)) ?? emptyUsage;
-  } else if (r.hasSettle) {
+  } else if (r.handled) write.handled = true;
+  else if (r.hasSettle) {
     write.usage = readUsage(buf.subarray(r.settleStart, r.settleEnd)) ?? emptyUsage;
     write.size += countedSize(r.settleEnd - r.settleStart);
   }
@@ -201,6 +214,12 @@ function updateRefusal(s: State, { row, writes, suspension }: Update): Refusal |
   let size = 0;
   for (const [i, write] of writes.entries()) {
     const { name, kind } = write;
+    if (write.handled) {
+      const step = findStep(run, name);
+      if (step !== undefined && readStep(step).state === StepState.FAILED) continue;
+      const message = `Step ${quoted(name)}: its failure cannot be handled, because it has not failed.`;
+      return refuse("STEP_CHANGED", message, { field: `steps[${i}]` });
+    }
     const known = lookUp(name);
     if (hasChangedQuestion(run, write)) {
       const message = `Step ${quoted(name)}: it was recorded with another question, and an answer applies only to the question that the reviewer saw. Compute the values in the question in an earlier step, or give the new question another name.`;
@@ -233,7 +252,7 @@ function hasChangedQuestion(run: Run | undefined, { name, wait }: Write): boolea
 
 /** Each write with a cost visits the job's ancestors and all budgets of their tags, and an update cannot stop halfway. */
 function budgetWorkRefusal(s: State, row: number, writes: Write[]): Refusal | undefined {
-  const count = writes.filter(({ kind }) => kind === StepKind.RUN).length;
+  const count = writes.filter(({ kind, handled }) => kind === StepKind.RUN && !handled).length;
   if (count <= 100) return undefined;
   const ancestors = ancestorsOf(s, row);
   const budgets = [row, ...ancestors].reduce((sum, one) => sum + tagBudgets(s, one).length, 0);
@@ -307,6 +326,8 @@ function applyUpdate(s: State, { row, writes, suspension, spending }: Update): v
 function applyWrite(run: Run, write: Write, spending: Spending, inheritance: Inheritance | undefined): void {
   const { name, afterVersion, outcome, wait, call } = write;
   const known = findStep(run, name);
+  if (write.handled && readStep(known!).handledVersion === 0)
+    changeStep(run, known!, { handledVersion: run.journal.version + 1 });
   if (known !== undefined && !isOpenRun(known)) return;
   if (wait !== undefined) startWait(run, name, afterVersion, wait);
   else if (call !== undefined) startCall(run, name, afterVersion, call, inheritance!);

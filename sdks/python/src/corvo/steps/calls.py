@@ -251,7 +251,7 @@ class Steps:
     async def _run(
         self, execution: Execution, name: str, function: Callable[..., Any], codec: Codec[Any]
     ) -> pb.StepRecord:
-        step = StepRun(self._context, name)
+        step = StepRun(self._context, name, execution.generation(name))
         try:
             result = await step._call(function, blocking=self._blocking)
         except BaseException:
@@ -279,10 +279,16 @@ class Steps:
         if record.question != wait.question:
             await self._on_loop(execution.halt(step_error("STEP_CHANGED", name, _question_change(record, wait))))
         [record] = await self._on_loop(execution.join([name]))
-        return _completed(record)
+        return self._completed(record)
+
+    def _completed(self, record: pb.StepRecord) -> pb.StepRecord:
+        if record.state != pb.STEP_STATE_COMPLETED:
+            self._context.start().failures.add(record.name)
+            raise StepFailed(record.name, record.error or "it was cancelled", record.error_reason, record.child_job_id)
+        return record
 
     async def _decode(self, record: pb.StepRecord, codec: Codec[T]) -> T:
-        text = _completed(record).result_json or "null"
+        text = self._completed(record).result_json or "null"
         try:
             return codec.decode(text)
         except ValueError as error:
@@ -295,12 +301,6 @@ def _question_change(record: pb.StepRecord, wait: pb.StepWait) -> str:
         return "was recorded with another question. Values in a question must come from the payload or an earlier step."
     old, new = ("an approval" if question else "a wait" for question in (record.question, wait.question))
     return f"was recorded as {old}, but is now {new}. Give the new step another name."
-
-
-def _completed(record: pb.StepRecord) -> pb.StepRecord:
-    if record.state != pb.STEP_STATE_COMPLETED:
-        raise StepFailed(record.name, record.error or "it was cancelled", record.error_reason, record.child_job_id)
-    return record
 
 
 def _child(

@@ -75,6 +75,8 @@ class Execution:
         self._is_finishing = self._is_aborted = False
         self._used: set[str] = set()
         self._unreached: set[str] = set()
+        self.failures: set[str] = set()
+        """The failed steps whose errors the handler has received, until the server knows about that."""
         self._running: dict[str, tuple[int, asyncio.Task[Any] | None]] = {}
         """For each running function, the version at which it started and its task."""
         self._waits: dict[str, set[_Wait]] = {}
@@ -86,6 +88,8 @@ class Execution:
     async def begin_run(self, name: str, reserve_usd: float, task: asyncio.Task[Any] | None) -> pb.StepRecord | None:
         """Returns a finished record, or None if the caller must run the function and then report how that went."""
         record = await self._claim(name, pb.STEP_KIND_RUN)
+        if not is_finished(record):
+            await self._report_failures(name)
         if reserve_usd and not is_finished(record):
             record = await self._reserve(name, reserve_usd)
         if is_finished(record):
@@ -93,6 +97,18 @@ class Execution:
         self._running[name] = (self._journal.records.version, task)
         self._review()
         return None
+
+    def generation(self, name: str) -> int:
+        """Returns how often a retry or a revision has repeated a step that had completed."""
+        return self._journal.records.generations.get(name, 0)
+
+    async def _report_failures(self, name: str) -> None:
+        """Tells the server which failures the handler has received. A new step must not start before that is stored."""
+        received = sorted(self.failures)
+        new = [failed for failed in received if not self._journal.records.get(failed).handled_version]
+        for confirmation in [self._journal.submit(pb.StepWrite(name=failed, handled=True)) for failed in new]:
+            await self._confirmed(name, confirmation)
+        self.failures.difference_update(received)
 
     async def _reserve(self, name: str, usd: float) -> pb.StepRecord:
         write = pb.StepWrite(name=name, after_version=self._journal.records.version, reserve_usd=usd)
@@ -152,6 +168,8 @@ class Execution:
         new = [
             write for write, kind in zip(writes, kinds, strict=True) if not (await self._claim(write.name, kind)).name
         ]
+        if new:
+            await self._report_failures(new[0].name)
         for write in new:
             fill(write, after_version=self._journal.records.version)
         for name, confirmation in [(write.name, self._journal.submit(write)) for write in new]:

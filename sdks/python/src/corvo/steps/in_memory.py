@@ -102,7 +102,9 @@ class InMemorySteps:
 
     def _write(self, write: pb.StepWrite) -> None:
         name, run, wait = write.name, write.run, write.wait
-        if write.HasField("call"):
+        if write.handled:
+            self._change(name, handled_version=len(self._changes) + 1)
+        elif write.HasField("call"):
             child_id = self._enqueue(write.call.job)
             self._change(name, kind=pb.STEP_KIND_CALL, child_job_id=child_id, detached=write.call.detached)
         elif write.HasField("wait"):

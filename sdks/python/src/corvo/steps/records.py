@@ -21,6 +21,8 @@ class Records:
 
     def __init__(self) -> None:
         self.by_name: dict[str, bytes] = {}
+        self.generations: dict[str, int] = {}
+        """The generations of the steps' keys, for the steps whose generation is not 0."""
         self.cursor = ""
         self.version = 0
         self.size = _OVERHEAD_BYTES
@@ -41,7 +43,9 @@ class Records:
         """Reads and applies the next changes. Call it again while the response has `has_more`."""
         page = await connection.call(pb.ListStepsRequest(job_id=job_id, cursor=self.cursor), pb.ListStepsResponse)
         if page.restarted:
-            self.by_name, self.size = {}, _OVERHEAD_BYTES
+            self.by_name, self.generations, self.size = {}, {}, _OVERHEAD_BYTES
+        self.generations.update(page.generations)
+        self.size += _OVERHEAD_BYTES * len(page.generations)
         self.apply(page)
         return page
 

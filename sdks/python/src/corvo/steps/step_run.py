@@ -26,13 +26,15 @@ class StepRun:
 
     Attributes:
         name: The step's name.
-        key: `<job id>/<iteration>/<name>`, which is the same in every attempt. A step can run more than once, so pass
-            this value to other systems as an idempotency key.
+        key: `<job id>/<iteration>/<name>`. A step can run more than once, so pass this value to other systems as an
+            idempotency key. It is the same in every attempt, and changes only if `from_step` or `from_start` repeats
+            the step after it has completed. It then has `<iteration>.<generation>`.
     """
 
-    def __init__(self, context: StepContext, name: str) -> None:
+    def __init__(self, context: StepContext, name: str, generation: int = 0) -> None:
         self.name = name
-        self.key = f"{context.job.job_id}/{context.job.agent.iteration or 1}/{name}"
+        suffix = f".{generation}" if generation else ""
+        self.key = f"{context.job.job_id}/{context.job.agent.iteration or 1}{suffix}/{name}"
         self._context = context
         self._report = pb.StepOutcome()
         self._is_running = True

@@ -62,6 +62,10 @@ export class JobDocumentReader extends Reader {
   exceededLimitsStart = 0;
   exceededLimitsEnd = 0;
   approvals = -0;
+  coveredByApproval = -0;
+  failedFence = -0;
+  failedFenceLo = -0;
+  failedFenceHi = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -116,6 +120,10 @@ export class JobDocumentReader extends Reader {
     this.exceededLimitsStart = 0;
     this.exceededLimitsEnd = 0;
     this.approvals = 0;
+    this.coveredByApproval = 0;
+    this.failedFence = 0;
+    this.failedFenceLo = 0;
+    this.failedFenceHi = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -622,6 +630,40 @@ export class JobDocumentReader extends Reader {
           }
           break;
         }
+        case 65: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 65536) !== 0) this.hasUnknown = true;
+          seen |= 65536;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.coveredByApproval = b;
+          } else {
+            this.pos = pos;
+            this.coveredByApproval = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 66: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 131072) !== 0) this.hasUnknown = true;
+          seen |= 131072;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.failedFence = this.failedFenceLo = short >> 2;
+            this.failedFenceHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.failedFence = this.hi * 4294967296 + this.lo;
+            this.failedFenceLo = this.lo;
+            this.failedFenceHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -661,6 +703,8 @@ export const JobDocumentTag = {
   lineage: 442,
   exceededLimits: 450,
   approvals: 456,
+  coveredByApproval: 520,
+  failedFence: 528,
 } as const;
 
 /** What `encodeJobDocument` writes. What is absent or zero is not written. */
@@ -693,6 +737,8 @@ export interface JobDocumentInit {
   lineage?: string | Uint8Array;
   exceededLimits?: string | Uint8Array;
   approvals?: number;
+  coveredByApproval?: number;
+  failedFence?: number | bigint;
 }
 
 let failuresOfJobDocument = 0;
@@ -732,6 +778,8 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.lineage !== undefined && init.lineage.length > 0) putStringOrBytes(w, 442, init.lineage);
   if (init.exceededLimits !== undefined && init.exceededLimits.length > 0) putStringOrBytes(w, 450, init.exceededLimits);
   if (init.approvals !== undefined && init.approvals !== 0) putUint32(w, 456, init.approvals);
+  if (init.coveredByApproval !== undefined && init.coveredByApproval !== 0) putUint32(w, 520, init.coveredByApproval);
+  if (init.failedFence !== undefined && init.failedFence != 0) putInt64OrBigInt(w, 528, init.failedFence);
 }
 
 /** Reads corvo.internal.v1.Descendants. */

@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/job.proto.
  */
 export const file_corvo_internal_v1_job: GenFile = /*@__PURE__*/
-  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9qb2IucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIqUFCgtKb2JEb2N1bWVudBIXCg9jaGVja3BvaW50X2pzb24YASABKAwSFQoNcHJvZ3Jlc3NfanNvbhgCIAEoDBITCgtyZXN1bHRfanNvbhgDIAEoDBIvCghmYWlsdXJlcxgFIAMoCzIdLmNvcnZvLmludGVybmFsLnYxLkpvYkZhaWx1cmUSFgoOZmFpbHVyZXNfdG90YWwYBiABKA0SEQoJYXJ0aWZhY3RzGAcgAygMEhEKCWl0ZXJhdGlvbhgUIAEoDRIYChBhZ2VudF9jb3N0X25hbm9zGBUgASgEEhIKCmNvc3RfbmFub3MYFiABKAQSFwoPYXR0ZW1wdHNfYmVmb3JlGBcgASgNEhcKD2l0ZXJhdGlvbnNfa2VwdBgYIAEoDRIYChBpdGVyYXRpb25zX3RvdGFsGBkgASgNEhcKD2l0ZXJhdGlvbl9ieXRlcxgaIAEoDRIlChNhdHRlbXB0X2RlYWRsaW5lX21zGBsgASgEQgiKtRgEMgJtcxIVCg1yZXZpc2lvbl9ub3RlGBwgASgMEhEKCXJldmlzaW9ucxgdIAEoDRISCgpsZWFzZV9sb3N0GB8gASgNEhAKCHJlbGVhc2VzGCAgASgNEhYKDnJlbGVhc2VfcmVhc29uGCEgASgMEhMKC3BhcmVudF9zdGVwGCYgASgMEg0KBWhvbGRzGDIgASgMEhMKC2hvbGRzX3RvdGFsGDMgASgNEhMKC2hvbGRzX2luZGV4GDQgASgEEhUKDWFwcHJvdmVkX3N0ZXAYNSABKAwSFgoOYXBwcm92ZWRfbmFub3MYNiABKAQSDwoHbGluZWFnZRg3IAEoDBIXCg9leGNlZWRlZF9saW1pdHMYOCABKAwSEQoJYXBwcm92YWxzGDkgASgNOgaatRgCCAEibwoLRGVzY2VuZGFudHMSEgoKY29zdF9uYW5vcxgBIAEoARIXCg91bmRlY2lkZWRfaG9sZHMYAiABKA0SGAoQY291bnRlZF9zaW5jZV9tcxgDIAEoARIRCglhcHByb3ZhbHMYBCABKA06Bpq1GAIIASIpCghIb2xkTGlzdBIdCgVob2xkcxgBIAMoCzIOLmNvcnZvLnYxLkhvbGQiUgoHTGluZWFnZRIRCglhbmNlc3RvcnMYASADKAESDgoGcXVldWVzGAIgAygJEgwKBHRhZ3MYAyADKAkSFgoObWF4X2Nvc3RfbmFub3MYBCABKAEiWAoPRXhwb3J0ZWRMaW5lYWdlEhEKCWFuY2VzdG9ycxgBIAMoCRIOCgZxdWV1ZXMYAiADKAkSDAoEdGFncxgDIAMoCRIUCgxtYXhfY29zdF91c2QYBCABKAEiswEKD0l0ZXJhdGlvblJlY29yZBIKCgJpZBgBIAEoDRIRCglpdGVyYXRpb24YAiABKA0SDgoGc3RhdHVzGAMgASgNEhcKD2NoZWNrcG9pbnRfanNvbhgEIAEoDBITCgtob2xkX3JlYXNvbhgFIAEoDBITCgtyZXN1bHRfanNvbhgGIAEoDBINCgV1c2FnZRgHIAEoDBIXCgVhdF9tcxgIIAEoBEIIirUYBDICbXM6Bpq1GAIIASKsAQoKSm9iRmFpbHVyZRIPCgdhdHRlbXB0GAEgASgNEg0KBWVycm9yGAIgASgMEhEKCWJhY2t0cmFjZRgDIAEoDBIXCgVhdF9tcxgEIAEoBEIIirUYBDICbXMSEQoJd29ya2VyX2lkGAUgASgMEh8KDXN0YXJ0ZWRfYXRfbXMYBiABKARCCIq1GAQyAm1zEhYKDndvcmtlcl92ZXJzaW9uGAcgASgMOgaatRgCCAEipgMKC0FyY2hpdmVkSm9iEgsKA3NlcRgBIAEoBBIcCgpjcmVhdGVkX21zGAIgASgEQgiKtRgEMgJtcxINCgVzdGF0ZRgDIAEoDRINCgVxdWV1ZRgEIAEoDBIPCgdyZXF1ZXN0GAUgASgMEhAKCGRvY3VtZW50GAYgASgMEg8KB2F0dGVtcHQYByABKA0SHAoKc3RhcnRlZF9tcxgIIAEoBEIIirUYBDICbXMSGgoIZW5kZWRfbXMYCSABKARCCIq1GAQyAm1zEhsKCWZhaWxlZF9tcxgKIAEoBEIIirUYBDICbXMSGwoJZXhwaXJlX21zGAsgASgEQgiKtRgEMgJtcxIRCgl3b3JrZXJfaWQYDCABKAwSEAoIaG9zdG5hbWUYDSABKAwSDQoFZmVuY2UYDiABKAQSEwoLZW5kZWRfaW5kZXgYDyABKAQSEQoJbmFtZXNwYWNlGBAgASgMEhEKCWpvYl9mbGFncxgRIAEoDRIvCgdyZWNvcmRzGBQgAygLMh4uY29ydm8uaW50ZXJuYWwudjEuT3duZWRSZWNvcmQ6Bpq1GAIIASIsCgtPd25lZFJlY29yZBIMCgRraW5kGAEgASgNEg8KB2NvbnRlbnQYAiABKAxCNVozY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by9pbnRlcm5hbC92MTtpbnRlcm5hbHYxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_hold]);
+  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9qb2IucHJvdG8SEWNvcnZvLmludGVybmFsLnYxItgFCgtKb2JEb2N1bWVudBIXCg9jaGVja3BvaW50X2pzb24YASABKAwSFQoNcHJvZ3Jlc3NfanNvbhgCIAEoDBITCgtyZXN1bHRfanNvbhgDIAEoDBIvCghmYWlsdXJlcxgFIAMoCzIdLmNvcnZvLmludGVybmFsLnYxLkpvYkZhaWx1cmUSFgoOZmFpbHVyZXNfdG90YWwYBiABKA0SEQoJYXJ0aWZhY3RzGAcgAygMEhEKCWl0ZXJhdGlvbhgUIAEoDRIYChBhZ2VudF9jb3N0X25hbm9zGBUgASgEEhIKCmNvc3RfbmFub3MYFiABKAQSFwoPYXR0ZW1wdHNfYmVmb3JlGBcgASgNEhcKD2l0ZXJhdGlvbnNfa2VwdBgYIAEoDRIYChBpdGVyYXRpb25zX3RvdGFsGBkgASgNEhcKD2l0ZXJhdGlvbl9ieXRlcxgaIAEoDRIlChNhdHRlbXB0X2RlYWRsaW5lX21zGBsgASgEQgiKtRgEMgJtcxIVCg1yZXZpc2lvbl9ub3RlGBwgASgMEhEKCXJldmlzaW9ucxgdIAEoDRISCgpsZWFzZV9sb3N0GB8gASgNEhAKCHJlbGVhc2VzGCAgASgNEhYKDnJlbGVhc2VfcmVhc29uGCEgASgMEhMKC3BhcmVudF9zdGVwGCYgASgMEg0KBWhvbGRzGDIgASgMEhMKC2hvbGRzX3RvdGFsGDMgASgNEhMKC2hvbGRzX2luZGV4GDQgASgEEhUKDWFwcHJvdmVkX3N0ZXAYNSABKAwSFgoOYXBwcm92ZWRfbmFub3MYNiABKAQSDwoHbGluZWFnZRg3IAEoDBIXCg9leGNlZWRlZF9saW1pdHMYOCABKAwSEQoJYXBwcm92YWxzGDkgASgNEhsKE2NvdmVyZWRfYnlfYXBwcm92YWwYQSABKA0SFAoMZmFpbGVkX2ZlbmNlGEIgASgEOgaatRgCCAEiRgoNU3RlcENhcnJ5T3ZlchIMCgRuYW1lGAEgASgJEhIKCmdlbmVyYXRpb24YAiABKA0SEwoLZGVhZGxpbmVfbXMYAyABKAEibwoLRGVzY2VuZGFudHMSEgoKY29zdF9uYW5vcxgBIAEoARIXCg91bmRlY2lkZWRfaG9sZHMYAiABKA0SGAoQY291bnRlZF9zaW5jZV9tcxgDIAEoARIRCglhcHByb3ZhbHMYBCABKA06Bpq1GAIIASIpCghIb2xkTGlzdBIdCgVob2xkcxgBIAMoCzIOLmNvcnZvLnYxLkhvbGQiUgoHTGluZWFnZRIRCglhbmNlc3RvcnMYASADKAESDgoGcXVldWVzGAIgAygJEgwKBHRhZ3MYAyADKAkSFgoObWF4X2Nvc3RfbmFub3MYBCABKAEiWAoPRXhwb3J0ZWRMaW5lYWdlEhEKCWFuY2VzdG9ycxgBIAMoCRIOCgZxdWV1ZXMYAiADKAkSDAoEdGFncxgDIAMoCRIUCgxtYXhfY29zdF91c2QYBCABKAEiswEKD0l0ZXJhdGlvblJlY29yZBIKCgJpZBgBIAEoDRIRCglpdGVyYXRpb24YAiABKA0SDgoGc3RhdHVzGAMgASgNEhcKD2NoZWNrcG9pbnRfanNvbhgEIAEoDBITCgtob2xkX3JlYXNvbhgFIAEoDBITCgtyZXN1bHRfanNvbhgGIAEoDBINCgV1c2FnZRgHIAEoDBIXCgVhdF9tcxgIIAEoBEIIirUYBDICbXM6Bpq1GAIIASKsAQoKSm9iRmFpbHVyZRIPCgdhdHRlbXB0GAEgASgNEg0KBWVycm9yGAIgASgMEhEKCWJhY2t0cmFjZRgDIAEoDBIXCgVhdF9tcxgEIAEoBEIIirUYBDICbXMSEQoJd29ya2VyX2lkGAUgASgMEh8KDXN0YXJ0ZWRfYXRfbXMYBiABKARCCIq1GAQyAm1zEhYKDndvcmtlcl92ZXJzaW9uGAcgASgMOgaatRgCCAEipgMKC0FyY2hpdmVkSm9iEgsKA3NlcRgBIAEoBBIcCgpjcmVhdGVkX21zGAIgASgEQgiKtRgEMgJtcxINCgVzdGF0ZRgDIAEoDRINCgVxdWV1ZRgEIAEoDBIPCgdyZXF1ZXN0GAUgASgMEhAKCGRvY3VtZW50GAYgASgMEg8KB2F0dGVtcHQYByABKA0SHAoKc3RhcnRlZF9tcxgIIAEoBEIIirUYBDICbXMSGgoIZW5kZWRfbXMYCSABKARCCIq1GAQyAm1zEhsKCWZhaWxlZF9tcxgKIAEoBEIIirUYBDICbXMSGwoJZXhwaXJlX21zGAsgASgEQgiKtRgEMgJtcxIRCgl3b3JrZXJfaWQYDCABKAwSEAoIaG9zdG5hbWUYDSABKAwSDQoFZmVuY2UYDiABKAQSEwoLZW5kZWRfaW5kZXgYDyABKAQSEQoJbmFtZXNwYWNlGBAgASgMEhEKCWpvYl9mbGFncxgRIAEoDRIvCgdyZWNvcmRzGBQgAygLMh4uY29ydm8uaW50ZXJuYWwudjEuT3duZWRSZWNvcmQ6Bpq1GAIIASIsCgtPd25lZFJlY29yZBIMCgRraW5kGAEgASgNEg8KB2NvbnRlbnQYAiABKAxCNVozY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by9pbnRlcm5hbC92MTtpbnRlcm5hbHYxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_hold]);
 
 /**
  * Variable data of a job outside its table row. It is written anew with each change.
@@ -218,6 +218,20 @@ export type JobDocument = Message<"corvo.internal.v1.JobDocument"> & {
    * @generated from field: uint32 approvals = 57;
    */
   approvals: number;
+
+  /**
+   * 1 if a person has released the job from a hold, or had approved something for its parent when the job was called.
+   *
+   * @generated from field: uint32 covered_by_approval = 65;
+   */
+  coveredByApproval: number;
+
+  /**
+   * The fencing token of the latest lease that the worker ended by reporting an error. Only jobs with records have it.
+   *
+   * @generated from field: uint64 failed_fence = 66;
+   */
+  failedFence: bigint;
 };
 
 /**
@@ -226,6 +240,41 @@ export type JobDocument = Message<"corvo.internal.v1.JobDocument"> & {
  */
 export const JobDocumentSchema: GenMessage<JobDocument> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_job, 0);
+
+/**
+ * What a step's next run takes over from records that a retry or a revision has removed.
+ *
+ * @generated from message corvo.internal.v1.StepCarryOver
+ */
+export type StepCarryOver = Message<"corvo.internal.v1.StepCarryOver"> & {
+  /**
+   * The step's name.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * How often the step's function was made to run again after it had completed.
+   *
+   * @generated from field: uint32 generation = 2;
+   */
+  generation: number;
+
+  /**
+   * The deadline of a wait that was cancelled with its job, in Unix milliseconds, or 0.
+   *
+   * @generated from field: double deadline_ms = 3;
+   */
+  deadlineMs: number;
+};
+
+/**
+ * Describes the message corvo.internal.v1.StepCarryOver.
+ * Use `create(StepCarryOverSchema)` to create a new message.
+ */
+export const StepCarryOverSchema: GenMessage<StepCarryOver> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_job, 1);
 
 /**
  * What has happened to the descendants of a job while it was unfinished.
@@ -267,7 +316,7 @@ export type Descendants = Message<"corvo.internal.v1.Descendants"> & {
  * Use `create(DescendantsSchema)` to create a new message.
  */
 export const DescendantsSchema: GenMessage<Descendants> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 1);
+  messageDesc(file_corvo_internal_v1_job, 2);
 
 /**
  * The holds of a job.
@@ -288,7 +337,7 @@ export type HoldList = Message<"corvo.internal.v1.HoldList"> & {
  * Use `create(HoldListSchema)` to create a new message.
  */
 export const HoldListSchema: GenMessage<HoldList> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 2);
+  messageDesc(file_corvo_internal_v1_job, 3);
 
 /**
  * What the cost of a child job counts against, apart from its own limits. It never changes.
@@ -330,7 +379,7 @@ export type Lineage = Message<"corvo.internal.v1.Lineage"> & {
  * Use `create(LineageSchema)` to create a new message.
  */
 export const LineageSchema: GenMessage<Lineage> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 3);
+  messageDesc(file_corvo_internal_v1_job, 4);
 
 /**
  * A `Lineage` as an export has it, which does not depend on the server or the namespace.
@@ -372,7 +421,7 @@ export type ExportedLineage = Message<"corvo.internal.v1.ExportedLineage"> & {
  * Use `create(ExportedLineageSchema)` to create a new message.
  */
 export const ExportedLineageSchema: GenMessage<ExportedLineage> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 4);
+  messageDesc(file_corvo_internal_v1_job, 5);
 
 /**
  * One iteration of an agent job, from its ack.
@@ -442,7 +491,7 @@ export type IterationRecord = Message<"corvo.internal.v1.IterationRecord"> & {
  * Use `create(IterationRecordSchema)` to create a new message.
  */
 export const IterationRecordSchema: GenMessage<IterationRecord> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 5);
+  messageDesc(file_corvo_internal_v1_job, 6);
 
 /**
  * One failed attempt.
@@ -505,7 +554,7 @@ export type JobFailure = Message<"corvo.internal.v1.JobFailure"> & {
  * Use `create(JobFailureSchema)` to create a new message.
  */
 export const JobFailureSchema: GenMessage<JobFailure> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 6);
+  messageDesc(file_corvo_internal_v1_job, 7);
 
 /**
  * A finished job: one record of an archive segment.
@@ -645,7 +694,7 @@ export type ArchivedJob = Message<"corvo.internal.v1.ArchivedJob"> & {
  * Use `create(ArchivedJobSchema)` to create a new message.
  */
 export const ArchivedJobSchema: GenMessage<ArchivedJob> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 7);
+  messageDesc(file_corvo_internal_v1_job, 8);
 
 /**
  * A row of a feature's table that belongs to one job.
@@ -673,5 +722,5 @@ export type OwnedRecord = Message<"corvo.internal.v1.OwnedRecord"> & {
  * Use `create(OwnedRecordSchema)` to create a new message.
  */
 export const OwnedRecordSchema: GenMessage<OwnedRecord> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 8);
+  messageDesc(file_corvo_internal_v1_job, 9);
 
