@@ -3,7 +3,7 @@
 import type { CommandOf, Outcome } from "./command.js";
 import { retryFinishedJob } from "./operator-verbs.js";
 import type { Job, State } from "./state.js";
-import { changeStep, findStep, finishStep, isOpen, type Step } from "./steps.js";
+import { changeStep, findStep, finishStep, isOpen, isUnhandledFailure, type Step } from "./steps.js";
 import { ended } from "./workflows.js";
 
 /** Makes a failed or cancelled call wait for its child again. */
@@ -14,6 +14,7 @@ export function reopenCall(state: State, job: Job, call: Step): void {
     state: "open",
     errorReason: "",
     finishedVersion: 0,
+    handledVersion: 0,
     finishedAtMs: undefined,
     dormant,
   });
@@ -58,9 +59,8 @@ function originOf(state: State, child: Job): [Job, Step] | undefined {
 
 function takesOutcome(parent: Job, call: Step): boolean {
   if (isOpen(call)) return true;
-  const follows = (step: Step): boolean =>
-    step.afterVersion >= call.version || (step.trigger === "step" && step.triggerName === call.name);
-  return call.state === "failed" && parent.suspension !== undefined && !parent.steps.some(follows);
+  const hasWonRace = parent.steps.some((step) => step.trigger === "step" && step.triggerName === call.name);
+  return isUnhandledFailure(parent, call) && parent.suspension !== undefined && !hasWonRace;
 }
 
 /** Reports whether a finished job may be retried without its parent. */

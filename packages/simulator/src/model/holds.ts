@@ -8,6 +8,7 @@ import type { Handlers, Job, State } from "./state.js";
 import {
   findStep,
   finishStep,
+  follows,
   isLate,
   isOpenQuestion,
   isUnhandledFailure,
@@ -102,7 +103,10 @@ export function repetitionHold(
     payersOf(state, job).some((one) => one.job !== job && (one.wasApproved || one.totals!.hasApproval));
   const repeats = before.state === "completed" || removed.some((step) => isCall(step) || step.state === "completed");
   const reason = "the job may repeat work without asking for approval again";
-  return isApproved && repeats ? { kind: "repetition", reason } : undefined;
+  if (isApproved && repeats) return { kind: "repetition", reason };
+  const hasNewKeys = removed.some((step) => isCall(step) || (step.kind === "run" && step.state === "completed"));
+  if (!job.isCoveredByApproval || !hasNewKeys) return undefined;
+  return { kind: "repetition", reason: "the job would repeat approved work with new keys" };
 }
 
 const refused = (reason: string, message?: string): Outcome => ({
@@ -133,6 +137,7 @@ function decide(state: State, command: CommandOf<"approve" | "reject" | "revise"
     const refusal =
       command.verb === "revise" ? revise(state, job, decided, command) : approve(state, job, decided, holdId);
     if (refusal) return refusal;
+    job.isCoveredByApproval ||= needsDecision(decided) && decided.kind !== "repetition";
   }
   return { kind: "done", status: job.state };
 }
@@ -187,7 +192,7 @@ function revise(state: State, job: Job, decided: Hold, command: CommandOf<"revis
   if ((payload || checkpoint) && job.steps.length > 0 && !(fromStep || command.fromStart || command.keepSteps))
     return { kind: "refused", code: "invalid_argument", reason: "REQUIRED" };
   const from = findStep(job, fromStep ?? "");
-  const kept = job.steps.filter((step) => step !== from && step.afterVersion < (from?.finishedVersion || Infinity));
+  const kept = job.steps.filter((step) => step !== from && !(from && follows(step, from)));
   const usesOldInput = kept.some(
     (step) =>
       isCall(step) && (step.state === "open" || isUnhandledFailure(job, step) || state.totals.get(job)?.hasApproval),

@@ -20,7 +20,7 @@ import { freed } from "./schedules.js";
 import { joinSequence, leaveSequence } from "./sequences.js";
 import type { Handlers } from "./state.js";
 import { type Job, priorityOf, type State } from "./state.js";
-import { findStep, rewindSteps } from "./steps.js";
+import { findStep, needsFromStep, rewindSteps } from "./steps.js";
 import { ended, revived } from "./workflows.js";
 
 export const operatorCommands: Handlers = {
@@ -85,6 +85,8 @@ export function retryFinishedJob(state: State, job: Job, command: CommandOf<Plai
   if (unknown) return unknown;
   if (command.fromStep && !findStep(job, command.fromStep))
     return { kind: "refused", code: "not_found", reason: "NOT_FOUND" };
+  if (!command.fromStep && !command.fromStart && !command.keepSteps && needsFromStep(job))
+    return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
   joinLimits(state, job);
   joinFamily(state, job);
   const before = { state: job.state, steps: job.steps };

@@ -116,27 +116,46 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
   });
 }
 
-const follows = (later: Step, earlier: Step): boolean => earlier.finishedVersion <= later.afterVersion;
+export function follows(later: Step, earlier: Step): boolean {
+  const version = earlier.state === "completed" ? earlier.finishedVersion : earlier.handledVersion;
+  return version > 0 && version <= later.afterVersion;
+}
 
-export function isUnhandledFailure(job: Job, step: Step): boolean {
-  return step.state === "failed" && !job.steps.some((other) => follows(other, step));
+/** Reports whether a step started after the job had handled all the failures that it ever handled. */
+const followsAllHandled = (job: Job, step: Step): boolean =>
+  job.steps.every((other) => other.handledVersion === 0 || follows(step, other));
+
+export const isUnhandledFailure = (job: Job, step: Step): boolean =>
+  step.state === "failed" && followsAllHandled(job, step);
+
+/** Reports whether a finished job has completed or compensated, so that a plain retry is rejected. */
+export function needsFromStep(job: Job): boolean {
+  if (job.state === "completed") return job.steps.length > 0;
+  if (job.state !== "dead" || job.failedFence !== job.fence) return false;
+  const later = job.steps.filter((step) => followsAllHandled(job, step));
+  const hasHandled = job.steps.some((step) => step.handledVersion > 0);
+  return hasHandled && later.length > 0 && later.every((step) => step.state === "completed");
 }
 
 /**
  * Removes the steps that a retry of a finished job runs again, except that a call continues its child unless the operator
- * has chosen it. The signals that they had taken become unread.
+ * has asked for a new one. The signals that they had taken become unread.
  */
-export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart = false }): void {
+export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart = false, keepSteps = false }): void {
   const from = findStep(job, fromStep);
-  const isChosen = (step: Step): boolean =>
-    from ? step === from || follows(step, from) : fromStart || job.state === "completed";
-  const isUndone = (step: Step): boolean => {
+  const isRepeated = (step: Step): boolean => {
     // A race is decided again if its winner runs again.
-    if (step.trigger === "step" && isUndone(findStep(job, step.triggerName)!)) return true;
-    return step.state === "cancelled" || isChosen(step) || (!from && isUnhandledFailure(job, step));
+    if (fromStart || (step.trigger === "step" && isRepeated(findStep(job, step.triggerName)!))) return true;
+    if (from) return step === from || (!keepSteps && follows(step, from));
+    return isUnhandledFailure(job, step);
   };
-  const undone = inOrderOfChange(job.steps).filter(isUndone);
-  const continued = undone.filter((step) => step.kind === "call" && !isChosen(step));
+  if (from || fromStart) job.keptDeadlines.clear();
+  const cancelled = job.steps.filter((step) => step.state === "cancelled" && !isRepeated(step));
+  for (const { kind, name, question, deadlineMs } of cancelled)
+    if (kind === "wait" && !question) job.keptDeadlines.set(name, deadlineMs!);
+  const undone = inOrderOfChange(job.steps).filter((step) => isRepeated(step) || cancelled.includes(step));
+  const isReplaced = (step: Step): boolean => isRepeated(step) && (fromStart || (from !== undefined && !keepSteps));
+  const continued = undone.filter((step) => step.kind === "call" && step.state !== "completed" && !isReplaced(step));
   removeSteps(
     job,
     undone.filter((step) => !continued.includes(step)),
@@ -155,8 +174,9 @@ export function reviseSteps(
     const needed = isOpen(step) ? step.steps : step.trigger === "step" ? [step.triggerName] : [];
     if (fromStart || needed.some((name) => isRemoved(findStep(job, name)!))) return true;
     if (step.question && (payload || checkpoint)) return true;
-    return step === from || step.afterVersion >= (from?.finishedVersion || Infinity);
+    return step === from || (from !== undefined && follows(step, from));
   };
+  if (from || fromStart) job.keptDeadlines.clear();
   const removed = inOrderOfChange(job.steps).filter(isRemoved);
   if (removed.length === 0) return;
   closeSteps(state, job, removed);
@@ -167,14 +187,20 @@ export function reviseSteps(
 function removeSteps(job: Job, removed: Step[]): void {
   job.steps = job.steps.filter((step) => !removed.includes(step));
   job.stepsVersion = Math.max(0, ...job.steps.map(({ version }) => version));
+  for (const { name, kind, state } of removed)
+    if (kind === "run" && state === "completed") {
+      job.generations[name] = (job.generations[name] ?? 0) + 1;
+      job.keptDeadlines.delete(name);
+    }
   const waits = removed.filter(({ trigger }) => trigger === "signal");
   job.signals.unshift(
     ...waits.map((wait) => ({ name: wait.triggerName, value: wait.result, sentMs: wait.finishedAtMs! })),
   );
 }
 
-export function stepsRecord({ steps, signals }: Job): StepsRecord {
+export function stepsRecord({ steps, signals, generations }: Job): StepsRecord {
   return {
+    generations,
     steps: steps.map(
       ({ made: _made, version: _version, settledFence: _settledFence, dormant: _dormant, ...record }) => record,
     ),

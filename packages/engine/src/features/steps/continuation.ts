@@ -4,10 +4,9 @@
 
 import { ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import type { ContinueCallCommand } from "@corvo/gen/corvo/internal/v1/log_pb.js";
-import type { StepRecordReader } from "@corvo/gen/corvo/v1/step_fast.js";
-import { StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { formatJobId, isRefusal, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
+import { formatJobId, isRefusal, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { type AttachedValue, staleLookup } from "../../core/command.js";
 import { enter, leave } from "../../core/lists.js";
 import { copyBytes, readValue, ValueUnreadable } from "../../core/read-values.js";
@@ -42,10 +41,6 @@ import {
 const request = new EnqueueRequestReader();
 const document = new JobDocumentReader();
 
-export function hasChild(r: StepRecordReader): boolean {
-  return r.kind === StepKind.CALL && r.childJobIdEnd > r.childJobIdStart;
-}
-
 export function childIdOf(call: Step): string {
   const { buf, childJobIdStart, childJobIdEnd } = readStep(call);
   return textOf(buf, childJobIdStart, childJobIdEnd);
@@ -59,6 +54,7 @@ export function reopenCall(run: Run, call: Step): void {
     error: "",
     errorReason: "",
     finishedVersion: 0,
+    handledVersion: 0,
     finishedAt: undefined,
   });
   const { buf, childJobIdStart, childJobIdEnd } = readStep(call);
@@ -123,8 +119,10 @@ export function continueCall(s: State, { jobId, parentId, step }: ContinueCallCo
   } else {
     const refusal = revivalRefusal(s, "retried");
     if (refusal === staleLookup || refusal?.reason === "MEMORY_FULL") return refusal;
-    if (refusal === undefined) keepDelay(s, revive(s, s.command, EventType.retried));
-    else finishStep(run, call, failed("CHILD_DEAD", `The child job cannot continue. ${remedy} ${refusal.message}`));
+    // The child's own error would recommend a retry of the child, which its parent could not use.
+    const cause = refusal?.field === "from_step" ? "It has compensated for a failure." : refusal?.message;
+    if (cause === undefined) keepDelay(s, revive(s, s.command, EventType.retried));
+    else finishStep(run, call, failed("CHILD_DEAD", `The child job cannot continue. ${cause} ${remedy}`));
   }
   return undefined;
 }
@@ -167,32 +165,36 @@ function originOf(s: State, job: ArchivedJobReader, queue: Queue): Origin | unde
 
 /**
  * Reports whether a parent can take another outcome of a failed call. It must be suspended, because all that it has done is
- * then recorded, and none of that may have come after the failure.
+ * then recorded. As for a retry of the parent, it must not have handled any failure since the call started.
  */
 function canReopen({ s, row, journal }: Run, call: Step): boolean {
-  if (readStep(call).state !== StepState.FAILED || !s.jobs.hasFlag(row, suspendedFlag)) return false;
+  const { state, afterVersion } = readStep(call);
+  if (state !== StepState.FAILED || !s.jobs.hasFlag(row, suspendedFlag)) return false;
   const name = nameOf(readStep(call));
-  const later = stepsOf(s, journal, call.version);
+  const later = stepsOf(s, journal, afterVersion);
   s.work.archivedBytes += later.length * workOfRow;
   return !later.some((step) => {
-    const { buf, afterVersion, trigger, triggerNameStart, triggerNameEnd } = readStep(step);
-    const isRace = trigger === WaitTrigger.STEP && textOf(buf, triggerNameStart, triggerNameEnd) === name;
-    return isRace || afterVersion >= call.version;
+    const { buf, handledVersion, trigger, triggerNameStart, triggerNameEnd } = readStep(step);
+    return (
+      handledVersion > 0 || (trigger === WaitTrigger.STEP && textOf(buf, triggerNameStart, triggerNameEnd) === name)
+    );
   });
 }
 
 /** Returns why a finished child cannot be retried by itself. A detached child is as free as any other job. */
 export function childRetryRefusal(s: State, job: ArchivedJobReader, queue: Queue): Refusal | undefined {
-  const origin = s.command.verb === Verb.CONTINUE_CALL ? undefined : originOf(s, job, queue);
+  const origin = originOf(s, job, queue);
   if (origin === undefined || origin.isDetached) return undefined;
   const { parentId, name, run, call } = origin;
   const because = (problem: string): Refusal => {
     const id = formatJobId(job.createdMs, job.seq);
-    return refuse("WRONG_STATE", `Job "${id}" belongs to step ${quoted(name)} of job "${parentId}", ${problem}`);
+    const message = `Job "${id}" belongs to step ${quoted(name)} of job "${parentId}", ${problem}`;
+    return refuse("WRONG_STATE", message, { field: "job_id" });
   };
   if (job.state === JobState.completed)
     return because("and has completed. To repeat its work, retry that job from that step.");
-  if (run === undefined) return because("which has finished. Retry that job instead, which continues this one.");
+  if (run === undefined)
+    return because("which has finished or was deleted. Retry that job instead, which continues this one.");
   if (call === undefined) return because("which no longer needs it. Only a new child can do its work.");
   if (isHeldForReview(s, run.row)) return because("which is held. Approve or reject that job first.");
   if (call.isOpen || canReopen(run, call)) return undefined;

@@ -13,8 +13,10 @@ import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { tenantOfJob, tenantOfQueue } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { noteIntervention } from "../../lifecycle/ancestors.js";
+import { retryOptions } from "../../lifecycle/job-commands.js";
 import { countReservation, uncountReservation } from "../budgets/reservations.js";
 import { cancelOpenSteps, cancelOrphan, moveRefusal, reportToParent } from "./calls.js";
+import { carryOverRefusal } from "./carry-over.js";
 import {
   callsToContinue,
   childRetryRefusal,
@@ -29,8 +31,9 @@ import { checkSteps } from "./invariants.js";
 import { questionRules } from "./questions.js";
 import { archivedSteps, currentCursor, liveSteps } from "./read.js";
 import { clearSteps, removeUnhandledFailures, reviseSteps, revisionRefusal, reviveSteps } from "./retry.js";
-import { retryRefusal } from "./selection.js";
+import { previewRetry, retryRefusal } from "./selection.js";
 import {
+  carryOverTable,
   continuationTable,
   findJournal,
   findRun,
@@ -46,7 +49,7 @@ import { signalJob, timeOut } from "./waits.js";
 import { writeSteps } from "./write.js";
 
 export const steps = defineFeature({
-  tables: [journalTable, stepTable, signalTable, listenerTable, orphanTable, continuationTable],
+  tables: [journalTable, stepTable, signalTable, carryOverTable, listenerTable, orphanTable, continuationTable],
   jobFlags: [usesSteps],
   holds: [questionRules, { kind: HoldKind.REPETITION, needsDecision: true }],
   commands: [
@@ -54,7 +57,7 @@ export const steps = defineFeature({
     command(StepService.method.signalJob, signalJob),
     internalCommand(Verb.CONTINUE_CALL, ContinueCallCommandSchema, continueCall),
   ],
-  queries: { liveSteps, archivedSteps, callsToContinue, valuesToContinue },
+  queries: { liveSteps, archivedSteps, previewRetry, callsToContinue, valuesToContinue },
   properties: { hasCallsToContinue: (s): boolean => continuationTable.count(s) > 0 },
   timers: [
     onTimer(stepTable, timeOut),
@@ -84,7 +87,7 @@ export const steps = defineFeature({
     leaseEnded: forfeitReservations,
     iterationEnded(s, row) {
       const run = findRun(s, row);
-      if (!run?.journal.steps) return undefined;
+      if (!run?.journal.steps && !run?.journal.lastCarryOver) return undefined;
       clearSteps(run);
       return true;
     },
@@ -95,7 +98,11 @@ export const steps = defineFeature({
     },
     jobRemoved: (s, row) => findJournal(s, row)?.remove(),
     failedJobReleased: removeUnhandledFailures,
-    admitRetry: (s, job, _request, _action, queue) => childRetryRefusal(s, job, queue) ?? retryRefusal(s, job),
+    admitRetry(s, job, _request, _action, queue) {
+      const options = retryOptions(s.command);
+      const asChild = s.command.verb === Verb.CONTINUE_CALL ? undefined : childRetryRefusal(s, job, queue);
+      return asChild ?? retryRefusal(job, options) ?? carryOverRefusal(job, options);
+    },
     revived(s, row, _request, job, queue) {
       reviveSteps(s, row, job);
       if (job.jobFlags & usesSteps) reattachChild(s, row, job, queue);

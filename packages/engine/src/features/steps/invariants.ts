@@ -12,6 +12,8 @@ import { isAwaited } from "./finish.js";
 import { asHold, awaitedQuestion } from "./questions.js";
 import { findStep, nameOf, readStep } from "./records.js";
 import {
+  carryOversOf,
+  carryOverTable,
   continuationTable,
   findRun,
   journalTable,
@@ -29,7 +31,7 @@ import {
 export function checkSteps(s: State): void {
   const { jobs } = s;
   let unowned = journalTable.count(s) + stepTable.count(s) + signalTable.count(s) + listenerTable.count(s);
-  unowned += continuationTable.count(s);
+  unowned += carryOverTable.count(s) + continuationTable.count(s);
   for (let row = 0; row < jobs.rows; row++) {
     if (jobs.state(row) === 0) continue;
     const run = findRun(s, row);
@@ -61,7 +63,7 @@ function checkJournal(run: Run): number {
   const isRequested = continuationTable.find(s, journal.namespace, numericKey(s.jobs.seq(row))) !== undefined;
   const hasRun = s.jobs.state(row) === JobState.active || s.jobs.hasFlag(row, suspendedFlag);
   ensure(journal.dormant > 0 ? isRequested || !hasRun : !isRequested, `the calls of row ${row} would not continue`);
-  let rows = 1 + steps.length + signals.length + Number(isRequested);
+  let rows = 1 + steps.length + signals.length + carryOversOf(s, journal).length + Number(isRequested);
   for (const [i, step] of steps.entries()) {
     ensure(i === 0 || steps[i - 1].version < step.version, `step ${step.serial} is out of order`);
     rows += checkStep(run, step);

@@ -9,6 +9,7 @@ import type { State } from "../../core/state.js";
 import { ancestorsOf, hasUnrecordedChildren, rowOfAncestor, totalsOf } from "../../lifecycle/ancestors.js";
 import type { NewHold } from "../../lifecycle/holds.js";
 import { readStep } from "./records.js";
+import { getsNewKey } from "./selection.js";
 import { findJournal, stepsOf } from "./tables.js";
 
 const record = new StepRecordReader();
@@ -29,9 +30,14 @@ export function holdForRevision(s: State, row: number, removed: Uint8Array[]): N
 export function holdForRetry(s: State, row: number, removed: Uint8Array[], hasCompleted: boolean): NewHold | undefined {
   if (totalsOf(s, row)?.hasIntervention && (s.jobs.hasFlag(row, hasUnrecordedChildren) || removed.some(isCall)))
     return replacesChild;
-  const repeatsWork = hasCompleted || removed.some((bytes) => isCall(bytes) || record.state === StepState.COMPLETED);
-  if (!repeatsWork || !keepsApproval(s, row)) return undefined;
-  return { kind: HoldKind.REPETITION, reason: "the job may repeat work without asking for approval again" };
+  const repeatsWork =
+    hasCompleted || removed.some((bytes) => isCall(bytes) || record.read(bytes).state === StepState.COMPLETED);
+  if (repeatsWork && keepsApproval(s, row))
+    return { kind: HoldKind.REPETITION, reason: "the job may repeat work without asking for approval again" };
+  // Unlike a question, a hold that a person has ended is not asked for again.
+  const hasNewKeys = removed.some((bytes) => isCall(bytes) || getsNewKey(record.read(bytes)));
+  if (!hasNewKeys || readDocument(s, row).coveredByApproval === 0) return undefined;
+  return { kind: HoldKind.REPETITION, reason: "the job would repeat approved work with new keys" };
 }
 
 /** Reports whether a job may act on an approval that it, a descendant or another job of its family has got before. */

@@ -16,7 +16,8 @@ import { addHold, holdLater } from "../../lifecycle/holds.js";
 import { retryOptions } from "../../lifecycle/job-commands.js";
 import { endSuspension } from "../../lifecycle/suspension.js";
 import { cancelOpenSteps } from "./calls.js";
-import { hasChild, reopenCall } from "./continuation.js";
+import { clearCarryOvers, forgetDeadlines, renewKey, reviveCarryOvers } from "./carry-over.js";
+import { reopenCall } from "./continuation.js";
 import {
   addSignal,
   changeStep,
@@ -26,10 +27,19 @@ import {
   readStep,
   removeSignal,
   timestampMs,
+  versionOf,
   workOfRow,
 } from "./records.js";
 import { holdForRetry, holdForRevision } from "./repetition.js";
-import { hasLostWinner, noSuchStep, selectFrom, selectRepeated, selectUnhandledFailures } from "./selection.js";
+import {
+  continuesChild,
+  hasChild,
+  hasLostWinner,
+  noSuchStep,
+  selectFrom,
+  selectRepeated,
+  selectUnhandledFailures,
+} from "./selection.js";
 import {
   findOrAddRun,
   findRun,
@@ -88,18 +98,16 @@ export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void
 function restoreSteps(run: Run, job: ArchivedJobReader): Uint8Array[] {
   const { s, row } = run;
   const steps = archivedOwnedRecords(stepTable, job);
-  const isRepeated = selectRepeated(s, job, steps);
-  const { fromStep, fromStart } = retryOptions(s.command);
-  const undone = new Set<string>();
+  const options = retryOptions(s.command);
+  const isRepeated = selectRepeated(steps, options);
+  reviveCarryOvers(run, job, steps, isRepeated, options);
   const removed: Uint8Array[] = [];
   const continued: Step[] = [];
   for (const bytes of steps) {
     const r = record.read(bytes);
-    const isKept = r.state !== StepState.CANCELLED && !isRepeated(r) && !hasLostWinner(r, undone);
-    if (!isKept) undone.add(nameOf(r));
-    const isChosen = (fromStep !== "" || fromStart || job.state === JobState.completed) && isRepeated(r);
-    if (isKept || (hasChild(r) && !isChosen)) {
-      run.journal.version = r.finishedVersion;
+    const isKept = r.state !== StepState.CANCELLED && !isRepeated(r);
+    if (isKept || continuesChild(r, isRepeated, options)) {
+      run.journal.version = versionOf(r);
       const step = insertStep(run, nameOf(r), bytes);
       if (!isKept) continued.push(step);
       continue;
@@ -125,6 +133,7 @@ export function removeUnhandledFailures(s: State, row: number): void {
 export function reviseSteps(s: State, row: number, { hasNewInput, fromStep, fromStart }: Revision): void {
   const run = findRun(s, row);
   if (run === undefined) return;
+  if (fromStep !== "" || fromStart) forgetDeadlines(run);
   const removed = repeatSteps(run, (steps) => {
     const isChosen = fromStep === "" ? () => fromStart : selectFrom(steps, fromStep);
     return (r) => isChosen(r) || (hasNewInput && r.questionEnd > 0);
@@ -159,6 +168,7 @@ function repeatSteps(
   endSuspension(s, row);
   cancelOpenSteps(run, removed);
   returnSignals(run, removed);
+  for (const step of removed) renewKey(run, readStep(step));
   removeSteps(run, removed);
   for (const call of continued) reopenCall(run, call);
   return records;
@@ -196,6 +206,7 @@ function returnSignal(run: Run, r: StepRecordReader): void {
 /** Removes all steps of a running job, so that it can use their names again. It keeps the unread signals. */
 export function clearSteps(run: Run): void {
   cancelOpenSteps(run);
+  clearCarryOvers(run);
   removeSteps(run, stepsOf(run.s, run.journal));
 }
 

@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/job.proto.
  */
 export const file_corvo_internal_v1_job: GenFile = /*@__PURE__*/
-  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9qb2IucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIrcFCgtKb2JEb2N1bWVudBIXCg9jaGVja3BvaW50X2pzb24YASABKAwSFQoNcHJvZ3Jlc3NfanNvbhgCIAEoDBITCgtyZXN1bHRfanNvbhgDIAEoDBIvCghmYWlsdXJlcxgFIAMoCzIdLmNvcnZvLmludGVybmFsLnYxLkpvYkZhaWx1cmUSFgoOZmFpbHVyZXNfdG90YWwYBiABKA0SEQoJYXJ0aWZhY3RzGAcgAygMEhEKCWl0ZXJhdGlvbhgUIAEoDRIYChBhZ2VudF9jb3N0X25hbm9zGBUgASgEEhIKCmNvc3RfbmFub3MYFiABKAQSFwoPYXR0ZW1wdHNfYmVmb3JlGBcgASgNEhcKD2l0ZXJhdGlvbnNfa2VwdBgYIAEoDRIYChBpdGVyYXRpb25zX3RvdGFsGBkgASgNEhcKD2l0ZXJhdGlvbl9ieXRlcxgaIAEoDRIlChNhdHRlbXB0X2RlYWRsaW5lX21zGBsgASgEQgiKtRgEMgJtcxIVCg1yZXZpc2lvbl9ub3RlGBwgASgMEhEKCXJldmlzaW9ucxgdIAEoDRISCgpsZWFzZV9sb3N0GB8gASgNEhAKCHJlbGVhc2VzGCAgASgNEhYKDnJlbGVhc2VfcmVhc29uGCEgASgMEhMKC3BhcmVudF9zdGVwGCYgASgMEhAKCGRldGFjaGVkGCcgASgNEg0KBWhvbGRzGDIgASgMEhMKC2hvbGRzX3RvdGFsGDMgASgNEhMKC2hvbGRzX2luZGV4GDQgASgEEhUKDWFwcHJvdmVkX3N0ZXAYNSABKAwSFgoOYXBwcm92ZWRfbmFub3MYNiABKAQSDwoHbGluZWFnZRg3IAEoDBIXCg9leGNlZWRlZF9saW1pdHMYOCABKAwSEQoJYXBwcm92YWxzGDkgASgNOgaatRgCCAEiHwoPQ292ZXJpbmdCdWRnZXRzEgwKBGtleXMYASADKAkiKQoISG9sZExpc3QSHQoFaG9sZHMYASADKAsyDi5jb3J2by52MS5Ib2xkIlIKB0xpbmVhZ2USEQoJYW5jZXN0b3JzGAEgAygBEg4KBnF1ZXVlcxgCIAMoCRIMCgR0YWdzGAMgAygJEhYKDm1heF9jb3N0X25hbm9zGAQgASgBIlgKD0V4cG9ydGVkTGluZWFnZRIRCglhbmNlc3RvcnMYASADKAkSDgoGcXVldWVzGAIgAygJEgwKBHRhZ3MYAyADKAkSFAoMbWF4X2Nvc3RfdXNkGAQgASgBIrMBCg9JdGVyYXRpb25SZWNvcmQSCgoCaWQYASABKA0SEQoJaXRlcmF0aW9uGAIgASgNEg4KBnN0YXR1cxgDIAEoDRIXCg9jaGVja3BvaW50X2pzb24YBCABKAwSEwoLaG9sZF9yZWFzb24YBSABKAwSEwoLcmVzdWx0X2pzb24YBiABKAwSDQoFdXNhZ2UYByABKAwSFwoFYXRfbXMYCCABKARCCIq1GAQyAm1zOgaatRgCCAEirAEKCkpvYkZhaWx1cmUSDwoHYXR0ZW1wdBgBIAEoDRINCgVlcnJvchgCIAEoDBIRCgliYWNrdHJhY2UYAyABKAwSFwoFYXRfbXMYBCABKARCCIq1GAQyAm1zEhEKCXdvcmtlcl9pZBgFIAEoDBIfCg1zdGFydGVkX2F0X21zGAYgASgEQgiKtRgEMgJtcxIWCg53b3JrZXJfdmVyc2lvbhgHIAEoDDoGmrUYAggBIqYDCgtBcmNoaXZlZEpvYhILCgNzZXEYASABKAQSHAoKY3JlYXRlZF9tcxgCIAEoBEIIirUYBDICbXMSDQoFc3RhdGUYAyABKA0SDQoFcXVldWUYBCABKAwSDwoHcmVxdWVzdBgFIAEoDBIQCghkb2N1bWVudBgGIAEoDBIPCgdhdHRlbXB0GAcgASgNEhwKCnN0YXJ0ZWRfbXMYCCABKARCCIq1GAQyAm1zEhoKCGVuZGVkX21zGAkgASgEQgiKtRgEMgJtcxIbCglmYWlsZWRfbXMYCiABKARCCIq1GAQyAm1zEhsKCWV4cGlyZV9tcxgLIAEoBEIIirUYBDICbXMSEQoJd29ya2VyX2lkGAwgASgMEhAKCGhvc3RuYW1lGA0gASgMEg0KBWZlbmNlGA4gASgEEhMKC2VuZGVkX2luZGV4GA8gASgEEhEKCW5hbWVzcGFjZRgQIAEoDBIRCglqb2JfZmxhZ3MYESABKA0SLwoHcmVjb3JkcxgUIAMoCzIeLmNvcnZvLmludGVybmFsLnYxLk93bmVkUmVjb3JkOgaatRgCCAEiLAoLT3duZWRSZWNvcmQSDAoEa2luZBgBIAEoDRIPCgdjb250ZW50GAIgASgMQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options, file_corvo_v1_hold]);
+  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9qb2IucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIuoFCgtKb2JEb2N1bWVudBIXCg9jaGVja3BvaW50X2pzb24YASABKAwSFQoNcHJvZ3Jlc3NfanNvbhgCIAEoDBITCgtyZXN1bHRfanNvbhgDIAEoDBIvCghmYWlsdXJlcxgFIAMoCzIdLmNvcnZvLmludGVybmFsLnYxLkpvYkZhaWx1cmUSFgoOZmFpbHVyZXNfdG90YWwYBiABKA0SEQoJYXJ0aWZhY3RzGAcgAygMEhEKCWl0ZXJhdGlvbhgUIAEoDRIYChBhZ2VudF9jb3N0X25hbm9zGBUgASgEEhIKCmNvc3RfbmFub3MYFiABKAQSFwoPYXR0ZW1wdHNfYmVmb3JlGBcgASgNEhcKD2l0ZXJhdGlvbnNfa2VwdBgYIAEoDRIYChBpdGVyYXRpb25zX3RvdGFsGBkgASgNEhcKD2l0ZXJhdGlvbl9ieXRlcxgaIAEoDRIlChNhdHRlbXB0X2RlYWRsaW5lX21zGBsgASgEQgiKtRgEMgJtcxIVCg1yZXZpc2lvbl9ub3RlGBwgASgMEhEKCXJldmlzaW9ucxgdIAEoDRISCgpsZWFzZV9sb3N0GB8gASgNEhAKCHJlbGVhc2VzGCAgASgNEhYKDnJlbGVhc2VfcmVhc29uGCEgASgMEhMKC3BhcmVudF9zdGVwGCYgASgMEhAKCGRldGFjaGVkGCcgASgNEg0KBWhvbGRzGDIgASgMEhMKC2hvbGRzX3RvdGFsGDMgASgNEhMKC2hvbGRzX2luZGV4GDQgASgEEhUKDWFwcHJvdmVkX3N0ZXAYNSABKAwSFgoOYXBwcm92ZWRfbmFub3MYNiABKAQSDwoHbGluZWFnZRg3IAEoDBIXCg9leGNlZWRlZF9saW1pdHMYOCABKAwSEQoJYXBwcm92YWxzGDkgASgNEhsKE2NvdmVyZWRfYnlfYXBwcm92YWwYQSABKA0SFAoMZmFpbGVkX2ZlbmNlGEIgASgEOgaatRgCCAEiRgoNU3RlcENhcnJ5T3ZlchIMCgRuYW1lGAEgASgJEhIKCmdlbmVyYXRpb24YAiABKA0SEwoLZGVhZGxpbmVfbXMYAyABKAEiHwoPQ292ZXJpbmdCdWRnZXRzEgwKBGtleXMYASADKAkiKQoISG9sZExpc3QSHQoFaG9sZHMYASADKAsyDi5jb3J2by52MS5Ib2xkIlIKB0xpbmVhZ2USEQoJYW5jZXN0b3JzGAEgAygBEg4KBnF1ZXVlcxgCIAMoCRIMCgR0YWdzGAMgAygJEhYKDm1heF9jb3N0X25hbm9zGAQgASgBIlgKD0V4cG9ydGVkTGluZWFnZRIRCglhbmNlc3RvcnMYASADKAkSDgoGcXVldWVzGAIgAygJEgwKBHRhZ3MYAyADKAkSFAoMbWF4X2Nvc3RfdXNkGAQgASgBIrMBCg9JdGVyYXRpb25SZWNvcmQSCgoCaWQYASABKA0SEQoJaXRlcmF0aW9uGAIgASgNEg4KBnN0YXR1cxgDIAEoDRIXCg9jaGVja3BvaW50X2pzb24YBCABKAwSEwoLaG9sZF9yZWFzb24YBSABKAwSEwoLcmVzdWx0X2pzb24YBiABKAwSDQoFdXNhZ2UYByABKAwSFwoFYXRfbXMYCCABKARCCIq1GAQyAm1zOgaatRgCCAEirAEKCkpvYkZhaWx1cmUSDwoHYXR0ZW1wdBgBIAEoDRINCgVlcnJvchgCIAEoDBIRCgliYWNrdHJhY2UYAyABKAwSFwoFYXRfbXMYBCABKARCCIq1GAQyAm1zEhEKCXdvcmtlcl9pZBgFIAEoDBIfCg1zdGFydGVkX2F0X21zGAYgASgEQgiKtRgEMgJtcxIWCg53b3JrZXJfdmVyc2lvbhgHIAEoDDoGmrUYAggBIqYDCgtBcmNoaXZlZEpvYhILCgNzZXEYASABKAQSHAoKY3JlYXRlZF9tcxgCIAEoBEIIirUYBDICbXMSDQoFc3RhdGUYAyABKA0SDQoFcXVldWUYBCABKAwSDwoHcmVxdWVzdBgFIAEoDBIQCghkb2N1bWVudBgGIAEoDBIPCgdhdHRlbXB0GAcgASgNEhwKCnN0YXJ0ZWRfbXMYCCABKARCCIq1GAQyAm1zEhoKCGVuZGVkX21zGAkgASgEQgiKtRgEMgJtcxIbCglmYWlsZWRfbXMYCiABKARCCIq1GAQyAm1zEhsKCWV4cGlyZV9tcxgLIAEoBEIIirUYBDICbXMSEQoJd29ya2VyX2lkGAwgASgMEhAKCGhvc3RuYW1lGA0gASgMEg0KBWZlbmNlGA4gASgEEhMKC2VuZGVkX2luZGV4GA8gASgEEhEKCW5hbWVzcGFjZRgQIAEoDBIRCglqb2JfZmxhZ3MYESABKA0SLwoHcmVjb3JkcxgUIAMoCzIeLmNvcnZvLmludGVybmFsLnYxLk93bmVkUmVjb3JkOgaatRgCCAEiLAoLT3duZWRSZWNvcmQSDAoEa2luZBgBIAEoDRIPCgdjb250ZW50GAIgASgMQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options, file_corvo_v1_hold]);
 
 /**
  * Variable data of a job outside its table row. It is written anew with each change.
@@ -225,6 +225,20 @@ export type JobDocument = Message<"corvo.internal.v1.JobDocument"> & {
    * @generated from field: uint32 approvals = 57;
    */
   approvals: number;
+
+  /**
+   * 1 if a person has released the job from a hold, or had approved something for its parent when the job was called.
+   *
+   * @generated from field: uint32 covered_by_approval = 65;
+   */
+  coveredByApproval: number;
+
+  /**
+   * The fencing token of the latest lease that the worker ended by reporting an error. Only jobs with records have it.
+   *
+   * @generated from field: uint64 failed_fence = 66;
+   */
+  failedFence: bigint;
 };
 
 /**
@@ -233,6 +247,41 @@ export type JobDocument = Message<"corvo.internal.v1.JobDocument"> & {
  */
 export const JobDocumentSchema: GenMessage<JobDocument> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_job, 0);
+
+/**
+ * What a step's next run takes over from records that a retry or a revision has removed.
+ *
+ * @generated from message corvo.internal.v1.StepCarryOver
+ */
+export type StepCarryOver = Message<"corvo.internal.v1.StepCarryOver"> & {
+  /**
+   * The step's name.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * How often the step's function was made to run again after it had completed.
+   *
+   * @generated from field: uint32 generation = 2;
+   */
+  generation: number;
+
+  /**
+   * The deadline of a wait that was cancelled with its job, in Unix milliseconds, or 0.
+   *
+   * @generated from field: double deadline_ms = 3;
+   */
+  deadlineMs: number;
+};
+
+/**
+ * Describes the message corvo.internal.v1.StepCarryOver.
+ * Use `create(StepCarryOverSchema)` to create a new message.
+ */
+export const StepCarryOverSchema: GenMessage<StepCarryOver> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_job, 1);
 
 /**
  * The budgets with a per-job limit that covered an ancestor when it finished.
@@ -253,7 +302,7 @@ export type CoveringBudgets = Message<"corvo.internal.v1.CoveringBudgets"> & {
  * Use `create(CoveringBudgetsSchema)` to create a new message.
  */
 export const CoveringBudgetsSchema: GenMessage<CoveringBudgets> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 1);
+  messageDesc(file_corvo_internal_v1_job, 2);
 
 /**
  * The holds of a job.
@@ -274,7 +323,7 @@ export type HoldList = Message<"corvo.internal.v1.HoldList"> & {
  * Use `create(HoldListSchema)` to create a new message.
  */
 export const HoldListSchema: GenMessage<HoldList> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 2);
+  messageDesc(file_corvo_internal_v1_job, 3);
 
 /**
  * What the cost of a child job counts against, apart from its own limits. It never changes.
@@ -316,7 +365,7 @@ export type Lineage = Message<"corvo.internal.v1.Lineage"> & {
  * Use `create(LineageSchema)` to create a new message.
  */
 export const LineageSchema: GenMessage<Lineage> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 3);
+  messageDesc(file_corvo_internal_v1_job, 4);
 
 /**
  * A `Lineage` as an export has it, which does not depend on the server or the namespace.
@@ -358,7 +407,7 @@ export type ExportedLineage = Message<"corvo.internal.v1.ExportedLineage"> & {
  * Use `create(ExportedLineageSchema)` to create a new message.
  */
 export const ExportedLineageSchema: GenMessage<ExportedLineage> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 4);
+  messageDesc(file_corvo_internal_v1_job, 5);
 
 /**
  * One iteration of an agent job, from its ack.
@@ -428,7 +477,7 @@ export type IterationRecord = Message<"corvo.internal.v1.IterationRecord"> & {
  * Use `create(IterationRecordSchema)` to create a new message.
  */
 export const IterationRecordSchema: GenMessage<IterationRecord> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 5);
+  messageDesc(file_corvo_internal_v1_job, 6);
 
 /**
  * One failed attempt.
@@ -491,7 +540,7 @@ export type JobFailure = Message<"corvo.internal.v1.JobFailure"> & {
  * Use `create(JobFailureSchema)` to create a new message.
  */
 export const JobFailureSchema: GenMessage<JobFailure> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 6);
+  messageDesc(file_corvo_internal_v1_job, 7);
 
 /**
  * A finished job: one record of an archive segment.
@@ -631,7 +680,7 @@ export type ArchivedJob = Message<"corvo.internal.v1.ArchivedJob"> & {
  * Use `create(ArchivedJobSchema)` to create a new message.
  */
 export const ArchivedJobSchema: GenMessage<ArchivedJob> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 7);
+  messageDesc(file_corvo_internal_v1_job, 8);
 
 /**
  * A row of a feature's table that belongs to one job.
@@ -659,5 +708,5 @@ export type OwnedRecord = Message<"corvo.internal.v1.OwnedRecord"> & {
  * Use `create(OwnedRecordSchema)` to create a new message.
  */
 export const OwnedRecordSchema: GenMessage<OwnedRecord> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 8);
+  messageDesc(file_corvo_internal_v1_job, 9);
 
