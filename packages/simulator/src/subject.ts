@@ -210,7 +210,7 @@ export class Subject {
     return this.archive.find(this.#engine.finishedSeq(parseJobId(id)!)!)!.bytes;
   }
 
-  callsToContinue() {
+  callsToContinue(): { jobId: string }[] {
     return this.#engine.callsToContinue(Infinity, new Set());
   }
 

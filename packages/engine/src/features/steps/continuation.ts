@@ -70,7 +70,7 @@ export function requestContinuation(s: State, row: number): void {
   if (journal?.dormant) continuationTable.findOrAdd(s, journal.namespace, numericKey(seq)).seq = seq;
 }
 
-export type DormantCall = Omit<ContinueCallCommand, "$typeName">;
+type DormantCall = Omit<ContinueCallCommand, "$typeName">;
 
 /** Returns up to `max` calls for the leader to continue, except for those of the parents with these IDs. */
 export function callsToContinue(s: State, _tenant: Tenant, max: number, without: ReadonlySet<string>): DormantCall[] {
