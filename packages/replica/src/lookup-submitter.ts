@@ -77,7 +77,7 @@ export class LookupSubmitter {
         const refusal = accessLost(command) ?? this.engine.dryRun(complete, nowMs());
         if (refusal === undefined || !this.engine.isStaleLookup(refusal) || tries >= triesMax) return refusal;
       } catch (cause) {
-        return this.failed(cause) ?? outcomeUnknown();
+        return this.failed(cause, command) ?? outcomeUnknown();
       }
     }
   }
@@ -117,7 +117,7 @@ export class LookupSubmitter {
       try {
         if (refusal === undefined) complete = await lookup();
       } catch (cause) {
-        refusal = this.failed(cause);
+        refusal = this.failed(cause, command);
         if (refusal === undefined) return;
       }
       refusal ??= reasonToReject();
@@ -131,9 +131,11 @@ export class LookupSubmitter {
    * Handles a failed archive read. Returns an error if only a value was unreadable or if another node can serve the
    * command, and otherwise stops this node.
    */
-  private failed(cause: unknown): Refusal | undefined {
+  private failed(cause: unknown, { verb }: Command): Refusal | undefined {
     if (cause instanceof ValueUnreadable) return unreadableRefusal(cause, this.host.hasOthers());
-    if (this.host.hasOthers() && cause instanceof ArchiveDamaged) return unreadableJob();
+    // The leader would send its own command again after a restart, and would then never stay up.
+    const staysUp = this.host.hasOthers() || verb === Verb.CONTINUE_CALL;
+    if (staysUp && cause instanceof ArchiveDamaged) return unreadableJob();
     this.host.fail(cause);
     return undefined;
   }

@@ -1,0 +1,29 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { ArchiveDamaged } from "@corvo/storage";
+import { expect, it, vi } from "vitest";
+import { CallContinuer } from "./call-continuer.js";
+import { LookupSubmitter } from "./lookup-submitter.js";
+
+it("a damaged child does not stop a single server, and is tried again only after a pause", async () => {
+  const engine = {
+    hasCallsToContinue: true,
+    callsToContinue: (_max: number, without: Set<string>) =>
+      without.has("parent") ? [] : [{ jobId: "child", parentId: "parent", step: "pay" }],
+    dependencies: () => undefined,
+    needsArchive: () => 1,
+  };
+  const find = vi.fn(() => Promise.reject(new ArchiveDamaged(1, 0, "bad checksum")));
+  const timers: (() => void)[] = [];
+  const clock = { soon: (run: () => void) => run(), after: (_ms: number, run: () => void) => timers.push(run) };
+  const host = { notServing() {}, hasOthers: () => false, fail: vi.fn(), soon: clock.soon };
+  const lookups = new LookupSubmitter(engine as never, { find } as never, host as never);
+  const continuer = new CallContinuer(engine as never, clock as never, () => true, lookups.submit.bind(lookups));
+
+  continuer.propose();
+  await nextTurn();
+  continuer.propose();
+  expect(host.fail).not.toHaveBeenCalled();
+  expect(find).toHaveBeenCalledOnce();
+  await nextTurn(timers[0]());
+  expect(find).toHaveBeenCalledTimes(2);
+});
