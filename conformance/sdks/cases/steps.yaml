@@ -173,28 +173,51 @@
     - signalJob: { id: $free.job.id, name: go, value: 7 }
     - { finished: { id: $free.job.id }, gives: { state: completed, result: [7] } }
 
-- name: "{what} continues the child, which charges only once"
-  each:
-    - { what: a retry of the parent, retry: { retry: { id: $job.id } } }
-    - { what: a bulk retry of parent and child, retry: { bulk: { action: retry, ids: [$job.id, $child.job.id] } } }
-    - { what: a bulk retry of child and parent, retry: { bulk: { action: retry, ids: [$child.job.id, $job.id] } } }
+- name: a retry of the parent continues the child, which charges only once
   steps:
-    - work:
+    - &orders
+      work:
         worker: =w
         handlers:
           - { queue: =q, program: [{ call: order, queue: =child, payload: 1, options: { maxAttempts: 1 } }] }
           - { queue: =child, program: [{ step: charge }, { step: ship, program: [{ wait: ship }] }] }
     - *enqueue
-    - { event: { event: started, job: { queue: =child } }, as: child }
-    - outcomes: [{ label: ship, outcomes: [{ throw: no stock }] }]
-    - { finished: { id: $job.id }, gives: { state: dead } }
+    - &childStarted { event: { event: started, job: { queue: =child } }, as: child }
+    - &noStock { outcomes: [{ label: ship, outcomes: [{ throw: no stock }] }] }
+    - &orderFailed { finished: { id: $job.id }, gives: { state: dead } }
     - { retry: { id: $child.job.id }, fails: WRONG_STATE }
-    - $retry
-    - outcomes: [{ label: ship, outcomes: [{ return: shipped }] }]
-    - { finished: { id: $job.id }, gives: { state: completed, result: [[null, shipped]] } }
+    - retry: { id: $job.id }
+    - &shipped { outcomes: [{ label: ship, outcomes: [{ return: shipped }] }] }
+    - &orderCompleted { finished: { id: $job.id }, gives: { state: completed, result: [[null, shipped]] } }
     - { steps: { id: $job.id }, gives: { steps: [{ name: order, childJobId: $child.job.id }] } }
-    - { taken: { event: ran, step: charge }, gives: { count: 1 } }
-    - { taken: { event: ran, step: ship }, gives: { count: 2 } }
+    - &chargedOnce { taken: { event: ran, step: charge }, gives: { count: 1 } }
+    - &shipRanTwice { taken: { event: ran, step: ship }, gives: { count: 2 } }
+
+- name: a bulk retry of parent and child continues the child, which charges only once
+  steps:
+    - *orders
+    - *enqueue
+    - *childStarted
+    - *noStock
+    - *orderFailed
+    - bulk: { action: retry, ids: [$job.id, $child.job.id] }
+    - *shipped
+    - *orderCompleted
+    - *chargedOnce
+    - *shipRanTwice
+
+- name: a bulk retry of child and parent continues the child, which charges only once
+  steps:
+    - *orders
+    - *enqueue
+    - *childStarted
+    - *noStock
+    - *orderFailed
+    - bulk: { action: retry, ids: [$child.job.id, $job.id] }
+    - *shipped
+    - *orderCompleted
+    - *chargedOnce
+    - *shipRanTwice
 
 - name: twenty parallel jobs that reserve $1 each stay within a budget of $5
   steps:
