@@ -38,6 +38,14 @@ export const stepRows: Row[] = [
   },
   {
     method: "GET",
+    path: "/jobs/{id}/retry-preview",
+    cases: [
+      { what: "a job without steps", given: aDeadJob, status: 200, answers: { repeated_steps: [], kept_steps: [] } },
+      { what: "an unknown job", at: `/jobs/${ghost}/retry-preview`, status: 404, code: "NOT_FOUND" },
+    ],
+  },
+  {
+    method: "GET",
     path: "/jobs/{id}/steps",
     cases: [
       {

@@ -54,7 +54,7 @@ type execution struct {
 	attemptsLeft int
 	used         map[string]bool // the names that the handler has reached
 	unreached    int             // stored records that it has not reached
-	failures []string // the failed steps whose errors the handler has received
+	failures     []string        // the failed steps whose errors the handler has received
 	hasNewStep   bool
 	busy         int // steps that run their function or talk to the server
 	waiters      map[*stepWaiter]bool

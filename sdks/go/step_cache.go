@@ -13,13 +13,13 @@ const stepCacheBytesMax = 64 << 20
 
 // stepRecords is a copy of one job's records, as they were at the cursor.
 type stepRecords struct {
-	jobID   string
-	byName  map[string]*corvov1.StepRecord
+	jobID  string
+	byName map[string]*corvov1.StepRecord
 	// generations has the generations of the steps' keys, for the steps whose generation is not 0.
 	generations map[string]uint32
-	cursor  string
-	version uint32
-	bytes   int
+	cursor      string
+	version     uint32
+	bytes       int
 }
 
 func newStepRecords(jobID string) *stepRecords {

@@ -89,6 +89,100 @@
     - { finished: { id: $job.id }, gives: { state: completed, result: [null, anew, null] } }
     - { taken: { event: ran }, gives: { count: 3 } }
 
+- name: "a job that has refunded and then {what} needs a choice, which gives its completed steps new keys"
+  each:
+    - { what: completed, state: completed, end: { return: refunded } }
+    - { what: failed, state: dead, end: { discard: { cause: refunded } } }
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - queue: =q
+            program: [{ step: charge }, { try: [{ step: ship, program: [{ wait: ship }] }], catch: [{ step: refund }, $end] }]
+    - *enqueue
+    - &shipFails { outcomes: [{ label: ship, outcomes: [{ discard: { cause: no stock } }] }] }
+    - { finished: { id: $job.id }, gives: { state: $state } }
+    - { taken: { event: ran, key: "${job.id}/1/charge" }, gives: { count: 1 } }
+    - { taken: { event: ran }, gives: { count: 2 } }
+    - { retry: { id: $job.id }, fails: WRONG_STATE }
+    - retry: { id: $job.id, fromStart: true }
+    - &shipWorks { outcomes: [{ label: ship, outcomes: [{ return: shipped }] }] }
+    - &completes { finished: { id: $job.id }, gives: { state: completed } }
+    - { taken: { event: ran, key: "${job.id}/1.1/charge" }, gives: { count: 1 } }
+    - &shipKeptItsKey { taken: { event: ran, key: "${job.id}/1/ship" }, gives: { count: 1 } }
+    - retry: { id: $job.id, fromStep: charge, keepSteps: true }
+    - *completes
+    - { taken: { event: ran, key: "${job.id}/1.2/charge" }, gives: { count: 1 } }
+    - *nothingElseRan
+
+- name: a job that went on with a fallback is retried at the later step that failed
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - queue: =q
+            program:
+              - { try: [{ step: cheap, program: [{ discard: { cause: sold out } }] }], catch: [{ step: dear }] }
+              - { step: ship, program: [{ wait: ship }] }
+    - *enqueue
+    - *shipFails
+    - &dies { finished: { id: $job.id }, gives: { state: dead } }
+    - { taken: { event: ran }, gives: { count: 3 } }
+    - retry: { id: $job.id }
+    - *shipWorks
+    - *completes
+    - *shipKeptItsKey
+    - *nothingElseRan
+
+- name: a refund that was interrupted continues after a retry, and the failed step does not run again
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - queue: =q
+            program: [{ try: [{ step: ship, program: [{ wait: ship }] }], catch: [{ step: refund, program: [{ wait: refund }] }] }]
+    - *enqueue
+    - *shipFails
+    - event: { event: waiting, label: refund }
+    - cancel: { id: $job.id }
+    - { finished: { id: $job.id }, gives: { state: cancelled } }
+    - retry: { id: $job.id }
+    - { steps: { id: $job.id }, gives: { steps: [{ name: ship, state: failed }] } }
+
+- name: a step that started before the handler received a failure does not follow it
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - { queue: =child, program: [{ wait: ship }] }
+          - queue: =q
+            program:
+              - { start: child, queue: =child, payload: 1 }
+              - { waitFor: go }
+              - { step: charge }
+              - { first: result, children: [child] }
+    - *enqueue
+    - *shipFails
+    - { steps: { id: $job.id }, gives: { steps: [{ name: child, state: failed }, { name: go }] }, eventually: true }
+    - signalJob: { id: $job.id, name: go, value: true }
+    - *dies
+    - retry: { id: $job.id }
+    - *shipWorks
+    - *completes
+    - { taken: { event: ran, step: charge }, gives: { count: 1 } }
+
+- name: a sleep keeps its deadline when its job is cancelled and retried
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q, program: [{ sleep: nap, ms: 600000 }] }] }
+    - *enqueue
+    - *suspended
+    - advance: 500000
+    - cancel: { id: $job.id }
+    - retry: { id: $job.id }
+    - *suspended
+    - advance: 100000
+    - *completes
+
 - name: waits take signals in order, and a wait that has timed out takes none
   steps:
     - work:

@@ -49,6 +49,40 @@ test("an operator sees what a job waits for, signals it, answers it, and retries
   expect((await corvo(`steps ${id} -o name`)).out).toBe("payment\nquote\n");
 });
 
+test("a refunded order needs a choice, and the operator sees which steps run again before they do", async () => {
+  const lease = await runningJob("shop");
+  const id = lease.job_id;
+  const steps = [
+    { name: "charge", run: {} },
+    { name: "ship", after_version: 1, run: { error: "no stock" } },
+    { name: "ship", handled: true },
+    { name: "refund", after_version: 3, run: {} },
+  ];
+  for (const step of steps) await server.rest.post("steps", { updates: [{ ...lease, steps: [step] }] });
+  await server.rest.post(`fail/${id}`, { error: "no stock", final: true });
+
+  const rejected = { code: exitCodes.wrongState, err: expect.stringMatching(/"ship".*--from-start.*--from-step/) };
+  expect(await corvo(`retry ${id}`)).toMatchObject(rejected);
+  expect(await corvo(`retry ${id} --dry-run`)).toMatchObject(rejected);
+  const bulk = await runCli(["bulk", "retry", "--yes"], { env: { CORVO_SERVER: server.url }, stdin: id });
+  expect(bulk.err).toContain("skipped: 1 with completed or compensated steps");
+  expect((await server.rpc.explain.explainJob({ jobId: id })).reasons).toMatchObject([{ remedy: `corvo steps ${id}` }]);
+
+  expect((await corvo(`retry ${id} --from-step ship --dry-run`)).out).toContain(
+    "  Run again with a new key: refund (completed)\n  Run again: ship (failed)\n  Kept: charge (completed)\n  If a later step has undone",
+  );
+  const answer = (typed: string) =>
+    runCli(["retry", id, "--from-start"], { env: { CORVO_SERVER: server.url }, tty: true, typed });
+  expect(await answer("n")).toMatchObject({
+    code: exitCodes.failed,
+    err: expect.stringContaining("new key: charge (completed), refund (completed)"),
+    asked: [expect.stringContaining("Run 2 completed steps again")],
+  });
+  expect((await corvo(`steps ${id} -o name`)).out).toBe("charge\nship\nrefund\n");
+  expect((await answer("y")).code).toBe(0);
+  expect((await corvo(`steps ${id}`)).out).toBe("No steps\n");
+});
+
 test("a reviewer reads a question without its control characters, and copies the command that answers it", async () => {
   const lease = await runningJob("refunds");
   const id = lease.job_id;

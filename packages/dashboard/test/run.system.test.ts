@@ -80,14 +80,39 @@ it("follows a run, says why it is waiting, and lets the user signal, answer and 
   await resumed.ack();
   await button("review").click();
   await button("Retry from this step").click();
-  await expect
-    .poll(() => page.getByRole("dialog").getByRole("listitem").allTextContents())
-    .toEqual(["review", "publish"]);
+  const listed = (name: string) =>
+    page.getByRole("list", { name, exact: true }).getByRole("listitem").allTextContents();
+  await expect.poll(() => listed("Run again with a new key")).toEqual(["publish"]);
+  expect([await listed("Run again"), await listed("Kept")]).toEqual([["review"], ["draft", "payment"]]);
   await button("Retry job").click();
   await expect
     .poll(() => page.getByRole("list", { name: "Timeline" }).getByRole("button").allTextContents())
     .toEqual(["draft", "payment"]);
   expect(faults).toEqual([]);
+});
+
+it("does not let a user retry a refunded order without choosing where it starts", async () => {
+  const job = await start("shop");
+  await job.record([{ name: "quote", run: {} }]);
+  await job.record([{ name: "charge", run: {} }]);
+  await job.record([{ name: "ship", run: { error: "no stock" } }]);
+  await job.record([{ name: "ship", handled: true }]);
+  await job.record([{ name: "refund", run: {} }]);
+  await server.rpc.worker.fail({ jobId: job.id, error: "no stock", final: true });
+
+  const { page } = await open(`${server.url}/ui/jobs/${job.id}`);
+  const button = (name: string) => page.getByRole("button", { name, exact: true });
+  await button("Retry from this step").click();
+  await page.getByRole("list", { name: "Run again with a new key" }).waitFor();
+  await page.getByLabel("Keep the steps that followed").check();
+  await page.getByRole("list", { name: "Kept" }).getByText("refund").waitFor();
+  await button("Cancel").click();
+
+  await button("Retry").click();
+  await page.getByText("it may have undone its earlier work").waitFor();
+  await button("Retry from the start").click();
+  await button("Retry job").click();
+  await expect.poll(() => stepsOf(job.id)).toEqual([]);
 });
 
 it("leads from a child to its parent's step, and draws the children as one node, on a phone", async () => {

@@ -86,6 +86,8 @@ async function addStateHint(session: Session, id: string, rejection: ServerError
       hint: `to see what the job is waiting for now, and the --hold-id to pass, run: corvo explain ${id}`,
     });
   if (rejection.reason !== "WRONG_STATE") return rejection;
+  if (rejection.field === "from_step")
+    return new Failure(rejection.exitCode, rejection.message, { hint: `to list its steps, run: corvo steps ${id}` });
   try {
     const { state } = (await session.client.call("getJob", { job_id: id })).body;
     const hint = verbs[state] ? `the job is ${state}, so you can use: ${verbs[state]}` : rejection.hint;

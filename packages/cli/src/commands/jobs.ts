@@ -7,6 +7,7 @@ import { jobIds } from "../input/jobs.js";
 import { guardQueueName } from "../input/queues.js";
 import { oneLine } from "../output/table.js";
 import { eachJob, onlyOneJob } from "./each-job.js";
+import { confirmRetry } from "./retry-preview.js";
 import { rpcCommand } from "./rpc-command.js";
 
 const exampleId = "job_18a3f7c2e41b9a000000000c41";
@@ -17,12 +18,13 @@ const subject = (jobs: readonly string[], id: unknown): string => (jobs.length =
 export const retry = rpcCommand("retryJob", {
   command: "retry <job...>",
   summary: "run jobs again",
-  examples: [`corvo retry ${exampleId}`, "corvo retry - < ids.txt"],
+  examples: [`corvo retry ${exampleId}`, `corvo retry ${exampleId} --from-start --dry-run`, "corvo retry - < ids.txt"],
   notes: [
     "A finished job becomes pending again with a full set of attempts. It keeps its result, errors and checkpoint. A scheduled or retrying job becomes pending immediately. A running job loses its lease and returns to the queue.",
-    "A dead or cancelled job keeps its completed steps, and continues after them. Use --from-step or --from-start to run steps again.",
+    "A dead or cancelled job keeps its completed steps, and continues after them. A job with steps that has completed, or has compensated for a failure, needs --from-step or --from-start. Completed steps that run again get new idempotency keys, so the command lists them and asks for confirmation on a terminal. Use --dry-run to see which steps would run again.",
     "A job that was rejected, or that finished while it was waiting for a decision, is held again until someone approves it.",
   ],
+  confirm: confirmRetry,
   success: (_, { jobs, request }) => `${subject(jobs, request.job_id)} retried`,
 });
 

@@ -100,11 +100,11 @@ const tools: Record<string, Tool> = {
     "unique_key",
     "tags",
   ]),
-  retry_job: apiTool("retryJob", "Runs a job again. A rejected job is held until a person approves it.", [
-    "job_id",
-    "from_step",
-    "from_start",
-  ]),
+  retry_job: apiTool(
+    "retryJob",
+    "Runs a job again. A rejected job is held until a person approves it. With from_step or from_start, completed steps such as payments happen a second time, so ask the user first.",
+    ["job_id", "from_step", "from_start", "keep_steps"],
+  ),
   cancel_job: apiTool("cancelJob", "Cancels an unfinished job and the child jobs of its steps.", ["job_id", "note"]),
   signal_job: apiTool("signalJob", "Sends a signal to a job. Give either job_id, or queue and unique_key.", [
     "job_id",

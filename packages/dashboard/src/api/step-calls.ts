@@ -9,9 +9,15 @@ const { retryJob } = JobService.method;
 export const signal = (jobId: string, name: string, valueJson: string) =>
   call(StepService.method.signalJob, { jobId, name, valueJson }, corvo("signal", jobId, name || "NAME", valueJson));
 
-/** Returns the call that retries a job from a step, or from the start if no step is given. */
-export function retryFrom(jobId: string, fromStep?: string): Call {
-  const fromStart = fromStep === undefined;
-  const command = corvo("retry", jobId, ...flag("from-step", fromStep), ...flag("from-start", fromStart));
-  return call(retryJob, { jobId, fromStep, fromStart }, command);
+/** Which steps a retry runs again. See `RetryJobRequest`. */
+export interface RetryChoice {
+  fromStep?: string;
+  fromStart?: boolean;
+  keepSteps?: boolean;
+}
+
+export function retrySteps(jobId: string, choice: RetryChoice): Call {
+  const { fromStep, fromStart, keepSteps } = choice;
+  const flags = [...flag("from-step", fromStep), ...flag("from-start", fromStart), ...flag("keep-steps", keepSteps)];
+  return call(retryJob, { jobId, ...choice }, corvo("retry", jobId, ...flags));
 }

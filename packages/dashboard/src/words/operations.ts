@@ -3,7 +3,10 @@ import type { BulkTask } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { duration, exact } from "./numbers.js";
 import { msOf } from "./time.js";
 
-const skipReasons: Readonly<Record<string, string>> = { wrong_state: "already in another state" };
+const skipReasons: Readonly<Record<string, string>> = {
+  wrong_state: "already in another state",
+  needs_from_step: "completed or compensated, so retry each from a step or from the start",
+};
 
 /** Describes what a bulk operation has done, and why it skipped jobs. */
 export function resultText({ affected, errors, skipped, createdAt, finishedAt }: BulkTask): string {

@@ -128,11 +128,6 @@ export function suspensionText(open: readonly StepRecord[], nowMs: number): stri
 const follows = (later: StepRecord, earlier: StepRecord): boolean =>
   earlier.finishedVersion > 0 && earlier.finishedVersion <= later.afterVersion;
 
-/** Returns the steps whose records a retry from the step `from` removes. */
-export function repeatedSteps(steps: readonly StepRecord[], from: StepRecord): StepRecord[] {
-  return steps.filter((step) => step.name === from.name || follows(step, from) || step.state === StepState.CANCELLED);
-}
-
 /** Two wide layers of parallel steps would otherwise have an edge between every pair. */
 const predecessorsMax = 6;
 

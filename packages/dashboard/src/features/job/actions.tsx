@@ -16,7 +16,8 @@ import { NoteDialog } from "../../components/note-dialog.js";
 import { decidedText, holdText, isQuestion } from "../../words/holds.js";
 import { isFinished } from "../../words/states.js";
 import { EnqueueDialog } from "../enqueue/enqueue-dialog.js";
-import { RetryDialog, SignalDialog } from "../steps/step-actions.js";
+import { RetryDialog } from "../steps/retry-dialog.js";
+import { SignalDialog } from "../steps/step-actions.js";
 
 const canWait = new Set([JobState.PENDING, JobState.SCHEDULED, JobState.RETRYING]);
 const allowCancel = [
@@ -54,7 +55,11 @@ export function useJobActions(onDeleted: () => void, steps: readonly StepRecord[
           kind="main"
           icon="retrying"
           data-key="r"
-          onClick={retry(id, holds.length > 0 ? "Job retried. It is held again" : undefined)}
+          onClick={
+            steps.length > 0
+              ? () => setDialog(<RetryDialog jobId={id} onClose={close} />)
+              : retry(id, holds.length > 0 ? "Job retried. It is held again" : undefined)
+          }
         >
           Retry
         </ActionButton>
@@ -107,7 +112,7 @@ export function useJobActions(onDeleted: () => void, steps: readonly StepRecord[
       label: "Retry from the start",
       icon: "retrying",
       method: JobService.method.retryJob,
-      act: () => setDialog(<RetryDialog jobId={id} steps={steps} onClose={close} />),
+      act: () => setDialog(<RetryDialog jobId={id} from={{ fromStart: true }} onClose={close} />),
     };
     return [
       ...(isOpen ? [withNote("Cancel", calls.cancel, "Job cancelled")] : []),

@@ -1,17 +1,15 @@
-// The buttons and dialogs with which a user answers a question, sends a signal, or retries a job from a step.
+// The buttons and dialogs with which a user answers a question or sends a signal.
 import { type StepRecord, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { useState } from "react";
 import { decide } from "../../api/job-calls.js";
-import { retryFrom, signal } from "../../api/step-calls.js";
+import { signal } from "../../api/step-calls.js";
 import { useAct } from "../../components/act.js";
 import { ActionButton } from "../../components/button.js";
-import { StateMark } from "../../components/data.js";
 import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
 import { JsonField, jsonError } from "../../components/json-field.js";
 import { decidedText } from "../../words/holds.js";
-import { count, exact } from "../../words/numbers.js";
-import { groupStatus, groupSteps, isOpen, repeatedSteps } from "../../words/steps.js";
+import { isOpen } from "../../words/steps.js";
 
 /** The dialog keeps the record that it was opened with, because a retry can give the same step another question. */
 interface Answer {
@@ -96,48 +94,6 @@ export function SignalDialog({ jobId, initialName = "", onClose }: JobDialogProp
       <p className="muted">If no step is waiting for this signal yet, Corvo keeps it until a step does.</p>
       <TextField label="Name" value={name} onText={setName} maxLength={255} spellCheck={false} />
       <JsonField label="Value (JSON)" rows={4} value={value} fault={fault} onText={setValue} />
-    </Dialog>
-  );
-}
-
-const listedMax = 12;
-
-/** Lists the steps that will run again before it retries the job. Without `from`, the job starts from the beginning. */
-export function RetryDialog({
-  jobId,
-  steps,
-  from,
-  onClose,
-}: JobDialogProps & { steps: readonly StepRecord[]; from?: StepRecord }) {
-  const act = useAct();
-  const repeated = from ? repeatedSteps(steps, from) : steps;
-  const groups = groupSteps(repeated);
-  const kept = steps.length - repeated.length;
-  const call = retryFrom(jobId, from?.name);
-  return (
-    <Dialog
-      title={from ? `Retry from “${from.name}”` : "Retry from the start"}
-      action="Retry job"
-      guarded
-      call={call}
-      onAct={() => act(call, { done: "Job queued to run" })}
-      onClose={onClose}
-    >
-      <p>
-        {count(repeated.length, "step")} will run again, including any side effects.{" "}
-        {kept > 0 && `${count(kept, "other step keeps its result", "other steps keep their results")}.`}
-      </p>
-      <ul className="repeated-steps" aria-label="Steps that will run again">
-        {groups.slice(0, listedMax).map(({ name, steps }) => (
-          <li key={steps[0].name}>
-            <StateMark
-              state={groupStatus(steps).state}
-              word={steps.length > 1 ? `${name} (${count(steps.length, "child job")})` : name}
-            />
-          </li>
-        ))}
-        {groups.length > listedMax && <li className="muted">and {exact(groups.length - listedMax)} more</li>}
-      </ul>
     </Dialog>
   );
 }

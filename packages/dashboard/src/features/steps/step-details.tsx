@@ -14,17 +14,17 @@ import { duration, exact, money } from "../../words/numbers.js";
 import { isFinished } from "../../words/states.js";
 import { deadlineOf, kindOf } from "../../words/steps.js";
 import { clock } from "../../words/time.js";
+import { RetryDialog } from "./retry-dialog.js";
 import type { Row } from "./rows.js";
-import { RetryDialog, WaitActions } from "./step-actions.js";
+import { WaitActions } from "./step-actions.js";
 
 interface StepDetailsProps {
   job: Job;
-  steps: readonly StepRecord[];
   row: Row;
   onClose(): void;
 }
 
-export function StepDetails({ job, steps, row, onClose }: StepDetailsProps) {
+export function StepDetails({ job, row, onClose }: StepDetailsProps) {
   const { step, iteration, jobId, name, fromMs, toMs } = row;
   const now = useNow();
   const [isRetrying, setRetrying] = useState(false);
@@ -72,7 +72,7 @@ export function StepDetails({ job, steps, row, onClose }: StepDetailsProps) {
             </div>
           ),
       )}
-      {isRetrying && <RetryDialog jobId={jobId} steps={steps} from={step} onClose={() => setRetrying(false)} />}
+      {isRetrying && <RetryDialog jobId={jobId} from={{ fromStep: step?.name }} onClose={() => setRetrying(false)} />}
     </section>
   );
 }

@@ -89,9 +89,7 @@ export function StepsPanel(props: StepsPanelProps) {
             onSelect={select}
           />
         )}
-        {selected && (
-          <StepDetails key={selected.key} job={job} steps={steps} row={selected} onClose={() => setSelectedKey("")} />
-        )}
+        {selected && <StepDetails key={selected.key} job={job} row={selected} onClose={() => setSelectedKey("")} />}
       </div>
     </section>
   );

@@ -1,0 +1,106 @@
+// The dialog that shows which steps a retry will run again and which it keeps. The server computes both lists.
+import { useQuery } from "@connectrpc/connect-query";
+import { type PreviewedStep, StepService, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { useState } from "react";
+import { describeError } from "../../api/errors.js";
+import { type RetryChoice, retrySteps } from "../../api/step-calls.js";
+import { useAct } from "../../components/act.js";
+import { Button } from "../../components/button.js";
+import { StateMark } from "../../components/data.js";
+import { Dialog } from "../../components/dialog.js";
+import { Failed } from "../../components/panel-state.js";
+import { exact } from "../../words/numbers.js";
+
+interface RetryDialogProps {
+  jobId: string;
+  /** Where the job starts. By default it continues after its completed steps. */
+  from?: RetryChoice;
+  onClose(): void;
+}
+
+export function RetryDialog({ jobId, from = {}, onClose }: RetryDialogProps) {
+  const act = useAct();
+  const [choice, setChoice] = useState(from);
+  const { fromStep, fromStart, keepSteps } = choice;
+  const { data, error } = useQuery(StepService.method.previewRetry, { jobId, ...choice }, { gcTime: 0, retry: false });
+  const call = retrySteps(jobId, choice);
+  const needsChoice = error !== null && describeError(error).reason === "WRONG_STATE";
+  const repeated = data?.repeatedSteps ?? [];
+  return (
+    <Dialog
+      key={needsChoice ? "rejected" : "preview"}
+      title={fromStep ? `Retry from “${fromStep}”` : fromStart ? "Retry from the start" : "Retry this job"}
+      action={needsChoice ? undefined : "Retry job"}
+      guarded={!needsChoice}
+      blocked={data || needsChoice ? undefined : "Available when the steps have been loaded"}
+      call={needsChoice ? undefined : call}
+      onAct={needsChoice ? undefined : () => act(call, { done: "Job retried" })}
+      onClose={onClose}
+    >
+      {needsChoice ? (
+        <>
+          <p>
+            This job ran more steps after a failure, so it may have undone its earlier work, for example with a refund.
+            Start it again from the beginning, or close this dialog and select the step to retry from.
+          </p>
+          <div className="acts">
+            <Button icon="retrying" onClick={() => setChoice({ fromStart: true })}>
+              Retry from the start
+            </Button>
+            <Button onClick={() => setChoice({ keepSteps: true })}>Continue after the recorded steps</Button>
+          </div>
+        </>
+      ) : (
+        error && <Failed error={error} />
+      )}
+      {data && repeated.length === 0 && <p>No recorded step will run again.</p>}
+      <StepList
+        title="Run again with a new key"
+        hint="These steps have completed, so their actions will happen a second time."
+        steps={repeated.filter(({ newKey }) => newKey)}
+      />
+      <StepList title="Run again" steps={repeated.filter(({ newKey }) => !newKey)} />
+      <StepList title="Kept" hint="These steps return their recorded result or error." steps={data?.keptSteps ?? []} />
+      {repeated.some(({ name, state }) => name === fromStep && state === StepState.FAILED) &&
+        data!.keptSteps.length > 0 && (
+          <p>If a later step has undone a kept step, as a refund does, retry from that kept step instead.</p>
+        )}
+      {fromStep && (
+        <label className="keep-steps">
+          <input
+            type="checkbox"
+            className="check"
+            checked={keepSteps === true}
+            onChange={(event) => setChoice({ fromStep, keepSteps: event.target.checked })}
+          />
+          Keep the steps that followed “{fromStep}”
+        </label>
+      )}
+    </Dialog>
+  );
+}
+
+const listedMax = 8;
+const marks: Partial<Record<StepState, "dead" | "cancelled">> = {
+  [StepState.FAILED]: "dead",
+  [StepState.CANCELLED]: "cancelled",
+};
+
+function StepList({ title, hint, steps }: { title: string; hint?: string; steps: readonly PreviewedStep[] }) {
+  if (steps.length === 0) return null;
+  return (
+    <>
+      <p>
+        <b>{title}.</b> {hint && <span className="muted">{hint}</span>}
+      </p>
+      <ul className="repeated-steps" aria-label={title}>
+        {steps.slice(0, listedMax).map(({ name, state }) => (
+          <li key={name}>
+            <StateMark state={marks[state] ?? "completed"} word={name} />
+          </li>
+        ))}
+        {steps.length > listedMax && <li className="muted">and {exact(steps.length - listedMax)} more</li>}
+      </ul>
+    </>
+  );
+}
