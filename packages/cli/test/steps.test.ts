@@ -66,7 +66,7 @@ test("a refunded order needs a choice, and the operator sees which steps run aga
   expect(await corvo(`retry ${id} --dry-run`)).toMatchObject(rejected);
   const bulk = await runCli(["bulk", "retry", "--yes"], { env: { CORVO_SERVER: server.url }, stdin: id });
   expect(bulk.err).toContain("skipped: 1 with completed or compensated steps");
-  expect((await server.rpc.explain.explainJob({ jobId: id })).reasons).toMatchObject([{ remedy: `corvo steps ${id}` }]);
+  expect((await server.rest.get(`jobs/${id}/explain`)).json.reasons).toMatchObject([{ remedy: `corvo steps ${id}` }]);
 
   expect((await corvo(`retry ${id} --from-step ship --dry-run`)).out).toContain(
     "  Run again with a new key: refund (completed)\n  Run again: ship (failed)\n  Kept: charge (completed)\n  If a later step has undone",
