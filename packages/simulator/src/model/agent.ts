@@ -40,7 +40,7 @@ export function endIteration(
   job.attemptsBefore = job.attempt;
   const continues = word === "continue" || word === "hold";
   const held = continues ? holdAfter(state, job, item, word) : undefined;
-  if (item.checkpoint) job.checkpoint = item.checkpoint;
+  if (item.checkpoint) job.checkpoint = job.savedCheckpoint = item.checkpoint;
   job.iterations.push({
     id: ++job.iterationsTotal,
     iteration,

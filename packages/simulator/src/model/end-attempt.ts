@@ -84,7 +84,7 @@ export function acknowledge(state: State, item: AckItem, keepAbsentResult: boole
   const held = continues || agentLimits(job) ? endIteration(state, job, item, word) : undefined;
   const result = item.result || (keepAbsentResult || continues ? "" : "{}");
   if (result) job.result = result;
-  if (item.checkpoint) job.checkpoint = item.checkpoint;
+  if (item.checkpoint) job.checkpoint = job.savedCheckpoint = item.checkpoint;
   const status = !continues ? "acked" : held === undefined ? "continued" : "held";
   job.suspicion = undefined;
   if (status === "continued") state.makePending(job);

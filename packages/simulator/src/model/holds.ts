@@ -98,7 +98,7 @@ export function repetitionHold(
   const { hasApproval, hasIntervention } = state.totals.get(job) ?? {};
   if (hasIntervention && (job.hasUnrecordedChildren || removed.some(isCall))) return replacesChild;
   const isApproved =
-    (job.checkpoint && (job.wasApproved || hasApproval)) ||
+    (job.savedCheckpoint && (job.wasApproved || hasApproval)) ||
     job.steps.some((step) => step.approved || (isCall(step) && hasApproval)) ||
     payersOf(state, job).some((one) => one.job !== job && (one.wasApproved || one.totals!.hasApproval));
   const repeats = before.state === "completed" || removed.some((step) => isCall(step) || step.state === "completed");
@@ -199,7 +199,7 @@ function revise(state: State, job: Job, decided: Hold, command: CommandOf<"revis
   );
   if ((payload || checkpoint) && !command.fromStart && usesOldInput) return refused("WRONG_STATE");
   if (payload) job.payload = payload;
-  if (checkpoint) job.checkpoint = checkpoint;
+  if (checkpoint) job.checkpoint = job.savedCheckpoint = checkpoint;
   job.note = note;
   job.revisions++;
   job.attemptsBefore = job.attempt;

@@ -65,6 +65,8 @@ export interface Job {
   tags: string;
   progress: string;
   checkpoint: string;
+  /** The checkpoint, unless it is still the one that the job was enqueued with. */
+  savedCheckpoint?: string;
   result: string;
   /** The duration of the lease that the fetch asked for. */
   leaseMs: number;

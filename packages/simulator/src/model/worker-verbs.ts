@@ -180,7 +180,7 @@ function step(state: State, command: CommandOf<"step">): Outcome {
     return { ...response, state: "completed" };
   }
   job.leaseEndsServingMs = Math.min(state.servingMs + job.leaseMs, job.iterationEndsServingMs ?? Infinity);
-  if (command.checkpoint) job.checkpoint = command.checkpoint;
+  if (command.checkpoint) job.checkpoint = job.savedCheckpoint = command.checkpoint;
   const worker = state.workers.get(workerKey(job.workerId, job.queue));
   if (worker) worker.lastHeartbeatMs = state.nowMs;
   return { ...response, state: "active" };
@@ -206,7 +206,7 @@ function release(state: State, command: CommandOf<"release">): Outcome {
   const stray = strayReport(job, command.limits);
   if (stray) return stray;
   applyReports(state, job, command.limits);
-  if (command.checkpoint) job.checkpoint = command.checkpoint;
+  if (command.checkpoint) job.checkpoint = job.savedCheckpoint = command.checkpoint;
   job.releaseReason = command.reason ?? "";
   if (command.cancel) {
     job.state = "cancelled";
@@ -245,7 +245,7 @@ function heartbeat(state: State, command: CommandOf<"heartbeat">): Outcome {
     );
     if (update.progress && update.progress !== job.progress) addOutput(job, "progress", update.progress);
     if (update.progress) job.progress = update.progress;
-    if (update.checkpoint) job.checkpoint = update.checkpoint;
+    if (update.checkpoint) job.checkpoint = job.savedCheckpoint = update.checkpoint;
     const worker = state.workers.get(workerKey(job.workerId, job.queue));
     if (worker && !workerSeen) worker.lastHeartbeatMs = state.nowMs;
     workerSeen = true;
