@@ -6114,7 +6114,7 @@ const (
 	// An attempt failed. A `retrying` or `dead` event follows.
 	EventTypeFailed EventType = "failed"
 
-	// Someone retried a job manually.
+	// Someone retried a job manually, or a retried parent has continued its child. Such a child keeps its delay.
 	EventTypeRetried EventType = "retried"
 
 	// A job was cancelled.

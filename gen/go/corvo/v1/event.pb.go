@@ -40,7 +40,7 @@ const (
 	EventType_EVENT_TYPE_COMPLETED EventType = 3
 	// An attempt failed. A `retrying` or `dead` event follows.
 	EventType_EVENT_TYPE_FAILED EventType = 4
-	// Someone retried a job manually.
+	// Someone retried a job manually, or a retried parent has continued its child. Such a child keeps its delay.
 	EventType_EVENT_TYPE_RETRIED EventType = 5
 	// A job was cancelled.
 	EventType_EVENT_TYPE_CANCELLED EventType = 6

@@ -170,7 +170,7 @@ export enum EventType {
   FAILED = 4,
 
   /**
-   * Someone retried a job manually.
+   * Someone retried a job manually, or a retried parent has continued its child. Such a child keeps its delay.
    *
    * @generated from enum value: EVENT_TYPE_RETRIED = 5;
    */
