@@ -49,6 +49,19 @@ test("an operator sees what a job waits for, signals it, answers it, and retries
   expect((await corvo(`steps ${id} -o name`)).out).toBe("payment\nquote\n");
 });
 
+test("a retry says whether a call continues its child, and asks before it starts a new one", async () => {
+  const lease = await runningJob("parents");
+  const id = lease.job_id;
+  await server.rest.post("steps", { updates: [{ ...lease, steps: [{ name: "pay", call: { job: { queue: "pay" } } }] }] });
+  await corvo(`cancel ${id}`);
+  expect((await corvo(`retry ${id} --dry-run`)).out).toContain("Continues its child: pay (cancelled)");
+  const options = { env: { CORVO_SERVER: server.url }, tty: true, typed: "n" };
+  expect(await runCli(["retry", id, "--from-start"], options)).toMatchObject({
+    err: expect.stringContaining("Starts a new child: pay (cancelled)"),
+    asked: [expect.stringContaining("Run 1 child job again")],
+  });
+});
+
 test("a refunded order needs a choice, and the operator sees which steps run again before they do", async () => {
   const lease = await runningJob("shop");
   const id = lease.job_id;

@@ -22,6 +22,7 @@ export const retry = rpcCommand("retryJob", {
   notes: [
     "A finished job becomes pending again with a full set of attempts. It keeps its result, errors and checkpoint. A scheduled or retrying job becomes pending immediately. A running job loses its lease and returns to the queue.",
     "A dead or cancelled job keeps its completed steps, and continues after them. A job with steps that has completed, or has compensated for a failure, needs --from-step or --from-start. Completed steps that run again get new idempotency keys, so the command lists them and asks for confirmation on a terminal. Use --dry-run to see which steps would run again.",
+    "A retried parent continues its child jobs, so retry the parent and not the child.",
     "A job that was rejected, or that finished while it was waiting for a decision, is held again until someone approves it.",
   ],
   confirm: confirmRetry,

@@ -12,6 +12,7 @@ export async function confirmRetry({ session, request, jobs }: Invocation): Prom
   const { from_step, from_start, keep_steps } = request as { from_step?: string; from_start?: true; keep_steps?: true };
   if (!session.dryRun && !from_step && !from_start) return true;
   let completed = 0;
+  let children = 0;
   for (const job_id of jobs) {
     const preview = await session.client
       .call("previewRetry", { job_id, from_step, from_start, keep_steps })
@@ -22,17 +23,16 @@ export async function confirmRetry({ session, request, jobs }: Invocation): Prom
       });
     const { repeated_steps: repeated = [], kept_steps: kept = [] } = preview?.body ?? {};
     if (repeated.length + kept.length === 0) continue;
-    completed += repeated.filter(({ state }) => state === "completed").length;
+    const having = (isCall: boolean, newKey: boolean) =>
+      repeated.filter(({ kind, new_key }) => (kind === "call") === isCall && Boolean(new_key) === newKey);
+    completed += repeated.filter(({ kind, state }) => kind !== "call" && state === "completed").length;
+    children += having(true, true).length;
     const lines = [
       `Steps of ${job_id}:`,
-      ...listOf(
-        "Run again with a new key",
-        repeated.filter((step) => step.new_key),
-      ),
-      ...listOf(
-        "Run again",
-        repeated.filter((step) => !step.new_key),
-      ),
+      ...listOf("Run again with a new key", having(false, true)),
+      ...listOf("Starts a new child", having(true, true)),
+      ...listOf("Run again", having(false, false)),
+      ...listOf("Continues its child", having(true, false)),
       ...listOf("Kept", kept),
     ];
     if (from_step && kept.length > 0 && repeated.some(({ name, state }) => name === from_step && state === "failed"))
@@ -40,9 +40,13 @@ export async function confirmRetry({ session, request, jobs }: Invocation): Prom
     if (session.dryRun && session.output === "table") session.lines(lines);
     else for (const line of lines) session.note(line);
   }
-  if (completed === 0) return true;
-  const what = completed === 1 ? "1 completed step" : `${completed} completed steps`;
+  if (completed + children === 0) return true;
+  const what = [counted(completed, "completed step"), counted(children, "child job")].flat().join(" and ");
   return session.confirm(`Run ${what} again, including any side effects?`, { inScripts: true });
+}
+
+function counted(count: number, noun: string): string[] {
+  return count === 0 ? [] : [`${count} ${noun}${count === 1 ? "" : "s"}`];
 }
 
 function listOf(title: string, steps: readonly PreviewedStep[]): string[] {

@@ -1,6 +1,6 @@
 // The dialog that shows which steps a retry will run again and which it keeps. The server computes both lists.
 import { useQuery } from "@connectrpc/connect-query";
-import { type PreviewedStep, StepService, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { type PreviewedStep, StepKind, StepService, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { useState } from "react";
 import { describeError } from "../../api/errors.js";
 import { type RetryChoice, retrySteps } from "../../api/step-calls.js";
@@ -24,8 +24,11 @@ export function RetryDialog({ jobId, from = {}, onClose }: RetryDialogProps) {
   const { fromStep, fromStart, keepSteps } = choice;
   const { data, error } = useQuery(StepService.method.previewRetry, { jobId, ...choice }, { gcTime: 0, retry: false });
   const call = retrySteps(jobId, choice);
-  const needsChoice = error !== null && describeError(error).reason === "WRONG_STATE";
+  const { reason, field } = error === null ? { reason: "", field: "" } : describeError(error);
+  const needsChoice = reason === "WRONG_STATE" && field === "from_step";
   const repeated = data?.repeatedSteps ?? [];
+  const having = (isCall: boolean, hasNewKey: boolean) =>
+    repeated.filter(({ kind, newKey }) => (kind === StepKind.CALL) === isCall && newKey === hasNewKey);
   return (
     <Dialog
       key={needsChoice ? "rejected" : "preview"}
@@ -57,9 +60,11 @@ export function RetryDialog({ jobId, from = {}, onClose }: RetryDialogProps) {
       <StepList
         title="Run again with a new key"
         hint="These steps have completed, so their actions will happen a second time."
-        steps={repeated.filter(({ newKey }) => newKey)}
+        steps={having(false, true)}
       />
-      <StepList title="Run again" steps={repeated.filter(({ newKey }) => !newKey)} />
+      <StepList title="Starts a new child" hint="A new child runs all of its steps with new keys." steps={having(true, true)} />
+      <StepList title="Run again" steps={having(false, false)} />
+      <StepList title="Continues its child" hint="The child keeps its completed steps." steps={having(true, false)} />
       <StepList title="Kept" hint="These steps return their recorded result or error." steps={data?.keptSteps ?? []} />
       {repeated.some(({ name, state }) => name === fromStep && state === StepState.FAILED) &&
         data!.keptSteps.length > 0 && (
