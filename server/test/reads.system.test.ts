@@ -42,6 +42,7 @@ const anonymous = "GetIdentityProvider";
 const needed: Record<string, object> = {
   BulkGetJobs: { jobIds: ["none"] },
   ListSteps: { jobId: "none" },
+  PreviewRetry: { jobId: "none" },
   CreateJobToken: { jobId: "none" },
   GetQueue: { name: "seen" },
   ListGroups: { name: "seen" },
