@@ -38,7 +38,9 @@ it("continues every level of a workflow, and recommends retrying only its root",
   for (const id of [leaf, middle, root])
     expect((await app.get(`jobs/${id}/explain`)).json.reasons[0].remedy).toBe(`corvo retry ${root}`);
   expect((await app.post(`jobs/${middle}/retry`)).json.error).toContain(`job "${root}", which has finished`);
-  expect((await app.get(`jobs/${root}/retry-preview`)).json.repeated_steps).toMatchObject([{ new_key: false }]);
+  expect((await app.get(`jobs/${root}/retry-preview`)).json.repeated_steps).toEqual([
+    { name: "pay", kind: "call", state: "failed" },
+  ]);
   const fromStart = await app.get(`jobs/${root}/retry-preview?from_start=true`);
   expect(fromStart.json.repeated_steps).toMatchObject([{ new_key: true }]);
 

@@ -52,7 +52,9 @@ test("an operator sees what a job waits for, signals it, answers it, and retries
 test("a retry says whether a call continues its child, and asks before it starts a new one", async () => {
   const lease = await runningJob("parents");
   const id = lease.job_id;
-  await server.rest.post("steps", { updates: [{ ...lease, steps: [{ name: "pay", call: { job: { queue: "pay" } } }] }] });
+  await server.rest.post("steps", {
+    updates: [{ ...lease, steps: [{ name: "pay", call: { job: { queue: "pay" } } }] }],
+  });
   await corvo(`cancel ${id}`);
   expect((await corvo(`retry ${id} --dry-run`)).out).toContain("Continues its child: pay (cancelled)");
   const options = { env: { CORVO_SERVER: server.url }, tty: true, typed: "n" };

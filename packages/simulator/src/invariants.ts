@@ -60,7 +60,8 @@ export class Invariants {
     for (const one of this.#held.values()) if (one.untilMs !== undefined) one.untilMs += ms;
     for (const queue of this.#queues.values()) queue.grantsMs = queue.grantsMs.map((at) => at + ms);
     for (const job of this.#jobs.values())
-      for (const due of ["dueMs", "heldDueMs"] as const) if ((job.attempt > 0 || job.delayed) && job[due] !== 0) job[due] += ms;
+      for (const due of ["dueMs", "heldDueMs"] as const)
+        if ((job.attempt > 0 || job.delayed) && job[due] !== 0) job[due] += ms;
   }
 
   /**

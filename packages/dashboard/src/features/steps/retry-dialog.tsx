@@ -62,7 +62,11 @@ export function RetryDialog({ jobId, from = {}, onClose }: RetryDialogProps) {
         hint="These steps have completed, so their actions will happen a second time."
         steps={having(false, true)}
       />
-      <StepList title="Starts a new child" hint="A new child runs all of its steps with new keys." steps={having(true, true)} />
+      <StepList
+        title="Starts a new child"
+        hint="A new child runs all of its steps with new keys."
+        steps={having(true, true)}
+      />
       <StepList title="Run again" steps={having(false, false)} />
       <StepList title="Continues its child" hint="The child keeps its completed steps." steps={having(true, false)} />
       <StepList title="Kept" hint="These steps return their recorded result or error." steps={data?.keptSteps ?? []} />
