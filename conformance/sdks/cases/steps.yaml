@@ -105,6 +105,10 @@
     - { taken: { event: ran, key: "${job.id}/1/charge" }, gives: { count: 1 } }
     - { taken: { event: ran }, gives: { count: 2 } }
     - { retry: { id: $job.id }, fails: WRONG_STATE }
+    - previewRetry: { id: $job.id, fromStep: ship }
+      gives:
+        repeatedSteps: [{ name: ship, state: failed }, { name: refund, kind: run, newKey: true }]
+        keptSteps: [{ name: charge, state: completed }]
     - retry: { id: $job.id, fromStart: true }
     - &shipWorks { outcomes: [{ label: ship, outcomes: [{ return: shipped }] }] }
     - &completes { finished: { id: $job.id }, gives: { state: completed } }

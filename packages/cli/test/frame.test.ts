@@ -56,6 +56,7 @@ test("--dry-run asks with validate_only and says that nothing changed", async ()
   expect(calls()).toEqual([
     "GET /api/v1/info",
     `DELETE /api/v1/jobs/${jobA}?validate_only=true`,
+    `GET /api/v1/jobs/${jobA}/retry-preview`,
     "GET /api/v1/info",
     `POST /api/v1/jobs/${jobA}/retry {"validate_only":true}`,
   ]);

@@ -122,7 +122,11 @@ test("with the flags, an agent operates jobs and queues, and gets a job's result
   await call(client, "pause_queue", { name: "orders" });
   expect(await call(client, "explain_job", { job_id })).toContain("queue_paused");
   await call(client, "resume_queue", { name: "orders" });
-  expect(await rest.take("orders")).toMatchObject({ job_id, payload: { id: 7 } });
+  const { fence, ...taken } = await rest.take("orders");
+  expect(taken).toMatchObject({ job_id, payload: { id: 7 } });
+  await rest.post("steps", { updates: [{ job_id, fence, steps: [{ name: "charge", run: {} }] }] });
+  await rest.post(`ack/${job_id}`, { fence });
+  expect(await call(client, "retry_job", { job_id })).toMatch(/^error: .*has completed.*from_start.*from_step/);
 
   expect(await call(client, "research", {})).toMatch(/^error: .*topic/s);
   const result = call(client, "research", { topic: "crows" });

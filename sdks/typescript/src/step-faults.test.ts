@@ -155,3 +155,25 @@ test("a step that finishes during a shutdown is recorded, and the job is release
   await until("started");
   expect([events.aboutJobs, requests]).toMatchObject([["started", "released"], [[{ steps: [{ name: "a" }] }]]]);
 });
+
+test("a failure is reported as handled only after the handler has awaited it, and before the next step runs", async () => {
+  const { requests, until } = start(
+    async (job) => {
+      const ship = job.step("a", () => 1);
+      await job.step("pack", () => 1);
+      await job.step("label", () => 1);
+      await ship.catch(() => job.step("refund", () => requests.flat().at(-1)?.steps[0].handled));
+    },
+    {
+      jobs: [{ ...leased(1), stepsCursor: "1" }],
+      respond: (update) =>
+        update.steps.every(({ run }) => !run)
+          ? { ...replayed(), steps: [{ ...finished("a"), state: StepState.FAILED }] }
+          : stored(update),
+    },
+  );
+  await until("acked");
+  const writes = requests.flat().flatMap(({ steps }) => steps);
+  expect(writes.map(({ name }) => name)).toEqual(["pack", "label", "a", "refund"]);
+  expect(writes[3].run?.resultJson).toBe("true");
+});

@@ -144,7 +144,9 @@ export const relations = {
     { anyOf: [jobsAreNamed, given("token"), filterLimits] },
   ],
   PreviewBulkRequest: [noEmptyCondition, { properties: { filter: bulkFilter } }],
-  RetryJobRequest: [when("from_start", true, { properties: { from_step: noText } })],
+  RetryJobRequest: [
+    when("from_start", true, { properties: { from_step: noText, keep_steps: { not: { const: true } } } }),
+  ],
   SignalJobRequest: [
     { anyOf: [given("job_id"), { allOf: [given("queue"), given("unique_key")] }] },
     implies(given("job_id"), { properties: every("queue unique_key", noText) }),

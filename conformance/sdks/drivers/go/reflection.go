@@ -134,7 +134,7 @@ func invoke(ctx context.Context, c *corvo.Client, a args) (any, error) {
 	}
 	var callOptions []reflect.Value
 	for name, with := range callOptionFunctions {
-		if raw, ok := a.Options[name]; ok {
+		if raw, ok := a.Options[name]; ok && method.Type().IsVariadic() {
 			callOptions = append(callOptions, callWith(with, name, raw))
 			delete(a.Options, name)
 		}
