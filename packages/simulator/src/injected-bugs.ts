@@ -253,25 +253,25 @@ export const plantedInSteps: Record<string, InjectedBug> = {
     }
     return outcome;
   }),
-  "a retry that loses the signals which its steps had taken": foundBy(4, ({ state }, command, run) => {
+  "a retry that loses the signals which its steps had taken": foundBy(34, ({ state }, command, run) => {
     const job = command.verb === "retry" ? state.jobs.get(command.jobId) : undefined;
     const signals = [...(job?.signals ?? [])];
     const outcome = run(command);
     if (job) job.signals = signals;
     return outcome;
   }),
-  "a retry that lets a job run although it needs a decision": foundBy(2, ({ state }, command, run) => {
+  "a retry that lets a job run although it needs a decision": foundBy(1, ({ state }, command, run) => {
     const job = command.verb === "retry" ? state.jobs.get(command.jobId) : undefined;
     if (job && job.state !== "held") job.holds = [];
     return run(command);
   }),
-  "an answer that reaches another question": foundBy(4, ({ state }, command, run) => {
+  "an answer that reaches another question": foundBy(11, ({ state }, command, run) => {
     if (command.verb !== "approve" || !command.holdId) return run(command);
     const { steps = [] } = state.jobs.get(command.jobId) ?? {};
     const isAnswer = steps.some(({ holdId }) => holdId === command.holdId);
     return run({ ...command, holdId: (isAnswer && steps.find(isOpenQuestion)?.holdId) || command.holdId });
   }),
-  "an approval that covers the reservation of another step": foundBy(44, ({ state }, command, run) => {
+  "an approval that covers the reservation of another step": foundBy(14, ({ state }, command, run) => {
     for (const { jobId, steps } of command.verb === "writeSteps" ? command.updates : []) {
       const { approved } = state.jobs.get(jobId) ?? {};
       const write = steps.find(({ reserveUsd }) => reserveUsd);
@@ -288,7 +288,7 @@ export const plantedInSteps: Record<string, InjectedBug> = {
     for (const job of state.jobs.values()) job.steps = job.steps.filter(({ dormant }) => !dormant);
     return outcome;
   }),
-  "a limit that ends with its ancestor": foundBy(1, ({ state }, command, run) => {
+  "a limit that ends with its ancestor": foundBy(3, ({ state }, command, run) => {
     for (const { final } of state.totals.values())
       if (final) Object.assign(final, { budgets: [], maxCostNanos: Infinity });
     return run(command);
