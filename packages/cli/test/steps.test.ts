@@ -49,6 +49,55 @@ test("an operator sees what a job waits for, signals it, answers it, and retries
   expect((await corvo(`steps ${id} -o name`)).out).toBe("payment\nquote\n");
 });
 
+test("a retry says whether a call continues its child, and asks before it starts a new one", async () => {
+  const lease = await runningJob("parents");
+  const id = lease.job_id;
+  await server.rest.post("steps", {
+    updates: [{ ...lease, steps: [{ name: "pay", call: { job: { queue: "pay" } } }] }],
+  });
+  await corvo(`cancel ${id}`);
+  expect((await corvo(`retry ${id} --dry-run`)).out).toContain("Continues its child: pay (cancelled)");
+  const options = { env: { CORVO_SERVER: server.url }, tty: true, typed: "n" };
+  expect(await runCli(["retry", id, "--from-start"], options)).toMatchObject({
+    err: expect.stringContaining("Starts a new child: pay (cancelled)"),
+    asked: [expect.stringContaining("Run 1 child job again")],
+  });
+});
+
+test("a refunded order needs a choice, and the operator sees which steps run again before they do", async () => {
+  const lease = await runningJob("shop");
+  const id = lease.job_id;
+  const steps = [
+    { name: "charge", run: {} },
+    { name: "ship", after_version: 1, run: { error: "no stock" } },
+    { name: "ship", handled: true },
+    { name: "refund", after_version: 3, run: {} },
+  ];
+  for (const step of steps) await server.rest.post("steps", { updates: [{ ...lease, steps: [step] }] });
+  await server.rest.post(`fail/${id}`, { error: "no stock", final: true });
+
+  const rejected = { code: exitCodes.wrongState, err: expect.stringMatching(/"ship".*--from-start.*--from-step/) };
+  expect(await corvo(`retry ${id}`)).toMatchObject(rejected);
+  expect(await corvo(`retry ${id} --dry-run`)).toMatchObject(rejected);
+  const bulk = await runCli(["bulk", "retry", "--yes"], { env: { CORVO_SERVER: server.url }, stdin: id });
+  expect(bulk.err).toContain("skipped: 1 with completed or compensated steps");
+  expect((await server.rest.get(`jobs/${id}/explain`)).json.reasons).toMatchObject([{ remedy: `corvo steps ${id}` }]);
+
+  expect((await corvo(`retry ${id} --from-step ship --dry-run`)).out).toContain(
+    "  Run again with a new key: refund (completed)\n  Run again: ship (failed)\n  Kept: charge (completed)\n  If a later step has undone",
+  );
+  const answer = (typed: string) =>
+    runCli(["retry", id, "--from-start"], { env: { CORVO_SERVER: server.url }, tty: true, typed });
+  expect(await answer("n")).toMatchObject({
+    code: exitCodes.failed,
+    err: expect.stringContaining("new key: charge (completed), refund (completed)"),
+    asked: [expect.stringContaining("Run 2 completed steps again")],
+  });
+  expect((await corvo(`steps ${id} -o name`)).out).toBe("charge\nship\nrefund\n");
+  expect((await answer("y")).code).toBe(0);
+  expect((await corvo(`steps ${id}`)).out).toBe("No steps\n");
+});
+
 test("a reviewer reads a question without its control characters, and copies the command that answers it", async () => {
   const lease = await runningJob("refunds");
   const id = lease.job_id;

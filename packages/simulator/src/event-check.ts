@@ -18,7 +18,8 @@ const after: Readonly<Record<string, readonly string[] | "gone" | undefined>> = 
   failed: ["failed"], // This event is always followed by `retrying` or `dead`.
   retrying: ["retrying"],
   dead: ["dead"],
-  retried: ["pending"],
+  // A child that its parent continues goes on waiting for its delay.
+  retried: ["pending", "scheduled"],
   requeued: ["pending"],
   cancelled: ["cancelled"],
   held: ["held"],

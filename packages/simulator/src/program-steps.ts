@@ -34,10 +34,14 @@ const weights = {
 /** Returns a random program with durable steps. Most moves of its clock are short, so that leases last for a while. */
 export function randomStepProgram(seed: number, steps: number): Step[] {
   const rng = new Rng(seed ^ 0x57e9);
-  const mix = { run: 3, wait: rng.pick([2, 8]), call: rng.pick([1, 3]), reserve: rng.pick([0, 2, 8]), settle: 1 };
+  const mix = { run: 3, wait: rng.pick([2, 8]), call: rng.pick([1, 3, 9]), reserve: rng.pick([0, 2, 8]), settle: 1 };
   const program = rng.oneIn(4) ? randomFlowProgram(seed, steps) : randomProgram(seed, steps, weights);
   return program.map(({ move, specs }) => {
-    const added = some(rng, 1, 2, () => ({ ...randomSpec(rng, mix), namespace: specs.at(-1)?.namespace }));
+    // A family needs many commands in a row to be cancelled, retried, leased and continued.
+    const added = some(rng, 1, mix.call > 3 ? 5 : 2, () => ({
+      ...randomSpec(rng, mix),
+      namespace: specs.at(-1)?.namespace,
+    }));
     return { move: rng.oneIn(4) ? move : { byMs: rng.pick([0, 1, 99, 100]) }, specs: [...specs, ...added] };
   });
 }
@@ -57,6 +61,8 @@ function randomSpec(rng: Rng, mix: Mix): Spec {
       revise: 1,
       retry: 3,
       ack: 3,
+      family: 2 * mix.call,
+      continueCall: mix.call,
       hold: 2,
       budget: 1,
     })
@@ -64,7 +70,7 @@ function randomSpec(rng: Rng, mix: Mix): Spec {
     case "fetch":
       return {
         do: "fetchBatch",
-        count: 3,
+        count: Math.max(3, mix.call),
         from: { queues: [...queues], workerId: "w1", hostname: "", leaseDuration: 60 },
       };
     case "write":
@@ -110,8 +116,15 @@ function randomSpec(rng: Rng, mix: Mix): Spec {
     }
     case "retry": {
       const from = rng.oneIn(6) ? { fromStart: true } : { fromStep: rng.oneIn(2) ? rng.pick(allNames) : "" };
-      return { do: "onJob", job: job("finishedWithSteps"), command: { verb: "retry", ...from } };
+      const keepSteps = from.fromStep?.endsWith("1");
+      return { do: "onJob", job: job("finishedWithSteps"), command: { verb: "retry", ...from, keepSteps } };
     }
+    case "family": {
+      const among = rng.weighted({ parent: 3, child: 1, finishedParent: 4, finishedChild: 1 });
+      return { do: "onJob", job: job(among), command: { verb: among.startsWith("finished") ? "retry" : "cancel" } };
+    }
+    case "continueCall":
+      return { do: "continueCall", n: rng.below(12) };
     case "ack": {
       const item = { job: job("active"), fence: "right", result: rng.pick(["", "1", largeObject("child")]) } as const;
       return { do: "ack", item: { ...item, agentStatus: sometimes(["continue"]) }, keepAbsentResult: rng.oneIn(2) };
@@ -185,23 +198,27 @@ function randomWrite(rng: Rng, mix: Mix): StepWrite {
   }
 }
 
-/** Makes an update's versions and deadlines absolute, and drops its references to steps that the job does not have. */
+/** Makes an update's versions and deadlines absolute, and fits its references to the steps that the job has. */
 export function resolveUpdate(
   spec: UpdateSpec,
   job: Job | undefined,
   nowMs: number,
 ): Pick<StepUpdate, "steps" | "suspend"> {
   const recorded = new Set(job?.steps.map(({ name }) => name));
+  // An update with an odd number of writes first reports that the handler has received the job's failures.
+  const failed = job?.steps.filter(({ state }) => state === "failed" && spec.items.length % 2 === 1) ?? [];
+  const handled = failed.map(({ name }) => ({ name, afterVersion: 0, handled: true }));
+  const latestVersion = (job?.stepsVersion ?? 0) + failed.filter((step) => step.handledVersion === 0).length;
   const steps = spec.items.map(({ wait, afterVersion, ...write }) => {
     const awaited = wait?.steps?.filter((name) => recorded.has(name) && name !== write.name);
     if (!write.reserveUsd) recorded.add(write.name);
     return {
       ...write,
-      afterVersion: Math.max(0, (job?.stepsVersion ?? 0) + afterVersion),
+      afterVersion: Math.max(0, latestVersion + afterVersion),
       wait: wait && { ...wait, steps: awaited, deadlineMs: wait.deadlineMs && nowMs + wait.deadlineMs },
     };
   });
   const awaited = spec.suspend?.steps.filter((name) => recorded.has(name)) ?? [];
   const count = Math.min(spec.suspend?.count ?? 0, awaited.length);
-  return { steps, suspend: awaited.length > 0 ? { steps: awaited, count } : undefined };
+  return { steps: [...handled, ...steps], suspend: awaited.length > 0 ? { steps: awaited, count } : undefined };
 }

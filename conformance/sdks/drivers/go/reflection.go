@@ -20,7 +20,7 @@ var optionFunctions = map[string]any{"flow": withFlow}
 
 var callOptionFunctions = map[string]any{
 	"requestId": corvo.WithRequestID, "note": corvo.WithNote, "holdId": corvo.WithHoldID, "fromStep": corvo.WithFromStep,
-	"fromStart": corvo.WithFromStart,
+	"fromStart": corvo.WithFromStart, "keepSteps": corvo.WithKeepSteps,
 }
 
 // plainName returns a name of either side in lower case and without its unit.
@@ -134,7 +134,7 @@ func invoke(ctx context.Context, c *corvo.Client, a args) (any, error) {
 	}
 	var callOptions []reflect.Value
 	for name, with := range callOptionFunctions {
-		if raw, ok := a.Options[name]; ok {
+		if raw, ok := a.Options[name]; ok && method.Type().IsVariadic() {
 			callOptions = append(callOptions, callWith(with, name, raw))
 			delete(a.Options, name)
 		}

@@ -287,7 +287,7 @@ export const SearchJobsRequestRules = /*@__PURE__*/ (() => ({
   chainId: { ...noRules, names: 7 },
   jobIdPrefix: { ...noRules, names: 1 },
   queuePrefix: { ...noRules, names: 2 },
-  holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","descendant","repetition"] } },
+  holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","repetition"] } },
 }))();
 
 export const CountJobsRequestRules = /*@__PURE__*/ (() => ({
@@ -683,6 +683,11 @@ export const ListStepsRequestRules = /*@__PURE__*/ (() => ({
   cursor: { ...noRules, maxLength: 128 },
 }))();
 
+export const PreviewRetryRequestRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, required: true },
+  fromStep: { ...noRules, maxLength: 255 },
+}))();
+
 export const SignalJobRequestRules = /*@__PURE__*/ (() => ({
   queue: { ...noRules, maxLength: 255 },
   uniqueKey: { ...noRules, maxLength: 255 },
@@ -863,7 +868,7 @@ export const SearchFilterRules = /*@__PURE__*/ (() => ({
   chainId: { ...noRules, names: 7 },
   jobIdPrefix: { ...noRules, names: 1 },
   queuePrefix: { ...noRules, names: 2 },
-  holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","descendant","repetition"] } },
+  holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","repetition"] } },
 }))();
 
 export const JobOptionsRules = /*@__PURE__*/ (() => ({

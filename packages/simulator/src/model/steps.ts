@@ -3,7 +3,8 @@
 
 import { charge, reservedBy } from "./budgets.js";
 import type { CommandOf, StepRecord, StepsRecord } from "./command.js";
-import { isQuestion, newHoldId, questionHold } from "./holds.js";
+import { reopenCall } from "./continuation.js";
+import { isQuestion, questionHold } from "./holds.js";
 import { cancelJob } from "./operator-verbs.js";
 import type { Job, State } from "./state.js";
 import { ended, type JobOutcome } from "./workflows.js";
@@ -21,6 +22,8 @@ export interface Step extends StepRecord {
   version: number;
   /** The fencing token of the lease under which a failure of the step's function was last reported. */
   settledFence?: number;
+  /** Set for an open call whose child has finished or is gone. A lease of the job asks the leader to continue it. */
+  dormant?: "until leased" | "requested";
 }
 
 export const isOpen = (step: Step): boolean => step.state === "open";
@@ -30,7 +33,8 @@ export const findStep = (job: Job, name: string): Step | undefined => job.steps.
 /** Changes a step, which increases the version of the job's steps. */
 export function changeStep(state: State, job: Job, step: Step, change: Partial<Step> = {}): void {
   Object.assign(step, change, { version: ++job.stepsVersion });
-  if (!isOpen(step)) Object.assign(step, { finishedAtMs: state.nowMs, finishedVersion: step.version });
+  if (!isOpen(step))
+    Object.assign(step, { finishedAtMs: state.nowMs, finishedVersion: step.version, dormant: undefined });
 }
 
 const inOrderOfChange = (steps: Step[]): Step[] => steps.toSorted((a, b) => a.version - b.version);
@@ -85,10 +89,8 @@ export function forfeitReservations(state: State, job: Job): void {
     });
 }
 
-const isRejected = ({ holds }: Job): boolean => holds.some(({ kind }) => kind === "rejected");
-
 /** Cancels a job's open steps, and at the end of the command their children, unless these are detached. */
-export function closeSteps(state: State, job: Job, among = job.steps, wasRejected = isRejected(job)): void {
+export function closeSteps(state: State, job: Job, among = job.steps): void {
   job.suspension = undefined;
   for (const step of inOrderOfChange(among).filter(isOpen)) {
     changeStep(state, job, step, { state: "cancelled" });
@@ -96,12 +98,6 @@ export function closeSteps(state: State, job: Job, among = job.steps, wasRejecte
     state.endings.push(() => {
       const child = state.jobs.get(step.childJobId);
       if (!child || ended(child)) return;
-      if (wasRejected && !isRejected(child))
-        child.holds.unshift({
-          id: newHoldId(state, child),
-          kind: "rejected",
-          reason: "a reviewer has rejected or revised the job's parent",
-        });
       child.releaseReason = "its parent no longer waits for it";
       cancelJob(state, child);
     });
@@ -120,19 +116,51 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
   });
 }
 
-/** Removes the steps that a retry of a finished job runs again. The signals that they had taken become unread. */
-export function rewindSteps(job: Job, { fromStep = "", fromStart = false }): void {
-  const follows = (later: Step, earlier: Step): boolean => earlier.finishedVersion <= later.afterVersion;
+export function follows(later: Step, earlier: Step): boolean {
+  const version = earlier.state === "completed" ? earlier.finishedVersion : earlier.handledVersion;
+  return version > 0 && version <= later.afterVersion;
+}
+
+/** Reports whether a step started after the job had handled all the failures that it ever handled. */
+const followsAllHandled = (job: Job, step: Step): boolean =>
+  job.steps.every((other) => other.handledVersion === 0 || follows(step, other));
+
+export const isUnhandledFailure = (job: Job, step: Step): boolean =>
+  step.state === "failed" && followsAllHandled(job, step);
+
+/** Reports whether a finished job has completed or compensated, so that a plain retry is rejected. */
+export function needsFromStep(job: Job): boolean {
+  if (job.state === "completed") return job.steps.length > 0;
+  if (job.state !== "dead" || job.failedFence !== job.fence) return false;
+  const later = job.steps.filter((step) => followsAllHandled(job, step));
+  const hasHandled = job.steps.some((step) => step.handledVersion > 0);
+  return hasHandled && later.length > 0 && later.every((step) => step.state === "completed");
+}
+
+/**
+ * Removes the steps that a retry of a finished job runs again, except that a call continues its child unless the operator
+ * has asked for a new one. The signals that they had taken become unread.
+ */
+export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart = false, keepSteps = false }): void {
   const from = findStep(job, fromStep);
-  const isRemoved = (step: Step): boolean => {
+  const isRepeated = (step: Step): boolean => {
     // A race is decided again if its winner runs again.
-    if (step.trigger === "step" && isRemoved(findStep(job, step.triggerName)!)) return true;
-    if (step.state === "cancelled") return true;
-    if (from) return step === from || follows(step, from);
-    if (fromStart || job.state === "completed") return true;
-    return step.state === "failed" && !job.steps.some((other) => follows(other, step));
+    if (fromStart || (step.trigger === "step" && isRepeated(findStep(job, step.triggerName)!))) return true;
+    if (from) return step === from || (!keepSteps && follows(step, from));
+    return isUnhandledFailure(job, step);
   };
-  removeSteps(job, inOrderOfChange(job.steps).filter(isRemoved));
+  if (from || fromStart) job.keptDeadlines.clear();
+  const cancelled = job.steps.filter((step) => step.state === "cancelled" && !isRepeated(step));
+  for (const { kind, name, question, deadlineMs } of cancelled)
+    if (kind === "wait" && !question) job.keptDeadlines.set(name, deadlineMs!);
+  const undone = inOrderOfChange(job.steps).filter((step) => isRepeated(step) || cancelled.includes(step));
+  const isReplaced = (step: Step): boolean => isRepeated(step) && (fromStart || (from !== undefined && !keepSteps));
+  const continued = undone.filter((step) => step.kind === "call" && step.state !== "completed" && !isReplaced(step));
+  removeSteps(
+    job,
+    undone.filter((step) => !continued.includes(step)),
+  );
+  for (const call of continued) reopenCall(state, job, call);
 }
 
 /** Removes the steps that a reviewer has chosen, all questions if the job gets new input, and what waits for either. */
@@ -146,11 +174,12 @@ export function reviseSteps(
     const needed = isOpen(step) ? step.steps : step.trigger === "step" ? [step.triggerName] : [];
     if (fromStart || needed.some((name) => isRemoved(findStep(job, name)!))) return true;
     if (step.question && (payload || checkpoint)) return true;
-    return step === from || step.afterVersion >= (from?.finishedVersion || Infinity);
+    return step === from || (from !== undefined && follows(step, from));
   };
+  if (from || fromStart) job.keptDeadlines.clear();
   const removed = inOrderOfChange(job.steps).filter(isRemoved);
   if (removed.length === 0) return;
-  closeSteps(state, job, removed, Boolean(payload || checkpoint));
+  closeSteps(state, job, removed);
   job.holds = job.holds.filter((one) => !isQuestion(one));
   removeSteps(job, removed);
 }
@@ -158,15 +187,23 @@ export function reviseSteps(
 function removeSteps(job: Job, removed: Step[]): void {
   job.steps = job.steps.filter((step) => !removed.includes(step));
   job.stepsVersion = Math.max(0, ...job.steps.map(({ version }) => version));
+  for (const { name, kind, state } of removed)
+    if (kind === "run" && state === "completed") {
+      job.generations[name] = (job.generations[name] ?? 0) + 1;
+      job.keptDeadlines.delete(name);
+    }
   const waits = removed.filter(({ trigger }) => trigger === "signal");
   job.signals.unshift(
     ...waits.map((wait) => ({ name: wait.triggerName, value: wait.result, sentMs: wait.finishedAtMs! })),
   );
 }
 
-export function stepsRecord({ steps, signals }: Job): StepsRecord {
+export function stepsRecord({ steps, signals, generations }: Job): StepsRecord {
   return {
-    steps: steps.map(({ made: _made, version: _version, settledFence: _settledFence, ...record }) => record),
+    generations,
+    steps: steps.map(
+      ({ made: _made, version: _version, settledFence: _settledFence, dormant: _dormant, ...record }) => record,
+    ),
     unreadSignals: signals.map(({ name, value }) => ({ name, value })),
   };
 }

@@ -8,7 +8,7 @@ import type { CommandOf, EnqueueStatus, NewJob, Outcome } from "./command.js";
 import { accepted, acknowledge, failAttempt } from "./end-attempt.js";
 import { grant, withStartNow, workerKey } from "./grant.js";
 import { hold } from "./holds.js";
-import { addChild, hasBadTags, withInheritance } from "./inheritance.js";
+import { addChild, hasBadTags, setLineage, withInheritance } from "./inheritance.js";
 import { claimStatus, leaseMsDefault, leaseRefusal, leaseStatus } from "./lease.js";
 import { applyReports, strayReport } from "./limits.js";
 import { addOutput, appendOutput } from "./output.js";
@@ -136,6 +136,7 @@ function fail(state: State, command: CommandOf<"fail">): Outcome {
   const stray = strayReport(job, command.limits);
   if (stray) return stray;
   applyReports(state, job, command.limits);
+  job.failedFence = job.fence;
   const remaining = failAttempt(state, job, command.error, command.backtrace, command);
   return remaining === 0
     ? { kind: "failed", status: job.state as "dead" | "held", attemptsRemaining: 0 }
@@ -179,7 +180,7 @@ function step(state: State, command: CommandOf<"step">): Outcome {
     return { ...response, state: "completed" };
   }
   job.leaseEndsServingMs = Math.min(state.servingMs + job.leaseMs, job.iterationEndsServingMs ?? Infinity);
-  if (command.checkpoint) job.checkpoint = command.checkpoint;
+  if (command.checkpoint) job.checkpoint = job.savedCheckpoint = command.checkpoint;
   const worker = state.workers.get(workerKey(job.workerId, job.queue));
   if (worker) worker.lastHeartbeatMs = state.nowMs;
   return { ...response, state: "active" };
@@ -205,7 +206,7 @@ function release(state: State, command: CommandOf<"release">): Outcome {
   const stray = strayReport(job, command.limits);
   if (stray) return stray;
   applyReports(state, job, command.limits);
-  if (command.checkpoint) job.checkpoint = command.checkpoint;
+  if (command.checkpoint) job.checkpoint = job.savedCheckpoint = command.checkpoint;
   job.releaseReason = command.reason ?? "";
   if (command.cancel) {
     job.state = "cancelled";
@@ -244,7 +245,7 @@ function heartbeat(state: State, command: CommandOf<"heartbeat">): Outcome {
     );
     if (update.progress && update.progress !== job.progress) addOutput(job, "progress", update.progress);
     if (update.progress) job.progress = update.progress;
-    if (update.checkpoint) job.checkpoint = update.checkpoint;
+    if (update.checkpoint) job.checkpoint = job.savedCheckpoint = update.checkpoint;
     const worker = state.workers.get(workerKey(job.workerId, job.queue));
     if (worker && !workerSeen) worker.lastHeartbeatMs = state.nowMs;
     workerSeen = true;
@@ -274,7 +275,8 @@ function replay(state: State, command: CommandOf<"replay">): Outcome {
   const refusal = refusalOf(state, again);
   if (refusal) return refusal;
   const added = addJob(state, again);
-  if (added.status === "pending" || added.status === "scheduled") state.jobs.get(added.jobId)!.lineage = job.lineage;
+  if (added.status === "pending" || added.status === "scheduled")
+    setLineage(state, state.jobs.get(added.jobId)!, job.lineage);
   const rejection = job.holds.find(({ kind }) => kind === "rejected");
   if (rejection) hold(state, state.jobs.get(added.jobId)!, rejection);
   return { kind: "enqueued", jobId: added.jobId, status: rejection ? "held" : added.status, logIndex: state.index };

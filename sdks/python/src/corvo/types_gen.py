@@ -27,6 +27,8 @@ __all__ = [
     "LimitKeyState",
     "Overlap",
     "CatchUp",
+    "StepKind",
+    "StepState",
     "Backoff",
     "EventType",
     "CancelStatus",
@@ -104,6 +106,8 @@ __all__ = [
     "QueueGroups",
     "GroupInfo",
     "Demand",
+    "PreviewRetryResult",
+    "PreviewedStep",
     "WebhookInfo",
     "SavedWebhook",
     "WebhookDelivery",
@@ -125,7 +129,7 @@ SequenceMode = Literal["append", "replace", "collect", "cancel"]
 """What a new job does to the latest job of its sequence. A mode takes effect only if the latest job was enqueued
 with the same mode. Otherwise the new job is appended.
 """
-HoldKind = Literal["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "descendant", "repetition"]
+HoldKind = Literal["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition"]
 """What has put a job on hold."""
 LimitKeyState = Literal["open", "full", "rate_limited", "paused"]
 """Whether a key of a limit lets jobs start."""
@@ -135,6 +139,10 @@ CatchUp = Literal["last", "none", "all"]
 """What a schedule does about runs that it missed while the server was down. A run counts as missed if it is more
 than a minute late, not counting jitter.
 """
+StepKind = Literal["run", "wait", "call"]
+"""What a step does."""
+StepState = Literal["open", "completed", "failed", "cancelled"]
+"""The state of a step."""
 Backoff = Literal["exponential", "linear", "fixed", "none", "full_jitter", "equal_jitter"]
 """How the delay between attempts grows: `exponential`, `linear`, `fixed` or `none`. To keep jobs that failed
 together from retrying together, use `full_jitter` (a random delay up to the exponential delay) or `equal_jitter`
@@ -915,7 +923,7 @@ def encode_job_filter(value: JobFilter) -> search_pb2.SearchFilter:
         sequence=None if value.sequence is None else convert.not_empty("sequence", value.sequence),
         limit_name=None if value.limit_name is None else convert.not_empty("limit_name", value.limit_name),
         limit_key=value.limit_key,
-        hold_kind=None if value.hold_kind is None else [convert.one_of("hold_kind", item, ["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "descendant", "repetition"]) for item in convert.items("hold_kind", convert.not_empty("hold_kind", value.hold_kind))],
+        hold_kind=None if value.hold_kind is None else [convert.one_of("hold_kind", item, ["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition"]) for item in convert.items("hold_kind", convert.not_empty("hold_kind", value.hold_kind))],
         suspended=value.suspended,
     )
 
@@ -1743,7 +1751,9 @@ class BulkItemOutcome:
     Attributes:
         job_id: The ID of the job.
         outcome: `done` if the job was changed, or `waiting` if the task has not reached it yet. A job that
-            was skipped has `not_found`, `wrong_state` or `refused`.
+            was skipped has `not_found`, `wrong_state`, `needs_from_step` or `refused`. `needs_from_step` means
+            that the job has steps and has completed or compensated, so you must retry it by itself with
+            `from_step` or `from_start`.
     """
 
     job_id: str
@@ -3140,6 +3150,54 @@ def decode_demand(message: scheduling_pb2.GetDemandResponse) -> Demand:
         active=message.active,
         runnable=message.runnable,
         demand=message.demand,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class PreviewRetryResult:
+    """The result of `preview_retry`. Both lists are in the order in which the steps were created.
+
+    Attributes:
+        repeated_steps: The steps that run again or continue when the handler reaches them.
+        kept_steps: The steps that return their recorded result or error.
+    """
+
+    repeated_steps: list[PreviewedStep]
+    kept_steps: list[PreviewedStep]
+
+
+def decode_preview_retry_result(message: step_pb2.PreviewRetryResponse) -> PreviewRetryResult:
+    return PreviewRetryResult(
+        repeated_steps=[decode_previewed_step(item) for item in message.repeated_steps],
+        kept_steps=[decode_previewed_step(item) for item in message.kept_steps],
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class PreviewedStep:
+    """What a retry does with one step.
+
+    Attributes:
+        name: The step's name.
+        kind: What the step does.
+        state: The step's state before the retry.
+        new_key: True if the step's function gets a new idempotency key, so that other services perform its
+            action a second time. For a call, it is true if a new child starts, and false if the call continues
+            its child.
+    """
+
+    name: str
+    kind: StepKind
+    state: StepState
+    new_key: bool
+
+
+def decode_previewed_step(message: step_pb2.PreviewedStep) -> PreviewedStep:
+    return PreviewedStep(
+        name=message.name,
+        kind=convert.enum_word(step_pb2.StepKind, "STEP_KIND_", message.kind),
+        state=convert.enum_word(step_pb2.StepState, "STEP_STATE_", message.state),
+        new_key=message.new_key,
     )
 
 

@@ -15,7 +15,17 @@ import { limits } from "@corvo/protocol";
 import { fieldEnd, textOf, varintAt } from "../../core/tables/bytes.js";
 import { isReference, parseReference } from "../../core/tables/value-reference.js";
 import { markStartedWorkflow } from "../../lifecycle/clear.js";
-import { keyOf, link, type Run, type Signal, type Step, signalTable, stepTable, unlink } from "./tables.js";
+import {
+  endDormancy,
+  keyOf,
+  link,
+  type Run,
+  type Signal,
+  type Step,
+  signalTable,
+  stepTable,
+  unlink,
+} from "./tables.js";
 
 /** Each row that a command changes counts as this many written bytes, so that `writtenBytesMax` limits their number. */
 export const workOfRow = 512;
@@ -35,6 +45,11 @@ export function readStep(step: Step): StepRecordReader {
 
 export function nameOf(r: StepRecordReader): string {
   return textOf(r.buf, r.nameStart, r.nameEnd);
+}
+
+/** Returns the version of a finished step's latest change. */
+export function versionOf(r: StepRecordReader): number {
+  return r.handledVersion || r.finishedVersion;
 }
 
 export function toTimestamp(ms: number): { seconds: number; nanos: number } {
@@ -85,7 +100,7 @@ export function insertStep(run: Run, name: string, bytes: Uint8Array): Step {
   return step;
 }
 
-/** Replaces some fields of an open step's record. To finish a step, call `finishStep` instead. */
+/** Replaces some fields of a step's record. To finish a step, call `finishStep` instead. */
 export function changeStep(run: Run, step: Step, fields: StepRecordInit): void {
   const { s, journal } = run;
   journal.version++;
@@ -113,10 +128,12 @@ function stampFinish({ s, journal }: Run, fields: StepRecordInit): void {
 export const listenerSize = 200;
 
 /** Makes a step the journal's latest change, and derives its columns from its record. */
-function append({ s, journal }: Run, step: Step): void {
+function append(run: Run, step: Step): void {
+  const { s, journal } = run;
   const r = readStep(step);
   step.kind = r.kind;
   step.isOpen = r.state === StepState.OPEN;
+  if (!step.isOpen) endDormancy(run, step);
   step.version = journal.version;
   const listeners = step.isOpen ? r.signalsCount + r.stepsCount : 0;
   const inValue = countedSize(valueLength(r.buf, r.resultJsonStart, r.resultJsonEnd));

@@ -2,6 +2,7 @@
 // Steps and signals are found by their job and their name, so no operation on one of them depends on how many there are.
 
 import { putDouble, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { StepCarryOverSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { StepRecordSchema, UnreadSignalSchema } from "@corvo/gen/corvo/v1/step_pb.js";
 import { jobFlag } from "../../core/feature.js";
 import { hasRecordsFlag } from "../../core/owned-records.js";
@@ -16,15 +17,16 @@ export const usesSteps = jobFlag(16);
  * The key is the job's sequence number.
  *
  * - `lastStep` and `lastSignal` are the serials at the ends of two linked lists. Steps are in the order of their latest
- *   change, and signals in the order in which they will be read.
+ *   change, and signals in the order in which they will be read. `lastCarryOver` ends the list of `carryOverTable`.
  * - `epochFence` and `epochSerial` are part of every cursor. See `startEpoch`.
  * - `size` counts towards `limits.stepsBytesMax`.
  * - `suspension` numbers the job's suspensions, and `needed` is how many more steps must finish before it resumes.
+ * - `dormant` counts the steps with `isDormant`.
  */
 export const journalTable = defineTable({
   kind: 25,
   owner: "namespace",
-  numbers: ["lastStep", "lastSignal", "epochFence", "epochSerial", "size", "suspension"],
+  numbers: ["lastStep", "lastSignal", "lastCarryOver", "epochFence", "epochSerial", "size", "suspension", "dormant"],
   integers: ["version", "steps", "signals", "needed"],
 });
 export type Journal = RowIn<typeof journalTable>;
@@ -36,6 +38,7 @@ export type Journal = RowIn<typeof journalTable>;
  * - `suspension` is the number of the latest suspension that waited for this step.
  * - `lastListener` is the serial of an open wait's last row in `listenerTable`.
  * - `settledFence` is the fencing token of the latest lease under which a failed execution was charged.
+ * - `isDormant` marks an open call whose child has finished or is gone. See `continuation.ts`.
  */
 export const stepTable = defineTable({
   kind: 26,
@@ -45,7 +48,7 @@ export const stepTable = defineTable({
   rowsOfJob: (s, row): AnyRow[] => stepsOf(s, findJournal(s, row)),
   numbers: ["prev", "next", "jobSeq", "childSeq", "suspension", "lastListener", "settledFence"],
   integers: ["version", "kind", "size"],
-  flags: ["isOpen"],
+  flags: ["isOpen", "isDormant"],
 });
 export type Step = RowIn<typeof stepTable>;
 
@@ -61,6 +64,16 @@ export const signalTable = defineTable({
 });
 export type Signal = RowIn<typeof signalTable>;
 
+/** What steps take over from their removed records (see `carry-over.ts`). The key is `keyOf` the step's name. */
+export const carryOverTable = defineTable({
+  kind: 37,
+  owner: "job",
+  value: StepCarryOverSchema,
+  rowsOfJob: (s, row): AnyRow[] => carryOversOf(s, findJournal(s, row)),
+  numbers: ["prev", "next"],
+});
+type CarryOver = RowIn<typeof carryOverTable>;
+
 /** One row for each thing that an open wait listens for. The key is `keyOf` a `Topic`, and `step` is the wait's serial. */
 export const listenerTable = defineTable({ kind: 28, owner: "namespace", numbers: ["prev", "step"] });
 export type Topic = `signal:${string}` | `step:${string}` | "answer";
@@ -71,8 +84,10 @@ export const orphanTable = defineTable({
   owner: "namespace",
   relativeTimers: true,
   numbers: ["seq"],
-  flags: ["rejected"],
 });
+
+/** The jobs whose dormant calls the leader has to continue. The key is the job's sequence number. */
+export const continuationTable = defineTable({ kind: 56, owner: "namespace", numbers: ["seq"] });
 
 /** An unfinished job together with its journal. */
 export interface Run {
@@ -109,6 +124,13 @@ export function startEpoch(s: State, journal: Journal): void {
   journal.epochSerial = s.entities.lastSerial;
 }
 
+/** Call this when a step finishes, or its child runs again. */
+export function endDormancy({ s, journal }: Run, step: Step): void {
+  if (!step.isDormant) return;
+  step.isDormant = false;
+  if (--journal.dormant === 0) continuationTable.find(s, journal.namespace, numericKey(step.jobSeq))?.remove();
+}
+
 const key = new Writer(512);
 
 /** Returns the table key for a name within a job. The key is valid until the next call. */
@@ -126,6 +148,10 @@ export function stepsOf(s: State, journal: Journal | undefined, afterVersion = 0
 /** Returns the unread signals, oldest first. */
 export function signalsOf(s: State, journal: Journal | undefined): Signal[] {
   return listRows(s, signalTable, journal?.lastSignal ?? 0);
+}
+
+export function carryOversOf(s: State, journal: Journal | undefined): CarryOver[] {
+  return listRows(s, carryOverTable, journal?.lastCarryOver ?? 0);
 }
 
 /** Returns the end of a linked list in order, going back from the serial `last` for as long as the rows match. */

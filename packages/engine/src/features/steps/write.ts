@@ -25,10 +25,11 @@ import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState, jobStateNames } from "../../core/tables/job-table.js";
 import { storeValue } from "../../core/values.js";
-import { ancestorsOf, Inheritance } from "../../lifecycle/inheritance.js";
+import { payersOf } from "../../lifecycle/ancestors.js";
+import { Inheritance } from "../../lifecycle/inheritance.js";
 import { applyReports, staleFence } from "../../lifecycle/leases.js";
 import { suspendActive } from "../../lifecycle/suspension.js";
-import { tagBudgets } from "../budgets/budgets.js";
+import { budgetsOfPayer, tagBudgets } from "../budgets/budgets.js";
 import { reservedByJob } from "../budgets/reservations.js";
 import { emptyUsage, readUsage, type Usage } from "../budgets/usage.js";
 import { type Call, callsRefusal, startCall } from "./calls.js";
@@ -43,7 +44,17 @@ import {
 import { finishStep, resetAttempts, resumeOrWait } from "./finish.js";
 import { questionOf } from "./questions.js";
 import { putChanges } from "./read.js";
-import { addStep, countedSize, findStep, hasRoom, listenerSize, timestampMs, toTimestamp } from "./records.js";
+import {
+  addStep,
+  changeStep,
+  countedSize,
+  findStep,
+  hasRoom,
+  listenerSize,
+  readStep,
+  timestampMs,
+  toTimestamp,
+} from "./records.js";
 import { findOrAddRun, findRun, type Run, type Step } from "./tables.js";
 import { startWait, type Wait } from "./waits.js";
 
@@ -59,6 +70,8 @@ interface Write {
   outcome?: Outcome;
   wait?: Wait;
   call?: Call;
+  /** True if the write only reports that the handler goes on after the step's failure. */
+  handled?: boolean;
 }
 
 interface Outcome {
@@ -169,7 +182,8 @@ function readWrite(s: State, r: StepWriteReader): Write {
     write.outcome = { result, error: textOf(buf, o.errorStart, o.errorEnd), durationMs: o.durationMs };
     write.size += countedSize(r.runEnd - r.runStart);
     if (o.hasUsage) write.usage = readUsage(buf.subarray(o.usageStart, o.usageEnd)) ?? emptyUsage;
-  } else if (r.hasSettle) {
+  } else if (r.handled) write.handled = true;
+  else if (r.hasSettle) {
     write.usage = readUsage(buf.subarray(r.settleStart, r.settleEnd)) ?? emptyUsage;
     write.size += countedSize(r.settleEnd - r.settleStart);
   }
@@ -201,6 +215,12 @@ function updateRefusal(s: State, { row, writes, suspension }: Update): Refusal |
   let size = 0;
   for (const [i, write] of writes.entries()) {
     const { name, kind } = write;
+    if (write.handled) {
+      const step = findStep(run, name);
+      if (step !== undefined && readStep(step).state === StepState.FAILED) continue;
+      const message = `Step ${quoted(name)}: its failure cannot be handled, because it has not failed.`;
+      return refuse("STEP_CHANGED", message, { field: `steps[${i}]` });
+    }
     const known = lookUp(name);
     if (hasChangedQuestion(run, write)) {
       const message = `Step ${quoted(name)}: it was recorded with another question, and an answer applies only to the question that the reviewer saw. Compute the values in the question in an earlier step, or give the new question another name.`;
@@ -233,12 +253,12 @@ function hasChangedQuestion(run: Run | undefined, { name, wait }: Write): boolea
 
 /** Each write with a cost visits the job's ancestors and all budgets of their tags, and an update cannot stop halfway. */
 function budgetWorkRefusal(s: State, row: number, writes: Write[]): Refusal | undefined {
-  const count = writes.filter(({ kind }) => kind === StepKind.RUN).length;
+  const count = writes.filter(({ kind, handled }) => kind === StepKind.RUN && !handled).length;
   if (count <= 100) return undefined;
-  const ancestors = ancestorsOf(s, row);
-  const budgets = [row, ...ancestors].reduce((sum, one) => sum + tagBudgets(s, one).length, 0);
+  const payers = payersOf(s, row);
+  const budgets = payers.flatMap((one) => (one.row === -1 ? budgetsOfPayer(s, one) : tagBudgets(s, one.row))).length;
   const paid = reservedByJob(s, row) > 0 ? count : writes.filter((one) => one.usage || one.reserveUsd > 0).length;
-  if (count * budgets <= 100_000 && paid * ancestors.length ** 2 <= 10_000) return undefined;
+  if (count * budgets <= 100_000 && paid * (payers.length - 1) ** 2 <= 10_000) return undefined;
   const message =
     "The job has too many budgets or ancestors to record this many steps at once. Send up to 100 steps in each update.";
   return refuse("TOO_LARGE", message, { field: "steps" });
@@ -307,6 +327,8 @@ function applyUpdate(s: State, { row, writes, suspension, spending }: Update): v
 function applyWrite(run: Run, write: Write, spending: Spending, inheritance: Inheritance | undefined): void {
   const { name, afterVersion, outcome, wait, call } = write;
   const known = findStep(run, name);
+  if (write.handled && readStep(known!).handledVersion === 0)
+    changeStep(run, known!, { handledVersion: run.journal.version + 1 });
   if (known !== undefined && !isOpenRun(known)) return;
   if (wait !== undefined) startWait(run, name, afterVersion, wait);
   else if (call !== undefined) startCall(run, name, afterVersion, call, inheritance!);
@@ -332,10 +354,10 @@ function recordOutcome(run: Run, write: Write, open: Step | undefined, spending:
 /** Counts the steps that have finished in the same command that suspends the job, so that no wake-up can be lost. */
 function suspendRun(run: Run, { names, count }: Suspension): void {
   const { s, row, journal } = run;
-  const open = Array.from(names, (name) => findStep(run, name)!).filter(({ isOpen }) => isOpen);
+  const steps = Array.from(names, (name) => findStep(run, name)!);
   journal.suspension++;
-  journal.needed = count - (names.size - open.length);
-  for (const step of open) step.suspension = journal.suspension;
+  journal.needed = count - steps.filter(({ isOpen }) => !isOpen).length;
+  for (const step of steps) step.suspension = journal.suspension;
   suspendActive(s, row);
   resumeOrWait(run);
 }

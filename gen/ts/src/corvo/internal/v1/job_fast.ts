@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, doubleAt, endMessage, grown, putDouble, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
+import { beginMessage, endMessage, grown, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.JobDocument. */
@@ -46,6 +46,7 @@ export class JobDocumentReader extends Reader {
   releaseReasonEnd = 0;
   parentStepStart = 0;
   parentStepEnd = 0;
+  detached = -0;
   holdsStart = 0;
   holdsEnd = 0;
   holdsTotal = -0;
@@ -62,6 +63,10 @@ export class JobDocumentReader extends Reader {
   exceededLimitsStart = 0;
   exceededLimitsEnd = 0;
   approvals = -0;
+  coveredByApproval = -0;
+  failedFence = -0;
+  failedFenceLo = -0;
+  failedFenceHi = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -100,6 +105,7 @@ export class JobDocumentReader extends Reader {
     this.releaseReasonEnd = 0;
     this.parentStepStart = 0;
     this.parentStepEnd = 0;
+    this.detached = 0;
     this.holdsStart = 0;
     this.holdsEnd = 0;
     this.holdsTotal = 0;
@@ -116,6 +122,10 @@ export class JobDocumentReader extends Reader {
     this.exceededLimitsStart = 0;
     this.exceededLimitsEnd = 0;
     this.approvals = 0;
+    this.coveredByApproval = 0;
+    this.failedFence = 0;
+    this.failedFenceLo = 0;
+    this.failedFenceHi = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -482,6 +492,21 @@ export class JobDocumentReader extends Reader {
           this.parentStepEnd = pos += n;
           break;
         }
+        case 39: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4096) !== 0) this.hasUnknown = true;
+          seen |= 4096;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.detached = b;
+          } else {
+            this.pos = pos;
+            this.detached = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         case 50: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -502,8 +527,8 @@ export class JobDocumentReader extends Reader {
         }
         case 51: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4096) !== 0) this.hasUnknown = true;
-          seen |= 4096;
+          if ((seen & 8192) !== 0) this.hasUnknown = true;
+          seen |= 8192;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -517,8 +542,8 @@ export class JobDocumentReader extends Reader {
         }
         case 52: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8192) !== 0) this.hasUnknown = true;
-          seen |= 8192;
+          if ((seen & 16384) !== 0) this.hasUnknown = true;
+          seen |= 16384;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
@@ -554,8 +579,8 @@ export class JobDocumentReader extends Reader {
         }
         case 54: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 16384) !== 0) this.hasUnknown = true;
-          seen |= 16384;
+          if ((seen & 32768) !== 0) this.hasUnknown = true;
+          seen |= 32768;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
@@ -609,8 +634,8 @@ export class JobDocumentReader extends Reader {
         }
         case 57: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 32768) !== 0) this.hasUnknown = true;
-          seen |= 32768;
+          if ((seen & 65536) !== 0) this.hasUnknown = true;
+          seen |= 65536;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -618,6 +643,40 @@ export class JobDocumentReader extends Reader {
           } else {
             this.pos = pos;
             this.approvals = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 65: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 131072) !== 0) this.hasUnknown = true;
+          seen |= 131072;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.coveredByApproval = b;
+          } else {
+            this.pos = pos;
+            this.coveredByApproval = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 66: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 262144) !== 0) this.hasUnknown = true;
+          seen |= 262144;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.failedFence = this.failedFenceLo = short >> 2;
+            this.failedFenceHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.failedFence = this.hi * 4294967296 + this.lo;
+            this.failedFenceLo = this.lo;
+            this.failedFenceHi = this.hi;
             pos = this.pos;
           }
           break;
@@ -653,6 +712,7 @@ export const JobDocumentTag = {
   releases: 256,
   releaseReason: 266,
   parentStep: 306,
+  detached: 312,
   holds: 402,
   holdsTotal: 408,
   holdsIndex: 416,
@@ -661,6 +721,8 @@ export const JobDocumentTag = {
   lineage: 442,
   exceededLimits: 450,
   approvals: 456,
+  coveredByApproval: 520,
+  failedFence: 528,
 } as const;
 
 /** What `encodeJobDocument` writes. What is absent or zero is not written. */
@@ -685,6 +747,7 @@ export interface JobDocumentInit {
   releases?: number;
   releaseReason?: string | Uint8Array;
   parentStep?: string | Uint8Array;
+  detached?: number;
   holds?: string | Uint8Array;
   holdsTotal?: number;
   holdsIndex?: number | bigint;
@@ -693,6 +756,8 @@ export interface JobDocumentInit {
   lineage?: string | Uint8Array;
   exceededLimits?: string | Uint8Array;
   approvals?: number;
+  coveredByApproval?: number;
+  failedFence?: number | bigint;
 }
 
 let failuresOfJobDocument = 0;
@@ -724,6 +789,7 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.releases !== undefined && init.releases !== 0) putUint32(w, 256, init.releases);
   if (init.releaseReason !== undefined && init.releaseReason.length > 0) putStringOrBytes(w, 266, init.releaseReason);
   if (init.parentStep !== undefined && init.parentStep.length > 0) putStringOrBytes(w, 306, init.parentStep);
+  if (init.detached !== undefined && init.detached !== 0) putUint32(w, 312, init.detached);
   if (init.holds !== undefined && init.holds.length > 0) putStringOrBytes(w, 402, init.holds);
   if (init.holdsTotal !== undefined && init.holdsTotal !== 0) putUint32(w, 408, init.holdsTotal);
   if (init.holdsIndex !== undefined && init.holdsIndex != 0) putInt64OrBigInt(w, 416, init.holdsIndex);
@@ -732,118 +798,8 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.lineage !== undefined && init.lineage.length > 0) putStringOrBytes(w, 442, init.lineage);
   if (init.exceededLimits !== undefined && init.exceededLimits.length > 0) putStringOrBytes(w, 450, init.exceededLimits);
   if (init.approvals !== undefined && init.approvals !== 0) putUint32(w, 456, init.approvals);
-}
-
-/** Reads corvo.internal.v1.Descendants. */
-export class DescendantsReader extends Reader {
-  costNanos = -0;
-  undecidedHolds = -0;
-  countedSinceMs = -0;
-  approvals = -0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.costNanos = 0;
-    this.undecidedHolds = 0;
-    this.countedSinceMs = 0;
-    this.approvals = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 1) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          if (end - pos < 8) truncated(pos);
-          this.costNanos = doubleAt(buf, pos);
-          pos += 8;
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2) !== 0) this.hasUnknown = true;
-          seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.undecidedHolds = b;
-          } else {
-            this.pos = pos;
-            this.undecidedHolds = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 1) this.odd(tag, pos);
-          if ((seen & 4) !== 0) this.hasUnknown = true;
-          seen |= 4;
-          if (end - pos < 8) truncated(pos);
-          this.countedSinceMs = doubleAt(buf, pos);
-          pos += 8;
-          break;
-        }
-        case 4: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8) !== 0) this.hasUnknown = true;
-          seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.approvals = b;
-          } else {
-            this.pos = pos;
-            this.approvals = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
-}
-
-/** Tags of corvo.internal.v1.Descendants for the put functions. */
-export const DescendantsTag = {
-  costNanos: 9,
-  undecidedHolds: 16,
-  countedSinceMs: 25,
-  approvals: 32,
-} as const;
-
-/** What `encodeDescendants` writes. What is absent or zero is not written. */
-export interface DescendantsInit {
-  costNanos?: number;
-  undecidedHolds?: number;
-  countedSinceMs?: number;
-  approvals?: number;
-}
-
-/** Writes the fields of corvo.internal.v1.Descendants, without a length before them. */
-export function encodeDescendants(w: Writer, init: DescendantsInit): void {
-  if (init.costNanos !== undefined && (init.costNanos !== 0 || Object.is(init.costNanos, -0))) putDouble(w, 9, init.costNanos);
-  if (init.undecidedHolds !== undefined && init.undecidedHolds !== 0) putUint32(w, 16, init.undecidedHolds);
-  if (init.countedSinceMs !== undefined && (init.countedSinceMs !== 0 || Object.is(init.countedSinceMs, -0))) putDouble(w, 25, init.countedSinceMs);
-  if (init.approvals !== undefined && init.approvals !== 0) putUint32(w, 32, init.approvals);
+  if (init.coveredByApproval !== undefined && init.coveredByApproval !== 0) putUint32(w, 520, init.coveredByApproval);
+  if (init.failedFence !== undefined && init.failedFence != 0) putInt64OrBigInt(w, 528, init.failedFence);
 }
 
 /** Reads corvo.internal.v1.IterationRecord. */
