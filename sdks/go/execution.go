@@ -146,7 +146,7 @@ func (d *Delivery) setExecution(e *execution) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.execution = e
-	d.result, d.artifacts = "", nil // the handler starts from the top
+	d.result, d.artifacts, d.refusals = "", nil, 0 // the handler starts from the top
 }
 
 // currentExecution returns nil if the job has no steps so far.
@@ -184,6 +184,9 @@ func executionOf(ctx context.Context, name string) (*execution, error) {
 	}
 	e, lostBy := d.execution, d.lostBy
 	d.mu.Unlock()
+	if (hasReturned || e.haltedWith() != nil) && d.countRefusal() > stepsMax {
+		stopEndlessLoop()
+	}
 	if hasReturned {
 		return nil, stepProblem(InvalidArgument, name, "was called after its handler had returned; wait for your goroutines")
 	}
@@ -198,6 +201,21 @@ func executionOf(ctx context.Context, name string) (*execution, error) {
 		e.isParallel = true
 	}
 	return e, nil
+}
+
+func (d *Delivery) countRefusal() int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.refusals++
+	return d.refusals
+}
+
+// stopEndlessLoop unwinds a goroutine that has ignored more errors than a job can have steps. Its deferred calls run.
+func stopEndlessLoop() {
+	if stepCaller() == callerGoroutine {
+		runtime.Goexit()
+	}
+	panic(errHaltIgnored) // the worker recovers it, and reports the outcome of the halt
 }
 
 type callerKind int

@@ -74,6 +74,7 @@ type Delivery struct {
 	execution      *execution    // nil until the job has steps
 	output         *outputBuffer // nil until the handler writes something
 	scope          *scope        // nil unless the handler is running
+	refusals       int           // steps that were called after the execution had halted
 	isOutputClosed bool
 }
 

@@ -380,6 +380,58 @@
     - { finished: { id: $job.id }, gives: { state: completed, attempt: 2, result: [[[1], [2]]] } }
     - *bRan
 
+- name: "after {cause}, finally runs and a catch-all can neither refund nor complete the job"
+  each:
+    - { cause: a suspension, ship: { waitFor: go }, state: scheduled }
+    - { cause: a failure that will be retried, ship: { step: ship, program: [{ throw: busy }] }, state: retrying }
+    - { cause: a snooze, ship: { step: ship, program: [{ snooze: { delayMs: 60000 } }] }, state: scheduled }
+    - { cause: a misuse, ship: { step: charge }, state: dead }
+    - { cause: a suspension of two branches, ship: { parallel: [[{ waitFor: a }], [{ waitFor: b }]] }, state: scheduled }
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q, program: [{ catchAll: [{ step: charge }, $ship], catch: [{ step: refund }] }] }] }
+    - { enqueue: { queue: =q, payload: 1 }, as: job }
+    - event: { event: finally }
+    - { job: { id: $job.id }, gives: { state: $state }, eventually: true }
+    - &noRefund { taken: { event: ran, step: refund }, gives: { count: 0 } }
+
+- name: after a cancellation, finally runs and a catch-all can neither refund nor complete the job
+  steps:
+    - work:
+        worker: =w
+        handlers: [{ queue: =q, program: &careless [{ catchAll: [{ step: ship, program: [{ wait: ship }] }], catch: [{ step: refund }] }] }]
+    - *enqueue
+    - &shipping { event: { event: waiting, label: ship }, as: ship }
+    - cancel: { id: $job.id }
+    - event: { event: cancelled }
+    - &aborted { finish: { run: $ship.run, outcome: { throw: aborted } } }
+    - event: { event: finally }
+    - { finished: { id: $job.id }, gives: { state: cancelled } }
+    - *noRefund
+
+- name: after a timeout, finally runs and a catch-all can neither refund nor complete the job
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q, handlerTimeoutMs: 1000, program: *careless }] }
+    - { enqueue: { queue: =q, payload: 1 }, as: job }
+    - *shipping
+    - event: { event: cancelled }
+    - *aborted
+    - event: { event: finally }
+    - { job: { id: $job.id }, gives: { state: retrying }, eventually: true }
+    - *noRefund
+
+- name: after the shutdown timeout, finally runs and a catch-all can neither refund nor complete the job
+  steps:
+    - work: { worker: =w, options: { shutdownTimeoutMs: 1 }, handlers: [{ queue: =q, program: *careless }] }
+    - *enqueue
+    - *shipping
+    - stop: { worker: =w }
+    - event: { event: cancelled }
+    - *aborted
+    - event: { event: finally }
+    - event: { event: stopped, worker: =w }
+    - { job: { id: $job.id }, gives: { state: pending, attempt: 0 } }
+    - *noRefund
+
 - name: "{reason} makes the job dead at once, and names the step"
   each:
     - { reason: NESTED_STEP, program: [{ step: outer, program: [{ sleep: culprit, ms: 1 }] }] }

@@ -241,3 +241,25 @@ data|||0|7|false
 		t.Fatal(got, console.String())
 	}
 }
+
+func TestALoopThatIgnoresEveryErrorIsStopped(t *testing.T) {
+	loop := func(ctx context.Context, stopped chan struct{}) {
+		defer close(stopped)
+		for range 20_000 {
+			_ = corvo.Sleep(ctx, "a", corvo.MaxWait)
+		}
+		t.Error("the loop was not stopped")
+	}
+	for _, isInGoroutine := range []bool{false, true} {
+		expectRun(t, play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
+			stopped := make(chan struct{})
+			if isInGoroutine {
+				go loop(ctx, stopped)
+			} else {
+				loop(ctx, stopped)
+			}
+			<-stopped
+			return nil
+		}), "suspend: a=open")
+	}
+}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
+from contextlib import suppress
 from typing import Any
 
 import handlers
@@ -180,3 +181,26 @@ async def test_a_branch_gets_its_signal_while_another_step_is_running(client: co
 
     async with corvo.Worker(client, [handler]):
         await client.call(handler, None, timeout=60)
+
+
+async def test_a_job_is_suspended_although_its_handler_catches_everything(client: corvo.Client, queue: str) -> None:
+    suspended = asyncio.Event()
+
+    @corvo.job(queue)
+    async def handler(_: None, job: corvo.Job) -> None:
+        while not suspended.is_set():
+            with suppress(BaseException):
+                await job.wait_for("paid")
+            await asyncio.sleep(0.01)
+
+    def on_event(event: corvo.WorkerEvent) -> None:
+        if event.type == "suspended":
+            suspended.set()
+
+    async with corvo.Worker(client, [handler], stuck_grace=0.01, on_event=on_event):
+        added = await client.enqueue(handler, None)
+        try:
+            await asyncio.wait_for(suspended.wait(), 10)
+        finally:
+            suspended.set()
+    assert (await client.job(added.id)).state == "scheduled"

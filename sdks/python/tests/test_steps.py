@@ -135,6 +135,8 @@ async def test_a_suspension_cannot_be_swallowed() -> None:
         for call in (lambda: job.wait_for("paid"), lambda: job.step("ship", lambda: ran.append(1)), job.commit):
             with suppress(BaseException):
                 await call()
+        with suppress(BaseException):
+            ran.append(await job.commit(add=[corvo.add("refund", 1)], keep=True))
         return "shipped"
 
     def blocking(_: None, job: corvo.SyncJob) -> str:

@@ -82,6 +82,7 @@ export class Deliveries {
     this.backend = new StepBackend(worker.client, this.over.signal, (error, retryInMs) =>
       worker.emit({ type: "connection_lost", during: "steps", error, retryInMs }),
     );
+    this.backend.stuckGraceMs = worker.options.stuckGraceMs;
     setMaxListeners(0, this.over.signal); // every report listens
   }
 
@@ -245,6 +246,7 @@ export class Deliveries {
       this.worker.counters.set("stuck", ++this.stuck);
       this.worker.emit({ type: "stuck", job: delivery.job });
       this.freeSlot(delivery, undefined);
+      delivery.execution?.unwind();
     };
     delivery.timer = setTimeout(giveUp, this.worker.options.stuckGraceMs).unref();
   }
@@ -380,6 +382,8 @@ export class Deliveries {
 
   private async giveUp(delivery: Delivery): Promise<void> {
     clearTimeout(delivery.timer);
+    delivery.execution?.stop({ verdict: { call: "release", how: {} } });
+    delivery.execution?.unwind();
     if (delivery.state === "lost") return this.forget(delivery);
     this.worker.emit({ type: "given_up", job: delivery.job });
     delivery.end(

@@ -30,7 +30,8 @@ export interface JobContext<Payload = unknown> extends StepCalls, OutputCalls {
    * `signal.reason` is a `CorvoError`. Its `reason` is `LEASE_LOST` if the job was cancelled or its lease expired,
    * `TIMEOUT` after the job's `timeLimitMs` or the handler's `handlerTimeoutMs`, or `SHUTDOWN` after the worker's
    * `shutdownTimeoutMs`. After `SHUTDOWN`, you have 2 seconds to save a checkpoint before the job is released to another
-   * worker. The reason is `SUSPENDED` when the job leaves the worker to wait for a step.
+   * worker. The reason is `SUSPENDED` when the job leaves the worker to wait for a step, and `INTERRUPTED` when a step
+   * has ended the attempt in another way.
    */
   readonly signal: AbortSignal;
   /**
@@ -121,7 +122,7 @@ export class Delivery implements JobContext {
     else if (said?.stepsCursor) this.execution?.onCursor(said.stepsCursor);
   }
 
-  /** Calls the handler. Settles when it and its running steps have finished, or when it is abandoned. */
+  /** Calls the handler. Settles when it and its running steps have finished, or when its steps give up on it. */
   run(handler: Handler<unknown, unknown>): Promise<unknown> {
     return new Promise((resolve, reject) => {
       this.phase = "handler";
@@ -145,9 +146,8 @@ export class Delivery implements JobContext {
     settle?.(value);
   }
 
-  /** Returns from `run` although the handler has not returned. */
-  abandon(verdict: Verdict, stepError: { thrown: unknown } | undefined): void {
-    if (verdict.call === "suspend") this.interrupt(suspended);
+  /** Returns from `run` with the halt of the steps, instead of what the handler has returned or thrown. */
+  leaveHalted(verdict: Verdict, stepError: { thrown: unknown } | undefined): void {
     const failure = stepError ?? (verdict.call === "fail" ? verdict : undefined);
     this.leaveHandler(this.resolveRun, failure && Promise.reject(failure.thrown));
   }
@@ -305,6 +305,7 @@ export class Delivery implements JobContext {
   private async sendCommit<Payloads extends readonly unknown[]>(commit: CommitOptions<Payloads>): Promise<Committed> {
     if (this.output) await this.output.flush();
     if (this.lostBy) throw this.lostBy;
+    if (!commit?.keep || commit.jobs?.length) this.execution?.checkNotHalted();
     const limits = commit?.keep ? undefined : this.limitReports;
     const committed = await this.backend.client.commit(this.job.id, { ...commit, limits, fence: this.job.fence });
     if (committed.state !== "active") this.acknowledged = true;
@@ -356,8 +357,4 @@ function isPlainObject(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && !Array.isArray(value) && !("toJSON" in value);
 }
 
-const suspended = new CorvoError("The job has left this worker to wait for a step.", {
-  code: "aborted",
-  reason: "SUSPENDED",
-});
 const leaseLost = "This worker no longer holds the job's lease: the job was cancelled, or the lease expired.";

@@ -10,7 +10,7 @@ export interface ErrorFacts {
   /**
    * A stable identifier that your code can test, such as `NOT_FOUND` or `STALE_FENCE`. Most reasons come from the
    * server. The SDK adds `UNAVAILABLE` (no response), `TIMEOUT`, `CANCELLED` (your signal was aborted or the client was
-   * closed), `LEASE_LOST`, `SHUTDOWN`, `SUSPENDED` and `JOB_FAILED`.
+   * closed), `LEASE_LOST`, `SHUTDOWN`, `SUSPENDED`, `INTERRUPTED` and `JOB_FAILED`.
    */
   reason: string;
   /** The invalid field as the request names it, such as `jobs[3].queue`. */

@@ -10,8 +10,8 @@ import type { StandardSchema } from "./schema.js";
  * The durable steps of a job. Each step has a name of up to 255 bytes that is unique within the job. After a wait or a
  * failure, the handler runs again from the top, and every finished step returns its stored result.
  *
- * When a job has to wait, it is suspended and frees its worker. The call's promise then never settles, so your `catch`
- * and `finally` blocks do not run. Misuse, such as a duplicate name or an invalid option, makes the job dead.
+ * When a job has to wait, it is suspended and frees its worker. The call then rejects with `Interrupted`, so that your
+ * `finally` blocks run. Misuse, such as a duplicate name or an invalid option, makes the job dead.
  */
 export interface StepCalls {
   /** Runs a step whose result is parsed by a schema, which can restore types such as `Date`. */
@@ -20,7 +20,7 @@ export interface StepCalls {
    * Runs a function and stores its result (up to 256 KiB as JSON), or returns the result that is already stored. The
    * function runs again if the worker crashes before the result is stored, so use `step.key` to make it idempotent.
    *
-   * If the function throws, the attempt fails and is retried without your handler seeing the error. After the last
+   * If the function throws, the attempt fails and is retried, and the call rejects with `Interrupted`. After the last
    * attempt, or if the function throws `outcome.discard()`, the call rejects with `StepFailed`.
    */
   step<T>(name: string, run: (step: StepRun) => T, options?: StepOptions): Promise<AfterJson<Awaited<T>>>;
@@ -191,5 +191,25 @@ export class StepFailed extends CorvoError {
     this.name = "StepFailed";
     this.step = record.name;
     this.error = record.error;
+  }
+}
+
+/**
+ * The error of a step call when this run of the handler is over: the job is suspended, a step will be retried, the lease
+ * is lost or the worker is stopping. Let it propagate. If you catch it, no further step starts, and whatever the handler
+ * returns or throws is ignored.
+ *
+ * `reason` is `SUSPENDED` if the job has to wait, and otherwise `INTERRUPTED`. `cause` is the error that ended the run, if any.
+ */
+export class Interrupted extends CorvoError {
+  /** @internal */
+  constructor(isSuspended: boolean, cause?: unknown) {
+    const what = isSuspended ? "The job has left this worker to wait for a step" : "This run of the handler is over";
+    super(`${what}. Rethrow this error, and catch only StepFailed to undo steps.`, {
+      code: "aborted",
+      reason: isSuspended ? "SUSPENDED" : "INTERRUPTED",
+      cause,
+    });
+    this.name = "Interrupted";
   }
 }

@@ -34,6 +34,8 @@ function isTransient(error: CorvoError): boolean {
 
 export class StepBackend {
   readonly cache = new RecordCache();
+  /** How long an interrupted handler may take to return. A worker replaces the value for tests with its own option. */
+  stuckGraceMs = 1_000;
   private readonly steps: Client<typeof StepService>;
   private readonly output: Client<typeof OutputService>;
   private readonly updates = new Batcher((updates: Update[]) =>

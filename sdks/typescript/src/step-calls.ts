@@ -22,7 +22,7 @@ import {
   type WaitOptions,
   type Winner,
 } from "./step-api.js";
-import { type Execution, stepChanged, type Until } from "./step-execution.js";
+import { type Execution, stepChanged, stepsMax, type Until } from "./step-execution.js";
 import { runStep } from "./step-function.js";
 import type { StepWrite } from "./step-journal.js";
 import { traced } from "./work-calls.js";
@@ -35,7 +35,6 @@ export interface Call {
 }
 
 const childOptionNames = { ...enqueueOptionNames, detached: true } as const;
-const stepsMax = 10_000;
 
 export async function step(
   call: Call,

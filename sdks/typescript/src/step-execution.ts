@@ -1,17 +1,22 @@
 // One run of a handler that uses steps. It tracks the calls of all parallel branches, and decides when the handler
-// cannot continue: because every branch waits, a step has failed, or the lease is lost. The handler is then abandoned,
-// which means that its calls never settle. That takes effect only once no step is running, so no finished work is lost.
-import { setImmediate } from "node:timers";
+// cannot continue: because every branch waits, a step has failed, or the lease is lost. The execution then halts: no
+// step starts, and the attempt's outcome is fixed. Once no step is running, so that no finished work is lost, the handler is
+// unwound, which means that its open and later calls reject with `Interrupted`.
+import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import { StepKind, type StepRecord, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import type { Delivery } from "./delivery.js";
 import { CorvoError, isAboutContent } from "./errors.js";
 import { describe } from "./failure.js";
 import { currentStep } from "./job-scope.js";
 import type { Verdict } from "./outcome.js";
-import { StepFailed } from "./step-api.js";
+import { Interrupted, StepFailed } from "./step-api.js";
+import { ignoreUnhandledInterruptions } from "./step-interruption.js";
 import { Journal } from "./step-journal.js";
 
-/** Why a handler was abandoned. */
+/** The number of steps that a job can have. */
+export const stepsMax = 10_000;
+
+/** Why an execution has halted. */
 interface Halt {
   readonly verdict: Verdict;
   /** Set if a step's function threw. Middleware may handle that error, but cannot change any other halt. */
@@ -60,6 +65,16 @@ export class Execution {
   private isCheckScheduled = false;
   /** Set when the handler has returned or thrown. */
   private onIdle: (() => void) | undefined;
+  /** The functions that reject the calls which have not settled. */
+  private readonly unsettled = new Set<(error: unknown) => void>();
+  /** Set when the handler is unwound. */
+  private interruption: Interrupted | undefined;
+  /** How many more calls are rejected after that. A handler that needs more is catching them in an endless loop. */
+  private rejectionsLeft = stepsMax;
+  /** True in the turn of the event loop in which calls are rejected, when `catch` and `finally` blocks make their calls. */
+  private isRejecting = false;
+  private hasWarned = false;
+  private graceTimer: NodeJS.Timeout | undefined;
   private isOver = false;
 
   constructor(readonly delivery: Delivery) {
@@ -79,23 +94,30 @@ export class Execution {
 
   /** Runs the body of a step call. The handler sees its result or a `StepFailed`, and any other error halts it. */
   call<T>(name: string, body: (until: Until) => Promise<T>): Promise<T> {
+    const isAdmitted = this.admit(name);
     let resolve!: (value: T) => void;
-    let reject!: (error: unknown) => void;
-    const promise = new StepPromise<T>((...settlers) => ([resolve, reject] = settlers));
-    if (!this.admit(name)) return promise;
+    let rejectNow!: (error: unknown) => void;
+    const promise = new StepPromise<T>((...settlers) => ([resolve, rejectNow] = settlers));
+    const reject = (error: unknown) => {
+      promise.catch(() => {}); // The handler may be awaiting another step first.
+      rejectNow(error);
+    };
+    this.unsettled.add(reject);
+    if (!isAdmitted) {
+      if (this.interruption) this.refuse(name, reject);
+      else if (this.isOver) this.unwind();
+      return promise;
+    }
+    const settle = <Value>(how: (value: Value) => void, value: Value) => {
+      if (!this.isClosing && this.unsettled.delete(reject)) how(value);
+      this.leave();
+    };
     this.busy++;
     body((names) => this.wait(names, promise)).then(
-      (value) => {
-        if (!this.isClosing) resolve(value);
-        this.leave();
-      },
+      (value) => settle(resolve, value),
       (thrown) => {
         if (!(thrown instanceof StepFailed)) this.fail(name, thrown);
-        if (!this.isClosing) {
-          promise.catch(() => {}); // The handler may be awaiting another step first.
-          reject(thrown);
-        }
-        this.leave();
+        settle(reject, thrown);
       },
     );
     return promise;
@@ -103,7 +125,7 @@ export class Execution {
 
   /** Returns whether a new call may start. */
   private admit(name: string): boolean {
-    const { phase, job, acknowledged, interrupted } = this.delivery;
+    const { phase, acknowledged, interrupted } = this.delivery;
     const outer = currentStep(this.delivery);
     if (outer !== "") {
       const error = misuse(
@@ -113,16 +135,74 @@ export class Execution {
       this.fail(name, error);
       throw error; // The outer function has to return before the job can fail.
     }
-    if (phase === "middleware")
+    if (phase === "middleware" && !this.halt)
       throw new Error(`Step "${name}" is used outside of the handler. Move it into the handler.`);
+    if (phase === "over" && !this.isClosing) this.drain(() => {}); // A branch has outlived a handler without steps.
+    if (this.isClosing) return false;
     if (acknowledged) throw new Error(`Step "${name}" cannot run, because commit() has already finished the job.`);
-    if (this.halt?.verdict.call === "suspend")
+    if (interrupted) this.stop({ verdict: { call: "release", how: {} } });
+    return !interrupted;
+  }
+
+  /** Rejects a call of an unwound handler in the next turn, so that a loop around it cannot block the event loop. */
+  private refuse(name: string, reject: (error: unknown) => void): void {
+    if (this.rejectionsLeft-- <= 0) {
+      this.unsettled.delete(reject);
+      return this.abandon(`it keeps calling steps such as "${name}"`);
+    }
+    if (this.halt?.verdict.call === "suspend" && !this.isRejecting && !this.hasWarned) {
+      this.hasWarned = true;
       process.emitWarning(
-        `Job ${job.id} was suspended before it reached step "${name}", because a parallel branch was awaiting something other than a step. Wrap that work in job.step().`,
+        `Job ${this.delivery.job.id} was suspended before it reached step "${name}". If a parallel branch awaits something other than a step, wrap that work in job.step().`,
         "CorvoWarning",
       );
-    if (interrupted && !this.isClosing) this.stop({ verdict: { call: "release", how: {} } });
-    return phase === "handler" && !this.isClosing;
+    }
+    setImmediate(() => this.rejectCalls());
+  }
+
+  private rejectCalls(): void {
+    if (this.unsettled.size === 0) return;
+    ignoreUnhandledInterruptions();
+    this.isRejecting = true;
+    setImmediate(() => (this.isRejecting = false));
+    for (const reject of this.unsettled) reject(this.interruption);
+    this.unsettled.clear();
+  }
+
+  /** Rejects the handler's calls, so that its `finally` blocks run. The worker calls it early if a function is stuck. */
+  unwind(): void {
+    if (this.interruption || !this.isClosing) return;
+    const { verdict, stepError } = this.halt ?? {};
+    const cause = stepError?.thrown ?? (verdict?.call === "fail" ? verdict.thrown : undefined);
+    this.interruption = new Interrupted(verdict?.call === "suspend", cause);
+    this.waiters.clear();
+    this.rejectCalls();
+    if (verdict) this.delivery.interrupt(this.interruption);
+  }
+
+  /** Throws if the handler may no longer finish the job or add children to it. */
+  checkNotHalted(): void {
+    if (!this.halt) return;
+    ignoreUnhandledInterruptions();
+    throw this.interruption ?? new Interrupted(false);
+  }
+
+  /** Reports the halt without a handler that has caught its interruption and does not return. */
+  private abandon(why: string): void {
+    if (this.isOver || this.busy > 0) return;
+    this.rejectionsLeft = Math.min(this.rejectionsLeft, 100); // This is enough for slow branches, and stops a slow loop.
+    process.emitWarning(
+      `The handler of job ${this.delivery.job.id} did not return after it was interrupted: ${why}. Rethrow the error Interrupted in its catch blocks.`,
+      "CorvoWarning",
+    );
+    this.end();
+  }
+
+  private end(): void {
+    this.isOver = true;
+    clearTimeout(this.graceTimer);
+    if (this.halt) this.delivery.leaveHalted(this.halt.verdict, this.halt.stepError);
+    else this.onIdle?.();
   }
 
   /** Marks a name as used, and returns its record from an earlier execution if there is one. */
@@ -154,7 +234,7 @@ export class Execution {
     this.stop({ verdict: { call: "fail", thrown, how: { final } } });
   }
 
-  /** Abandons the handler as soon as no step is running. The first reason counts. */
+  /** Halts the execution, and unwinds the handler as soon as no step is running. The first reason counts. */
   stop(halt: Halt): void {
     if (!this.isOver) this.halt ??= halt;
     this.scheduleCheck();
@@ -225,10 +305,13 @@ export class Execution {
     if (reports?.size && !lostBy) return void Promise.allSettled(reports).then(() => this.scheduleCheck());
     if (!this.isClosing) this.halt = this.suspension();
     if (!this.isClosing) return;
-    this.isOver = true;
-    this.waiters.clear();
-    if (this.halt) this.delivery.abandon(this.halt.verdict, this.halt.stepError);
-    else this.onIdle?.();
+    // Most handlers return with all their calls settled, and need not pay for an error.
+    if (this.halt || this.unsettled.size > 0) this.unwind();
+    if (this.onIdle) return this.end();
+    // The job keeps its lease while the handler cleans up, so that its next run does not find a lock still taken.
+    const { stuckGraceMs } = this.delivery.backend;
+    this.graceTimer ??= setTimeout(() => this.abandon(`it was still running after ${stuckGraceMs} ms`), stuckGraceMs);
+    if (this.delivery.lostBy) this.graceTimer.unref();
   }
 
   /** The job resumes after the fewest finished steps that could let any branch continue. */

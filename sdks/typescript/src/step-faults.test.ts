@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import { StepKind, type StepService, StepState, type StepUpdate } from "@corvo/gen/corvo/v1/step_pb.js";
 import { expect, test, vi } from "vitest";
-import type { JobContext, WorkerOptions } from "./index.js";
+import { Interrupted, type JobContext, type WorkerOptions } from "./index.js";
 import { during, gate } from "./testing/events.js";
 import { leased, make, serving } from "./testing/fake-worker.js";
 
@@ -76,14 +76,24 @@ test("an update is resent unchanged after an outage and while memory is full", a
 });
 
 test("a lost lease frees the slot, and the handler cannot mistake it for a failed step", async () => {
-  const compensate = vi.fn();
-  const { events, until } = start((job) => job.step("a", () => 1).catch(compensate), {
+  const caught = vi.fn();
+  const { events, until } = start((job) => job.step("a", () => 1).catch(caught), {
     ...{ jobs: [leased(1), leased(2)], concurrency: 1, prefetch: 1 },
     respond: (update) => (update.jobId === "job_1" ? { error: { reason: "STALE_FENCE" } } : stored(update)),
   });
   await until("acked");
   expect(events.aboutJobs).toEqual(["started", "lease_lost", "started", "acked"]);
-  expect(compensate).not.toHaveBeenCalled();
+  expect(caught.mock.calls).toEqual([[expect.any(Interrupted)]]);
+});
+
+test("finally runs after the grace period if a step's function ignores the time limit", async () => {
+  const released = gate();
+  const { until } = start((job) => job.step("a", () => new Promise(() => {})).finally(() => released.open()), {
+    jobs: [leased(1, { timeLimitMs: 5n })],
+    stuckGraceMs: 0,
+  });
+  await until("stuck");
+  await released.promise;
 });
 
 test("a suspension needs the fewest steps that free a branch, and its rejected retry is no error", async () => {

@@ -1,8 +1,8 @@
 // The step calls and the output of a handler, run by `work` without a server.
-import { setTimeout } from "node:timers/promises";
+import { setImmediate, setTimeout } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "../type-tests/zod.js";
-import { captureConsole, defineJob, type JobContext, jobLogStream, outcome, StepFailed, Worker } from "./index.js";
+import { captureConsole, defineJob, Interrupted, type JobContext, jobLogStream, outcome, StepFailed, Worker } from "./index.js";
 import { RecordCache, Records } from "./step-records.js";
 import { gate } from "./testing/events.js";
 import { recorder, work } from "./without-server.js";
@@ -54,7 +54,7 @@ test("a workflow is suspended and replayed, and runs each step and writes each l
       { level: "warn", data: { count: "2" } },
     ],
   });
-  expect(seen).toEqual(["start", "job_0/1/draft", "start", "start", "start", "finally"]);
+  expect(seen).toEqual(["start", "job_0/1/draft", "finally", ...Array(3).fill(["start", "finally"]).flat()]);
 });
 
 test("a result passes through JSON the first time too, and a schema restores or rejects it", async () => {
@@ -156,9 +156,65 @@ test("a suspension aborts the signal and returns to middleware, and a late branc
   const worker = workerFor((job) => Promise.all([job.waitFor("go"), slow.promise.then(() => job.step("late", late))]));
   worker.use(async (job, next) => after(await next(), job.signal.reason.reason));
   expect(await work(worker, "q", {})).toMatchObject({ outcome: "suspend" });
+  await setImmediate();
   slow.open();
   expect(await warned.promise).toContain('step "late"');
   expect([late.mock.calls, after.mock.calls]).toEqual([[], [[undefined, "SUSPENDED"]]]);
+});
+
+test.each(["all", "allSettled", "race", "any"] as const)(
+  "Promise.%s settles at a suspension, which waits for the handler's cleanup",
+  async (combinator) => {
+    const seen: unknown[] = [];
+    const { outcome } = await run(async (job) => {
+      try {
+        await (Promise[combinator] as typeof Promise.all)([job.waitFor("a"), job.waitFor("b")]);
+      } finally {
+        seen.push(await job.step("refund", () => "refunded").catch((error) => error instanceof Interrupted));
+        seen.push(await job.commit({}).catch((error) => error.reason));
+        seen.push(await setTimeout(5, "released"));
+      }
+    });
+    expect([outcome, seen]).toEqual(["suspend", [true, "SUSPENDED", "released"]]);
+  },
+);
+
+test("branches that nobody awaits are unwound without an unhandled rejection", async () => {
+  const [unhandled, released] = [vi.fn(), vi.fn()];
+  process.on("unhandledRejection", unhandled);
+  onTestFinished(() => void process.off("unhandledRejection", unhandled));
+  const branch = (job: JobContext, name: string) => job.waitFor(name).finally(released);
+  await run(async (job) => {
+    const [a, b] = [branch(job, "a"), branch(job, "b")];
+    void Promise.any([branch(job, "c")]);
+    await a;
+    await b;
+  });
+  expect(await run((job) => void branch(job, "left behind"))).toMatchObject({ outcome: "complete" });
+  await setTimeout(1);
+  expect([released.mock.calls.length, unhandled.mock.calls]).toEqual([4, []]);
+  // Other errors still reach the listeners. The test runner's own listener would fail the run.
+  const listeners = process.listeners("unhandledRejection").filter((one) => one !== unhandled);
+  for (const listener of listeners) process.off("unhandledRejection", listener);
+  void broken();
+  await setTimeout(1);
+  for (const listener of listeners) process.on("unhandledRejection", listener);
+  expect(unhandled).toHaveBeenCalledOnce();
+});
+
+test.each<[string, Program]>([
+  [
+    "keeps calling steps",
+    async (job) => {
+      for (;;) await job.waitFor("go").catch(() => {});
+    },
+  ],
+  ["still running", (job) => new Promise((resolve) => job.waitFor("go").then(resolve))],
+])("a job is suspended although its handler never returns: %s", async (warning, program) => {
+  const spy = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => spy.mockRestore());
+  expect(await run(program)).toMatchObject({ outcome: "suspend" });
+  expect(spy.mock.calls).toEqual([[expect.stringContaining(warning), "CorvoWarning"]]);
 });
 
 test("long text is split between characters, and values that do not fit become warnings", async () => {

@@ -47,7 +47,7 @@ export interface WorkerOptions {
   /**
    * How long a handler keeps its slot after its time limit has passed or its job was cancelled, in ms. After that it counts as
    * stuck: the worker frees the slot and reports the event `stuck`. `/livez` fails while as many handlers are stuck as the
-   * worker has slots. Default 30,000.
+   * worker has slots. A handler that a step has interrupted has the same time to return. Default 30,000.
    */
   stuckGraceMs?: number;
   /**

@@ -19,6 +19,7 @@ type instruction struct {
 	Step, Sleep, WaitFor, Approval, Start, Call, CallAll, First, Patched, Wait, Write, Log string
 
 	Program, Try, Catch []instruction
+	CatchAll            []instruction
 	Parallel            [][]instruction
 	Data, Payload       json.RawMessage
 	Payloads            []json.RawMessage
@@ -71,7 +72,7 @@ func (p interpreter) run(ctx context.Context, program []instruction) (any, error
 		if i.Wait != "" {
 			r := p.driver.newRun(ctx, p.job)
 			p.driver.write(object{"event": "waiting", "worker": p.worker, "label": i.Wait, "run": r.name})
-			i.outcome = <-r.outcome
+			i.outcome = p.driver.outcomeOf(p.worker, r)
 		}
 		if i.Return != nil {
 			return i.Return, nil
@@ -130,6 +131,13 @@ func (p interpreter) execute(ctx context.Context, i instruction) (any, error) {
 		return p.parallel(ctx, i.Parallel)
 	case i.Try != nil:
 		return p.try(ctx, i)
+	case i.CatchAll != nil:
+		defer p.driver.write(object{"event": "finally", "worker": p.worker})
+		result, err := p.run(ctx, i.CatchAll)
+		if err != nil {
+			result, _ = p.run(ctx, i.Catch)
+		}
+		return result, nil
 	case i.Write != "":
 		p.writer.Write(i.Write)
 	case i.Data != nil:

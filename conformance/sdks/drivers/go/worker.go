@@ -373,7 +373,10 @@ func (d *driver) newRun(ctx context.Context, delivery *corvo.Delivery) *run {
 
 // await waits for a run's outcome, also after its context has ended.
 func (d *driver) await(worker string, r *run) error {
-	var o outcome
+	return d.outcomeOf(worker, r).end(r.ctx, r.delivery)
+}
+
+func (d *driver) outcomeOf(worker string, r *run) (o outcome) {
 	select {
 	case o = <-r.outcome:
 	case <-r.ctx.Done():
@@ -385,5 +388,5 @@ func (d *driver) await(worker string, r *run) error {
 		d.write(reason)
 		o = <-r.outcome
 	}
-	return o.end(r.ctx, r.delivery)
+	return o
 }

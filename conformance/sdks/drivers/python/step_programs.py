@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
@@ -75,6 +76,15 @@ class Interpreter:
                     return await self.run(attempted, step)
                 except corvo.StepFailed as failure:
                     return {"failed": failure.step, "value": await self.run(instruction.get("catch", []), step)}
+            case {"catchAll": attempted}:
+                try:
+                    return await self.run(attempted, step)
+                except BaseException:  # noqa: BLE001 - this is the mistake that the cases test
+                    with suppress(BaseException):
+                        return await self.run(instruction.get("catch", []), step)
+                    return None
+                finally:
+                    self.report({"event": "finally"})
             case {"write": text}:
                 return (step or job).write(text)
             case {"data": value}:

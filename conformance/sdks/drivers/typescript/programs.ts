@@ -40,6 +40,15 @@ const instructions: Record<string, (args: Args, env: Environment) => unknown> = 
       if (!(thrown instanceof StepFailed)) throw thrown;
       return { failed: thrown.step, value: await execute(args.catch, env) };
     }),
+  async catchAll(args, env) {
+    try {
+      return await execute(args.catchAll, env);
+    } catch {
+      return await execute(args.catch, env).catch(() => null);
+    } finally {
+      env.report({ event: "finally" });
+    }
+  },
   write: ({ write }, { step, job }) => (step ?? job).write(write),
   data: ({ data }, { step, job }) => (step ?? job).data(data),
   usage: ({ usage }, { step }) => step?.usage(usage),

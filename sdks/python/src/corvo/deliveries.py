@@ -58,6 +58,7 @@ class _Delivery:
         task: The task of its handler, while that runs.
         finished: It has an outcome that the server is being told, or it no longer belongs to this worker.
         stuck: Its handler ignored a cancellation, and has lost its slot.
+        grace: Fires if its handler does not return after a step has interrupted it.
     """
 
     job: Job[Any, Any]
@@ -67,6 +68,7 @@ class _Delivery:
     task: asyncio.Task[Any] | None = None
     finished: bool = False
     stuck: bool = False
+    grace: asyncio.TimerHandle | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,6 +125,7 @@ class Deliveries:
         self._wait_timer: asyncio.TimerHandle | None = None
         self._processes = Processes(handling.around, handling.on_error)
         self._steps = StepHost(connection, self._loop)
+        self._steps.on_interrupt = self._interrupted
         self.frames = FrameLoop(connection, servers, options, handling.queues, self)
         self.threads = Threads("corvo-handler")
         self.leases: dict[str, Held] = {}
@@ -252,6 +255,8 @@ class Deliveries:
                 timer.cancel()
             if limit_timer:
                 limit_timer.cancel()
+            if delivery.grace:
+                delivery.grace.cancel()
             delivery.task = None
             if delivery.stuck:
                 self.stuck -= 1
@@ -373,6 +378,17 @@ class Deliveries:
         detail = f"its handler is still running {self._options.stuck_grace:g} s after it was cancelled"
         self._options.tell(WorkerEvent("stuck", job=delivery.job, detail=detail))
         self.proceed()
+
+    def _interrupted(self, job: pb.FetchBatchJob) -> None:
+        """Gives a handler that a step has interrupted the grace period to clean up."""
+        delivery = self._held.get(job.job_id)
+        if delivery and delivery.task and delivery.job.fence == job.fence:
+            delivery.grace = self._loop.call_later(self._options.stuck_grace, self._end_without_handler, delivery)
+
+    def _end_without_handler(self, delivery: _Delivery) -> None:
+        self._abandon(delivery)
+        if verdict := delivery.job._context.verdict:
+            self._end(delivery, verdict)
 
     def _expire(self, delivery: _Delivery) -> None:
         """The attempt took too long, unless a commit has ended the job or another worker has it."""

@@ -146,9 +146,9 @@ class _Held(FetchedJob[In], Generic[In, State]):
         return JobCancelledError("LEASE_LOST")
 
     async def _commit(self, **words: Any) -> Committed:
+        if (not words["keep"] or words.get("add")) and self._context.verdict and self._lease_state.is_ours:
+            raise Interrupted  # The job still has steps to run.
         if not words["keep"]:
-            if self._context.verdict and not self._lease_state.cancelled:  # The job still has steps to run.
-                raise Interrupted
             await self._context.flush(blocking=isinstance(self, SyncJob))
         limits = () if words["keep"] else self._limit_reports()
         try:

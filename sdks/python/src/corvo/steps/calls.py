@@ -22,6 +22,7 @@ from ..outcome import Outcome
 from ..payload import MISSING, Codec, parsed
 from .context import StepContext
 from .execution import Execution, step_error
+from .records import STEPS_MAX
 from .results import Approval, Winner, codec_for, return_type
 from .step_run import StepRun
 
@@ -231,6 +232,8 @@ class Steps:
     async def _enter(self, name: str) -> Execution:
         """Checks that the caller may use a step with this name."""
         context = self._context
+        if context.is_closed or context.verdict:
+            await self._slow_down_endless_loop()
         if context.is_closed:
             raise Interrupted
         with _naming(name):
@@ -244,6 +247,16 @@ class Steps:
             problem = f'is used inside the function of step "{outer.name}". Move it out into the handler.'
             await self._on_loop(execution.halt(step_error("NESTED_STEP", name, problem), abort=True))
         return execution
+
+    async def _slow_down_endless_loop(self) -> None:
+        """Nothing can stop a loop that catches every exception, but it must not take the processor from other jobs."""
+        self._context.refusals += 1
+        if self._context.refusals <= STEPS_MAX:
+            return
+        if self._blocking:
+            threading.Event().wait(1)
+        else:
+            await asyncio.sleep(1)
 
     def _on_loop(self, work: Coroutine[Any, Any, T]) -> Awaitable[T]:
         return self._context.call(work, blocking=self._blocking)

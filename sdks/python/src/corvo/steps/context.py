@@ -37,6 +37,7 @@ class StepContext:
         owner: The task of an `async def` handler or the thread ID of a `def` handler, while the handler runs.
         on_error: The functions that turn an exception into an outcome.
         is_closed: True when the attempt is over.
+        refusals: How many steps were called after the handler had been told to stop.
     """
 
     execution: Execution | None = None
@@ -44,6 +45,7 @@ class StepContext:
     on_error: Sequence[OnError | None] = ()
     _cancelled_task: asyncio.Task[Any] | None = None
     is_closed = False
+    refusals = 0
     _has_streamed = False
 
     def __init__(self, host: StepHost, job: FetchBatchJob, lease: LeaseState) -> None:

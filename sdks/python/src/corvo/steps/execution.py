@@ -62,7 +62,7 @@ class Execution:
     ) -> None:
         self._host, self._lease, self._cancel_handler = host, lease, cancel_handler
         self._job_id, self._fetched_cursor = job.job_id, job.steps_cursor
-        self.loop = host.loop
+        self._job, self.loop = job, host.loop
         self.output = Output(host, job.job_id, job.fence)
         self._journal = Journal(host, job, self.output, self._on_change)
         self.verdict: Outcome | None = None
@@ -293,6 +293,8 @@ class Execution:
     def _interrupt(self) -> None:
         self._cancel_handler()
         self.interrupted.set()
+        if self.verdict and not self._is_finishing:
+            self._host.on_interrupt(self._job)
         for waits in self._waits.values():
             for wait in waits:
                 wait.is_over.set()

@@ -10,6 +10,7 @@ from dataclasses import replace
 from itertools import count
 
 from corvo.v1 import output_pb2, step_pb2
+from corvo.v1.worker_pb2 import FetchBatchJob
 
 from ..connection import Connection
 from ..errors import CorvoError, OutOfSpaceError, is_temporary
@@ -33,6 +34,8 @@ class StepHost:
         self.connection = replace(connection, tries=1)
         self.cache = cache or RecordCache()
         self.chunks = Batcher(self._append_output)
+        self.on_interrupt: Callable[[FetchBatchJob], None] = lambda _: None
+        """Called when the steps have decided a job's outcome and have told its handler to stop."""
         self._updates = Batcher(self._write_steps)
         self._loop = loop
         self._closed = asyncio.Event()

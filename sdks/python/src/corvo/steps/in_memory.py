@@ -14,10 +14,9 @@ from ..connection import fill
 from ..outcome import Suspend
 from ..payload import json_text
 from ..requests import PAYLOAD_BYTES_DEFAULT
-from .records import is_finished
+from .records import STEPS_MAX, is_finished
 from .results import Approval
 
-_STEPS_MAX = 10_000
 _NOT_FOR_CHILDREN = ("unique_key", "idempotency_key", "depends_on", "chain", "batch_id", "parent_id", "request_id")
 
 
@@ -92,8 +91,8 @@ class InMemorySteps:
             self._now_ms = min(one.deadline.ToMilliseconds() for one in timed)
 
     def _rejection(self, write: pb.StepWrite) -> FrameError | None:
-        if len(write.run.result_json.encode()) > PAYLOAD_BYTES_DEFAULT or len(self.records) >= _STEPS_MAX:
-            message = f"a result can have {PAYLOAD_BYTES_DEFAULT} bytes, and a job can have {_STEPS_MAX} steps"
+        if len(write.run.result_json.encode()) > PAYLOAD_BYTES_DEFAULT or len(self.records) >= STEPS_MAX:
+            message = f"a result can have {PAYLOAD_BYTES_DEFAULT} bytes, and a job can have {STEPS_MAX} steps"
             return FrameError(code="invalid_argument", reason="TOO_LARGE", message=message)
         for field, _ in write.call.job.ListFields():
             if field.name in _NOT_FOR_CHILDREN:

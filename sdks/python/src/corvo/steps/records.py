@@ -8,6 +8,8 @@ from corvo.v1 import step_pb2 as pb
 
 from ..connection import Connection
 
+STEPS_MAX = 10_000
+"""The number of steps that a job can have."""
 _CACHE_BYTES_MAX = 64 * 1024 * 1024
 _OVERHEAD_BYTES = 256
 """Roughly what Python needs for a record or a job beyond the serialized data."""
