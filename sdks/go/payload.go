@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"google.golang.org/protobuf/proto"
 )
 
 // Payload is a job's input, and its type defines the kind of job. Queue must return the same name (1 to 255 bytes) for
@@ -140,38 +141,69 @@ func jsonBytes(value any) ([]byte, error) {
 	text, err := marshal(value)
 	// encoding/json replaces bytes that are not UTF-8 without an error, and writes the replacement in one of two ways.
 	mayBeReplaced := bytes.Contains(text, []byte(`\ufffd`)) || bytes.Contains(text, []byte("\uFFFD"))
-	if !utf8.Valid(text) || (mayBeReplaced && hasInvalidText(reflect.ValueOf(value), 0)) {
+	if !utf8.Valid(text) || (mayBeReplaced && findPart(reflect.ValueOf(value), isInvalidText, 0).IsValid()) {
 		return nil, errors.New("it contains text that is not valid UTF-8; use []byte for binary data")
+	}
+	if bytes.Contains(text, []byte("{}")) {
+		if part := findPart(reflect.ValueOf(value), isOpaque, 0); part.IsValid() {
+			return nil, fmt.Errorf("the type %v has no exported fields, so its content would be lost; export them, or add a MarshalJSON method", part.Type())
+		}
 	}
 	return text, err
 }
 
-// hasInvalidText reports whether a string that encoding/json would write is not valid UTF-8.
-func hasInvalidText(v reflect.Value, depth int) bool {
-	if !v.IsValid() || depth > 1000 || v.Type().Implements(reflect.TypeFor[json.Marshaler]()) ||
-		v.Type().Implements(reflect.TypeFor[encoding.TextMarshaler]()) {
+func isInvalidText(v reflect.Value) bool {
+	return v.Kind() == reflect.String && !utf8.ValidString(v.String())
+}
+
+// isOpaque reports whether a struct has content, but no field that encoding/json can see.
+func isOpaque(v reflect.Value) bool {
+	if v.Kind() != reflect.Struct || v.IsZero() {
 		return false
 	}
+	for i := range v.NumField() {
+		if field := v.Type().Field(i); field.IsExported() || field.Anonymous {
+			return false
+		}
+	}
+	return !reflect.PointerTo(v.Type()).Implements(reflect.TypeFor[proto.Message]()) // an empty message has only internal state
+}
+
+// findPart returns the first match among the parts of a value that encoding/json writes, or else the zero Value.
+func findPart(v reflect.Value, matches func(reflect.Value) bool, depth int) (found reflect.Value) {
+	if !v.IsValid() || depth > 1000 || encodesItself(v.Type()) || (v.CanAddr() && encodesItself(reflect.PointerTo(v.Type()))) {
+		return found
+	}
+	if matches(v) {
+		return v
+	}
 	switch v.Kind() {
-	case reflect.String:
-		return !utf8.ValidString(v.String())
 	case reflect.Pointer, reflect.Interface:
-		return hasInvalidText(v.Elem(), depth+1)
+		return findPart(v.Elem(), matches, depth+1)
 	case reflect.Slice, reflect.Array, reflect.Map:
+		if v.Kind() != reflect.Map && v.Type().Elem().Kind() == reflect.Uint8 {
+			return found
+		}
 		for key, element := range v.Seq2() {
-			if hasInvalidText(key, depth+1) || hasInvalidText(element, depth+1) {
-				return true
+			if found = findPart(key, matches, depth+1); !found.IsValid() {
+				found = findPart(element, matches, depth+1)
+			}
+			if found.IsValid() {
+				break
 			}
 		}
 	case reflect.Struct:
-		for i := range v.NumField() {
-			field := v.Type().Field(i)
-			if (field.IsExported() || field.Anonymous) && field.Tag.Get("json") != "-" && hasInvalidText(v.Field(i), depth+1) {
-				return true
+		for i := 0; i < v.NumField() && !found.IsValid(); i++ {
+			if field := v.Type().Field(i); (field.IsExported() || field.Anonymous) && field.Tag.Get("json") != "-" {
+				found = findPart(v.Field(i), matches, depth+1)
 			}
 		}
 	}
-	return false
+	return found
+}
+
+func encodesItself(t reflect.Type) bool {
+	return t.Implements(reflect.TypeFor[json.Marshaler]()) || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }
 
 // marshal is json.Marshal without escapes for HTML, which would make texts longer. Raw JSON keeps its bytes.

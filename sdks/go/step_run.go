@@ -37,6 +37,7 @@ type StepRun struct {
 
 	execution    *execution
 	reserveUSD   float64
+	resultType   reflect.Type
 	afterVersion uint32
 	hasOutput    bool // the mutex of the job's output guards it
 
@@ -61,6 +62,7 @@ func (s *StepRun) Usage(usage Usage) {
 // Step runs a function and records its result, or returns the recorded result if the step has already run. Call it with the
 // context of a handler. The name has 1 to 255 bytes and must be unique within the job. The result goes through JSON, and can
 // be up to 256 KiB. A crash before the result is stored repeats the function, so pass [StepRun].Key to other systems.
+// A result that JSON would lose, such as NaN or a struct without exported fields, makes the job dead with [InvalidJSON].
 //
 // If the function fails or panics and the job has attempts left, the attempt fails whatever the handler does next. After the
 // last attempt or a [Discard], the failure is recorded and Step returns a [*StepError], which you can handle. Return any other
@@ -72,7 +74,10 @@ func Step[T any](
 	if err != nil {
 		return result, err
 	}
-	record, err := e.run(ctx, name, options, func(ctx context.Context, step *StepRun) (any, error) { return do(ctx, step) })
+	record, err := e.run(ctx, name, options, func(ctx context.Context, step *StepRun) (any, error) {
+		step.resultType = reflect.TypeFor[T]()
+		return do(ctx, step)
+	})
 	if err != nil {
 		return result, err
 	}
@@ -155,6 +160,9 @@ func (s *StepRun) run(ctx context.Context, do stepFunction) *outcome {
 		run.Error, o = s.failure(err)
 	} else if run.ResultJson, err = jsonText("result", value); err != nil {
 		o = misuse(InvalidJSON, s.Name, "has a result that cannot be encoded as JSON: "+errors.Unwrap(err).Error())
+	} else if err = s.checkNewResult(run.ResultJson); err != nil {
+		run.ResultJson = ""
+		run.Error, o = s.failure(err)
 	}
 	if o == nil && !e.hasNestedStep() {
 		if _, o = e.write(s.Name, &corvov1.StepWrite{Name: s.Name, AfterVersion: s.afterVersion, Run: run}); o == nil {
@@ -165,6 +173,16 @@ func (s *StepRun) run(ctx context.Context, do stepFunction) *outcome {
 		e.write(s.Name, &corvov1.StepWrite{Name: s.Name, AfterVersion: s.afterVersion, Settle: run.Usage})
 	}
 	return o
+}
+
+// checkNewResult decodes a result as a replay would, so that a result which does not fit its type is never stored.
+func (s *StepRun) checkNewResult(text string) error {
+	err := recoverPanic(func() error { return unmarshal(text, reflect.New(s.resultType).Interface()) })
+	if err == nil {
+		return nil
+	}
+	d := s.execution.job
+	return d.worker.applyOnError(d.handler, fmt.Errorf("its result cannot be decoded into the type %v: %w", s.resultType, err))
 }
 
 // callFunction calls the application's function. stepCaller looks for its name.

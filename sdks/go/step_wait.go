@@ -16,7 +16,7 @@ import (
 const MaxWait = 366 * 24 * time.Hour
 
 // Sleep pauses the job for up to [MaxWait], without occupying a worker. The time counts from the first execution of the step.
-// Like all steps that wait, it returns [ErrSuspended] at first, which your handler must return.
+// A negative duration does not wait. Like all steps that wait, it returns [ErrSuspended] at first, which your handler must return.
 func Sleep(ctx context.Context, name string, d time.Duration) error {
 	_, _, err := waitStep(ctx, name, waitUpTo(d))
 	return err

@@ -444,6 +444,59 @@
     - finished: { id: $job.id }
       gives: { state: dead, attempt: 1, errors: [{ error: "/^(?=.*${reason})(?=.*culprit)/" }] }
 
+- name: "a step that returns {what} makes the job dead, is named in the error and keeps its cost"
+  each:
+    - { what: NaN, result: { edge: nan }, reason: INVALID_JSON }
+    - { what: infinity, result: { edge: infinity }, reason: INVALID_JSON }
+    - { what: a value whose content JSON cannot see, result: { edge: opaque }, reason: INVALID_JSON }
+    - { what: a map whose keys are not text, result: { edge: odd keys }, reason: INVALID_JSON }
+    - { what: a function, result: { edge: function }, reason: INVALID_JSON }
+    - { what: too much, result: { return: "$long:300000" }, reason: TOO_LARGE }
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q, program: [{ step: culprit, program: [{ usage: { costUsd: 0.25 } }, $result] }] }] }
+    - *enqueue
+    - finished: { id: $job.id }
+      gives: { state: dead, attempt: 1, costUsd: 0.25, errors: [{ error: "/^(?=.*${reason})(?=.*culprit)/" }] }
+
+- name: "a job does not complete with a result that JSON would lose: {edge}"
+  each: [{ edge: nan }, { edge: opaque }, { edge: odd keys }]
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q, program: [{ edge: $edge }] }] }
+    - { enqueue: { queue: =q, payload: 1, options: { maxAttempts: 1 } }, as: job }
+    - { finished: { id: $job.id }, gives: { state: dead, errors: [{ error: /result/ }] } }
+
+- name: a new result that does not fit its type is an ordinary failure, and is not stored
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - queue: =q
+            program:
+              - { step: a, returns: integer, program: [{ usage: { costUsd: 0.25 } }, { wait: a }] }
+              - { try: [{ step: b, returns: integer, program: [{ return: text }] }], catch: [] }
+    - *enqueue
+    - outcomes: [{ label: a, outcomes: [{ return: text }, { return: 7 }] }]
+    - finished: { id: $job.id }
+      gives: { state: completed, costUsd: 0.5, result: [7, { failed: b }], errors: [{ error: '/"a"/' }, { error: '/"b"/' }, { error: '/"b"/' }] }
+
+- name: "{what} does not wait"
+  each:
+    - { what: a negative sleep, wait: { sleep: pause, ms: -5 } }
+    - { what: a negative timeout, wait: { waitFor: pause, timeoutMs: -5 } }
+    - { what: a sleep until a past time, wait: { sleep: pause, until: "1960-01-01T00:00:00Z" } }
+    - { what: a sleep until a past time that a step has returned, wait: { sleepUntilStored: pause, time: "2001-01-01T00:00:00Z" } }
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q, program: [$wait] }] }
+    - *enqueue
+    - { finished: { id: $job.id }, gives: { state: completed, attempt: 1 } }
+
+- name: a timeout is distinct from a signal whose value is null
+  steps:
+    - *enqueue
+    - signalJob: { id: $job.id, name: message, value: null }
+    - work: { worker: =w, handlers: [{ queue: =q, program: [{ $times: 2, waitFor: "w${i}", signal: message, timeoutMs: 0, orElse: late }] }] }
+    - { finished: { id: $job.id }, gives: { state: completed, result: [null, late] } }
+
 - name: any job can continue, without its steps but with its unread signals
   steps:
     - *enqueue

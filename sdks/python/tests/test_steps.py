@@ -9,7 +9,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import pytest
@@ -69,7 +69,7 @@ async def test_a_def_handler_gets_signals_answers_and_children_by_name() -> None
         assert job.approval("review", "Ship?") and not job.approval("audit", "Really?", timeout=5)
         with pytest.raises(corvo.StepFailed, match='"parts/1" failed: out of stock'):
             job.call_all("parts", "part", [0, 1])
-        return [job.wait_for(f"vote/{n}", str, signal="vote", timeout=5) for n in range(3)]
+        return [job.wait_for(f"vote/{n}", str, signal="vote", timeout=5, default=None) for n in range(3)]
 
     children = {"fast": Receipt(2), "slow": Receipt(1), "parts/0": 0, "parts/1": OSError("out of stock")}
     worked = await run(handler, children=children, answers={"review": True}, signals={"vote": ["x", "y"]})
@@ -199,6 +199,28 @@ async def test_an_answer_applies_only_to_the_recorded_question(questions: tuple[
     worked = await run(handler, answers={"a": True})
     assert worked.outcome == "fail"
     assert 'STEP_CHANGED: step "a"' in str(worked.error)
+
+
+async def test_times_come_back_as_times() -> None:
+    now = datetime.now(UTC)
+
+    def declared() -> datetime:
+        return now
+
+    async def handler(_: None, job: corvo.Job) -> bool:
+        values = [await job.step("a", lambda: {"at": now, "day": now.date()}), await job.step("b", declared)]
+        await job.sleep_until("replay", values[1] + timedelta(days=1))
+        return values == [{"at": now, "day": now.date()}, now]
+
+    assert (await run(handler)).result is True
+
+
+async def test_a_wait_without_a_default_raises_after_its_timeout() -> None:
+    async def handler(_: None, job: corvo.Job) -> None:
+        with pytest.raises(TimeoutError, match='step "paid"'):
+            await job.wait_for("paid", timeout=5)
+
+    assert (await run(handler)).outcome == "complete"
 
 
 @pytest.mark.parametrize(("reported", "charged"), [(0.5, 0.5), (0, 0), (None, 2)])

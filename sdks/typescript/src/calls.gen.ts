@@ -24,7 +24,7 @@ import * as convert from "./conversions.js";
 import { create } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import type { CallOptions, ChangeOptions } from "./client-options.js";
-import { exactJson } from "./json.js";
+import { jsonText } from "./json.js";
 import { callOptionNames, changeOptionNames, checkOptions } from "./option-names.js";
 import type { Page, CancelStatus, Priority, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, ServerInfo, Explanation, JobFilter, JobCounts, TextMatch, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, QueueInfo, ClearResult, ClusterStatus, WorkerInfo, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
 import type { Caller } from "./connection.js";
@@ -102,7 +102,7 @@ export class Agents {
       mode: options.mode,
       enabled: options.enabled === undefined ? undefined : convert.checkedType("enabled", options.enabled, "boolean"),
       queue: options.queue === undefined ? undefined : convert.checkedType("queue", options.queue, "string"),
-      tagsJson: options.tags === undefined ? undefined : exactJson(options.tags, "tags"),
+      tagsJson: options.tags === undefined ? undefined : jsonText(options.tags, "tags"),
       minCostUsd: options.minCostUsd === undefined ? undefined : convert.checkedNumber("minCostUsd", options.minCostUsd),
       minIteration: options.minIteration === undefined ? undefined : convert.checkedInteger("minIteration", options.minIteration, 0, 2147483647),
       answerWithinSeconds: options.answerWithinSeconds === undefined ? undefined : convert.checkedInteger("answerWithinSeconds", options.answerWithinSeconds, 0, 2592000),
@@ -315,7 +315,7 @@ export class AccessBase {
       oidcClientId: options.oidcClientId === undefined ? undefined : convert.checkedType("oidcClientId", options.oidcClientId, "string"),
       samlEnabled: options.samlEnabled === undefined ? undefined : convert.checkedType("samlEnabled", options.samlEnabled, "boolean"),
       oidcGroupClaim: options.oidcGroupClaim === undefined ? undefined : convert.checkedType("oidcGroupClaim", options.oidcGroupClaim, "string"),
-      groupRoleMappingsJson: options.groupRoleMappings === undefined ? undefined : exactJson(options.groupRoleMappings, "groupRoleMappings"),
+      groupRoleMappingsJson: options.groupRoleMappings === undefined ? undefined : jsonText(options.groupRoleMappings, "groupRoleMappings"),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(authPb.AuthService).setSsoSettings({ ...request, requestId }, call));
   }

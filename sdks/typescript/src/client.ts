@@ -12,7 +12,7 @@ import { JobWaiters, resultOf } from "./finished.js";
 import type { JobDefinition, JobId } from "./job.js";
 import type { EnqueueOptions } from "./job-options.js";
 import { decodeOutputEntry, decodeSteps, type JobSteps, type OutputEntry } from "./job-records.js";
-import { exactJson, jsonText } from "./json.js";
+import { jsonText } from "./json.js";
 import { withMinIndex } from "./min-index.js";
 import type { Connecting } from "./node-transport.js";
 import { callOptionNames, changeOptionNames, checkOptions } from "./option-names.js";
@@ -147,7 +147,7 @@ export class CorvoClient extends ClientBase {
     const request = {
       jobId: id,
       revise: true,
-      payloadJson: exactJson(revision.payload, "payload"),
+      payloadJson: jsonText(revision.payload, "payload"),
       checkpointJson: jsonText(revision.checkpoint, "checkpoint"),
       note: revision.note,
       holdId: holdId === undefined ? undefined : checkedText(notEmpty("holdId", holdId), "holdId"),
@@ -217,7 +217,7 @@ export class CorvoClient extends ClientBase {
       job && typeof job === "object"
         ? { queue: checkedText(job.queue, "queue"), uniqueKey: checkedText(job.uniqueKey, "uniqueKey") }
         : { jobId: checkedText(job, "jobId") };
-    const request = { ...target, name: checkedText(name, "name"), valueJson: exactJson(value, "signal's value") };
+    const request = { ...target, name: checkedText(name, "name"), valueJson: jsonText(value, "signal's value") };
     const { jobId, step } = await this.caller.change(options, (call, requestId) =>
       this.caller.stub(StepService).signalJob({ ...request, requestId }, call),
     );

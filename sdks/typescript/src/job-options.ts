@@ -16,7 +16,7 @@ import { emptyEnqueueRequest } from "./converters.gen.js";
 import { parseDurationMs } from "./duration.js";
 import { decodeFlowOptions, encodeFlow, type FlowOptions, mergedFlow, mergingMode } from "./flow.js";
 import type { AnyJob, FollowUp } from "./job.js";
-import { exactJson, jsonText } from "./json.js";
+import { jsonText } from "./json.js";
 import { checkOptions, type OptionNames } from "./option-names.js";
 import type { JobBackoff, Priority } from "./types.gen.js";
 
@@ -178,8 +178,8 @@ const optionFields = {
   expireAfterMs: option("expireAfterMs", wholeNumber),
   flow: option("flow", encodeFlow, decodeFlowOptions),
   timeLimitMs: option("timeLimitMs", timeLimit),
-  tags: option("tagsJson", exactJson, parseJson),
-  checkpoint: option("checkpointJson", exactJson, parseJson),
+  tags: option("tagsJson", jsonText, parseJson),
+  checkpoint: option("checkpointJson", jsonText, parseJson),
   parentId: option("parentId", checkedText),
   agent: option("agent", encodeAgent, ({ maxIterations, maxCostUsd, iterationTimeout }) =>
     defined({
@@ -231,7 +231,7 @@ export function enqueueRequest(
     throw new RangeError("A job cannot have both delayMs and scheduledAt. Remove one of them.");
   const request = emptyEnqueueRequest();
   request.queue = typeof job === "string" ? checkedQueue(job) : job.queue;
-  request.payloadJson = exactJson(collectsItems(job) ? [payload === undefined ? {} : payload] : payload, "payload");
+  request.payloadJson = jsonText(collectsItems(job) ? [payload === undefined ? {} : payload] : payload, "payload");
   request.retryBackoff = defaultBackoff;
   request.requestId = options.requestId ?? "";
   for (const name in options) {

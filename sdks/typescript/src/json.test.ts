@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { exactJson, parseExactly } from "./json.js";
+import { jsonText, parseExactly } from "./json.js";
 import { recorder } from "./without-server.js";
 
 test.each([
@@ -16,7 +16,7 @@ test.each([
 
 test("null, empty objects, absent fields and valid dates pass", () => {
   const value = { a: null, b: {}, c: undefined, d: new Date(0), e: Object.create(null), f: [null] };
-  expect(exactJson(value, "payload")).toBe(JSON.stringify(value));
+  expect(jsonText(value, "payload")).toBe(JSON.stringify(value));
 });
 
 test("an integer that would be rounded is an error, and other long numbers are not", () => {

@@ -3,26 +3,32 @@
 import { CorvoError } from "./errors.js";
 
 /**
- * Serializes a value, or returns an empty string for undefined. Throws a `TypeError` if the value cannot be serialized.
+ * Serializes a value, or returns an empty string for undefined. Throws a `TypeError` if the value cannot be serialized, or
+ * if JSON would turn a part of it into `null` or `{}`, such as NaN or a Map.
  */
 export function jsonText(value: unknown, what: string): string {
   if (value === undefined) return "";
   const text = JSON.stringify(value) as string | undefined;
   if (text === undefined) throw new TypeError(`Invalid ${what}: a ${typeof value} cannot be serialized as JSON.`);
+  if (text.includes("null") || text.includes("{}")) rejectLost(value, "", false, what);
   return text;
 }
 
-/** Like `jsonText`, but also throws if JSON would turn a part of the value into `null` or `{}`, such as NaN or a Map. */
-export function exactJson(value: unknown, what: string): string {
-  const text = jsonText(value, what);
-  // A replacer makes JSON.stringify several times slower, so it runs only where a value may have been lost.
-  if (!text.includes("null") && !text.includes("{}")) return text;
-  return JSON.stringify(value, function check(this: Record<string, unknown>, key, part: unknown) {
-    const lost = describeLost(this[key], part, Array.isArray(this));
-    if (lost === undefined) return part;
+/** Walks through a value. A replacer would be simpler, but it makes `JSON.stringify` several times slower. */
+function rejectLost(original: unknown, key: string | number, isInList: boolean, what: string): void {
+  if (typeof original === "string" || original === null) return;
+  // `Promise.all` over functions without a result gives a list of undefined, which a result stores as null.
+  if (original === undefined && what === "result") return;
+  const convertible = original as { toJSON?(key: string): unknown } | undefined;
+  const part = typeof convertible?.toJSON === "function" ? convertible.toJSON(String(key)) : original;
+  const lost = describeLost(original, part, isInList);
+  if (lost !== undefined) {
     const place = key === "" ? what : `${what} field "${key}"`;
     throw new TypeError(`The ${place} is ${lost}, which JSON cannot represent. Convert it to a plain value first.`);
-  });
+  }
+  if (Array.isArray(part)) for (let i = 0; i < part.length; i++) rejectLost(part[i], i, true, what);
+  else if (typeof part === "object" && part !== null)
+    for (const name of Object.keys(part)) rejectLost((part as Record<string, unknown>)[name], name, false, what);
 }
 
 /** Describes a value that JSON would lose, or returns undefined. `part` is `original` after its `toJSON` method. */
@@ -30,8 +36,9 @@ function describeLost(original: unknown, part: unknown, isInList: boolean): stri
   if (typeof part === "number") return Number.isFinite(part) ? undefined : String(part);
   if (part === null) return original instanceof Date ? "an invalid Date" : undefined;
   if (typeof part !== "object") return isInList && JSON.stringify(part) === undefined ? typeof part : undefined;
+  if (part.constructor === Object || Array.isArray(part)) return undefined;
   const kind = Object.prototype.toString.call(part).slice("[object ".length, -1);
-  return kind !== "Object" && kind !== "Array" && JSON.stringify(part) === "{}" ? `of type ${kind}` : undefined;
+  return kind !== "Object" && JSON.stringify(part) === "{}" ? `of type ${kind}` : undefined;
 }
 
 /** Like `jsonText`, but throws unless the value is a JSON object. */

@@ -19,15 +19,19 @@ export interface StepCalls {
   /**
    * Runs a function and stores its result (up to 256 KiB as JSON), or returns the result that is already stored. The
    * function runs again if the worker crashes before the result is stored, so use `step.key` to make it idempotent.
+   * A result that JSON would lose, such as `NaN`, a `Set` or a `Response`, makes the job dead with `INVALID_JSON`.
    *
    * If the function throws, the attempt fails and is retried, and the call rejects with `Interrupted`. After the last
    * attempt, or if the function throws `outcome.discard()`, the call rejects with `StepFailed`.
    */
   step<T>(name: string, run: (step: StepRun) => T, options?: StepOptions): Promise<AfterJson<Awaited<T>>>;
-  /** Waits for `ms` milliseconds (up to 366 days), counted from the first time that the job reached this step. */
+  /** Waits for `ms` milliseconds (up to 366 days), counted from the first time that the job reached this step. A negative duration does not wait. */
   sleep(name: string, ms: number): Promise<void>;
-  /** Waits until a time that is at most 366 days away. */
-  sleepUntil(name: string, time: Date): Promise<void>;
+  /**
+   * Waits until a time that is at most 366 days away. A time in the past does not wait. You can pass an ISO 8601 string
+   * with a time zone, which is what a step gives you if its function returns a `Date`.
+   */
+  sleepUntil(name: string, time: Date | string): Promise<void>;
   /**
    * Waits for a signal from `client.signal` and returns its value, or undefined after the timeout. It also receives a
    * signal that was sent before the job reached this step.
@@ -102,7 +106,10 @@ export interface StepOptions {
 }
 
 interface ParsedBy<T> {
-  /** Parses the stored value. If the value does not match, the attempt fails with `STEP_CHANGED`. */
+  /**
+   * Parses the stored value. If the value does not match, the attempt fails with `STEP_CHANGED`. A function's new result
+   * is checked before it is stored, and a mismatch counts as an error of the function.
+   */
   schema: StandardSchema<unknown, T>;
 }
 

@@ -48,7 +48,7 @@ export async function step(
   if (typeof run !== "function") throw new TypeError("Pass the step's function as the second argument.");
   if (!Number.isFinite(reserveUsd) || reserveUsd < 0)
     throw new RangeError(`Invalid reserveUsd ${reserveUsd}: use a number that is 0 or more.`);
-  if (!execution.journal.records.isFinished(name)) await runStep(execution, name, run, reserveUsd);
+  if (!execution.journal.records.isFinished(name)) await runStep(execution, name, run, { reserveUsd, schema });
   return parsed(resultOf(call), schema);
 }
 
@@ -63,11 +63,15 @@ export async function patched(call: Call): Promise<boolean> {
 }
 
 export async function sleep(call: Call, ms: number): Promise<void> {
-  await wait(call, () => ({ timeoutMs: BigInt(checkedDelayMs("duration", ms)) }));
+  await wait(call, () => ({ timeoutMs: waitMs("duration", ms) }));
 }
 
-export async function sleepUntil(call: Call, time: Date): Promise<void> {
-  await wait(call, () => ({ deadline: timestampFromDate(validDate("time", time)) }));
+export async function sleepUntil(call: Call, time: Date | string): Promise<void> {
+  // Without a time zone, the text would mean different times on different workers.
+  if (typeof time === "string" && !/T.*(Z|[+-]\d\d:?\d\d)$/.test(time))
+    throw new RangeError(`Invalid time "${time}": use a Date, or an ISO 8601 time with a time zone.`);
+  const date = typeof time === "string" ? new Date(time) : time;
+  await wait(call, () => ({ deadline: timestampFromDate(validDate("time", date)) }));
 }
 
 export async function waitFor(call: Call, options: WaitForOptions = {}): Promise<unknown> {
@@ -154,7 +158,7 @@ async function enqueueChildren(
   await Promise.all(writes);
 }
 
-/** `condition` is called only for a new step, because a timeout that is computed from the clock can be negative later. */
+/** `condition` is called only for a new step, because a replay uses the recorded deadline. */
 async function wait(call: Call, condition: () => StepWrite["wait"], question = ""): Promise<StepRecord> {
   const { execution, name } = call;
   const { journal } = execution;
@@ -178,7 +182,12 @@ async function wait(call: Call, condition: () => StepWrite["wait"], question = "
 }
 
 function timeoutOf({ timeoutMs }: WaitOptions): bigint | undefined {
-  return timeoutMs === undefined ? undefined : BigInt(checkedDelayMs("timeoutMs", timeoutMs));
+  return timeoutMs === undefined ? undefined : waitMs("timeoutMs", timeoutMs);
+}
+
+/** A duration that is computed from the clock can be negative, and then does not wait. */
+function waitMs(name: string, ms: number): bigint {
+  return BigInt(checkedDelayMs(name, ms < 0 ? 0 : ms));
 }
 
 function recordOf(call: Call, name = call.name): StepRecord {

@@ -1,6 +1,7 @@
 // Runs the function of one step: it reserves the step's budget, calls the function, and records what happened.
 import { type Usage, usageReport } from "./agent.js";
 import { verdictOnError } from "./attempt.js";
+import { parseJson } from "./conversions.js";
 import type { Delivery } from "./delivery.js";
 import { CorvoError } from "./errors.js";
 import { describe } from "./failure.js";
@@ -9,6 +10,7 @@ import { jsonText } from "./json.js";
 import { checkOptions } from "./option-names.js";
 import { Outcome } from "./outcome.js";
 import { OutputWriter } from "./output-writer.js";
+import { type StandardSchema, validated } from "./schema.js";
 import { StepFailed, type StepRun } from "./step-api.js";
 import type { Execution } from "./step-execution.js";
 
@@ -40,7 +42,12 @@ class RunningStep extends OutputWriter implements StepRun {
 }
 
 /** Resolves when the step has a finished record. Rejects if its function has failed, or could not run. */
-export async function runStep(execution: Execution, name: string, run: (step: StepRun) => unknown, reserveUsd: number) {
+export async function runStep(
+  execution: Execution,
+  name: string,
+  run: (step: StepRun) => unknown,
+  { reserveUsd, schema }: { reserveUsd: number; schema: StandardSchema | undefined },
+) {
   const { journal, delivery } = execution;
   const afterVersion = journal.records.version;
   if (reserveUsd > 0 && !(await reserve(execution, name, reserveUsd))) return;
@@ -51,24 +58,52 @@ export async function runStep(execution: Execution, name: string, run: (step: St
     return journal.write({ name, afterVersion, run: { resultJson, error, durationMs, usage: usageReport(step.used) } });
   };
   const scope = { delivery, step: name };
-  let result: unknown;
+  // Without a report, the server charges the whole reservation when this attempt ends.
+  const settle = () => step.used && journal.write({ name, afterVersion, settle: usageReport(step.used) });
+  let resultJson: string;
   try {
     if (delivery.interrupted) {
       if (reserveUsd > 0) step.used = {}; // A function that never started has cost nothing.
       throw delivery.signal.reason;
     }
-    result = await scopes.storage.run(scope, run, step);
+    const result = await scopes.storage.run(scope, run, step);
     if (result instanceof Outcome) throw result;
+    resultJson = encoded(execution, name, result);
+    if (schema) await checkNewResult(name, resultJson, schema);
   } catch (thrown) {
     const failure = await finalFailure(execution, name, thrown);
     if (failure) await record("", failure.error);
-    // Without a report, the server charges the whole reservation when this attempt ends.
-    else if (step.used) await journal.write({ name, afterVersion, settle: usageReport(step.used) });
+    else await settle();
     throw failure ?? thrown;
   } finally {
     scope.step = "";
   }
-  await record(jsonText(result, "result"), "");
+  await record(resultJson, "").catch(async (rejection) => {
+    await settle()?.catch(() => {}); // The first error says what is wrong.
+    throw rejection;
+  });
+}
+
+/** A result without a JSON form makes the job dead, because another attempt would only repeat the function's work. */
+function encoded(execution: Execution, name: string, result: unknown): string {
+  try {
+    return jsonText(result, "result");
+  } catch (cause) {
+    const error = new Unstorable(describe(cause).error, { code: "invalid_argument", reason: "INVALID_JSON" });
+    execution.fail(name, error);
+    throw error;
+  }
+}
+
+class Unstorable extends CorvoError {}
+
+/** Checks the value that a replay would read, so that a result which does not fit is never stored. */
+async function checkNewResult(name: string, resultJson: string, schema: StandardSchema): Promise<void> {
+  await validated(schema, parseJson(resultJson), "result").catch((cause: Error) => {
+    throw new TypeError(`Step "${name}" returned a value that does not match its schema (${cause.message}).`, {
+      cause,
+    });
+  });
 }
 
 /** Returns false if a budget has failed the step. Rejects, which snoozes the job, if other reservations are in the way. */
@@ -86,7 +121,8 @@ async function reserve({ journal }: Execution, name: string, reserveUsd: number)
 /** Returns the failure to record if the step will not be tried again. Otherwise it halts the handler. */
 async function finalFailure(execution: Execution, name: string, thrown: unknown): Promise<StepFailed | undefined> {
   const { delivery, journal } = execution;
-  if (thrown instanceof CorvoError && thrown.reason === "NESTED_STEP") return undefined;
+  if (thrown instanceof Unstorable || (thrown instanceof CorvoError && thrown.reason === "NESTED_STEP"))
+    return undefined;
   const verdict = await verdictOnError(thrown, delivery, delivery.handling);
   // An error that a shutdown has caused is not the step's fault, even on the last attempt.
   if (verdict.call !== "fail" || delivery.interrupted || !(verdict.how.final || journal.attemptsLeft <= 0))

@@ -2,7 +2,17 @@
 import { setImmediate, setTimeout } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "../type-tests/zod.js";
-import { captureConsole, defineJob, Interrupted, type JobContext, jobLogStream, outcome, StepFailed, Worker } from "./index.js";
+import {
+  captureConsole,
+  defineJob,
+  Interrupted,
+  type JobContext,
+  jobLogStream,
+  outcome,
+  type StandardSchema,
+  StepFailed,
+  Worker,
+} from "./index.js";
 import { RecordCache, Records } from "./step-records.js";
 import { gate } from "./testing/events.js";
 import { recorder, work } from "./without-server.js";
@@ -63,7 +73,13 @@ test("a result passes through JSON the first time too, and a schema restores or 
     expect(await job.step("parsed", () => new Date(0), { schema: z.coerce.date() })).toEqual(new Date(0));
     await job.step("total", () => 5, { schema: z.string() });
   });
-  expect([outcome, String(error)]).toEqual(["fail", expect.stringContaining('STEP_CHANGED in step "total"')]);
+  expect([outcome, String(error)]).toEqual(["fail", expect.stringContaining('Step "total" returned a value')]);
+  const schemas = [z.string(), z.coerce.date()];
+  const changed = await run(async (job) => {
+    await job.step("total", () => "many", { schema: schemas.shift() as StandardSchema });
+    await job.sleep("replay", 1);
+  });
+  expect(String(changed.error)).toContain('STEP_CHANGED in step "total"');
 });
 
 test("an answer applies only to the recorded question, which may contain a lone surrogate", async () => {
@@ -129,6 +145,7 @@ test.each<[string, Program, object]>([
     async (job) => job.first("race", { children: [await job.start("a", "other", 1)], timeoutMs: 5 }),
     { result: { kind: "timeout" } },
   ],
+  ["a list without results is stored", (job) => job.step("a", () => Promise.all([undefined])), { result: [null] }],
   ["an empty list of children needs no wait", (job) => job.callAll("part", "other", []), { result: [] }],
 ])("%s", async (_, program, expected) => {
   expect(await run(program)).toMatchObject(expected);
@@ -139,7 +156,9 @@ test.each<[string, Program]>([
   ["NESTED_STEP", (job) => job.step("outer", () => setTimeout(1).then(() => job.sleep("x", 1)))],
   ["TOO_LARGE", (job) => Promise.all([job.step("a", () => 1), job.step("x", () => "x".repeat(270_000))])],
   ["TOO_LARGE", (job) => job.callAll("x", "other", Array(10_001).fill(1))],
-  ["INVALID_VALUE", (job) => job.step("x", () => 1n)],
+  ["INVALID_JSON", (job) => job.step("x", () => 1n)],
+  ["INVALID_JSON", (job) => job.step("x", () => new Response("ok"))],
+  ["INVALID_VALUE", (job) => job.sleepUntil("x", "2030-01-01T09:00")],
   ["INVALID_VALUE", (job) => job.sleep("x", Number.NaN)],
   ["INVALID_VALUE", (job) => job.waitFor("x", { timeout: 1 } as object)],
   ["INVALID_VALUE", (job) => job.call("x", "other", 1, { agent: { maxIterations: 0.5 } })],

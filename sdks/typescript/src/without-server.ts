@@ -19,7 +19,7 @@ import type { AnyJob, CollectingJobDefinition, JobDefinition } from "./job.js";
 import type { EnqueueOptions } from "./job-options.js";
 import { collectsItems, decodeOptions, enqueueRequest } from "./job-options.js";
 import { decodeOutputEntry, type JobSteps, type OutputEntry } from "./job-records.js";
-import { exactJson, jsonText } from "./json.js";
+import { jsonText } from "./json.js";
 import type { LimitReport } from "./limit-reports.js";
 import type { Verdict } from "./outcome.js";
 import { StepBackend } from "./step-backend.js";
@@ -292,7 +292,7 @@ function summarize(verdict: Verdict, said: Recording, more: JobSteps & Pick<Work
 function collectedRequest(job: AnyJob, items: unknown, options: EnqueueOptions): EnqueueRequest {
   if (!Array.isArray(items) || items.length === 0)
     throw new TypeError("This job collects items, so pass work() an array with at least one item.");
-  return { ...enqueueRequest(job, items[0], options), payloadJson: exactJson(items, "payload") };
+  return { ...enqueueRequest(job, items[0], options), payloadJson: jsonText(items, "payload") };
 }
 
 function agentAt({ maxIterations, maxCostUsd, iterationTimeout }: AgentConfig, iteration: number) {

@@ -58,7 +58,7 @@ const conversions = {
   },
   NEGATED: { ts: ["boolean", "!$"], go: ["bool", "!$"], py: ["bool", "not $"] },
   POLICY_TAGS: {
-    ts: ["Record<string, string>", "convert.policyTags(message)", "exactJson($, NAME)"],
+    ts: ["Record<string, string>", "convert.policyTags(message)", "jsonText($, NAME)"],
     go: ["map[string]string", "policyTags(message)", "check.stringMap(NAME, $)"],
     py: ["dict[str, str]", "convert.policy_tags(message)", "convert.object_json($, NAME)", "Mapping[str, str]"],
   },
@@ -135,7 +135,7 @@ function json(isObject) {
   return {
     isJson: true,
     isObject,
-    ts: [isObject ? "Record<string, unknown>" : "unknown", "$", "exactJson($, NAME)"],
+    ts: [isObject ? "Record<string, unknown>" : "unknown", "$", "jsonText($, NAME)"],
     go: ["json.RawMessage", "rawJSON($)", "check.json(NAME, $)", "any"],
     py: [isObject ? "dict[str, Any]" : "Any", "$", "convert.optional_json($, NAME)"],
   };

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"math"
 	"reflect"
 	"sync"
 	"time"
@@ -18,21 +19,23 @@ import (
 type instruction struct {
 	Step, Sleep, WaitFor, Approval, Start, Call, CallAll, First, Patched, Wait, Write, Log string
 
-	Program, Try, Catch []instruction
-	CatchAll            []instruction
-	Parallel            [][]instruction
-	Data, Payload       json.RawMessage
-	Payloads            []json.RawMessage
-	Usage               *corvo.Usage
-	ReserveUsd, Ms      float64
-	TimeoutMs           *float64
-	Until               time.Time
-	Queue, Question     string
-	Options             jobOptions
-	Detached            bool
-	Children            []string
-	Signal              corvo.Signal
-	Signals             []corvo.Signal
+	SleepUntilStored, Edge, Returns string
+
+	Program, Try, Catch   []instruction
+	CatchAll              []instruction
+	Parallel              [][]instruction
+	Data, Payload, OrElse json.RawMessage
+	Payloads              []json.RawMessage
+	Usage                 *corvo.Usage
+	ReserveUsd, Ms        float64
+	TimeoutMs             *float64
+	Until, Time           time.Time
+	Queue, Question       string
+	Options               jobOptions
+	Detached              bool
+	Children              []string
+	Signal                corvo.Signal
+	Signals               []corvo.Signal
 	outcome
 }
 
@@ -41,6 +44,20 @@ func (i instruction) timeout() time.Duration {
 		return corvo.MaxWait
 	}
 	return ms(*i.TimeoutMs)
+}
+
+var edgeValues = map[string]any{
+	"nan": math.NaN(), "infinity": math.Inf(1), "opaque": struct{ hidden int }{1}, "odd keys": map[[1]int]int{{1}: 1}, "function": func() {},
+}
+
+// integer encodes any value, and decodes only an integer.
+type integer struct{ value any }
+
+func (i integer) MarshalJSON() ([]byte, error) { return json.Marshal(i.value) }
+
+func (i *integer) UnmarshalJSON(text []byte) error {
+	i.value = new(int)
+	return json.Unmarshal(text, i.value)
 }
 
 var logger = slog.New(corvo.NewLogHandler(nil))
@@ -92,11 +109,26 @@ func (p interpreter) run(ctx context.Context, program []instruction) (any, error
 func (p interpreter) execute(ctx context.Context, i instruction) (any, error) {
 	switch {
 	case i.Step != "":
-		return corvo.Step(ctx, i.Step, func(ctx context.Context, step *corvo.StepRun) (any, error) {
+		do := func(ctx context.Context, step *corvo.StepRun) (any, error) {
 			p.driver.write(object{"event": "ran", "worker": p.worker, "step": step.Name, "key": step.Key})
 			p.writer = step
 			return p.run(ctx, i.Program)
+		}
+		if i.Returns == "" {
+			return corvo.Step(ctx, i.Step, do, corvo.WithReserveUSD(i.ReserveUsd))
+		}
+		return corvo.Step(ctx, i.Step, func(ctx context.Context, step *corvo.StepRun) (integer, error) {
+			result, err := do(ctx, step)
+			return integer{result}, err
 		}, corvo.WithReserveUSD(i.ReserveUsd))
+	case i.SleepUntilStored != "":
+		until, err := corvo.Step(ctx, i.SleepUntilStored+"/time", func(context.Context, *corvo.StepRun) (time.Time, error) { return i.Time, nil })
+		if err != nil {
+			return nil, err
+		}
+		return nil, corvo.SleepUntil(ctx, i.SleepUntilStored, until)
+	case i.Edge != "":
+		return edgeValues[i.Edge], nil
 	case i.Sleep != "" && i.Until.IsZero():
 		return nil, corvo.Sleep(ctx, i.Sleep, ms(i.Ms))
 	case i.Sleep != "":
@@ -105,7 +137,10 @@ func (p interpreter) execute(ctx context.Context, i instruction) (any, error) {
 		if i.Signal != "" {
 			i.Signals = []corvo.Signal{i.Signal}
 		}
-		result, _, err := corvo.WaitFor[any](ctx, i.WaitFor, i.timeout(), i.Signals...)
+		result, arrived, err := corvo.WaitFor[any](ctx, i.WaitFor, i.timeout(), i.Signals...)
+		if !arrived {
+			result = value(i.OrElse)
+		}
 		return result, err
 	case i.Approval != "":
 		answer, err := corvo.Approval(ctx, i.Approval, i.Question, i.timeout())

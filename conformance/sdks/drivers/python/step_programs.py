@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import math
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -18,6 +19,7 @@ Args = dict[str, Any]
 logger = logging.getLogger("program")
 logger.addHandler(corvo.LogHandler())
 _LEAVES = object()
+_EDGE_VALUES = {"nan": math.nan, "infinity": math.inf, "opaque": {1}, "odd keys": {1: 1}, "function": print}
 
 
 @dataclass
@@ -47,14 +49,18 @@ class Interpreter:
         given |= options(instruction.get("options"))
         match instruction:
             case {"step": name}:
-                reserve_usd = instruction.get("reserveUsd", 0)
-                return await job.step(name, lambda inner: self._function(program, inner), reserve_usd=reserve_usd)
+                usd, kind = instruction.get("reserveUsd", 0), int if "returns" in instruction else Any
+                return await job.step(name, lambda inner: self._function(program, inner), reserve_usd=usd, returns=kind)
+            case {"sleepUntilStored": name, "time": time}:
+                return await job.sleep_until(name, await job.step(f"{name}/time", lambda: datetime.fromisoformat(time)))
+            case {"edge": name}:
+                return _EDGE_VALUES[name]
             case {"sleep": name, "until": until}:
                 return await job.sleep_until(name, datetime.fromisoformat(until))
             case {"sleep": name, "ms": ms}:
                 return await job.sleep(name, ms / 1000)
             case {"waitFor": name}:
-                return await job.wait_for(name, **given)
+                return await job.wait_for(name, default=instruction.get("orElse"), **given)
             case {"approval": name, "question": question}:
                 return view(await job.approval(name, question, **given))
             case {"start": name, "queue": queue}:

@@ -1,5 +1,5 @@
 // Executes the programs of DRIVER.md with the SDK's durable steps.
-import { type Child, type JobContext, Outcome, StepFailed, type StepRun } from "@corvo/sdk";
+import { type Child, type JobContext, Outcome, type StandardSchema, StepFailed, type StepRun } from "@corvo/sdk";
 import { type Args, optionsOf } from "./client-verbs.js";
 
 interface Environment {
@@ -13,16 +13,38 @@ interface Environment {
   ended(outcome: Args): unknown;
 }
 
+const edgeValues: Record<string, unknown> = {
+  nan: Number.NaN,
+  infinity: Number.POSITIVE_INFINITY,
+  opaque: new Set([1]),
+  "odd keys": new Map([[[1], 1]]),
+  function: () => {},
+};
+
+const integer: StandardSchema = {
+  "~standard": {
+    version: 1,
+    vendor: "driver",
+    validate: (value) => (Number.isInteger(value) ? { value } : { issues: [{ message: "it is not an integer" }] }),
+  },
+};
+
 const instructions: Record<string, (args: Args, env: Environment) => unknown> = {
-  step({ step: name, program, reserveUsd }, env) {
+  step({ step: name, program, reserveUsd, returns }, env) {
     const run = (step: StepRun) => {
       env.report({ event: "ran", step: name, key: step.key });
       return execute(program, { ...env, step });
     };
-    return env.job.step(name, run, { reserveUsd });
+    return env.job.step(name, run, { reserveUsd, ...(returns && { schema: integer }) });
   },
   sleep: ({ sleep, ms, until }, { job }) => (until ? job.sleepUntil(sleep, new Date(until)) : job.sleep(sleep, ms)),
-  waitFor: ({ waitFor, ...options }, { job }) => job.waitFor(waitFor, options),
+  sleepUntilStored: async ({ sleepUntilStored: name, time }, { job }) =>
+    job.sleepUntil(name, await job.step(`${name}/time`, () => new Date(time))),
+  async waitFor({ waitFor, orElse, ...options }, { job }) {
+    const value = await job.waitFor(waitFor, options);
+    return value === undefined ? orElse : value;
+  },
+  edge: ({ edge }) => edgeValues[edge],
   approval: ({ approval, question, ...options }, { job }) => job.approval(approval, question, options),
   async start({ start, queue, payload, options, detached }, { job, children }) {
     const child = await job.start(start, queue, payload, { ...optionsOf(options), detached });

@@ -10,9 +10,10 @@ from __future__ import annotations
 import dataclasses
 import json
 import math
+import re
 import types
 from collections.abc import Callable, Iterable, Mapping
-from datetime import datetime, timedelta
+from datetime import date, datetime, timedelta
 from functools import partial
 from typing import Any, Generic, Literal, TypeVar, Union, get_args, get_origin, get_type_hints, is_typeddict
 
@@ -25,6 +26,9 @@ _Known = dict[Any, _Check]
 _MASK = "**********"
 """What pydantic writes in place of a secret."""
 _SCALARS = frozenset({str, int, bool, type(None)})
+_CONVERTED_KEY = re.compile(r'"(?:[-\d][-+.e\d]*|true|false|null)":')
+"""Matches the keys that may have been numbers, booleans or None."""
+_TIME_TAGS: dict[str, type[date]] = {"$corvo.datetime": datetime, "$corvo.date": date}
 
 
 class _Missing:
@@ -44,17 +48,19 @@ class _Unsupported(Exception):
     """The type is neither a JSON type nor made of JSON types."""
 
 
-def json_text(value: object, what: str) -> str:
-    """Serializes a value. Raises `TypeError` or `ValueError` with `what` in the message if that is impossible."""
+def json_text(value: object, what: str, encoder: json.JSONEncoder | None = None) -> str:
+    """Serializes a value. Raises `TypeError` or `ValueError` with `what` in the message if JSON would lose a part."""
     if value is None:  # the result of most handlers
         return "null"
     try:
-        text = _ENCODER.encode(value)
+        text = (encoder or _ENCODER).encode(value)
         if not text.isascii():
             text.encode()  # raises for half of a surrogate pair
     except (TypeError, ValueError) as error:
         kind = ValueError if isinstance(error, ValueError) else TypeError
         raise kind(f"{what}: {error}") from None
+    if "{" in text and _CONVERTED_KEY.search(text):
+        _reject_other_keys(value, what)
     return text
 
 
@@ -78,25 +84,30 @@ def parsed(text: str, empty: Any = None) -> Any:
 class Codec(Generic[T]):
     """Turns values of one type into JSON text and back."""
 
-    def __init__(self, declared: Any, what: str) -> None:
+    def __init__(self, declared: Any, what: str, *, keeps_times: bool = False) -> None:
+        """With `keeps_times`, times are tagged, so that Python gets them back without a declared type."""
         self.what = what
+        self._parse = _TIME_DECODER.decode if keeps_times else json.loads
         self._takes_all = declared in (Any, object)
         self._declared = declared
-        self.encode: Callable[[T], str] = partial(json_text, what=what)
+        self.encode: Callable[[T], str] = partial(json_text, what=what, encoder=_TIME_ENCODER if keeps_times else None)
         self.decode: Callable[[str], T] = self._decode
         try:
-            self._check = _checker(declared, {})
+            is_time = keeps_times and declared in (datetime, date)
+            self._check: _Check = partial(_exactly, declared) if is_time else _checker(declared, {})
         except _Unsupported as unsupported:
             self._use_pydantic(declared, unsupported)
 
     def checked(self, value: T) -> str:
         """JSON of a value. Raises `ValueError`, with the field, if `decode` would reject it or return another value."""
         text = self.encode(value)
-        if self._takes_all:
-            _reject_other_keys(value, self.what)
-        else:
-            _reject_changes(value, self.decode(text), self.what)
+        self.verify(value, text)
         return text
+
+    def verify(self, value: T, text: str) -> None:
+        """Raises `ValueError` unless `text`, the JSON of a value, is decoded as that value."""
+        if not self._takes_all:
+            _reject_changes(value, self.decode(text), self.what)
 
     @property
     def type_name(self) -> str:
@@ -109,7 +120,7 @@ class Codec(Generic[T]):
         return any(name in getattr(one, "__annotations__", ()) for one in classes for name in names)
 
     def _decode(self, text: str) -> T:
-        value: T = self._check(json.loads(text), self.what)
+        value: T = self._check(self._parse(text), self.what)
         return value
 
     def _use_pydantic(self, declared: Any, unsupported: _Unsupported) -> None:
@@ -143,6 +154,23 @@ def _fields(value: object) -> dict[str, Any]:
 
 
 _ENCODER = json.JSONEncoder(default=_fields, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
+
+
+def _tagged_time(value: object) -> dict[str, Any]:
+    for tag, kind in _TIME_TAGS.items():
+        if isinstance(value, kind):
+            return {tag: value.isoformat()}
+    return _fields(value)
+
+
+def _untagged_time(fields: dict[str, Any]) -> Any:
+    if len(fields) == 1 and (tag := next(iter(fields))) in _TIME_TAGS:
+        return _TIME_TAGS[tag].fromisoformat(fields[tag])
+    return fields
+
+
+_TIME_ENCODER = json.JSONEncoder(default=_tagged_time, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
+_TIME_DECODER = json.JSONDecoder(object_hook=_untagged_time)
 
 
 def _parts(value: Any) -> Mapping[Any, Any] | None:
@@ -296,7 +324,7 @@ _NAMES = {str: "a string", int: "a whole number", bool: "true or false", list: "
 
 
 def _wrong(where: str, wanted: str, value: Any) -> ValueError:
-    shown = json.dumps(value, ensure_ascii=False)
+    shown = json.dumps(value, ensure_ascii=False, default=str)
     return ValueError(f"{where}: {shown if len(shown) <= 40 else shown[:40] + '...'} is not {wanted}")
 
 
@@ -309,7 +337,7 @@ def _null(value: Any, where: str) -> Any:
 def _exactly(kind: type, value: Any, where: str) -> Any:
     if type(value) is kind:
         return value
-    raise _wrong(where, _NAMES[kind], value)
+    raise _wrong(where, _NAMES.get(kind) or f"a {kind.__name__}", value)
 
 
 def _number(value: Any, where: str) -> Any:

@@ -16,6 +16,7 @@ from corvo.v1 import step_pb2 as pb
 from ..connection import fill
 from ..conversions import Duration, items, millis, moment, short
 from ..errors import Interrupted, StepFailed
+from ..failures import apply_on_error, described
 from ..job import JobDefinition
 from ..job_options import JobOptions, enqueue_request
 from ..outcome import Outcome
@@ -27,6 +28,7 @@ from .results import Approval, Winner, codec_for, return_type
 from .step_run import StepRun
 
 In = TypeVar("In")
+Default = TypeVar("Default")
 T = TypeVar("T", default=Any)
 StepFunction = Callable[[], T] | Callable[[StepRun], T]
 
@@ -78,7 +80,8 @@ class Steps:
         Args:
             function: Takes a `StepRun` or no argument, and must not use other steps. It is called on the event loop,
                 and its result is awaited if necessary. The result passes through JSON, and can have up to 256 KiB.
-            returns: The result's type. Default: the function's return annotation, or else plain JSON values.
+            returns: The result's type. Default: the function's return annotation, or else plain JSON values and
+                times. A new result of another type counts as an error of the function, and is not stored.
             reserve_usd: Reserves this many US dollars in the job's budgets before the function runs. If the function
                 reports no usage, or tokens without a cost, the whole amount is charged, even if it fails.
 
@@ -91,13 +94,13 @@ class Steps:
                 raise TypeError("pass a function instead of calling it, for example `lambda: charge(order)`")
             if not 0 <= reserve_usd <= 1_000_000:
                 raise ValueError(f"reserve_usd must be 0 to 1000000, not {reserve_usd}")
-            codec = codec_for(return_type(function) if returns is MISSING else returns)
+            codec = codec_for(return_type(function) if returns is MISSING else returns, keeps_times=True)
         task = None if self._blocking else asyncio.current_task()
         record = await self._on_loop(execution.begin_run(name, reserve_usd, task))
         return await self._decode(record or await self._run(execution, name, function, codec), codec)
 
     async def sleep(self, name: str, duration: Duration) -> None:
-        """Waits for a duration, which counts from the first time that the job reached this step."""
+        """Waits for a duration, counted from the first time that the job reached this step. It may be negative."""
         await self._wait(name, duration)
 
     async def sleep_until(self, name: str, time: datetime) -> None:
@@ -109,25 +112,57 @@ class Steps:
     @overload
     async def wait_for(
         self, name: str, returns: type[T], *, signal: str | None = None, timeout: Duration | None = None
-    ) -> T | None: ...
+    ) -> T: ...
     @overload
     async def wait_for(
-        self, name: str, returns: Any = ..., *, signal: str | None = None, timeout: Duration | None = None
+        self,
+        name: str,
+        returns: type[T],
+        *,
+        signal: str | None = None,
+        timeout: Duration | None = None,
+        default: Default,
+    ) -> T | Default: ...
+    @overload
+    async def wait_for(
+        self,
+        name: str,
+        returns: Any = ...,
+        *,
+        signal: str | None = None,
+        timeout: Duration | None = None,
+        default: Any = ...,
     ) -> Any: ...
     async def wait_for(
-        self, name: str, returns: Any = Any, *, signal: str | None = None, timeout: Duration | None = None
+        self,
+        name: str,
+        returns: Any = Any,
+        *,
+        signal: str | None = None,
+        timeout: Duration | None = None,
+        default: Any = MISSING,
     ) -> Any:
-        """Returns the value of the next signal, even if it was sent before this call, or None after the timeout.
+        """Returns the value of the next signal, even if it was sent before this call.
 
         Args:
             returns: The value's type. A value of another type fails the attempt. Default: any JSON value.
             signal: The signal's name. Default: the step's name.
             timeout: How long to wait. With 0, the step only takes a signal that has already arrived. Default: 366 days.
+            default: What to return after the timeout, instead of raising.
+
+        Raises:
+            TimeoutError: No signal has arrived in time, and there is no `default`.
         """
         with _naming(name):
             codec = codec_for(returns)
         record = await self._wait(name, timeout, signals=[name if signal is None else signal])
-        return None if record.trigger == pb.WAIT_TRIGGER_TIMEOUT else await self._decode(record, codec)
+        if record.trigger != pb.WAIT_TRIGGER_TIMEOUT:
+            return await self._decode(record, codec)
+        if default is MISSING:
+            raise TimeoutError(
+                f'step "{name}" got no signal in time. Catch TimeoutError, or pass default= to wait_for.'
+            )
+        return default
 
     async def approval(self, name: str, question: str, *, timeout: Duration | None = None) -> Approval:
         """Asks a person, who answers in the dashboard or with `approve` or `reject`. The job continues either way.
@@ -273,12 +308,19 @@ class Steps:
         if isinstance(result, Outcome):
             return await self._on_loop(execution.fail_run(name, step._report, result))
         try:
-            fill(step._report, result_json=codec.encode(result))
-            codec.decode(step._report.result_json)
+            text = codec.encode(result)
         except Exception as error:  # noqa: BLE001 - a serializer can raise anything, and a retry would do so again
             verdict = step_error("INVALID_JSON", name, f"returned a value that cannot be stored: {error}")
             await self._on_loop(execution.abandon_run(name, step._report, verdict))
             await self._on_loop(execution.halt(verdict))
+        try:
+            codec.verify(result, text)
+        except Exception as error:  # noqa: BLE001 - a validator can raise anything
+            misfit = ValueError(f'step "{name}" returned a value that does not fit the type {codec.type_name}: {error}')
+            outcome = apply_on_error(misfit, self._context.on_error)
+            fill(step._report, error=described(outcome)[0])
+            return await self._on_loop(execution.fail_run(name, step._report, outcome))
+        fill(step._report, result_json=text)
         return await self._on_loop(execution.complete_run(name, step._report))
 
     async def _wait(self, name: str, timeout: Duration | None, **fields: Any) -> pb.StepRecord:

@@ -115,7 +115,11 @@ class Execution:
     async def complete_run(self, name: str, run: pb.StepOutcome) -> pb.StepRecord:
         """Records a function's outcome, and returns the record when it is on disk."""
         version, _ = self._running.pop(name)
-        await self._confirmed(name, self._journal.submit(pb.StepWrite(name=name, after_version=version, run=run)))
+        if error := await self._journal.submit(pb.StepWrite(name=name, after_version=version, run=run)):
+            if run.HasField("usage"):  # The result may be too large, but the function has spent this anyway.
+                self._journal.submit(pb.StepWrite(name=name, after_version=version, settle=run.usage))
+            await self._reject(name, error)
+        await self._check_active()
         return self._journal.records.get(name)
 
     async def fail_run(self, name: str, run: pb.StepOutcome, outcome: Outcome) -> pb.StepRecord:

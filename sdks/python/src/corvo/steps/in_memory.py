@@ -12,7 +12,7 @@ from corvo.v1.worker_pb2 import EnqueueRequest, FetchBatchJob, FrameError, Usage
 
 from ..connection import fill
 from ..outcome import Suspend
-from ..payload import json_text
+from ..payload import Codec
 from ..requests import PAYLOAD_BYTES_DEFAULT
 from .records import STEPS_MAX, is_finished
 from .results import Approval
@@ -138,7 +138,8 @@ class InMemorySteps:
         if isinstance(value, Exception):
             self._finish(name, error=str(value) or type(value).__name__, **fields)
         else:
-            self._finish(name, result_json=json_text(value, f'the value for step "{name}"'), **fields)
+            codec = Codec[Any](Any, f'the value for step "{name}"', keeps_times=fields.get("kind") == pb.STEP_KIND_RUN)
+            self._finish(name, result_json=codec.encode(value), **fields)
 
     def _finish(self, name: str, **fields: Any) -> None:
         state = pb.STEP_STATE_FAILED if fields.get("error") else pb.STEP_STATE_COMPLETED

@@ -49,16 +49,16 @@ class Winner:
 
 
 @lru_cache(maxsize=1024)
-def _cached_codec(declared: Any) -> Codec[Any]:
-    return Codec(declared, "result")
+def _cached_codec(declared: Any, keeps_times: bool) -> Codec[Any]:
+    return Codec(declared, "result", keeps_times=keeps_times)
 
 
-def codec_for(declared: Any) -> Codec[Any]:
+def codec_for(declared: Any, *, keeps_times: bool = False) -> Codec[Any]:
     """Returns the codec for a type. Raises `TypeError` if the type has no JSON form."""
     try:
-        return _cached_codec(declared)
+        return _cached_codec(declared, keeps_times)
     except TypeError:  # An annotated type may not be hashable.
-        return Codec(declared, "result")
+        return Codec(declared, "result", keeps_times=keeps_times)
 
 
 def return_type(function: Callable[..., Any]) -> Any:

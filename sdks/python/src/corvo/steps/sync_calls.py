@@ -11,7 +11,7 @@ from ..job import JobDefinition
 from ..job_options import JobOptions
 from ..payload import MISSING
 from ..threads import run
-from .calls import Child, In, StepFunction, Steps, T
+from .calls import Child, Default, In, StepFunction, Steps, T
 from .context import StepContext
 from .results import Approval, Winner
 
@@ -59,16 +59,38 @@ class SyncSteps:
     @overload
     def wait_for(
         self, name: str, returns: type[T], *, signal: str | None = None, timeout: Duration | None = None
-    ) -> T | None: ...
+    ) -> T: ...
     @overload
     def wait_for(
-        self, name: str, returns: Any = ..., *, signal: str | None = None, timeout: Duration | None = None
+        self,
+        name: str,
+        returns: type[T],
+        *,
+        signal: str | None = None,
+        timeout: Duration | None = None,
+        default: Default,
+    ) -> T | Default: ...
+    @overload
+    def wait_for(
+        self,
+        name: str,
+        returns: Any = ...,
+        *,
+        signal: str | None = None,
+        timeout: Duration | None = None,
+        default: Any = ...,
     ) -> Any: ...
     def wait_for(
-        self, name: str, returns: Any = Any, *, signal: str | None = None, timeout: Duration | None = None
+        self,
+        name: str,
+        returns: Any = Any,
+        *,
+        signal: str | None = None,
+        timeout: Duration | None = None,
+        default: Any = MISSING,
     ) -> Any:
-        """Returns the value of the next signal, or None after the timeout. See `Job.wait_for`."""
-        return run(self._steps.wait_for(name, returns, signal=signal, timeout=timeout))
+        """Returns the next signal's value. After the timeout, it returns `default` or raises. See `Job.wait_for`."""
+        return run(self._steps.wait_for(name, returns, signal=signal, timeout=timeout, default=default))
 
     def approval(self, name: str, question: str, *, timeout: Duration | None = None) -> Approval:
         """Asks a person, and returns the answer. See `Job.approval`."""
