@@ -68,7 +68,7 @@ const (
 // These reasons appear in [context.Cause] of a handler's context, or in the error of [Client.Call].
 const (
 	LeaseLost Reason = "LEASE_LOST" // The job was cancelled, or its lease expired.
-	Shutdown  Reason = "SHUTDOWN"   // The worker's shutdown timeout has passed.
+	Shutdown  Reason = "SHUTDOWN"   // The worker's shutdown timeout has passed, or a stopping worker has refused to start a step.
 	JobFailed Reason = "JOB_FAILED" // The job that Client.Call waited for is dead or cancelled.
 )
 

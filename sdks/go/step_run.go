@@ -104,6 +104,9 @@ func (e *execution) run(ctx context.Context, name string, options []StepOption, 
 		if record, version = e.record(name); isFinished(record) {
 			return nil
 		}
+		if e.job.worker.stopping.Err() != nil { // the shutdown timeout could cut a new function short
+			return &outcome{kind: outcomeRelease, cause: shuttingDown()}
+		}
 		step := &StepRun{Name: name, Key: e.job.stepKey(name), execution: e, afterVersion: version}
 		for _, option := range options {
 			option(step)

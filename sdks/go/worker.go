@@ -205,7 +205,7 @@ func (w *Worker) drain() {
 	}
 	for _, d := range w.heldJobs(stateRunning) {
 		w.emit(WorkerEvent{Type: EventGivenUp, Job: d, Err: Shutdown})
-		d.end(&Error{Reason: Shutdown, Code: "aborted", Message: "the worker is shutting down"})
+		d.end(shuttingDown())
 	}
 	if w.waitUntilDrained(graceTime) {
 		return
@@ -219,6 +219,10 @@ func (w *Worker) drain() {
 	w.abandoned = w.running
 	w.mu.Unlock()
 	w.waitUntilDrained(lastReleaseTime)
+}
+
+func shuttingDown() *Error {
+	return &Error{Reason: Shutdown, Code: "aborted", Message: "the worker is shutting down"}
 }
 
 // waitUntilDrained waits until all handlers have returned and the server knows the outcome of all jobs. It reports false

@@ -497,6 +497,22 @@
     - work: { worker: =w, handlers: [{ queue: =q, program: [{ $times: 2, waitFor: "w${i}", signal: message, timeoutMs: 0, orElse: late }] }] }
     - { finished: { id: $job.id }, gives: { state: completed, result: [null, late] } }
 
+- name: a worker that stops finishes the running step, starts no other, and releases the job
+  steps:
+    - work: { worker: =old, handlers: [{ queue: =q, program: &twoSteps [{ step: ship, program: [{ wait: ship }] }, { step: b }] }] }
+    - { enqueue: { queue: =q, payload: 1, options: { maxAttempts: 1 } }, as: job }
+    - *shipping
+    - stop: { worker: =old }
+    - { job: { id: $job.id }, gives: { state: active } }
+    - finish: { run: $ship.run, outcome: { return: 1 } }
+    - event: { event: stopped, worker: =old }
+    - { job: { id: $job.id }, gives: { state: pending, attempt: 0 } }
+    - { taken: { event: ran }, gives: { count: 1 } }
+    - work: { worker: =w, handlers: [{ queue: =q, program: *twoSteps }] }
+    - { finished: { id: $job.id }, gives: { state: completed, attempt: 1, result: [1, null] } }
+    - *bRan
+    - *nothingElseRan
+
 - name: any job can continue, without its steps but with its unread signals
   steps:
     - *enqueue

@@ -117,3 +117,9 @@ steps_in_thread = corvo.job("steps-in-thread")(steps_in_process.handler)
 async def async_steps_in_process(_: None, job: corvo.Job) -> None:
     await job.step("draft", lambda step: step.write("text"))
     job.log(f"paid {await job.wait_for('paid', int)}")
+
+
+@corvo.job("endless-steps-in-process", process=True)
+def endless_steps_in_process(_: None, job: corvo.SyncJob) -> None:
+    for n in range(10_000):
+        job.step(f"s{n}", lambda: job.write("x") or time.sleep(0.02))

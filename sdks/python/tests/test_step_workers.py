@@ -204,3 +204,13 @@ async def test_a_job_is_suspended_although_its_handler_catches_everything(client
         finally:
             suspended.set()
     assert (await client.job(added.id)).state == "scheduled"
+
+
+async def test_a_stopping_worker_releases_a_job_whose_steps_run_in_a_process(client: corvo.Client) -> None:
+    events: list[str] = []
+    definition = handlers.endless_steps_in_process
+    async with corvo.Worker(client, [definition], shutdown_timeout=10, on_event=lambda one: events.append(one.type)):
+        added = await client.enqueue(definition, None)
+        async for _ in client.output(added.id):
+            break
+    assert events == ["started", "released"]

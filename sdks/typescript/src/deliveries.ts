@@ -143,9 +143,10 @@ export class Deliveries {
     this.fillSlots(this.turnStartMs);
   }
 
-  /** Releases the jobs that have not started, and from now on every job that arrives. */
+  /** Releases the jobs that have not started, and from now on every job that arrives or reaches a new step. */
   stopStarting(): void {
     this.isStopping = true;
+    this.backend.isStopping = true;
     this.releaseWaiting();
   }
 

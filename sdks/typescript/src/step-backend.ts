@@ -36,6 +36,8 @@ export class StepBackend {
   readonly cache = new RecordCache();
   /** How long an interrupted handler may take to return. A worker replaces the value for tests with its own option. */
   stuckGraceMs = 1_000;
+  /** True once the worker has begun to shut down, after which no step's function starts. */
+  isStopping = false;
   private readonly steps: Client<typeof StepService>;
   private readonly output: Client<typeof OutputService>;
   private readonly updates = new Batcher((updates: Update[]) =>

@@ -48,7 +48,10 @@ export async function step(
   if (typeof run !== "function") throw new TypeError("Pass the step's function as the second argument.");
   if (!Number.isFinite(reserveUsd) || reserveUsd < 0)
     throw new RangeError(`Invalid reserveUsd ${reserveUsd}: use a number that is 0 or more.`);
-  if (!execution.journal.records.isFinished(name)) await runStep(execution, name, run, { reserveUsd, schema });
+  if (!execution.journal.records.isFinished(name)) {
+    execution.releaseIfStopping();
+    await runStep(execution, name, run, { reserveUsd, schema });
+  }
   return parsed(resultOf(call), schema);
 }
 

@@ -240,6 +240,13 @@ export class Execution {
     this.scheduleCheck();
   }
 
+  /** Halts and throws if the worker is shutting down, because the shutdown timeout could cut a new function short. */
+  releaseIfStopping(): void {
+    if (!this.delivery.backend.isStopping) return;
+    this.stop({ verdict: { call: "release", how: {} } });
+    throw new Interrupted(false);
+  }
+
   /** Call it when the lease is gone. A handler that is doing other work keeps its slot until its next step call. */
   onLeaseLost(thrown: CorvoError): void {
     if (this.busy > 0 || this.waiters.size > 0) this.stop({ verdict: { call: "fail", thrown, how: {} } });

@@ -405,8 +405,10 @@ class Deliveries:
         self._stop()
 
     def wind_down(self) -> None:
-        """Starts no more jobs, and stops the worker when the running ones have finished."""
+        """Starts no more jobs or steps, and stops the worker when the running ones have finished."""
         self._finishing = True
+        for delivery in self._held.values():
+            delivery.lease_state.is_stopping = True
         while self._ready:
             self._report(self._ready.pop(), Unstarted())
         self.frames.stop_waiting()

@@ -35,6 +35,7 @@ class LeaseState:
     Attributes:
         cancelled: `LEASE_LOST`, `SHUTDOWN` or `TIMEOUT`, or None while the handler may continue.
         acknowledged: A commit has finished the job, so the handler's return value is ignored.
+        is_stopping: The worker has begun to shut down, so no step's function starts any more.
         lease_expires_at: When the lease expires, by the server's clock. It is None until the first heartbeat.
         charges: The limit and the cost of each call of `charge`.
         lose: Called when the server says that the lease is lost.
@@ -43,6 +44,7 @@ class LeaseState:
 
     cancelled: str | None = None
     acknowledged: bool = False
+    is_stopping: bool = False
     lease_expires_at: datetime | None = None
     charges: list[tuple[str, int]] = field(default_factory=list)
     lose: Callable[[], None] = lambda: None

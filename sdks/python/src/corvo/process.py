@@ -128,7 +128,7 @@ class _Process:
             answer = _forward(job, *message)
             if isinstance(answer, StepResponse) and answer.state != "active":
                 job._lease_state.acknowledged = True
-            self._pipe.send(answer)
+            self._pipe.send((answer, job._lease_state.is_stopping))
 
     def cancel(self, reason: str) -> None:
         """Kills the process. During a shutdown it only signals the handler, which can then save a checkpoint."""
@@ -164,8 +164,8 @@ def _forward(job: SyncJob[Any, Any], path: str, request: Message, kind: type[Mes
 class _Forwarding:
     """The transport in a handler's process. Its threads take turns, because responses do not identify their request."""
 
-    def __init__(self, pipe: Pipe) -> None:
-        self._pipe = pipe
+    def __init__(self, pipe: Pipe, lease_state: LeaseState) -> None:
+        self._pipe, self._lease_state = pipe, lease_state
         self._turn = threading.Lock()
         self._ended = False
 
@@ -182,7 +182,7 @@ class _Forwarding:
             if self._ended:
                 raise JobCancelledError("LEASE_LOST")
             self._pipe.send((path, request, response, timeout))
-            answer = self._pipe.recv()
+            answer, self._lease_state.is_stopping = self._pipe.recv()
         if isinstance(answer, CorvoError):
             raise answer
         answered: Response = answer
@@ -229,7 +229,7 @@ def _do_jobs(pipe: Pipe, lease_state: LeaseState) -> None:
         # This comes first, because Django's `around` sets up what `on_error` and the import below need.
         around, on_error = pickle.loads(pickled_hooks)
         definition: JobDefinition[Any, Any] = getattr(importlib.import_module(module), name)
-        wire = _Forwarding(pipe)
+        wire = _Forwarding(pipe, lease_state)
         connection = Connection(wire, tries=1, features=features)
         lease_state.acknowledged, lease_state.charges = False, []
         work = _attempt(definition, FetchBatchJob.FromString(message), connection, lease_state, cache, around, on_error)

@@ -18,7 +18,7 @@ from corvo.v1.worker_pb2 import FetchBatchJob, UsageReport
 from ..connection import fill
 from ..conversions import enum_word
 from ..errors import CorvoError, Interrupted, JobCancelledError, is_lease_lost
-from ..outcome import Continue, Discard, Done, Failed, Outcome, Retry, Snooze, Suspend
+from ..outcome import Continue, Discard, Done, Failed, Outcome, Release, Retry, Snooze, Suspend
 from .host import StepHost
 from .journal import Confirmation, Journal
 from .output import Output
@@ -86,6 +86,8 @@ class Execution:
     async def begin_run(self, name: str, reserve_usd: float, task: asyncio.Task[Any] | None) -> pb.StepRecord | None:
         """Returns a finished record, or None if the caller must run the function and then report how that went."""
         record = await self._claim(name, pb.STEP_KIND_RUN)
+        if self._lease.is_stopping and not is_finished(record):  # The shutdown timeout could cut the function short.
+            await self.halt(Release())
         if reserve_usd and not is_finished(record):
             record = await self._reserve(name, reserve_usd)
         if is_finished(record):
