@@ -29,6 +29,8 @@ const (
 	// How long a job must be idle before it suspends, depending on whether its handler calls steps from other goroutines.
 	sequentialIdleTime = time.Millisecond
 	parallelIdleTime   = 100 * time.Millisecond
+	// refreshIntervalMin is the shortest time between two reads for one deadline.
+	refreshIntervalMin = 25 * time.Millisecond
 )
 
 // scope tells steps and loggers where they were called. It is a value of the handler's context.
@@ -62,6 +64,7 @@ type execution struct {
 	idleTime     time.Duration
 	idleSince    time.Time
 	isParallel   bool
+	isReading    bool // a read for the waiting calls is in flight
 	outcome      *outcome // is set when the execution halts
 	// lateness is how long the job would have had to wait for a step that was called after its suspension.
 	lateness time.Duration
@@ -333,6 +336,8 @@ func (e *execution) await(ctx context.Context, names ...string) ([]*corvov1.Step
 		}
 		select {
 		case <-finished:
+		case <-e.afterDeadline(names[i]):
+			e.refreshIfBusy()
 		case <-e.drained:
 			return nil, e.haltedWith()
 		case <-ctx.Done():
@@ -356,6 +361,17 @@ func (e *execution) watch(name string) (*corvov1.StepRecord, <-chan struct{}) {
 		e.finishes[name] = make(chan struct{})
 	}
 	return nil, e.finishes[name]
+}
+
+// afterDeadline fires at the deadline of an open wait, in case another step keeps the job on this worker until then. If the
+// wait is still open after that, the server's clock is behind, and each further call doubles the time since the deadline.
+func (e *execution) afterDeadline(name string) <-chan time.Time {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.outcome != nil || e.records.byName[name].GetDeadline() == nil {
+		return nil
+	}
+	return time.After(max(time.Until(e.records.byName[name].Deadline.AsTime()).Abs(), refreshIntervalMin))
 }
 
 // interrupted returns the error of a wait whose context is done. The handler may continue if it cancelled the wait itself.

@@ -74,10 +74,29 @@ func (e *execution) load() (err *Error) {
 func (e *execution) refresh(cursor string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.outcome == nil && len(e.waiters) > 0 && cursor != "" && cursor != e.records.cursor {
-		e.busy++
+	if len(e.waiters) > 0 && cursor != "" && cursor != e.records.cursor {
+		e.startReading()
+	}
+}
+
+// refreshIfBusy reads the latest records unless the job is about to suspend anyway.
+func (e *execution) refreshIfBusy() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.busy > 0 {
+		e.startReading()
+	}
+}
+
+// startReading reads the records that have changed, in the background. The caller holds e.mu.
+func (e *execution) startReading() {
+	if e.outcome == nil && !e.isReading {
+		e.busy, e.isReading = e.busy+1, true
 		go func() {
 			_, _ = e.writes.do(e.lease, nil, 0) // after an error, the suspension finds the changes
+			e.mu.Lock()
+			e.isReading = false
+			e.mu.Unlock()
 			e.leave(nil)
 		}()
 	}

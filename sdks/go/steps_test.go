@@ -84,10 +84,27 @@ func TestAJobSuspendsEvenIfItsHandlerNeverReturns(t *testing.T) {
 func TestAHeartbeatWakesAWaitWhileAnotherStepRuns(t *testing.T) {
 	client, _ := connect(t)
 	id, events, _ := startFlow(t, client, func(ctx context.Context) error {
+		started, received := make(chan struct{}), make(chan error)
+		go func() { <-started; _, _, err := corvo.WaitFor[bool](ctx, "go", time.Hour); received <- err }()
+		return runStep(ctx, "long", func(context.Context) error { close(started); return <-received })
+	}, corvo.WithLease(6*time.Second))
+	for steps := 0; steps == 0; time.Sleep(10 * time.Millisecond) { // the wait is recorded without an event
+		job, err := client.Job(within(t), id)
+		must(t, err)
+		steps = job.StepCount
+	}
+	must(t, client.Signal(within(t), id, "go", true))
+	receive(t, events)
+	expectJob(t, client, id, corvo.StateCompleted, 2)
+}
+
+func TestASleepBesideARunningStepContinuesWithoutAHeartbeat(t *testing.T) {
+	client, _ := connect(t)
+	id, events, _ := startFlow(t, client, func(ctx context.Context) error {
 		started, slept := make(chan struct{}), make(chan error)
 		go func() { <-started; slept <- corvo.Sleep(ctx, "short", 50*time.Millisecond) }()
 		return runStep(ctx, "long", func(context.Context) error { close(started); return <-slept })
-	}, corvo.WithLease(6*time.Second))
+	}, corvo.WithLease(24*time.Hour))
 	receive(t, events)
 	expectJob(t, client, id, corvo.StateCompleted, 2)
 }

@@ -3,6 +3,7 @@
 // step starts, and the attempt's outcome is fixed. Once no step is running, so that no finished work is lost, the handler is
 // unwound, which means that its open and later calls reject with `Interrupted`.
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
+import { timestampMs } from "@bufbuild/protobuf/wkt";
 import { StepKind, type StepRecord, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import type { Delivery } from "./delivery.js";
 import { CorvoError, isAboutContent } from "./errors.js";
@@ -15,6 +16,9 @@ import { Journal } from "./step-journal.js";
 
 /** The number of steps that a job can have. */
 export const stepsMax = 10_000;
+/** The bounds of the time between two reads for one deadline. */
+const refreshMsMin = 25;
+const refreshMsMax = 3_600_000;
 
 /** Why an execution has halted. */
 interface Halt {
@@ -60,9 +64,11 @@ export class Execution {
   private readonly names = new Set<string>();
   /** The waiting calls, by the names of their open steps. */
   private readonly waiters = new Map<string, Waiter[]>();
+  private readonly deadlineTimers = new Map<string, NodeJS.Timeout>();
   /** The number of calls that are running a function or talking to the server. */
   private busy = 0;
   private isCheckScheduled = false;
+  private isRefreshing = false;
   /** Set when the handler has returned or thrown. */
   private onIdle: (() => void) | undefined;
   /** The functions that reject the calls which have not settled. */
@@ -201,6 +207,7 @@ export class Execution {
   private end(): void {
     this.isOver = true;
     clearTimeout(this.graceTimer);
+    for (const timer of this.deadlineTimers.values()) clearTimeout(timer);
     if (this.halt) this.delivery.leaveHalted(this.halt.verdict, this.halt.stepError);
     else this.onIdle?.();
   }
@@ -254,13 +261,37 @@ export class Execution {
 
   /** Reads the latest records if a heartbeat shows that a waiting branch may be able to continue. */
   onCursor(cursor: string): void {
-    if (this.isClosing || this.waiters.size === 0 || cursor === this.journal.records.cursor) return;
+    if (cursor !== this.journal.records.cursor) this.refresh();
+  }
+
+  /**
+   * Reads the latest records at a wait's deadline, in case another step keeps the job on this worker until then. If the
+   * wait is still open, the server's clock is behind, and each further read doubles the time since the deadline.
+   */
+  private watchDeadline(name: string): void {
+    const deadline = this.journal.records.byName.get(name)?.deadline;
+    if (!deadline || this.isClosing || !this.waiters.has(name)) return;
+    const delayMs = Math.min(Math.max(Math.abs(timestampMs(deadline) - Date.now()), refreshMsMin), refreshMsMax);
+    const onDeadline = () => {
+      if (this.waiters.has(name)) this.refresh();
+      this.watchDeadline(name);
+    };
+    clearTimeout(this.deadlineTimers.get(name));
+    this.deadlineTimers.set(name, setTimeout(onDeadline, delayMs).unref());
+  }
+
+  private refresh(): void {
+    if (this.isClosing || this.waiters.size === 0 || this.isRefreshing) return;
     const [name] = this.waiters.keys();
     this.busy++;
+    this.isRefreshing = true;
     void this.journal
       .write()
       .catch((thrown) => this.fail(name, thrown))
-      .then(() => this.leave());
+      .then(() => {
+        this.isRefreshing = false;
+        this.leave();
+      });
   }
 
   /** Call it when the handler has returned or thrown. `onIdle` is called after the running steps, unless they halt it. */
@@ -276,6 +307,7 @@ export class Execution {
     return new Promise<void>((resume) => {
       const waiter = { open, promise, resume };
       for (const name of open) this.waiters.set(name, [...(this.waiters.get(name) ?? []), waiter]);
+      if (names.length === 1) this.watchDeadline(names[0]);
       this.leave();
     });
   }

@@ -1,5 +1,6 @@
 // How a worker's steps behave when the server rejects, loses or delays their requests, and when the worker is stopped.
 import { once } from "node:events";
+import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import { StepKind, type StepService, StepState, type StepUpdate } from "@corvo/gen/corvo/v1/step_pb.js";
 import { expect, test, vi } from "vitest";
@@ -164,4 +165,20 @@ test("a step that finishes during a shutdown is recorded, and the job is release
   );
   await until("started");
   expect([events.aboutJobs, requests]).toMatchObject([["started", "released"], [[{ steps: [{ name: "a" }] }]]]);
+});
+
+test("a sleep beside a running step continues at its deadline, without a heartbeat", async () => {
+  const slept = gate();
+  const open = { name: "nap", kind: StepKind.WAIT, state: StepState.OPEN, deadline: timestampFromMs(Date.now() + 50) };
+  await start(
+    (job) => Promise.all([job.sleep("nap", 50).then(() => slept.open()), job.step("a", () => slept.promise)]),
+    {
+      leaseSeconds: 86_400,
+      jobs: [leased(1, { leaseDuration: 86_400 })],
+      respond(update) {
+        if (update.steps.length === 0) return { state: "active", steps: [finished("nap", StepKind.WAIT)] };
+        return update.steps[0].wait ? { state: "active", steps: [open] } : stored(update);
+      },
+    },
+  ).until("acked");
 });

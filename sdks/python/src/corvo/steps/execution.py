@@ -8,6 +8,7 @@ Everything here runs on the host's event loop, while step functions run on their
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NoReturn
@@ -31,7 +32,7 @@ _QUIET_TURNS = 16
 """How many turns of the event loop a result gets to travel through nested tasks and reach the next step."""
 _PARALLEL_GRACE_S = 0.05
 """How long a handler with several tasks or threads must make no step call before it is suspended."""
-_POLL_FIRST_S, _POLL_MAX_S = 0.1, 5.0
+_POLL_AT_DEADLINE_S, _POLL_FIRST_S, _POLL_MAX_S = 0.025, 0.1, 5.0
 
 
 def step_error(reason: str, name: str, problem: object) -> Outcome:
@@ -46,6 +47,7 @@ class _Wait:
 
     open_steps: set[str]
     is_over: asyncio.Event
+    timer: asyncio.TimerHandle | None = None
 
 
 class Execution:
@@ -173,6 +175,9 @@ class Execution:
                 self._waits.setdefault(name, set()).add(wait)
             self._poll_delay = _POLL_FIRST_S
             self._review()
+            if len(names) == 1 and (record := self._journal.records.get(names[0])).HasField("deadline"):
+                delay = record.deadline.ToMilliseconds() / 1000 - time.time()
+                wait.timer = self.loop.call_later(delay, self._poll_soon)
             try:
                 await wait.is_over.wait()
             finally:
@@ -181,6 +186,8 @@ class Execution:
         return [self._journal.records.get(name) for name in names]
 
     def _forget(self, wait: _Wait) -> None:
+        if wait.timer:
+            wait.timer.cancel()
         for name in wait.open_steps:
             self._waits[name].remove(wait)
             if not self._waits[name]:
@@ -287,6 +294,11 @@ class Execution:
         """Looks for finished waits while a step function in another branch keeps the job on this worker."""
         self._poll_delay = min(_POLL_MAX_S, self._poll_delay * 2)
         self._journal.submit(None)
+
+    def _poll_soon(self) -> None:
+        """Makes the polls frequent again, because a wait's deadline has come."""
+        self._poll_delay = _POLL_AT_DEADLINE_S
+        self._review()
 
     def _suspend_after(self, turns: int) -> None:
         if turns:
