@@ -64,7 +64,7 @@ type execution struct {
 	idleTime     time.Duration
 	idleSince    time.Time
 	isParallel   bool
-	isReading    bool // a read for the waiting calls is in flight
+	isReading    bool     // a read for the waiting calls is in flight
 	outcome      *outcome // is set when the execution halts
 	// lateness is how long the job would have had to wait for a step that was called after its suspension.
 	lateness time.Duration

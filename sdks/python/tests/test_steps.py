@@ -201,6 +201,65 @@ async def test_an_answer_applies_only_to_the_recorded_question(questions: tuple[
     assert 'STEP_CHANGED: step "a"' in str(worked.error)
 
 
+async def test_a_function_that_a_task_group_has_cancelled_never_starts_again() -> None:
+    ran = []
+
+    async def hotel() -> None:
+        ran.append("hotel")
+        await asyncio.Event().wait()
+
+    async def handler(_: None, job: corvo.Job) -> None:
+        try:
+            await grouped(job.step("hotel", hotel), job.step("flight", broken))
+        except* corvo.StepFailed:
+            await job.step("undo", lambda: ran.append("undo"))
+        await job.sleep("a", 1)
+        await job.sleep("b", 1)
+
+    worked = await run(handler, max_attempts=1)
+    assert (worked.outcome, ran) == ("complete", ["hotel", "undo"])
+
+
+async def test_a_function_that_has_timed_out_never_starts_again() -> None:
+    ran = []
+
+    async def slow() -> None:
+        ran.append("slow")
+        await asyncio.Event().wait()
+
+    async def handler(_: None, job: corvo.Job) -> str:
+        try:
+            return str(await asyncio.wait_for(job.step("slow", slow), 0.02))
+        except TimeoutError:
+            await job.sleep("replay", 1)
+            return "fallback"
+
+    assert ((await run(handler)).result, ran) == ("fallback", ["slow"])
+
+
+async def test_a_cancelled_step_fails_by_name_if_a_replay_does_not_cancel_it() -> None:
+    limits = iter([0.02, None])
+
+    async def handler(_: None, job: corvo.Job) -> None:
+        with suppress(TimeoutError):
+            await asyncio.wait_for(job.step("slow", asyncio.Event().wait), next(limits))
+        await job.sleep("replay", 1)
+
+    assert 'step "slow" failed: the handler cancelled it' in str((await run(handler)).error)
+
+
+async def test_a_function_that_is_cancelled_by_a_failing_attempt_runs_again() -> None:
+    async def outside_of_steps() -> None:
+        await asyncio.sleep(0)
+        broken()
+
+    async def handler(_: None, job: corvo.Job) -> None:
+        await grouped(job.step("hotel", asyncio.Event().wait), outside_of_steps())
+
+    worked = await run(handler)
+    assert (worked.outcome, worked.steps) == ("fail", {})
+
+
 async def test_times_come_back_as_times() -> None:
     now = datetime.now(UTC)
 

@@ -303,7 +303,7 @@ class Steps:
         try:
             result = await step._call(function, blocking=self._blocking)
         except BaseException:
-            await self._on_loop(execution.abandon_run(name, step._report))
+            await self._on_loop(execution.cancel_run(name, step._report))
             raise
         if isinstance(result, Outcome):
             return await self._on_loop(execution.fail_run(name, step._report, result))

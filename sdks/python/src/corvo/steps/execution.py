@@ -8,6 +8,7 @@ Everything here runs on the host's event loop, while step functions run on their
 from __future__ import annotations
 
 import asyncio
+import re
 import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
@@ -33,6 +34,9 @@ _QUIET_TURNS = 16
 _PARALLEL_GRACE_S = 0.05
 """How long a handler with several tasks or threads must make no step call before it is suspended."""
 _POLL_AT_DEADLINE_S, _POLL_FIRST_S, _POLL_MAX_S = 0.025, 0.1, 5.0
+_CANCELLED = re.compile(r"the handler cancelled it after (\d+\.\d+) s")
+"""The recorded error of a function that the handler has cancelled."""
+_CANCELLATION_MARGIN_S = 1.0
 
 
 def step_error(reason: str, name: str, problem: object) -> Outcome:
@@ -79,6 +83,8 @@ class Execution:
         self._unreached: set[str] = set()
         self._running: dict[str, tuple[int, asyncio.Task[Any] | None]] = {}
         """For each running function, the version at which it started and its task."""
+        self._cancelled: list[pb.StepWrite] = []
+        """The failures of the functions that the handler has cancelled, until they are sent."""
         self._waits: dict[str, set[_Wait]] = {}
         self._timer: asyncio.Handle | None = None
         self._poll_delay = _POLL_FIRST_S
@@ -93,10 +99,23 @@ class Execution:
         if reserve_usd and not is_finished(record):
             record = await self._reserve(name, reserve_usd)
         if is_finished(record):
+            if task and (cancelled := _CANCELLED.fullmatch(record.error)):
+                await self._await_cancellation(name, task, float(cancelled[1]))
             return record
         self._running[name] = (self._journal.records.version, task)
         self._review()
         return None
+
+    async def _await_cancellation(self, name: str, task: asyncio.Task[Any], seconds: float) -> None:
+        """Stands in for a cancelled function for as long as it ran, so that a replay can cancel it in the same way."""
+        self._running[name] = (0, task)
+        self._review()
+        try:
+            await asyncio.sleep(seconds + _CANCELLATION_MARGIN_S)
+        finally:
+            del self._running[name]
+            self._review()
+        await self._check_active()
 
     async def _reserve(self, name: str, usd: float) -> pb.StepRecord:
         write = pb.StepWrite(name=name, after_version=self._journal.records.version, reserve_usd=usd)
@@ -131,6 +150,7 @@ class Execution:
         is_last = isinstance(outcome, (Failed, Retry)) and self._journal.attempts_left <= 0
         if (is_last or isinstance(outcome, Discard)) and not (self._lease.cancelled or self._is_aborted):
             return await self.complete_run(name, run)
+        self._record_cancellations()
         await self.abandon_run(name, run, outcome)
         return await self.halt(outcome)
 
@@ -145,6 +165,23 @@ class Execution:
             # function goes on, and its next reservation must not have to wait for this one.
             self._journal.submit(pb.StepWrite(name=name, after_version=version, settle=UsageReport(cost_usd=usd)))
         self._review()
+
+    async def cancel_run(self, name: str, run: pb.StepOutcome) -> None:
+        """Leaves a step whose function was cancelled. If the handler has done that, the step may have to be recorded."""
+        version, task = self._running[name]
+        if task and task.cancelling() and not (self.verdict or self._is_aborted or self._lease.cancelled):
+            error = f"the handler cancelled it after {run.duration_ms / 1000:.3f} s"
+            failure = pb.StepOutcome(error=error, duration_ms=run.duration_ms)
+            self._cancelled.append(pb.StepWrite(name=name, after_version=version, run=failure))
+        await self.abandon_run(name, run)
+
+    def _record_cancellations(self) -> list[Confirmation]:
+        """Fails the cancelled steps, because the handler has gone on without them and a replay must not start them.
+
+        This waits for the next step, since a `TaskGroup` also cancels functions for an error that will be retried.
+        """
+        writes, self._cancelled = self._cancelled, []
+        return [self._journal.submit(write) for write in writes]
 
     async def patched(self, name: str) -> pb.StepRecord:
         """Records whether the job is passing this point for the first time."""
@@ -211,6 +248,8 @@ class Execution:
         self._unreached.discard(name)
         self.is_replaying = self.is_replaying and bool(record.name and self._unreached)
         self._review()
+        for confirmation in self._record_cancellations():
+            await self._confirmed(name, confirmation)
         return record
 
     async def _load(self, name: str) -> None:
@@ -303,6 +342,8 @@ class Execution:
     def _suspend_after(self, turns: int) -> None:
         if turns:
             self._timer = self.loop.call_soon(self._suspend_after, turns - 1)
+            return
+        if self._record_cancellations():  # Their confirmation leads to another review.
             return
         fewest = min(len(wait.open_steps) for waits in self._waits.values() for wait in waits)
         self.verdict = Suspend(list(self._waits), fewest, self._journal.records.cursor)

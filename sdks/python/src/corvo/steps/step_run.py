@@ -74,8 +74,8 @@ class StepRun:
             result = Failed(error)
         finally:
             self._is_running = False
+            fill(self._report, duration_ms=round((time.monotonic() - started_at) * 1000))
         current_step.reset(token)
-        fill(self._report, duration_ms=round((time.monotonic() - started_at) * 1000))
         if isinstance(result, Outcome):
             fill(self._report, error=described(result)[0] or "the step failed")
         return result
