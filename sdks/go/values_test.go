@@ -84,6 +84,7 @@ type withDefaults struct {
 	options []corvo.EnqueueOption
 }
 
+func (withDefaults) MarshalJSON() ([]byte, error)      { return []byte("{}"), nil }
 func (w withDefaults) Queue() string                   { return w.queue }
 func (w withDefaults) Defaults() []corvo.EnqueueOption { return w.options }
 

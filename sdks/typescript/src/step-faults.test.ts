@@ -158,7 +158,7 @@ test.each([
 test("a step that finishes during a shutdown is recorded, and the job is released before the next step", async () => {
   const { events, requests, until } = start(
     async ({ step, signal }) => {
-      await step("a", () => once(signal, "abort"));
+      await step("a", () => once(signal, "abort").then(() => 1));
       await step("b", () => 1);
     },
     { shutdownTimeoutMs: 0 },
