@@ -1,11 +1,10 @@
-// Decides which steps a job keeps when it is retried or revised. A step follows another one if that one had finished when
-// the worker started the step. A failure that something follows was handled by the job, so by default it is kept.
+// Removes the steps that a retry or a revision runs again. `selection.ts` decides which steps those are.
 
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { StepRecordReader, UnreadSignalReader } from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
-import { formatJobId, quoted, type Refusal, refuse } from "@corvo/protocol";
+import { quoted, type Refusal, refuse } from "@corvo/protocol";
 import { readDocument } from "../../core/document.js";
 import type { Revision } from "../../core/hooks.js";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
@@ -21,6 +20,7 @@ import { descendantsOf } from "../../lifecycle/inheritance.js";
 import { retryOptions } from "../../lifecycle/job-commands.js";
 import { endSuspension } from "../../lifecycle/suspension.js";
 import { cancelOpenSteps, wasMovedOutOfReach } from "./calls.js";
+import { clearCarryOvers, forgetDeadlines, renewKey, reviveCarryOvers, whyReviewNewKeys } from "./carry-over.js";
 import {
   addSignal,
   changeStep,
@@ -30,8 +30,10 @@ import {
   readStep,
   removeSignal,
   timestampMs,
+  versionOf,
   workOfRow,
 } from "./records.js";
+import { hasLostWinner, noSuchStep, selectFrom, selectRepeated, selectUnhandledFailures } from "./selection.js";
 import {
   findOrAddRun,
   findRun,
@@ -50,12 +52,6 @@ const duplicatesChild = "the job would call a child job again, although the earl
 
 const record = new StepRecordReader();
 const unread = new UnreadSignalReader();
-
-export function retryRefusal(s: State, job: ArchivedJobReader): Refusal | undefined {
-  const { fromStep } = retryOptions(s.command);
-  if (fromStep === "" || findRecord(archivedOwnedRecords(stepTable, job), fromStep) !== undefined) return undefined;
-  return noSuchStep(formatJobId(job.createdMs, job.seq), fromStep);
-}
 
 export function revisionRefusal(s: State, row: number, revision: Revision): Refusal | undefined {
   const { hasNewInput, fromStep, fromStart, keepSteps } = revision;
@@ -83,50 +79,18 @@ function keptCallRefusal({ s, row, journal }: Run, fromStep: string): Refusal | 
   return undefined;
 }
 
-function noSuchStep(id: string, fromStep: string): Refusal {
-  const message = `Job "${id}" has no step named ${quoted(fromStep)}. Run \`corvo steps ${id}\` to list its steps.`;
-  return refuse("NOT_FOUND", message, { field: "from_step" });
-}
-
-function findRecord(steps: readonly Uint8Array[], name: string): Uint8Array | undefined {
-  return steps.find((bytes) => nameOf(record.read(bytes)) === name);
-}
-
-/** Returns a test for the completed and failed steps that the current command runs again. */
-function selectRepeated(s: State, job: ArchivedJobReader, steps: Uint8Array[]): (r: StepRecordReader) => boolean {
-  const { fromStep, fromStart } = retryOptions(s.command);
-  if (fromStep !== "") return selectFrom(steps, fromStep);
-  if (fromStart || job.state === JobState.completed) return () => true;
-  return selectUnhandledFailures(steps);
-}
-
-/** Selects a step and those that follow it. Nothing follows an open step. */
-function selectFrom(steps: Uint8Array[], name: string): (r: StepRecordReader) => boolean {
-  const from = record.read(findRecord(steps, name)!).finishedVersion || Infinity;
-  return (r) => r.afterVersion >= from || nameOf(r) === name;
-}
-
-function selectUnhandledFailures(steps: Uint8Array[]): (r: StepRecordReader) => boolean {
-  const followedUpTo = steps.reduce((max, bytes) => Math.max(max, record.read(bytes).afterVersion), 0);
-  return (r) => r.state === StepState.FAILED && r.finishedVersion > followedUpTo;
-}
-
-/** A race must be decided again if its winner runs again. The winner finished earlier, so it was removed earlier. */
-function hasLostWinner(r: StepRecordReader, removed: ReadonlySet<string>): boolean {
-  return r.trigger === WaitTrigger.STEP && removed.has(textOf(r.buf, r.triggerNameStart, r.triggerNameEnd));
-}
-
 /** Gives a retried job the steps that it keeps. The signals that the other steps had taken become unread again. */
 export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void {
   if ((job.jobFlags & usesSteps) === 0) return;
   const steps = archivedOwnedRecords(stepTable, job);
-  const isRepeated = selectRepeated(s, job, steps);
+  const isRepeated = selectRepeated(steps, retryOptions(s.command));
   const run = findOrAddRun(s, row);
+  reviveCarryOvers(run, job, steps, isRepeated, retryOptions(s.command));
   const removed = new Set<string>();
   for (const bytes of steps) {
     const r = record.read(bytes);
     if (r.state !== StepState.CANCELLED && !isRepeated(r) && !hasLostWinner(r, removed)) {
-      run.journal.version = r.finishedVersion;
+      run.journal.version = versionOf(r);
       insertStep(run, nameOf(r), bytes);
       continue;
     }
@@ -136,7 +100,8 @@ export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void
     else if (isReference(result)) releaseValues(s, row, [parseReference(result)]);
   }
   for (const bytes of archivedOwnedRecords(signalTable, job)) restoreSignal(run, bytes);
-  const reason = whyReviewRetry(run, steps, removed, job.state === JobState.completed);
+  const reason =
+    whyReviewRetry(run, steps, removed, job.state === JobState.completed) ?? whyReviewNewKeys(run, steps, isRepeated);
   if (reason !== undefined) holdLater(s, row, { kind: HoldKind.REPETITION, reason });
 }
 
@@ -180,6 +145,7 @@ export function removeUnhandledFailures(s: State, row: number): void {
 export function reviseSteps(s: State, row: number, { hasNewInput, fromStep, fromStart }: Revision): void {
   const run = findRun(s, row);
   if (run === undefined) return;
+  if (fromStep !== "" || fromStart) forgetDeadlines(run);
   repeatSteps(run, hasNewInput, (steps) => {
     const isChosen = fromStep === "" ? () => fromStart : selectFrom(steps, fromStep);
     return (r) => isChosen(r) || (hasNewInput && r.questionEnd > 0);
@@ -210,6 +176,7 @@ function repeatSteps(run: Run, hasNewInput: boolean, select: typeof selectUnhand
     addHold(s, row, { kind: HoldKind.REPETITION, reason: duplicatesChild });
   cancelOpenSteps(run, repeated, hasNewInput);
   returnSignals(run, repeated);
+  for (const step of repeated) renewKey(run, readStep(step));
   removeSteps(run, repeated);
   return removed;
 }
@@ -253,6 +220,7 @@ function returnSignal(run: Run, r: StepRecordReader): void {
 /** Removes all steps of a running job, so that it can use their names again. It keeps the unread signals. */
 export function clearSteps(run: Run): void {
   cancelOpenSteps(run);
+  clearCarryOvers(run);
   removeSteps(run, stepsOf(run.s, run.journal));
 }
 
