@@ -48,6 +48,8 @@ type execution struct {
 	endLease context.CancelCauseFunc
 	// writes merges the writes of parallel steps, so that the job has one update in flight.
 	writes batcher[[]*corvov1.StepWrite, *corvov1.StepUpdateResult]
+	// reporting is held while failures are reported, so that parallel steps do not each report all of them.
+	reporting sync.Mutex
 	// drained is closed when the execution has halted and no step is busy.
 	drained chan struct{}
 

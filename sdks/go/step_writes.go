@@ -125,6 +125,8 @@ func (e *execution) write(name string, writes ...*corvov1.StepWrite) (result *co
 
 // reportFailures tells the server which failures the handler has received. A new step must not start before that is stored.
 func (e *execution) reportFailures(name string) *outcome {
+	e.reporting.Lock()
+	defer e.reporting.Unlock()
 	var writes []*corvov1.StepWrite
 	e.mu.Lock()
 	e.failures = slices.DeleteFunc(e.failures, func(failed string) bool { return e.records.byName[failed].GetHandledVersion() > 0 })

@@ -3,11 +3,14 @@ package corvo_test
 // These tests cover what durable steps do when a worker stops or loses its job. The conformance cases cover the main paths.
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -150,5 +153,42 @@ func TestParallelStepsCountOnceWhenResponsesAreLost(t *testing.T) {
 	expectJob(t, client, id, corvo.StateCompleted, steps+1)
 	if job, _ := client.Job(within(t), id); len(text) != steps || job.CostUSD != steps {
 		t.Fatalf("the steps wrote %d times and cost $%v", len(text), job.CostUSD)
+	}
+}
+
+// nameCounter counts how often the requests to WriteSteps contain a step's name.
+type nameCounter struct {
+	name  string
+	count atomic.Int32
+}
+
+func (c *nameCounter) RoundTrip(request *http.Request) (*http.Response, error) {
+	if strings.HasSuffix(request.URL.Path, "/WriteSteps") {
+		body, _ := io.ReadAll(request.Body)
+		c.count.Add(int32(bytes.Count(body, []byte(c.name))))
+		request.Body = io.NopCloser(bytes.NewReader(body))
+	}
+	return http.DefaultTransport.RoundTrip(request)
+}
+
+func TestParallelStepsReportAHandledFailureOnce(t *testing.T) {
+	t.Cleanup(http.DefaultClient.CloseIdleConnections)
+	counter := &nameCounter{name: "booking"}
+	client, _ := connect(t, corvo.WithRoundTripper(counter), corvo.WithTransport(corvo.TransportHTTP1))
+	_, events, _ := startFlow(t, client, func(ctx context.Context) error {
+		_ = runStep(ctx, "booking", func(context.Context) error { return errors.New("sold out") })
+		var undone sync.WaitGroup
+		for i := range 10 {
+			undone.Add(1)
+			go func() {
+				defer undone.Done()
+				_ = runStep(ctx, fmt.Sprint(i), func(context.Context) error { return nil })
+			}()
+		}
+		undone.Wait()
+		return nil
+	})
+	if receive(t, events); counter.count.Load() != 2 {
+		t.Fatalf("want one write for the failure and one for its handling, got %d", counter.count.Load())
 	}
 }

@@ -214,3 +214,26 @@ async def test_a_stopping_worker_releases_a_job_whose_steps_run_in_a_process(cli
         async for _ in client.output(added.id):
             break
     assert events == ["started", "released"]
+
+
+async def test_parallel_steps_report_each_handled_failure_once(
+    client: corvo.Client, queue: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    unary, handled = client._connection.wire.unary, []
+
+    def watched(path: str, request: Any, *rest: Any) -> Any:
+        if isinstance(request, step_pb2.WriteStepsRequest):
+            handled.extend(step.name for step in request.updates[0].steps if step.handled)
+        return unary(path, request, *rest)
+
+    @corvo.job(queue)
+    async def handler(_: None, job: corvo.Job) -> None:
+        with suppress(TimeoutError):  # A retry must not start a cancelled function either.
+            await asyncio.wait_for(job.step("slow", asyncio.Event().wait), 0.01)
+        await asyncio.gather(*(job.step(name, lambda: corvo.Discard()) for name in "abc"), return_exceptions=True)
+        await asyncio.gather(*(job.step(f"undo-{name}", lambda: 1) for name in "abc"))
+
+    monkeypatch.setattr(client._connection.wire, "unary", watched)
+    async with corvo.Worker(client, [handler]):
+        await client.call(handler, None, timeout=60)
+    assert sorted(handled) == ["a", "b", "c", "slow"]

@@ -66,7 +66,7 @@ export class Execution {
   private readonly waiters = new Map<string, Waiter[]>();
   private readonly deadlineTimers = new Map<string, NodeJS.Timeout>();
   /** The calls that have rejected with a step's failure. The handler has received those that it awaits. */
-  private failures: { name: string; promise: { readonly isAwaited: boolean } }[] = [];
+  private failures: { name: string; promise: { readonly isAwaited: boolean }; report?: Promise<void> }[] = [];
   /** The number of calls that are running a function or talking to the server. */
   private busy = 0;
   private isCheckScheduled = false;
@@ -241,7 +241,8 @@ export class Execution {
     this.failures = this.failures.filter(({ name }) => byName.get(name)?.handledVersion === 0);
     const received = this.failures.filter(({ promise }) => promise.isAwaited);
     if (received.length === 0) return undefined;
-    return Promise.all(received.map(({ name }) => this.journal.write({ name, handled: true })));
+    // Parallel steps share the reports that are in flight.
+    return Promise.all(received.map((one) => (one.report ??= this.journal.write({ name: one.name, handled: true }))));
   }
 
   /** Halts the handler because of an error in a step call, as opposed to an error in a step's function. */

@@ -4,7 +4,7 @@ import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import { StepKind, type StepService, StepState, type StepUpdate } from "@corvo/gen/corvo/v1/step_pb.js";
 import { expect, test, vi } from "vitest";
-import { Interrupted, type JobContext, type WorkerOptions } from "./index.js";
+import { Interrupted, type JobContext, outcome, type WorkerOptions } from "./index.js";
 import { during, gate } from "./testing/events.js";
 import { leased, make, serving } from "./testing/fake-worker.js";
 
@@ -181,4 +181,24 @@ test("a sleep beside a running step continues at its deadline, without a heartbe
       },
     },
   ).until("acked");
+});
+
+test("parallel steps report each handled failure once", async () => {
+  const each = (job: JobContext, prefix: string, run: () => unknown) =>
+    Promise.allSettled([1, 2, 3].map((n) => job.step(prefix + n, run)));
+  const { requests, until } = start(
+    (job) => each(job, "book", () => outcome.discard()).then(() => void each(job, "undo", () => 1)),
+    {
+      respond: ({ steps }) => ({
+        state: "active",
+        steps: steps.map(({ name, run, handled }) =>
+          run?.error || handled
+            ? { name, kind: StepKind.RUN, state: StepState.FAILED, handledVersion: Number(handled) }
+            : finished(name),
+        ),
+      }),
+    },
+  );
+  await until("acked");
+  expect(requests.flat().flatMap(({ steps }) => steps.filter(({ handled }) => handled))).toHaveLength(3);
 });

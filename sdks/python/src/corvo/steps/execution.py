@@ -82,7 +82,9 @@ class Execution:
         self._used: set[str] = set()
         self._unreached: set[str] = set()
         self.failures: set[str] = set()
-        """The failed steps whose errors the handler has received, until the server knows about that."""
+        """The failed steps whose errors the handler has received, until they are reported to the server."""
+        self._reports: list[Confirmation] = []
+        """The writes about failures that must be stored before another step starts."""
         self._running: dict[str, tuple[int, asyncio.Task[Any] | None]] = {}
         """For each running function, the version at which it started and its task."""
         self._cancelled: list[pb.StepWrite] = []
@@ -118,6 +120,7 @@ class Execution:
             await asyncio.sleep(seconds + _CANCELLATION_MARGIN_S)
         finally:
             del self._running[name]
+            self.failures.add(name)
             self._review()
         await self._check_active()
 
@@ -127,11 +130,16 @@ class Execution:
 
     async def _report_failures(self, name: str) -> None:
         """Tells the server which failures the handler has received. A new step must not start before that is stored."""
-        received = sorted(self.failures)
-        new = [failed for failed in received if not self._journal.records.get(failed).handled_version]
-        for confirmation in [self._journal.submit(pb.StepWrite(name=failed, handled=True)) for failed in new]:
-            await self._confirmed(name, confirmation)
-        self.failures.difference_update(received)
+        while self.failures:
+            failed = self.failures.pop()
+            if not self._journal.records.get(failed).handled_version:
+                self._reports.append(self._journal.submit(pb.StepWrite(name=failed, handled=True)))
+        await self._await_reports(name)
+
+    async def _await_reports(self, name: str) -> None:
+        self._reports = [one for one in self._reports if not one.done() or one.result()]
+        for confirmation in self._reports[:]:  # Parallel steps share these, so a cancelled step must not cancel them.
+            await self._confirmed(name, asyncio.shield(confirmation))
 
     async def _reserve(self, name: str, usd: float) -> pb.StepRecord:
         write = pb.StepWrite(name=name, after_version=self._journal.records.version, reserve_usd=usd)
@@ -183,7 +191,7 @@ class Execution:
         self._review()
 
     async def cancel_run(self, name: str, run: pb.StepOutcome) -> None:
-        """Leaves a step whose function was cancelled. If the handler has done that, the step may have to be recorded."""
+        """Leaves a step whose function was cancelled, and remembers it if the handler itself has done that."""
         version, task = self._running[name]
         if task and task.cancelling() and not (self.verdict or self._is_aborted or self._lease.cancelled):
             error = f"the handler cancelled it after {run.duration_ms / 1000:.3f} s"
@@ -191,13 +199,15 @@ class Execution:
             self._cancelled.append(pb.StepWrite(name=name, after_version=version, run=failure))
         await self.abandon_run(name, run)
 
-    def _record_cancellations(self) -> list[Confirmation]:
+    def _record_cancellations(self) -> None:
         """Fails the cancelled steps, because the handler has gone on without them and a replay must not start them.
 
-        This waits for the next step, since a `TaskGroup` also cancels functions for an error that will be retried.
+        It waits for the next step, as a `TaskGroup` also cancels functions for an error that will be retried.
         """
-        writes, self._cancelled = self._cancelled, []
-        return [self._journal.submit(write) for write in writes]
+        while self._cancelled:
+            write = self._cancelled.pop()
+            self._reports.append(self._journal.submit(write))
+            self.failures.add(write.name)  # Otherwise a retry of the job would repeat the step.
 
     async def patched(self, name: str) -> pb.StepRecord:
         """Records whether the job is passing this point for the first time."""
@@ -266,8 +276,8 @@ class Execution:
         self._unreached.discard(name)
         self.is_replaying = self.is_replaying and bool(record.name and self._unreached)
         self._review()
-        for confirmation in self._record_cancellations():
-            await self._confirmed(name, confirmation)
+        self._record_cancellations()
+        await self._await_reports(name)
         return record
 
     async def _load(self, name: str) -> None:
@@ -361,7 +371,8 @@ class Execution:
         if turns:
             self._timer = self.loop.call_soon(self._suspend_after, turns - 1)
             return
-        if self._record_cancellations():  # Their confirmation leads to another review.
+        if self._cancelled:
+            self._record_cancellations()  # Their confirmation leads to another review.
             return
         fewest = min(len(wait.open_steps) for waits in self._waits.values() for wait in waits)
         self.verdict = Suspend(list(self._waits), fewest, self._journal.records.cursor)
