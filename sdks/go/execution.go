@@ -29,6 +29,8 @@ const (
 	// How long a job must be idle before it suspends, depending on whether its handler calls steps from other goroutines.
 	sequentialIdleTime = time.Millisecond
 	parallelIdleTime   = 100 * time.Millisecond
+	// refreshIntervalMin is the shortest time between two reads for one deadline.
+	refreshIntervalMin = 25 * time.Millisecond
 )
 
 // scope tells steps and loggers where they were called. It is a value of the handler's context.
@@ -46,6 +48,8 @@ type execution struct {
 	endLease context.CancelCauseFunc
 	// writes merges the writes of parallel steps, so that the job has one update in flight.
 	writes batcher[[]*corvov1.StepWrite, *corvov1.StepUpdateResult]
+	// reporting is held while failures are reported, so that parallel steps do not each report all of them.
+	reporting sync.Mutex
 	// drained is closed when the execution has halted and no step is busy.
 	drained chan struct{}
 
@@ -63,6 +67,7 @@ type execution struct {
 	idleTime     time.Duration
 	idleSince    time.Time
 	isParallel   bool
+	isReading    bool     // a read for the waiting calls is in flight
 	outcome      *outcome // is set when the execution halts
 	// lateness is how long the job would have had to wait for a step that was called after its suspension.
 	lateness time.Duration
@@ -147,7 +152,7 @@ func (d *Delivery) setExecution(e *execution) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.execution = e
-	d.result, d.artifacts = "", nil // the handler starts from the top
+	d.result, d.artifacts, d.refusals = "", nil, 0 // the handler starts from the top
 }
 
 // currentExecution returns nil if the job has no steps so far.
@@ -185,6 +190,9 @@ func executionOf(ctx context.Context, name string) (*execution, error) {
 	}
 	e, lostBy := d.execution, d.lostBy
 	d.mu.Unlock()
+	if (hasReturned || e.haltedWith() != nil) && d.countRefusal() > stepsMax {
+		stopEndlessLoop()
+	}
 	if hasReturned {
 		return nil, stepProblem(InvalidArgument, name, "was called after its handler had returned; wait for your goroutines")
 	}
@@ -199,6 +207,21 @@ func executionOf(ctx context.Context, name string) (*execution, error) {
 		e.isParallel = true
 	}
 	return e, nil
+}
+
+func (d *Delivery) countRefusal() int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.refusals++
+	return d.refusals
+}
+
+// stopEndlessLoop unwinds a goroutine that has ignored more errors than a job can have steps. Its deferred calls run.
+func stopEndlessLoop() {
+	if stepCaller() == callerGoroutine {
+		runtime.Goexit()
+	}
+	panic(errHaltIgnored) // the worker recovers it, and reports the outcome of the halt
 }
 
 type callerKind int
@@ -328,6 +351,8 @@ func (e *execution) await(ctx context.Context, names ...string) ([]*corvov1.Step
 		}
 		select {
 		case <-finished:
+		case <-e.afterDeadline(names[i]):
+			e.refreshIfBusy()
 		case <-e.drained:
 			return nil, e.haltedWith()
 		case <-ctx.Done():
@@ -351,6 +376,17 @@ func (e *execution) watch(name string) (*corvov1.StepRecord, <-chan struct{}) {
 		e.finishes[name] = make(chan struct{})
 	}
 	return nil, e.finishes[name]
+}
+
+// afterDeadline fires at the deadline of an open wait, in case another step keeps the job on this worker until then. If the
+// wait is still open after that, the server's clock is behind, and each further call doubles the time since the deadline.
+func (e *execution) afterDeadline(name string) <-chan time.Time {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.outcome != nil || e.records.byName[name].GetDeadline() == nil {
+		return nil
+	}
+	return time.After(max(time.Until(e.records.byName[name].Deadline.AsTime()).Abs(), refreshIntervalMin))
 }
 
 // interrupted returns the error of a wait whose context is done. The handler may continue if it cancelled the wait itself.

@@ -74,10 +74,29 @@ func (e *execution) load() (err *Error) {
 func (e *execution) refresh(cursor string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.outcome == nil && len(e.waiters) > 0 && cursor != "" && cursor != e.records.cursor {
-		e.busy++
+	if len(e.waiters) > 0 && cursor != "" && cursor != e.records.cursor {
+		e.startReading()
+	}
+}
+
+// refreshIfBusy reads the latest records unless the job is about to suspend anyway.
+func (e *execution) refreshIfBusy() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.busy > 0 {
+		e.startReading()
+	}
+}
+
+// startReading reads the records that have changed, in the background. The caller holds e.mu.
+func (e *execution) startReading() {
+	if e.outcome == nil && !e.isReading {
+		e.busy, e.isReading = e.busy+1, true
 		go func() {
 			_, _ = e.writes.do(e.lease, nil, 0) // after an error, the suspension finds the changes
+			e.mu.Lock()
+			e.isReading = false
+			e.mu.Unlock()
 			e.leave(nil)
 		}()
 	}
@@ -106,6 +125,8 @@ func (e *execution) write(name string, writes ...*corvov1.StepWrite) (result *co
 
 // reportFailures tells the server which failures the handler has received. A new step must not start before that is stored.
 func (e *execution) reportFailures(name string) *outcome {
+	e.reporting.Lock()
+	defer e.reporting.Unlock()
 	var writes []*corvov1.StepWrite
 	e.mu.Lock()
 	e.failures = slices.DeleteFunc(e.failures, func(failed string) bool { return e.records.byName[failed].GetHandledVersion() > 0 })

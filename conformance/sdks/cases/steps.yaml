@@ -524,6 +524,58 @@
     - { finished: { id: $job.id }, gives: { state: completed, attempt: 2, result: [[[1], [2]]] } }
     - *bRan
 
+- name: "after {cause}, finally runs and a catch-all can neither refund nor complete the job"
+  each:
+    - { cause: a suspension, ship: { waitFor: go }, state: scheduled }
+    - { cause: a failure that will be retried, ship: { step: ship, program: [{ throw: busy }] }, state: retrying }
+    - { cause: a snooze, ship: { step: ship, program: [{ snooze: { delayMs: 60000 } }] }, state: scheduled }
+    - { cause: a misuse, ship: { step: charge }, state: dead }
+    - { cause: a suspension of two branches, ship: { parallel: [[{ waitFor: a }], [{ waitFor: b }]] }, state: scheduled }
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q, program: [{ catchAll: [{ step: charge }, $ship], catch: [{ step: refund }] }] }] }
+    - { enqueue: { queue: =q, payload: 1 }, as: job }
+    - event: { event: finally }
+    - { job: { id: $job.id }, gives: { state: $state }, eventually: true }
+    - &noRefund { taken: { event: ran, step: refund }, gives: { count: 0 } }
+
+- name: after a cancellation, finally runs and a catch-all can neither refund nor complete the job
+  steps:
+    - work:
+        worker: =w
+        handlers: [{ queue: =q, program: &careless [{ catchAll: [{ step: ship, program: [{ wait: ship }] }], catch: [{ step: refund }] }] }]
+    - *enqueue
+    - &shipping { event: { event: waiting, label: ship }, as: ship }
+    - cancel: { id: $job.id }
+    - event: { event: cancelled }
+    - &aborted { finish: { run: $ship.run, outcome: { throw: aborted } } }
+    - event: { event: finally }
+    - { finished: { id: $job.id }, gives: { state: cancelled } }
+    - *noRefund
+
+- name: after a timeout, finally runs and a catch-all can neither refund nor complete the job
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q, handlerTimeoutMs: 1000, program: *careless }] }
+    - { enqueue: { queue: =q, payload: 1 }, as: job }
+    - *shipping
+    - event: { event: cancelled }
+    - *aborted
+    - event: { event: finally }
+    - { job: { id: $job.id }, gives: { state: retrying }, eventually: true }
+    - *noRefund
+
+- name: after the shutdown timeout, finally runs and a catch-all can neither refund nor complete the job
+  steps:
+    - work: { worker: =w, options: { shutdownTimeoutMs: 1 }, handlers: [{ queue: =q, program: *careless }] }
+    - *enqueue
+    - *shipping
+    - stop: { worker: =w }
+    - event: { event: cancelled }
+    - *aborted
+    - event: { event: finally }
+    - event: { event: stopped, worker: =w }
+    - { job: { id: $job.id }, gives: { state: pending, attempt: 0 } }
+    - *noRefund
+
 - name: "{reason} makes the job dead at once, and names the step"
   each:
     - { reason: NESTED_STEP, program: [{ step: outer, program: [{ sleep: culprit, ms: 1 }] }] }
@@ -535,6 +587,75 @@
     - *enqueue
     - finished: { id: $job.id }
       gives: { state: dead, attempt: 1, errors: [{ error: "/^(?=.*${reason})(?=.*culprit)/" }] }
+
+- name: "a step that returns {what} makes the job dead, is named in the error and keeps its cost"
+  each:
+    - { what: NaN, result: { edge: nan }, reason: INVALID_JSON }
+    - { what: infinity, result: { edge: infinity }, reason: INVALID_JSON }
+    - { what: a value whose content JSON cannot see, result: { edge: opaque }, reason: INVALID_JSON }
+    - { what: a map whose keys are not text, result: { edge: odd keys }, reason: INVALID_JSON }
+    - { what: a function, result: { edge: function }, reason: INVALID_JSON }
+    - { what: too much, result: { return: "$long:300000" }, reason: TOO_LARGE }
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q, program: [{ step: culprit, program: [{ usage: { costUsd: 0.25 } }, $result] }] }] }
+    - *enqueue
+    - finished: { id: $job.id }
+      gives: { state: dead, attempt: 1, costUsd: 0.25, errors: [{ error: "/^(?=.*${reason})(?=.*culprit)/" }] }
+
+- name: "a job does not complete with a result that JSON would lose: {edge}"
+  each: [{ edge: nan }, { edge: opaque }, { edge: odd keys }]
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q, program: [{ edge: $edge }] }] }
+    - { enqueue: { queue: =q, payload: 1, options: { maxAttempts: 1 } }, as: job }
+    - { finished: { id: $job.id }, gives: { state: dead, errors: [{ error: /result/ }] } }
+
+- name: a new result that does not fit its type is an ordinary failure, and is not stored
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - queue: =q
+            program:
+              - { step: a, returns: integer, program: [{ usage: { costUsd: 0.25 } }, { wait: a }] }
+              - { try: [{ step: b, returns: integer, program: [{ return: text }] }], catch: [] }
+    - *enqueue
+    - outcomes: [{ label: a, outcomes: [{ return: text }, { return: 7 }] }]
+    - finished: { id: $job.id }
+      gives: { state: completed, costUsd: 0.5, result: [7, { failed: b }], errors: [{ error: '/"a"/' }, { error: '/"b"/' }, { error: '/"b"/' }] }
+
+- name: "{what} does not wait"
+  each:
+    - { what: a negative sleep, wait: { sleep: pause, ms: -5 } }
+    - { what: a negative timeout, wait: { waitFor: pause, timeoutMs: -5 } }
+    - { what: a sleep until a past time, wait: { sleep: pause, until: "1960-01-01T00:00:00Z" } }
+    - { what: a sleep until a past time that a step has returned, wait: { sleepUntilStored: pause, time: "2001-01-01T00:00:00Z" } }
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q, program: [$wait] }] }
+    - *enqueue
+    - { finished: { id: $job.id }, gives: { state: completed, attempt: 1 } }
+
+- name: a timeout is distinct from a signal whose value is null
+  steps:
+    - *enqueue
+    - signalJob: { id: $job.id, name: message, value: null }
+    - work: { worker: =w, handlers: [{ queue: =q, program: [{ $times: 2, waitFor: "w${i}", signal: message, timeoutMs: 0, orElse: late }] }] }
+    - { finished: { id: $job.id }, gives: { state: completed, result: [null, late] } }
+
+- name: a worker that stops finishes the running step, starts no other, and releases the job
+  steps:
+    - work: { worker: =old, handlers: [{ queue: =q, program: &twoSteps [{ step: ship, program: [{ wait: ship }] }, { step: b }] }] }
+    - { enqueue: { queue: =q, payload: 1, options: { maxAttempts: 1 } }, as: job }
+    - *shipping
+    - stop: { worker: =old }
+    - { job: { id: $job.id }, gives: { state: active } }
+    - finish: { run: $ship.run, outcome: { return: 1 } }
+    - event: { event: stopped, worker: =old }
+    - { job: { id: $job.id }, gives: { state: pending, attempt: 0 } }
+    - { taken: { event: ran }, gives: { count: 1 } }
+    - work: { worker: =w, handlers: [{ queue: =q, program: *twoSteps }] }
+    - { finished: { id: $job.id }, gives: { state: completed, attempt: 1, result: [1, null] } }
+    - *bRan
+    - *nothingElseRan
 
 - name: any job can continue, without its steps but with its unread signals
   steps:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
+from contextlib import suppress
 from typing import Any
 
 import handlers
@@ -180,3 +181,59 @@ async def test_a_branch_gets_its_signal_while_another_step_is_running(client: co
 
     async with corvo.Worker(client, [handler]):
         await client.call(handler, None, timeout=60)
+
+
+async def test_a_job_is_suspended_although_its_handler_catches_everything(client: corvo.Client, queue: str) -> None:
+    suspended = asyncio.Event()
+
+    @corvo.job(queue)
+    async def handler(_: None, job: corvo.Job) -> None:
+        while not suspended.is_set():
+            with suppress(BaseException):
+                await job.wait_for("paid")
+            await asyncio.sleep(0.01)
+
+    def on_event(event: corvo.WorkerEvent) -> None:
+        if event.type == "suspended":
+            suspended.set()
+
+    async with corvo.Worker(client, [handler], stuck_grace=0.01, on_event=on_event):
+        added = await client.enqueue(handler, None)
+        try:
+            await asyncio.wait_for(suspended.wait(), 10)
+        finally:
+            suspended.set()
+    assert (await client.job(added.id)).state == "scheduled"
+
+
+async def test_a_stopping_worker_releases_a_job_whose_steps_run_in_a_process(client: corvo.Client) -> None:
+    events: list[str] = []
+    definition = handlers.endless_steps_in_process
+    async with corvo.Worker(client, [definition], shutdown_timeout=10, on_event=lambda one: events.append(one.type)):
+        added = await client.enqueue(definition, None)
+        async for _ in client.output(added.id):
+            break
+    assert events == ["started", "released"]
+
+
+async def test_parallel_steps_report_each_handled_failure_once(
+    client: corvo.Client, queue: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    unary, handled = client._connection.wire.unary, []
+
+    def watched(path: str, request: Any, *rest: Any) -> Any:
+        if isinstance(request, step_pb2.WriteStepsRequest):
+            handled.extend(step.name for step in request.updates[0].steps if step.handled)
+        return unary(path, request, *rest)
+
+    @corvo.job(queue)
+    async def handler(_: None, job: corvo.Job) -> None:
+        with suppress(TimeoutError):  # A retry must not start a cancelled function either.
+            await asyncio.wait_for(job.step("slow", asyncio.Event().wait), 0.01)
+        await asyncio.gather(*(job.step(name, lambda: corvo.Discard()) for name in "abc"), return_exceptions=True)
+        await asyncio.gather(*(job.step(f"undo-{name}", lambda: 1) for name in "abc"))
+
+    monkeypatch.setattr(client._connection.wire, "unary", watched)
+    async with corvo.Worker(client, [handler]):
+        await client.call(handler, None, timeout=60)
+    assert sorted(handled) == ["a", "b", "c", "slow"]

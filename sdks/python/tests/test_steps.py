@@ -9,7 +9,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import pytest
@@ -69,7 +69,7 @@ async def test_a_def_handler_gets_signals_answers_and_children_by_name() -> None
         assert job.approval("review", "Ship?") and not job.approval("audit", "Really?", timeout=5)
         with pytest.raises(corvo.StepFailed, match='"parts/1" failed: out of stock'):
             job.call_all("parts", "part", [0, 1])
-        return [job.wait_for(f"vote/{n}", str, signal="vote", timeout=5) for n in range(3)]
+        return [job.wait_for(f"vote/{n}", str, signal="vote", timeout=5, default=None) for n in range(3)]
 
     children = {"fast": Receipt(2), "slow": Receipt(1), "parts/0": 0, "parts/1": OSError("out of stock")}
     worked = await run(handler, children=children, answers={"review": True}, signals={"vote": ["x", "y"]})
@@ -135,6 +135,8 @@ async def test_a_suspension_cannot_be_swallowed() -> None:
         for call in (lambda: job.wait_for("paid"), lambda: job.step("ship", lambda: ran.append(1)), job.commit):
             with suppress(BaseException):
                 await call()
+        with suppress(BaseException):
+            ran.append(await job.commit(add=[corvo.add("refund", 1)], keep=True))
         return "shipped"
 
     def blocking(_: None, job: corvo.SyncJob) -> str:
@@ -197,6 +199,87 @@ async def test_an_answer_applies_only_to_the_recorded_question(questions: tuple[
     worked = await run(handler, answers={"a": True})
     assert worked.outcome == "fail"
     assert 'STEP_CHANGED: step "a"' in str(worked.error)
+
+
+async def test_a_function_that_a_task_group_has_cancelled_never_starts_again() -> None:
+    ran = []
+
+    async def hotel() -> None:
+        ran.append("hotel")
+        await asyncio.Event().wait()
+
+    async def handler(_: None, job: corvo.Job) -> None:
+        try:
+            await grouped(job.step("hotel", hotel), job.step("flight", broken))
+        except* corvo.StepFailed:
+            await job.step("undo", lambda: ran.append("undo"))
+        await job.sleep("a", 1)
+        await job.sleep("b", 1)
+
+    worked = await run(handler, max_attempts=1)
+    assert (worked.outcome, ran) == ("complete", ["hotel", "undo"])
+
+
+async def test_a_function_that_has_timed_out_never_starts_again() -> None:
+    ran = []
+
+    async def slow() -> None:
+        ran.append("slow")
+        await asyncio.Event().wait()
+
+    async def handler(_: None, job: corvo.Job) -> str:
+        try:
+            return str(await asyncio.wait_for(job.step("slow", slow), 0.02))
+        except TimeoutError:
+            await job.sleep("replay", 1)
+            return "fallback"
+
+    assert ((await run(handler)).result, ran) == ("fallback", ["slow"])
+
+
+async def test_a_cancelled_step_fails_by_name_if_a_replay_does_not_cancel_it() -> None:
+    limits = iter([0.02, None])
+
+    async def handler(_: None, job: corvo.Job) -> None:
+        with suppress(TimeoutError):
+            await asyncio.wait_for(job.step("slow", asyncio.Event().wait), next(limits))
+        await job.sleep("replay", 1)
+
+    assert 'step "slow" failed: the handler cancelled it' in str((await run(handler)).error)
+
+
+async def test_a_function_that_is_cancelled_by_a_failing_attempt_runs_again() -> None:
+    async def outside_of_steps() -> None:
+        await asyncio.sleep(0)
+        broken()
+
+    async def handler(_: None, job: corvo.Job) -> None:
+        await grouped(job.step("hotel", asyncio.Event().wait), outside_of_steps())
+
+    worked = await run(handler)
+    assert (worked.outcome, worked.steps) == ("fail", {})
+
+
+async def test_times_come_back_as_times() -> None:
+    now = datetime.now(UTC)
+
+    def declared() -> datetime:
+        return now
+
+    async def handler(_: None, job: corvo.Job) -> bool:
+        values = [await job.step("a", lambda: {"at": now, "day": now.date()}), await job.step("b", declared)]
+        await job.sleep_until("replay", values[1] + timedelta(days=1))
+        return values == [{"at": now, "day": now.date()}, now]
+
+    assert (await run(handler)).result is True
+
+
+async def test_a_wait_without_a_default_raises_after_its_timeout() -> None:
+    async def handler(_: None, job: corvo.Job) -> None:
+        with pytest.raises(TimeoutError, match='step "paid"'):
+            await job.wait_for("paid", timeout=5)
+
+    assert (await run(handler)).outcome == "complete"
 
 
 @pytest.mark.parametrize(("reported", "charged"), [(0.5, 0.5), (0, 0), (None, 2)])

@@ -1,9 +1,10 @@
 // How a worker's steps behave when the server rejects, loses or delays their requests, and when the worker is stopped.
 import { once } from "node:events";
+import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import { StepKind, type StepService, StepState, type StepUpdate } from "@corvo/gen/corvo/v1/step_pb.js";
 import { expect, test, vi } from "vitest";
-import type { JobContext, WorkerOptions } from "./index.js";
+import { Interrupted, type JobContext, outcome, type WorkerOptions } from "./index.js";
 import { during, gate } from "./testing/events.js";
 import { leased, make, serving } from "./testing/fake-worker.js";
 
@@ -76,14 +77,24 @@ test("an update is resent unchanged after an outage and while memory is full", a
 });
 
 test("a lost lease frees the slot, and the handler cannot mistake it for a failed step", async () => {
-  const compensate = vi.fn();
-  const { events, until } = start((job) => job.step("a", () => 1).catch(compensate), {
+  const caught = vi.fn();
+  const { events, until } = start((job) => job.step("a", () => 1).catch(caught), {
     ...{ jobs: [leased(1), leased(2)], concurrency: 1, prefetch: 1 },
     respond: (update) => (update.jobId === "job_1" ? { error: { reason: "STALE_FENCE" } } : stored(update)),
   });
   await until("acked");
   expect(events.aboutJobs).toEqual(["started", "lease_lost", "started", "acked"]);
-  expect(compensate).not.toHaveBeenCalled();
+  expect(caught.mock.calls).toEqual([[expect.any(Interrupted)]]);
+});
+
+test("finally runs after the grace period if a step's function ignores the time limit", async () => {
+  const released = gate();
+  const { until } = start((job) => job.step("a", () => new Promise(() => {})).finally(() => released.open()), {
+    jobs: [leased(1, { timeLimitMs: 5n })],
+    stuckGraceMs: 0,
+  });
+  await until("stuck");
+  await released.promise;
 });
 
 test("a suspension needs the fewest steps that free a branch, and its rejected retry is no error", async () => {
@@ -147,13 +158,49 @@ test.each([
 test("a step that finishes during a shutdown is recorded, and the job is released before the next step", async () => {
   const { events, requests, until } = start(
     async ({ step, signal }) => {
-      await step("a", () => once(signal, "abort"));
+      await step("a", () => once(signal, "abort").then(() => 1));
       await step("b", () => 1);
     },
     { shutdownTimeoutMs: 0 },
   );
   await until("started");
   expect([events.aboutJobs, requests]).toMatchObject([["started", "released"], [[{ steps: [{ name: "a" }] }]]]);
+});
+
+test("a sleep beside a running step continues at its deadline, without a heartbeat", async () => {
+  const slept = gate();
+  const open = { name: "nap", kind: StepKind.WAIT, state: StepState.OPEN, deadline: timestampFromMs(Date.now() + 50) };
+  await start(
+    (job) => Promise.all([job.sleep("nap", 50).then(() => slept.open()), job.step("a", () => slept.promise)]),
+    {
+      leaseSeconds: 86_400,
+      jobs: [leased(1, { leaseDuration: 86_400 })],
+      respond(update) {
+        if (update.steps.length === 0) return { state: "active", steps: [finished("nap", StepKind.WAIT)] };
+        return update.steps[0].wait ? { state: "active", steps: [open] } : stored(update);
+      },
+    },
+  ).until("acked");
+});
+
+test("parallel steps report each handled failure once", async () => {
+  const each = (job: JobContext, prefix: string, run: () => unknown) =>
+    Promise.allSettled([1, 2, 3].map((n) => job.step(prefix + n, run)));
+  const { requests, until } = start(
+    (job) => each(job, "book", () => outcome.discard()).then(() => void each(job, "undo", () => 1)),
+    {
+      respond: ({ steps }) => ({
+        state: "active",
+        steps: steps.map(({ name, run, handled }) =>
+          run?.error || handled
+            ? { name, kind: StepKind.RUN, state: StepState.FAILED, handledVersion: Number(handled) }
+            : finished(name),
+        ),
+      }),
+    },
+  );
+  await until("acked");
+  expect(requests.flat().flatMap(({ steps }) => steps.filter(({ handled }) => handled))).toHaveLength(3);
 });
 
 test("a failure is reported as handled only after the handler has awaited it, and before the next step runs", async () => {

@@ -1,8 +1,18 @@
 // The step calls and the output of a handler, run by `work` without a server.
-import { setTimeout } from "node:timers/promises";
+import { setImmediate, setTimeout } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "../type-tests/zod.js";
-import { captureConsole, defineJob, type JobContext, jobLogStream, outcome, StepFailed, Worker } from "./index.js";
+import {
+  captureConsole,
+  defineJob,
+  Interrupted,
+  type JobContext,
+  jobLogStream,
+  outcome,
+  type StandardSchema,
+  StepFailed,
+  Worker,
+} from "./index.js";
 import { RecordCache, Records } from "./step-records.js";
 import { gate } from "./testing/events.js";
 import { recorder, work } from "./without-server.js";
@@ -54,7 +64,7 @@ test("a workflow is suspended and replayed, and runs each step and writes each l
       { level: "warn", data: { count: "2" } },
     ],
   });
-  expect(seen).toEqual(["start", "job_0/1/draft", "start", "start", "start", "finally"]);
+  expect(seen).toEqual(["start", "job_0/1/draft", "finally", ...Array(3).fill(["start", "finally"]).flat()]);
 });
 
 test("a result passes through JSON the first time too, and a schema restores or rejects it", async () => {
@@ -63,7 +73,13 @@ test("a result passes through JSON the first time too, and a schema restores or 
     expect(await job.step("parsed", () => new Date(0), { schema: z.coerce.date() })).toEqual(new Date(0));
     await job.step("total", () => 5, { schema: z.string() });
   });
-  expect([outcome, String(error)]).toEqual(["fail", expect.stringContaining('STEP_CHANGED in step "total"')]);
+  expect([outcome, String(error)]).toEqual(["fail", expect.stringContaining('Step "total" returned a value')]);
+  const schemas = [z.string(), z.coerce.date()];
+  const changed = await run(async (job) => {
+    await job.step("total", () => "many", { schema: schemas.shift() as StandardSchema });
+    await job.sleep("replay", 1);
+  });
+  expect(String(changed.error)).toContain('STEP_CHANGED in step "total"');
 });
 
 test("an answer applies only to the recorded question, which may contain a lone surrogate", async () => {
@@ -129,6 +145,7 @@ test.each<[string, Program, object]>([
     async (job) => job.first("race", { children: [await job.start("a", "other", 1)], timeoutMs: 5 }),
     { result: { kind: "timeout" } },
   ],
+  ["a list without results is stored", (job) => job.step("a", () => Promise.all([undefined])), { result: [null] }],
   ["an empty list of children needs no wait", (job) => job.callAll("part", "other", []), { result: [] }],
 ])("%s", async (_, program, expected) => {
   expect(await run(program)).toMatchObject(expected);
@@ -139,7 +156,9 @@ test.each<[string, Program]>([
   ["NESTED_STEP", (job) => job.step("outer", () => setTimeout(1).then(() => job.sleep("x", 1)))],
   ["TOO_LARGE", (job) => Promise.all([job.step("a", () => 1), job.step("x", () => "x".repeat(270_000))])],
   ["TOO_LARGE", (job) => job.callAll("x", "other", Array(10_001).fill(1))],
-  ["INVALID_VALUE", (job) => job.step("x", () => 1n)],
+  ["INVALID_JSON", (job) => job.step("x", () => 1n)],
+  ["INVALID_JSON", (job) => job.step("x", () => new Response("ok"))],
+  ["INVALID_VALUE", (job) => job.sleepUntil("x", "2030-01-01T09:00")],
   ["INVALID_VALUE", (job) => job.sleep("x", Number.NaN)],
   ["INVALID_VALUE", (job) => job.waitFor("x", { timeout: 1 } as object)],
   ["INVALID_VALUE", (job) => job.call("x", "other", 1, { agent: { maxIterations: 0.5 } })],
@@ -156,9 +175,65 @@ test("a suspension aborts the signal and returns to middleware, and a late branc
   const worker = workerFor((job) => Promise.all([job.waitFor("go"), slow.promise.then(() => job.step("late", late))]));
   worker.use(async (job, next) => after(await next(), job.signal.reason.reason));
   expect(await work(worker, "q", {})).toMatchObject({ outcome: "suspend" });
+  await setImmediate();
   slow.open();
   expect(await warned.promise).toContain('step "late"');
   expect([late.mock.calls, after.mock.calls]).toEqual([[], [[undefined, "SUSPENDED"]]]);
+});
+
+test.each(["all", "allSettled", "race", "any"] as const)(
+  "Promise.%s settles at a suspension, which waits for the handler's cleanup",
+  async (combinator) => {
+    const seen: unknown[] = [];
+    const { outcome } = await run(async (job) => {
+      try {
+        await (Promise[combinator] as typeof Promise.all)([job.waitFor("a"), job.waitFor("b")]);
+      } finally {
+        seen.push(await job.step("refund", () => "refunded").catch((error) => error instanceof Interrupted));
+        seen.push(await job.commit({}).catch((error) => error.reason));
+        seen.push(await setTimeout(5, "released"));
+      }
+    });
+    expect([outcome, seen]).toEqual(["suspend", [true, "SUSPENDED", "released"]]);
+  },
+);
+
+test("branches that nobody awaits are unwound without an unhandled rejection", async () => {
+  const [unhandled, released] = [vi.fn(), vi.fn()];
+  process.on("unhandledRejection", unhandled);
+  onTestFinished(() => void process.off("unhandledRejection", unhandled));
+  const branch = (job: JobContext, name: string) => job.waitFor(name).finally(released);
+  await run(async (job) => {
+    const [a, b] = [branch(job, "a"), branch(job, "b")];
+    void Promise.any([branch(job, "c")]);
+    await a;
+    await b;
+  });
+  expect(await run((job) => void branch(job, "left behind"))).toMatchObject({ outcome: "complete" });
+  await setTimeout(1);
+  expect([released.mock.calls.length, unhandled.mock.calls]).toEqual([4, []]);
+  // Other errors still reach the listeners. The test runner's own listener would fail the run.
+  const listeners = process.listeners("unhandledRejection").filter((one) => one !== unhandled);
+  for (const listener of listeners) process.off("unhandledRejection", listener);
+  void broken();
+  await setTimeout(1);
+  for (const listener of listeners) process.on("unhandledRejection", listener);
+  expect(unhandled).toHaveBeenCalledOnce();
+});
+
+test.each<[string, Program]>([
+  [
+    "keeps calling steps",
+    async (job) => {
+      for (;;) await job.waitFor("go").catch(() => {});
+    },
+  ],
+  ["still running", (job) => new Promise((resolve) => job.waitFor("go").then(resolve))],
+])("a job is suspended although its handler never returns: %s", async (warning, program) => {
+  const spy = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => spy.mockRestore());
+  expect(await run(program)).toMatchObject({ outcome: "suspend" });
+  expect(spy.mock.calls).toEqual([[expect.stringContaining(warning), "CorvoWarning"]]);
 });
 
 test("long text is split between characters, and values that do not fit become warnings", async () => {

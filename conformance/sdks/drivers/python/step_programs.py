@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import math
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
@@ -17,6 +19,7 @@ Args = dict[str, Any]
 logger = logging.getLogger("program")
 logger.addHandler(corvo.LogHandler())
 _LEAVES = object()
+_EDGE_VALUES = {"nan": math.nan, "infinity": math.inf, "opaque": {1}, "odd keys": {1: 1}, "function": print}
 
 
 @dataclass
@@ -46,14 +49,18 @@ class Interpreter:
         given |= options(instruction.get("options"))
         match instruction:
             case {"step": name}:
-                reserve_usd = instruction.get("reserveUsd", 0)
-                return await job.step(name, lambda inner: self._function(program, inner), reserve_usd=reserve_usd)
+                usd, kind = instruction.get("reserveUsd", 0), int if "returns" in instruction else Any
+                return await job.step(name, lambda inner: self._function(program, inner), reserve_usd=usd, returns=kind)
+            case {"sleepUntilStored": name, "time": time}:
+                return await job.sleep_until(name, await job.step(f"{name}/time", lambda: datetime.fromisoformat(time)))
+            case {"edge": name}:
+                return _EDGE_VALUES[name]
             case {"sleep": name, "until": until}:
                 return await job.sleep_until(name, datetime.fromisoformat(until))
             case {"sleep": name, "ms": ms}:
                 return await job.sleep(name, ms / 1000)
             case {"waitFor": name}:
-                return await job.wait_for(name, **given)
+                return await job.wait_for(name, default=instruction.get("orElse"), **given)
             case {"approval": name, "question": question}:
                 return view(await job.approval(name, question, **given))
             case {"start": name, "queue": queue}:
@@ -75,6 +82,15 @@ class Interpreter:
                     return await self.run(attempted, step)
                 except corvo.StepFailed as failure:
                     return {"failed": failure.step, "value": await self.run(instruction.get("catch", []), step)}
+            case {"catchAll": attempted}:
+                try:
+                    return await self.run(attempted, step)
+                except BaseException:  # noqa: BLE001 - this is the mistake that the cases test
+                    with suppress(BaseException):
+                        return await self.run(instruction.get("catch", []), step)
+                    return None
+                finally:
+                    self.report({"event": "finally"})
             case {"write": text}:
                 return (step or job).write(text)
             case {"data": value}:

@@ -8,6 +8,8 @@ Everything here runs on the host's event loop, while step functions run on their
 from __future__ import annotations
 
 import asyncio
+import re
+import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NoReturn
@@ -18,7 +20,7 @@ from corvo.v1.worker_pb2 import FetchBatchJob, UsageReport
 from ..connection import fill
 from ..conversions import enum_word
 from ..errors import CorvoError, Interrupted, JobCancelledError, is_lease_lost
-from ..outcome import Continue, Discard, Done, Failed, Outcome, Retry, Snooze, Suspend
+from ..outcome import Continue, Discard, Done, Failed, Outcome, Release, Retry, Snooze, Suspend
 from .host import StepHost
 from .journal import Confirmation, Journal
 from .output import Output
@@ -31,7 +33,10 @@ _QUIET_TURNS = 16
 """How many turns of the event loop a result gets to travel through nested tasks and reach the next step."""
 _PARALLEL_GRACE_S = 0.05
 """How long a handler with several tasks or threads must make no step call before it is suspended."""
-_POLL_FIRST_S, _POLL_MAX_S = 0.1, 5.0
+_POLL_AT_DEADLINE_S, _POLL_FIRST_S, _POLL_MAX_S = 0.025, 0.1, 5.0
+_CANCELLED = re.compile(r"the handler cancelled it after (\d+\.\d+) s")
+"""The recorded error of a function that the handler has cancelled."""
+_CANCELLATION_MARGIN_S = 1.0
 
 
 def step_error(reason: str, name: str, problem: object) -> Outcome:
@@ -46,6 +51,7 @@ class _Wait:
 
     open_steps: set[str]
     is_over: asyncio.Event
+    timer: asyncio.TimerHandle | None = None
 
 
 class Execution:
@@ -62,7 +68,7 @@ class Execution:
     ) -> None:
         self._host, self._lease, self._cancel_handler = host, lease, cancel_handler
         self._job_id, self._fetched_cursor = job.job_id, job.steps_cursor
-        self.loop = host.loop
+        self._job, self.loop = job, host.loop
         self.output = Output(host, job.job_id, job.fence)
         self._journal = Journal(host, job, self.output, self._on_change)
         self.verdict: Outcome | None = None
@@ -76,9 +82,13 @@ class Execution:
         self._used: set[str] = set()
         self._unreached: set[str] = set()
         self.failures: set[str] = set()
-        """The failed steps whose errors the handler has received, until the server knows about that."""
+        """The failed steps whose errors the handler has received, until they are reported to the server."""
+        self._reports: list[Confirmation] = []
+        """The writes about failures that must be stored before another step starts."""
         self._running: dict[str, tuple[int, asyncio.Task[Any] | None]] = {}
         """For each running function, the version at which it started and its task."""
+        self._cancelled: list[pb.StepWrite] = []
+        """The failures of the functions that the handler has cancelled, until they are sent."""
         self._waits: dict[str, set[_Wait]] = {}
         self._timer: asyncio.Handle | None = None
         self._poll_delay = _POLL_FIRST_S
@@ -88,15 +98,31 @@ class Execution:
     async def begin_run(self, name: str, reserve_usd: float, task: asyncio.Task[Any] | None) -> pb.StepRecord | None:
         """Returns a finished record, or None if the caller must run the function and then report how that went."""
         record = await self._claim(name, pb.STEP_KIND_RUN)
+        if self._lease.is_stopping and not is_finished(record):  # The shutdown timeout could cut the function short.
+            await self.halt(Release())
         if not is_finished(record):
             await self._report_failures(name)
         if reserve_usd and not is_finished(record):
             record = await self._reserve(name, reserve_usd)
         if is_finished(record):
+            if task and (cancelled := _CANCELLED.fullmatch(record.error)):
+                await self._await_cancellation(name, task, float(cancelled[1]))
             return record
         self._running[name] = (self._journal.records.version, task)
         self._review()
         return None
+
+    async def _await_cancellation(self, name: str, task: asyncio.Task[Any], seconds: float) -> None:
+        """Stands in for a cancelled function for as long as it ran, so that a replay can cancel it in the same way."""
+        self._running[name] = (0, task)
+        self._review()
+        try:
+            await asyncio.sleep(seconds + _CANCELLATION_MARGIN_S)
+        finally:
+            del self._running[name]
+            self.failures.add(name)
+            self._review()
+        await self._check_active()
 
     def generation(self, name: str) -> int:
         """Returns how often a retry or a revision has repeated a step that had completed."""
@@ -104,11 +130,16 @@ class Execution:
 
     async def _report_failures(self, name: str) -> None:
         """Tells the server which failures the handler has received. A new step must not start before that is stored."""
-        received = sorted(self.failures)
-        new = [failed for failed in received if not self._journal.records.get(failed).handled_version]
-        for confirmation in [self._journal.submit(pb.StepWrite(name=failed, handled=True)) for failed in new]:
-            await self._confirmed(name, confirmation)
-        self.failures.difference_update(received)
+        while self.failures:
+            failed = self.failures.pop()
+            if not self._journal.records.get(failed).handled_version:
+                self._reports.append(self._journal.submit(pb.StepWrite(name=failed, handled=True)))
+        await self._await_reports(name)
+
+    async def _await_reports(self, name: str) -> None:
+        self._reports = [one for one in self._reports if not one.done() or one.result()]
+        for confirmation in self._reports[:]:  # Parallel steps share these, so a cancelled step must not cancel them.
+            await self._confirmed(name, asyncio.shield(confirmation))
 
     async def _reserve(self, name: str, usd: float) -> pb.StepRecord:
         write = pb.StepWrite(name=name, after_version=self._journal.records.version, reserve_usd=usd)
@@ -131,7 +162,11 @@ class Execution:
     async def complete_run(self, name: str, run: pb.StepOutcome) -> pb.StepRecord:
         """Records a function's outcome, and returns the record when it is on disk."""
         version, _ = self._running.pop(name)
-        await self._confirmed(name, self._journal.submit(pb.StepWrite(name=name, after_version=version, run=run)))
+        if error := await self._journal.submit(pb.StepWrite(name=name, after_version=version, run=run)):
+            if run.HasField("usage"):  # The result may be too large, but the function has spent this anyway.
+                self._journal.submit(pb.StepWrite(name=name, after_version=version, settle=run.usage))
+            await self._reject(name, error)
+        await self._check_active()
         return self._journal.records.get(name)
 
     async def fail_run(self, name: str, run: pb.StepOutcome, outcome: Outcome) -> pb.StepRecord:
@@ -139,6 +174,7 @@ class Execution:
         is_last = isinstance(outcome, (Failed, Retry)) and self._journal.attempts_left <= 0
         if (is_last or isinstance(outcome, Discard)) and not (self._lease.cancelled or self._is_aborted):
             return await self.complete_run(name, run)
+        self._record_cancellations()
         await self.abandon_run(name, run, outcome)
         return await self.halt(outcome)
 
@@ -153,6 +189,25 @@ class Execution:
             # function goes on, and its next reservation must not have to wait for this one.
             self._journal.submit(pb.StepWrite(name=name, after_version=version, settle=UsageReport(cost_usd=usd)))
         self._review()
+
+    async def cancel_run(self, name: str, run: pb.StepOutcome) -> None:
+        """Leaves a step whose function was cancelled, and remembers it if the handler itself has done that."""
+        version, task = self._running[name]
+        if task and task.cancelling() and not (self.verdict or self._is_aborted or self._lease.cancelled):
+            error = f"the handler cancelled it after {run.duration_ms / 1000:.3f} s"
+            failure = pb.StepOutcome(error=error, duration_ms=run.duration_ms)
+            self._cancelled.append(pb.StepWrite(name=name, after_version=version, run=failure))
+        await self.abandon_run(name, run)
+
+    def _record_cancellations(self) -> None:
+        """Fails the cancelled steps, because the handler has gone on without them and a replay must not start them.
+
+        It waits for the next step, as a `TaskGroup` also cancels functions for an error that will be retried.
+        """
+        while self._cancelled:
+            write = self._cancelled.pop()
+            self._reports.append(self._journal.submit(write))
+            self.failures.add(write.name)  # Otherwise a retry of the job would repeat the step.
 
     async def patched(self, name: str) -> pb.StepRecord:
         """Records whether the job is passing this point for the first time."""
@@ -185,6 +240,9 @@ class Execution:
                 self._waits.setdefault(name, set()).add(wait)
             self._poll_delay = _POLL_FIRST_S
             self._review()
+            if len(names) == 1 and (record := self._journal.records.get(names[0])).HasField("deadline"):
+                delay = record.deadline.ToMilliseconds() / 1000 - time.time()
+                wait.timer = self.loop.call_later(delay, self._poll_soon)
             try:
                 await wait.is_over.wait()
             finally:
@@ -193,6 +251,8 @@ class Execution:
         return [self._journal.records.get(name) for name in names]
 
     def _forget(self, wait: _Wait) -> None:
+        if wait.timer:
+            wait.timer.cancel()
         for name in wait.open_steps:
             self._waits[name].remove(wait)
             if not self._waits[name]:
@@ -216,6 +276,8 @@ class Execution:
         self._unreached.discard(name)
         self.is_replaying = self.is_replaying and bool(record.name and self._unreached)
         self._review()
+        self._record_cancellations()
+        await self._await_reports(name)
         return record
 
     async def _load(self, name: str) -> None:
@@ -300,9 +362,17 @@ class Execution:
         self._poll_delay = min(_POLL_MAX_S, self._poll_delay * 2)
         self._journal.submit(None)
 
+    def _poll_soon(self) -> None:
+        """Makes the polls frequent again, because a wait's deadline has come."""
+        self._poll_delay = _POLL_AT_DEADLINE_S
+        self._review()
+
     def _suspend_after(self, turns: int) -> None:
         if turns:
             self._timer = self.loop.call_soon(self._suspend_after, turns - 1)
+            return
+        if self._cancelled:
+            self._record_cancellations()  # Their confirmation leads to another review.
             return
         fewest = min(len(wait.open_steps) for waits in self._waits.values() for wait in waits)
         self.verdict = Suspend(list(self._waits), fewest, self._journal.records.cursor)
@@ -311,6 +381,8 @@ class Execution:
     def _interrupt(self) -> None:
         self._cancel_handler()
         self.interrupted.set()
+        if self.verdict and not self._is_finishing:
+            self._host.on_interrupt(self._job)
         for waits in self._waits.values():
             for wait in waits:
                 wait.is_over.set()
