@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { ArchiveDamaged } from "@corvo/storage";
 import { expect, it, vi } from "vitest";
 import { CallContinuer } from "./call-continuer.js";
+import type { Command } from "./commands.js";
 import { LookupSubmitter } from "./lookup-submitter.js";
 
 it("a damaged child does not stop a single server, and is tried again only after a pause", async () => {
@@ -26,4 +27,23 @@ it("a damaged child does not stop a single server, and is tried again only after
   expect(find).toHaveBeenCalledOnce();
   await nextTurn(timers[0]());
   expect(find).toHaveBeenCalledTimes(2);
+});
+
+it("children continue in their order, however long their records take to read", async () => {
+  const engine = {
+    hasCallsToContinue: true,
+    callsToContinue: () => ["first", "second"].map((jobId) => ({ jobId, parentId: "parent", step: jobId })),
+    dependencies: () => undefined,
+    needsArchive: () => 1,
+    valuesToAttach: () => [],
+  };
+  const find = vi.fn().mockImplementationOnce(() => nextTurn());
+  const added: string[] = [];
+  const add = ({ body }: Command) => added.push(/first|second/.exec(Buffer.from(body).toString())![0]);
+  const host = { add, notServing() {}, soon: (run: () => void) => run() };
+  const lookups = new LookupSubmitter(engine as never, { find } as never, host as never);
+
+  new CallContinuer(engine as never, host as never, () => true, lookups.submit.bind(lookups)).propose();
+  await vi.waitFor(() => expect(added).toHaveLength(2));
+  expect(added).toEqual(["first", "second"]);
 });

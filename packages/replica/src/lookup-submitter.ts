@@ -38,6 +38,8 @@ interface Host {
  */
 export class LookupSubmitter {
   private readonly lookups = new Semaphore(lookupsMax, (task) => this.host.soon(task));
+  /** Children are looked up one at a time, because they join their queues and sequences in the order of their commands. */
+  private readonly childLookups = new Semaphore(1, (task) => this.host.soon(task));
 
   constructor(
     private readonly engine: Engine,
@@ -111,7 +113,8 @@ export class LookupSubmitter {
 
   private addAfterLookup(command: Command, lookup: () => Promise<Command>, reply: Reply, retrying: Reply): void {
     const reasonToReject = (): Refusal | undefined => this.host.notServing() ?? accessLost(command);
-    void this.lookups.run(async () => {
+    const lookups = command.verb === Verb.CONTINUE_CALL ? this.childLookups : this.lookups;
+    void lookups.run(async () => {
       let complete = command;
       let refusal = reasonToReject();
       try {
