@@ -84,7 +84,8 @@ function checkStep(run: Run, step: Step): number {
   ensure((step.dueMs !== 0) === (isOpen && kind === StepKind.WAIT), `step ${serial} has the wrong timer`);
   if (step.isDormant) {
     const child = liveJobRow(s, step.childSeq);
-    ensure(isOpen && (child === -1 || !isVisible(s, child)), `step ${serial} is dormant without a reason`);
+    const isGone = child === -1 || !isVisible(s, child) || s.queueOfJob(child).namespace !== step.namespace;
+    ensure(isOpen && isGone, `step ${serial} is dormant without a reason`);
   } else if (isOpen && kind === StepKind.CALL) {
     const child = liveJobRow(s, step.childSeq);
     ensure(child !== -1 && s.jobs.hasFlag(child, usesSteps), `step ${serial} is waiting for a child that is gone`);
