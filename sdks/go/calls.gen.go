@@ -6008,7 +6008,8 @@ const (
 	HoldKindImported HoldKind = "imported"
 
 	// The job was retried or revised, and would repeat work under an earlier approval, or replace a child job
-	// although one of its descendants was held, rejected or moved.
+	// although one of its descendants was held, rejected or moved. A retry also gets this hold if it repeats a step
+	// and keeps the unfinished child of a later call.
 	HoldKindRepetition HoldKind = "repetition"
 )
 

@@ -21,6 +21,7 @@ import {
   EnqueueRequestTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { limits, type Refusal, refuse } from "@corvo/protocol";
+import { readDocument, updateFacts } from "../core/document.js";
 import { tagWorkOfStep } from "../core/limits.js";
 import { nanosOf, usdOf } from "../core/money.js";
 import { canAccess, findJob, fullQueueName, liveJobRow } from "../core/resolve.js";
@@ -28,7 +29,7 @@ import type { State } from "../core/state.js";
 import { decode, encode, encodeUtf8, noBytes, replaceField } from "../core/tables/bytes.js";
 import { type TagField, tagFields } from "../core/tags.js";
 import { ownNameFor, queuesOf, type Tenant, tenantName } from "../core/tenant.js";
-import { lineageOf, maxCostOf, setLineage } from "./ancestors.js";
+import { lineageOf, maxCostOf, setLineage, totalsOf } from "./ancestors.js";
 
 /** A job can add its own successor for ever, so each list of a lineage keeps only this many entries at each end. */
 const keptAtEachEnd = 16;
@@ -102,6 +103,7 @@ export class Inheritance {
   private readonly lineage: Lineage;
   private readonly encodedLineage: Uint8Array;
   private readonly namespace: number;
+  private readonly hasApproval: boolean;
   /** The bytes and tags that the steps of the children's chains have inherited so far. */
   private chainBytes = 0;
   private chainTags = 0;
@@ -120,6 +122,8 @@ export class Inheritance {
     const { name, namespace } = s.queueOfJob(row);
     const { ancestors, queues, tags } = lineageOf(s, row);
     this.namespace = namespace;
+    const { coveredByApproval, approvals } = readDocument(s, row);
+    this.hasApproval = coveredByApproval + approvals > 0 || totalsOf(s, row)?.hasApproval === true;
     this.lineage = create(LineageSchema, {
       ancestors: bounded([...ancestors, s.jobs.seq(row)]),
       queues: bounded([...queues, name]),
@@ -194,10 +198,11 @@ export class Inheritance {
     );
   }
 
-  /** Gives a child that has just been added its lineage. */
+  /** Gives a child that has just been added its lineage, and notes whether an approval covers its work. */
   adopt(child: number): void {
     const { s, lineage } = this;
     if (s.queueOfJob(child).namespace !== this.namespace) return;
+    if (this.hasApproval) updateFacts(s, child, { coveredByApproval: 1 });
     // All jobs of a chain share one lineage, so it needs the tags that any of them replaces.
     const r = s.readRequest(child, request);
     const jobs = [

@@ -93,20 +93,25 @@ export function repetitionHold(
   state: State,
   job: Job,
   before: Pick<Job, "state" | "steps">,
+  { changesCourse = false, hasOutdatedChild = false } = {},
 ): Omit<Hold, "id"> | undefined {
   const removed = before.steps.filter((step) => !job.steps.includes(step));
   const { hasApproval, hasIntervention } = state.totals.get(job) ?? {};
-  if (hasIntervention && (job.hasUnrecordedChildren || removed.some(isCall))) return replacesChild;
+  const startsChild = job.hasUnrecordedChildren || removed.some(isCall);
+  if (hasIntervention && startsChild) return replacesChild;
   const isApproved =
     (job.savedCheckpoint && (job.wasApproved || hasApproval)) ||
     job.steps.some((step) => step.approved || (isCall(step) && hasApproval)) ||
     payersOf(state, job).some((one) => one.job !== job && (one.wasApproved || one.totals!.hasApproval));
-  const repeats = before.state === "completed" || removed.some((step) => isCall(step) || step.state === "completed");
+  const repeats = startsChild || before.state === "completed" || removed.some((step) => step.state === "completed");
   const reason = "the job may repeat work without asking for approval again";
-  if (isApproved && repeats) return { kind: "repetition", reason };
-  const hasNewKeys = removed.some((step) => isCall(step) || (step.kind === "run" && step.state === "completed"));
-  if (!job.isCoveredByApproval || !hasNewKeys) return undefined;
-  return { kind: "repetition", reason: "the job would repeat approved work with new keys" };
+  if ((isApproved && repeats) || (changesCourse && (isApproved || job.isCoveredByApproval)))
+    return { kind: "repetition", reason };
+  const hasNewKeys = startsChild || removed.some((step) => step.kind === "run" && step.state === "completed");
+  if (job.isCoveredByApproval && hasNewKeys)
+    return { kind: "repetition", reason: "the job would repeat approved work with new keys" };
+  if (!hasOutdatedChild) return undefined;
+  return { kind: "repetition", reason: "a child job would continue with input from a step that runs again" };
 }
 
 const refused = (reason: string, message?: string): Outcome => ({

@@ -51,7 +51,9 @@ export function addChild(state: State, parent: Job, child: NewJob, isCall = fals
   const added = addJob(state, withInheritance(parent, child));
   if (!isChildOf(parent, child) || (added.status !== "pending" && added.status !== "scheduled")) return added;
   parent.hasUnrecordedChildren ||= !isCall;
-  setLineage(state, state.jobs.get(added.jobId)!, {
+  const job = state.jobs.get(added.jobId)!;
+  job.isCoveredByApproval = parent.isCoveredByApproval || parent.wasApproved || state.totals.get(parent)?.hasApproval;
+  setLineage(state, job, {
     ancestors: [...(parent.lineage?.ancestors ?? []), parent],
     queues: [...(parent.lineage?.queues ?? []), parent.queue],
     tags: [...(parent.lineage?.tags ?? []), ...tagTargets(parent)],

@@ -90,8 +90,8 @@ export function retryFinishedJob(state: State, job: Job, command: CommandOf<Plai
   joinLimits(state, job);
   joinFamily(state, job);
   const before = { state: job.state, steps: job.steps };
-  rewindSteps(state, job, command);
-  const repetition = repetitionHold(state, job, before);
+  const risks = rewindSteps(state, job, command);
+  const repetition = repetitionHold(state, job, before, risks);
   if (repetition) state.endings.push(() => hold(state, job, repetition));
   const status = steps[command.verb](state, job);
   reattachChild(state, job);

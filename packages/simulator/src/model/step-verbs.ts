@@ -193,7 +193,6 @@ function startCall(state: State, job: Job, write: StepWrite): void {
   const child = state.jobs.get(childJobId)!;
   child.inStartedWorkflow = child.usesSteps = true;
   child.call = { detached: write.call!.detached ?? false, dueMs: child.dueMs };
-  child.isCoveredByApproval = job.isCoveredByApproval || job.wasApproved || state.totals.get(job)?.hasApproval;
   changeStep(state, job, addStep(state, job, write), { childJobId });
 }
 

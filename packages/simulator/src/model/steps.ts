@@ -139,9 +139,9 @@ export function needsFromStep(job: Job): boolean {
 
 /**
  * Removes the steps that a retry of a finished job runs again, except that a call continues its child unless the operator
- * has asked for a new one. The signals that they had taken become unread.
+ * has asked for a new one. The signals that they had taken become unread. It returns what may need a reviewer.
  */
-export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart = false, keepSteps = false }): void {
+export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart = false, keepSteps = false }) {
   const from = findStep(job, fromStep);
   const isRepeated = (step: Step): boolean => {
     // A race is decided again if its winner runs again.
@@ -149,18 +149,24 @@ export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart =
     if (from) return step === from || (!keepSteps && follows(step, from));
     return isUnhandledFailure(job, step);
   };
+  const isUnfinishedCall = ({ kind, state }: Step): boolean => kind === "call" && state !== "completed";
+  const risks = {
+    changesCourse: job.steps.some((one) => one.state === "failed" && isRepeated(one) && !isUnhandledFailure(job, one)),
+    hasOutdatedChild: keepSteps && job.steps.some((one) => from && isUnfinishedCall(one) && follows(one, from)),
+  };
   if (from || fromStart) job.keptDeadlines.clear();
   const cancelled = job.steps.filter((step) => step.state === "cancelled" && !isRepeated(step));
   for (const { kind, name, question, deadlineMs } of cancelled)
     if (kind === "wait" && !question) job.keptDeadlines.set(name, deadlineMs!);
   const undone = inOrderOfChange(job.steps).filter((step) => isRepeated(step) || cancelled.includes(step));
   const isReplaced = (step: Step): boolean => isRepeated(step) && (fromStart || (from !== undefined && !keepSteps));
-  const continued = undone.filter((step) => step.kind === "call" && step.state !== "completed" && !isReplaced(step));
+  const continued = undone.filter((step) => isUnfinishedCall(step) && !isReplaced(step));
   removeSteps(
     job,
     undone.filter((step) => !continued.includes(step)),
   );
   for (const call of continued) reopenCall(state, job, call);
+  return risks;
 }
 
 /** Removes the steps that a reviewer has chosen, all questions if the job gets new input, and what waits for either. */

@@ -86,7 +86,7 @@ type JobDocument struct {
 	ExceededLimits []byte `protobuf:"bytes,56,opt,name=exceeded_limits,json=exceededLimits,proto3" json:"exceeded_limits,omitempty"`
 	// How many of the job's questions were approved, including those whose steps have been removed.
 	Approvals uint32 `protobuf:"varint,57,opt,name=approvals,proto3" json:"approvals,omitempty"`
-	// 1 if a person has released the job from a hold, or had approved something for its parent when the job was called.
+	// 1 if a person has released the job from a hold, or had approved something for its parent when the job was added.
 	CoveredByApproval uint32 `protobuf:"varint,65,opt,name=covered_by_approval,json=coveredByApproval,proto3" json:"covered_by_approval,omitempty"`
 	// The fencing token of the latest lease that the worker ended by reporting an error. Only jobs with records have it.
 	FailedFence   uint64 `protobuf:"varint,66,opt,name=failed_fence,json=failedFence,proto3" json:"failed_fence,omitempty"`

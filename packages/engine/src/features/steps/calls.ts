@@ -21,7 +21,6 @@ import { cutText, encodeUtf8, noBytes, replaceField, textOf } from "../../core/t
 import { type FinishedState, JobState } from "../../core/tables/job-table.js";
 import type { Tenant } from "../../core/tenant.js";
 import { storeValue } from "../../core/values.js";
-import { totalsOf } from "../../lifecycle/ancestors.js";
 import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { EnqueueOutcome, insertPrevalidated } from "../../lifecycle/enqueue.js";
 import { checkJobs } from "../../lifecycle/enqueue-list.js";
@@ -90,13 +89,7 @@ export function startCall(run: Run, name: string, afterVersion: number, call: Ca
   const childRow = liveJobRow(s, child.seq);
   s.jobs.setFlag(childRow, usesSteps);
   markStartedWorkflow(s, childRow);
-  const { coveredByApproval, approvals } = readDocument(s, run.row);
-  const isCovered = coveredByApproval + approvals > 0 || totalsOf(s, run.row)?.hasApproval === true;
-  updateFacts(s, childRow, {
-    parentStep: encodeUtf8(name),
-    detached: Number(call.detached),
-    coveredByApproval: Number(isCovered),
-  });
+  updateFacts(s, childRow, { parentStep: encodeUtf8(name), detached: Number(call.detached) });
   inheritance.adopt(childRow);
 }
 

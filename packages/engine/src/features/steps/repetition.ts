@@ -26,18 +26,29 @@ export function holdForRevision(s: State, row: number, removed: Uint8Array[]): N
   return totalsOf(s, row)?.hasIntervention && removed.some(isCall) ? replacesChild : undefined;
 }
 
+/** What a retry does besides removing records. */
+interface Retry {
+  hasCompleted?: boolean;
+  /** See `repeatsSettledFailure`. */
+  changesCourse?: boolean;
+  /** See `keepsOutdatedChild`. */
+  hasOutdatedChild?: boolean;
+}
+
 /** Returns the hold, if any, for a job that runs again after it has finished or failed for good. */
-export function holdForRetry(s: State, row: number, removed: Uint8Array[], hasCompleted: boolean): NewHold | undefined {
-  if (totalsOf(s, row)?.hasIntervention && (s.jobs.hasFlag(row, hasUnrecordedChildren) || removed.some(isCall)))
-    return replacesChild;
-  const repeatsWork =
-    hasCompleted || removed.some((bytes) => isCall(bytes) || record.read(bytes).state === StepState.COMPLETED);
-  if (repeatsWork && keepsApproval(s, row))
-    return { kind: HoldKind.REPETITION, reason: "the job may repeat work without asking for approval again" };
+export function holdForRetry(s: State, row: number, removed: Uint8Array[], retry: Retry = {}): NewHold | undefined {
+  const startsChild = s.jobs.hasFlag(row, hasUnrecordedChildren) || removed.some(isCall);
+  if (startsChild && totalsOf(s, row)?.hasIntervention) return replacesChild;
   // Unlike a question, a hold that a person has ended is not asked for again.
-  const hasNewKeys = removed.some((bytes) => isCall(bytes) || getsNewKey(record.read(bytes)));
-  if (!hasNewKeys || readDocument(s, row).coveredByApproval === 0) return undefined;
-  return { kind: HoldKind.REPETITION, reason: "the job would repeat approved work with new keys" };
+  const isCovered = readDocument(s, row).coveredByApproval !== 0;
+  const repeatsWork =
+    startsChild || retry.hasCompleted || removed.some((bytes) => record.read(bytes).state === StepState.COMPLETED);
+  if ((retry.changesCourse && isCovered) || ((retry.changesCourse || repeatsWork) && keepsApproval(s, row)))
+    return { kind: HoldKind.REPETITION, reason: "the job may repeat work without asking for approval again" };
+  if (isCovered && (startsChild || removed.some((bytes) => getsNewKey(record.read(bytes)))))
+    return { kind: HoldKind.REPETITION, reason: "the job would repeat approved work with new keys" };
+  if (!retry.hasOutdatedChild) return undefined;
+  return { kind: HoldKind.REPETITION, reason: "a child job would continue with input from a step that runs again" };
 }
 
 /** Reports whether a job may act on an approval that it, a descendant or another job of its family has got before. */

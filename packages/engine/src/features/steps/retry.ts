@@ -35,7 +35,10 @@ import {
   continuesChild,
   hasChild,
   hasLostWinner,
+  keepsOutdatedChild,
   noSuchStep,
+  repeatsSettledFailure,
+  type Selection,
   selectFrom,
   selectRepeated,
   selectUnhandledFailures,
@@ -89,17 +92,23 @@ function keptCallRefusal({ s, row, journal }: Run, fromStep: string): Refusal | 
  * other steps had taken become unread again.
  */
 export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void {
-  const removed = job.jobFlags & usesSteps ? restoreSteps(findOrAddRun(s, row), job) : [];
-  const hold = job.jobFlags === 0 ? undefined : holdForRetry(s, row, removed, job.state === JobState.completed);
+  if (job.jobFlags === 0) return;
+  const steps = archivedOwnedRecords(stepTable, job);
+  const options = retryOptions(s.command);
+  const isRepeated = selectRepeated(steps, options);
+  const removed = job.jobFlags & usesSteps ? restoreSteps(findOrAddRun(s, row), job, steps, isRepeated) : [];
+  const hold = holdForRetry(s, row, removed, {
+    hasCompleted: job.state === JobState.completed,
+    changesCourse: repeatsSettledFailure(steps, isRepeated),
+    hasOutdatedChild: keepsOutdatedChild(steps, options),
+  });
   if (hold !== undefined) holdLater(s, row, hold);
 }
 
 /** Returns the records that the job has lost. */
-function restoreSteps(run: Run, job: ArchivedJobReader): Uint8Array[] {
+function restoreSteps(run: Run, job: ArchivedJobReader, steps: Uint8Array[], isRepeated: Selection): Uint8Array[] {
   const { s, row } = run;
-  const steps = archivedOwnedRecords(stepTable, job);
   const options = retryOptions(s.command);
-  const isRepeated = selectRepeated(steps, options);
   reviveCarryOvers(run, job, steps, isRepeated, options);
   const removed: Uint8Array[] = [];
   const continued: Step[] = [];
@@ -125,7 +134,7 @@ function restoreSteps(run: Run, job: ArchivedJobReader): Uint8Array[] {
 /** Lets a job that was held instead of dying repeat the same steps as a retry. It would otherwise replay its failure. */
 export function removeUnhandledFailures(s: State, row: number): void {
   const run = findRun(s, row);
-  const hold = run && holdForRetry(s, row, repeatSteps(run, selectUnhandledFailures, hasChild), false);
+  const hold = run && holdForRetry(s, row, repeatSteps(run, selectUnhandledFailures, hasChild));
   if (hold !== undefined) addHold(s, row, hold);
 }
 

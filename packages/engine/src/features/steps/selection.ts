@@ -119,6 +119,25 @@ export function continuesChild(r: StepRecordReader, isRepeated: Selection, optio
   return options.fromStep === "" || options.keepSteps || !isRepeated(r);
 }
 
+/** Reports whether a retry repeats a failure that a plain retry would keep, because the handler has gone on without that step. */
+export function repeatsSettledFailure(steps: Uint8Array[], isRepeated: Selection): boolean {
+  const handled = lastHandledVersion(steps);
+  return steps.some((bytes) => {
+    const r = record.read(bytes);
+    return r.state === StepState.FAILED && r.afterVersion < handled && isRepeated(r);
+  });
+}
+
+/** Reports whether a retry repeats a step, but keeps a later child that could still ask for approval of its old result. */
+export function keepsOutdatedChild(steps: Uint8Array[], { fromStep, keepSteps }: RetryOptions): boolean {
+  if (fromStep === "" || !keepSteps) return false;
+  const follows = selectFrom(steps, fromStep);
+  return steps.some((bytes) => {
+    const r = record.read(bytes);
+    return hasChild(r) && r.state !== StepState.COMPLETED && nameOf(r) !== fromStep && follows(r);
+  });
+}
+
 type Previewed = Omit<PreviewedStep, "$typeName">;
 
 /** Returns what a retry would do with the steps in a finished job's record. The caller must have checked its access. */

@@ -227,7 +227,7 @@ export type JobDocument = Message<"corvo.internal.v1.JobDocument"> & {
   approvals: number;
 
   /**
-   * 1 if a person has released the job from a hold, or had approved something for its parent when the job was called.
+   * 1 if a person has released the job from a hold, or had approved something for its parent when the job was added.
    *
    * @generated from field: uint32 covered_by_approval = 65;
    */
