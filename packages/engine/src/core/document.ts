@@ -63,6 +63,7 @@ export function factsIn(d: JobDocumentReader) {
     exceededLimits: copy(d.exceededLimitsStart, d.exceededLimitsEnd),
     parentStep: copy(d.parentStepStart, d.parentStepEnd),
     detached: d.detached,
+    totals: copy(d.totalsStart, d.totalsEnd),
   };
 }
 

@@ -1,12 +1,15 @@
 // What a job's descendants have done. Each descendant names its ancestors in its lineage, and each ancestor has a row of
-// totals. The row outlives the ancestor, so that finishing a job does not free its descendants from its limits.
+// totals while it or a descendant is unfinished, so that finishing a job does not free its descendants from its limits.
 //
-// A row is purged when the ancestor and all its descendants have been finished for the server's retention. If one of them
-// is retried after that, the row comes back as unknown, and whoever reads it must assume the worst.
+// A finished ancestor takes its totals into the archive, and brings them back when it is retried. The row of a finished
+// family is therefore removed, unless an independent descendant may still need it (see `features/budgets/totals.ts`). Such a
+// row is purged after the server's retention. If a job that is older than a purged row runs again and misses a row, that
+// row comes back as unknown, and whoever reads it must assume the worst. Any other missing row had nothing to remember.
 
 import { create } from "@bufbuild/protobuf";
 import { CoveringBudgetsSchema, type Lineage, LineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { AgentConfigReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { namespaceIn } from "@corvo/protocol";
 import { readDocument, updateFacts } from "../core/document.js";
 import { jobFlag, perCommand } from "../core/feature.js";
 import { nanosOf } from "../core/money.js";
@@ -14,8 +17,10 @@ import { liveJobRow } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { defineTable, type RowIn } from "../core/table.js";
 import { decode, numericKey } from "../core/tables/bytes.js";
+import { noNamespace } from "../core/tables/entities.js";
+import { defaultNamespace } from "../core/tenant.js";
 
-/** Marks the jobs that have a row of totals. */
+/** Marks the jobs that have totals. */
 export const hasDescendants = jobFlag(19);
 /** Marks the jobs that have a lineage. */
 export const hasAncestors = jobFlag(20);
@@ -26,7 +31,10 @@ export const hasUnrecordedChildren = jobFlag(21);
  * The key is the ancestor's sequence number. Amounts are in billionths of a dollar.
  *
  * - `unfinished` counts the descendants that are in memory, and `lastEndedMs` is when one of them or the ancestor last left it.
+ * - `archivedNanos` is the part of `descendantNanos` that the ancestor's archived record has too.
  * - `costNanos`, `agentCostNanos`, `maxCostNanos`, `hadOwnApproval` and the value describe the ancestor when it finished.
+ *   So does `wasLimited`, which says that more than global budgets can have limited its cost.
+ * - `hasIndependent` says that a descendant can run, or has changed the totals, while the ancestor is finished.
  * - `hasApproval` says that a descendant's question was approved.
  * - `hasIntervention` says that a descendant was moved, or had a hold that needs a decision.
  */
@@ -34,10 +42,27 @@ export const totalsTable = defineTable({
   kind: 55,
   owner: "namespace",
   value: CoveringBudgetsSchema,
-  numbers: ["seq", "unfinished", "lastEndedMs", "descendantNanos", "costNanos", "agentCostNanos", "maxCostNanos"],
-  flags: ["isUnknown", "hadOwnApproval", "hasApproval", "hasIntervention"],
+  numbers: [
+    "seq",
+    "unfinished",
+    "lastEndedMs",
+    "descendantNanos",
+    "archivedNanos",
+    "costNanos",
+    "agentCostNanos",
+    "maxCostNanos",
+  ],
+  flags: ["isUnknown", "wasLimited", "hasIndependent", "hadOwnApproval", "hasApproval", "hasIntervention"],
 });
 export type Totals = RowIn<typeof totalsTable>;
+
+/** Has at most one row, with the latest `lastEndedMs` of all totals that retention has purged. */
+export const purgedTotalsTable = defineTable({
+  kind: 57,
+  owner: "server",
+  numbers: ["lastEndedMs"],
+  shard: () => undefined,
+});
 
 const request = new EnqueueRequestReader();
 const agent = new AgentConfigReader();
@@ -56,37 +81,59 @@ export function lineageOf(s: State, row: number): Lineage {
   return lineage;
 }
 
-/** Gives a new job its encoded lineage. */
-export function setLineage(s: State, row: number, lineage: Uint8Array): void {
+/** Gives a new job its encoded lineage. `endedMs` is set if the lineage is from a job that finished at that time. */
+export function setLineage(s: State, row: number, lineage: Uint8Array, endedMs = Infinity): void {
   updateFacts(s, row, { lineage });
   s.jobs.setFlag(row, hasAncestors);
-  joinFamily(s, row);
+  joinFamily(s, row, endedMs);
 }
 
-/** Counts a job in the totals of its ancestors, and makes sure that those and its own totals exist. */
-export function joinFamily(s: State, row: number): void {
-  const { namespace } = s.queueOfJob(row);
-  if (s.jobs.hasFlag(row, hasDescendants)) findOrAddTotals(s, namespace, s.jobs.seq(row));
-  for (const seq of lineageOf(s, row).ancestors) findOrAddTotals(s, namespace, seq).unfinished++;
+/**
+ * Counts a job in the totals of its ancestors, and makes sure that those and its own totals exist. `endedMs` is when the job
+ * left its family, or 0 if missing totals are unknown in any case.
+ */
+export function joinFamily(s: State, row: number, endedMs: number): void {
+  const { namespace, name } = s.queueOfJob(row);
+  const { ancestors, queues } = lineageOf(s, row);
+  const mayBePurged = endedMs <= (purgedTotalsTable.find(s, noNamespace, "")?.lastEndedMs ?? 0);
+  if (s.jobs.hasFlag(row, hasDescendants)) findOrAddTotals(s, namespace, s.jobs.seq(row), mayBePurged);
+  const hasMoved = (namespaceIn(queues.at(-1) ?? name) || defaultNamespace) !== s.namespaceNames[namespace];
+  const isIndependent = canRunAlone(s, row);
+  for (const seq of ancestors) {
+    const totals = findOrAddTotals(s, namespace, seq, mayBePurged || hasMoved);
+    totals.unfinished++;
+    totals.hasIndependent ||= isIndependent;
+  }
+}
+
+/** A child that its parent waits for runs only under that parent, unless it is replayed as an agent or continues as a chain. */
+function canRunAlone(s: State, row: number): boolean {
+  const { parentStepStart, parentStepEnd, detached } = readDocument(s, row);
+  const { hasAgent, hasChain } = s.readRequest(row, request);
+  return parentStepEnd === parentStepStart || detached !== 0 || hasAgent || hasChain;
 }
 
 export function leaveFamily(s: State, row: number): void {
   const own = totalsOf(s, row);
-  if (own !== undefined) own.lastEndedMs = s.logTimeMs;
+  if (own !== undefined) own.lastEndedMs = Math.max(own.lastEndedMs, s.logTimeMs);
   for (const totals of ancestorsOf(s, row)) {
     totals.unfinished--;
-    totals.lastEndedMs = s.logTimeMs;
+    totals.lastEndedMs = Math.max(totals.lastEndedMs, s.logTimeMs);
   }
 }
 
-function findOrAddTotals(s: State, namespace: number, seq: number): Totals {
+function findOrAddTotals(s: State, namespace: number, seq: number, mayBeLost: boolean): Totals {
   const known = totalsTable.find(s, namespace, numericKey(seq));
   if (known !== undefined) return known;
   const totals = Object.assign(totalsTable.add(s, namespace, numericKey(seq)), { seq });
   const row = rowOfAncestor(s, totals);
   if (row !== -1 && !s.jobs.hasFlag(row, hasDescendants)) s.jobs.setFlag(row, hasDescendants);
-  else totals.isUnknown = totals.hasApproval = totals.hasIntervention = true;
+  else if (mayBeLost) markUnknown(totals);
   return totals;
+}
+
+export function markUnknown(totals: Totals): void {
+  totals.isUnknown = totals.hasApproval = totals.hasIntervention = true;
 }
 
 /** Returns the totals of a job's own descendants, if it has any. */
@@ -108,9 +155,16 @@ export function rowOfAncestor(s: State, { seq, namespace }: Totals): number {
   return row !== -1 && s.queueOfJob(row).namespace === namespace ? row : -1;
 }
 
+/** Returns the totals of a job's ancestors in order to change them, which outdates the records of those that have finished. */
+export function ancestorsToChange(s: State, row: number): Totals[] {
+  const ancestors = ancestorsOf(s, row);
+  for (const totals of ancestors) totals.hasIndependent ||= rowOfAncestor(s, totals) === -1;
+  return ancestors;
+}
+
 /** Records that a job was held for a decision or moved, which a replacement of the job would escape. */
 export function noteIntervention(s: State, row: number): void {
-  for (const totals of ancestorsOf(s, row)) totals.hasIntervention = true;
+  for (const totals of ancestorsToChange(s, row)) totals.hasIntervention = true;
 }
 
 /** Returns the lowest `max_cost_usd` of a job and its ancestors in billionths of a dollar, or 0 if there is none. */

@@ -45,13 +45,13 @@ const chainStep = new ChainStepReader();
 
 /**
  * Gives a new job the encoded lineage of the job that it continues or repeats. `add` adds the job, or may merge it into
- * an existing one, which then keeps its own lineage.
+ * an existing one, which then keeps its own lineage. `endedMs` is set if the earlier job is from the archive.
  */
-export function addWithLineage<T>(s: State, lineage: Uint8Array, add: () => T): T {
+export function addWithLineage<T>(s: State, lineage: Uint8Array, add: () => T, endedMs?: number): T {
   const seq = s.lastSeq + s.idStep;
   const result = add();
   const row = lineage.length === 0 ? -1 : liveJobRow(s, seq);
-  if (row !== -1) setLineage(s, row, lineage);
+  if (row !== -1) setLineage(s, row, lineage, endedMs);
   return result;
 }
 

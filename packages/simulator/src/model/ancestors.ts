@@ -1,8 +1,8 @@
-// The totals that ancestors keep of their descendants in the model. They outlive the ancestor until retention forgets them.
+// The totals that ancestors keep of their descendants in the model. A finished ancestor has a copy, and the totals of a
+// finished family stay only if an independent descendant may need them, until retention forgets them.
 
 import { type Budget, budgetsOf, maxCostOf } from "./budgets.js";
 import type { Job, State } from "./state.js";
-import { ended } from "./workflows.js";
 
 /** What a job itself has cost and got approved, and which limits it has. */
 interface Account {
@@ -11,10 +11,17 @@ interface Account {
   maxCostNanos: number;
   budgets: Budget[];
   wasApproved?: boolean;
+  isAgent?: boolean;
 }
 
 export interface Totals {
+  /** The descendants that are unfinished. */
+  unfinished: Set<Job>;
   descendantNanos: number;
+  /** The part of that cost which the finished ancestor's copy has too. */
+  archivedNanos: number;
+  /** Whether a descendant can run, or has changed the totals, while the ancestor is finished. */
+  hasIndependent: boolean;
   /** Whether a question of a descendant was approved. */
   hasApproval: boolean;
   /** Whether a descendant was moved, or held for a decision. */
@@ -30,40 +37,82 @@ export interface Totals {
 /** A job or an ancestor, with amounts that include its descendants. */
 export type Payer = Account & { job: Job; totals?: Totals };
 
-export function ancestorTotals(state: State, { lineage }: Job): Totals[] {
+function ancestorTotals(state: State, { lineage }: Job): Totals[] {
   return lineage?.ancestors.map((one) => state.totals.get(one)!) ?? [];
 }
 
-/** Gives a new or retried job's ancestors their totals, unless they have them. */
-export function joinFamily(state: State, job: Job): void {
+export function ancestorTotalsToChange(state: State, job: Job): Totals[] {
+  const all = ancestorTotals(state, job);
+  for (const totals of all) totals.hasIndependent ||= totals.final !== undefined;
+  return all;
+}
+
+/** Gives a new or retried job's ancestors their totals, unless they have them. `endedMs` is when it left the family. */
+export function joinFamily(state: State, job: Job, endedMs = Infinity): void {
   for (const one of [...(job.lineage?.ancestors ?? []), ...(job.hasDescendants ? [job] : [])]) {
-    const isUnknown = one.hasDescendants ?? false;
+    const hadTotals = one.hasDescendants ?? false;
     one.hasDescendants = true;
     if (state.totals.has(one)) continue;
-    const final = { costNanos: 0, agentCostNanos: 0, maxCostNanos: Infinity, budgets: [] };
-    const flags = { isUnknown, hasApproval: isUnknown, hasIntervention: isUnknown };
-    state.totals.set(one, { descendantNanos: 0, endedMs: 0, ...flags, final: isUnknown ? final : undefined });
+    const isUnknown = hadTotals && endedMs <= state.totalsForgottenUntilMs;
+    const final = hadTotals ? { costNanos: 0, agentCostNanos: 0, maxCostNanos: Infinity, budgets: [] } : undefined;
+    const flags = { isUnknown, hasApproval: isUnknown, hasIntervention: isUnknown, hasIndependent: false };
+    state.totals.set(one, { unfinished: new Set(), descendantNanos: 0, archivedNanos: 0, endedMs: 0, ...flags, final });
   }
-  delete state.totals.get(job)?.final;
+  for (const totals of ancestorTotals(state, job)) {
+    totals.unfinished.add(job);
+    totals.hasIndependent ||= !job.call || job.call.detached || Boolean(job.agent || job.chainSpec);
+  }
+  const own = state.totals.get(job);
+  if (!own || !job.archivedTotals) return;
+  own.final = undefined;
+  own.descendantNanos += job.archivedTotals.descendantNanos - own.archivedNanos;
+  for (const flag of ["isUnknown", "hasApproval", "hasIntervention", "hasIndependent"] as const)
+    own[flag] ||= job.archivedTotals[flag];
 }
 
 export function leaveFamily(state: State, job: Job): void {
+  job.endedMs = state.nowMs;
   const own = state.totals.get(job);
-  const account = accountOf(state, job);
-  if (own) own.final = { ...account, budgets: account.budgets.filter(({ perJob }) => perJob !== undefined) };
-  for (const totals of [...ancestorTotals(state, job), ...(own ? [own] : [])]) totals.endedMs = state.nowMs;
+  if (own) {
+    const account = accountOf(state, job);
+    const budgets = account.budgets.filter(({ perJob, scope }) => perJob !== undefined && scope !== "global");
+    Object.assign(own, { final: { ...account, budgets }, archivedNanos: own.descendantNanos });
+    job.archivedTotals = { ...own };
+  }
+  for (const one of [...(job.lineage?.ancestors ?? []), ...(own ? [job] : [])]) {
+    const totals = state.totals.get(one)!;
+    totals.unfinished.delete(job);
+    totals.endedMs = Math.max(totals.endedMs, state.nowMs);
+    if (isOver(totals) && !(totals.hasIndependent && hasSomethingToRemember(state, one))) state.totals.delete(one);
+  }
+}
+
+const isOver = ({ final, unfinished }: Totals): boolean => final !== undefined && unfinished.size === 0;
+
+function hasSomethingToRemember(state: State, job: Job): boolean {
+  const { final, descendantNanos, hasApproval, hasIntervention } = state.totals.get(job)!;
+  const { costNanos, maxCostNanos, budgets, isAgent, wasApproved } = final!;
+  if (hasApproval || hasIntervention || wasApproved) return true;
+  if (isAgent || maxCostNanos < Infinity || budgets.length > 0) return true;
+  return costNanos + descendantNanos > 0 && globalLimits(state, job).length > 0;
+}
+
+function globalLimits(state: State, job: Job): Budget[] {
+  return budgetsOf(state, job).filter(({ perJob, scope }) => perJob !== undefined && scope === "global");
 }
 
 export function forgetTotals(state: State, endedBeforeMs: number): void {
-  const unfinished = [...state.jobs.values()].filter((job) => !ended(job));
-  for (const [job, { endedMs }] of state.totals)
-    if (endedMs < endedBeforeMs && !unfinished.some((one) => one === job || one.lineage?.ancestors.includes(job)))
-      state.totals.delete(job);
+  for (const [job, totals] of state.totals) {
+    if (!isOver(totals) || totals.endedMs >= endedBeforeMs) continue;
+    state.totalsForgottenUntilMs = Math.max(state.totalsForgottenUntilMs, totals.endedMs);
+    state.totals.delete(job);
+  }
 }
 
 function accountOf(state: State, job: Job): Account {
   const { costNanos, agentCostNanos, wasApproved } = job;
-  return { costNanos, agentCostNanos, wasApproved, maxCostNanos: maxCostOf(job), budgets: budgetsOf(state, job) };
+  const limits = { isAgent: job.agent !== undefined, maxCostNanos: maxCostOf(job), budgets: budgetsOf(state, job) };
+  return { costNanos, agentCostNanos, wasApproved, ...limits };
 }
 
 const isSame = (a: Budget, b: Budget): boolean =>
@@ -74,6 +123,7 @@ export function payersOf(state: State, job: Job): Payer[] {
   return [job, ...(job.lineage?.ancestors ?? [])].map((one) => {
     const totals = state.totals.get(one);
     const account = totals?.final ?? accountOf(state, one);
+    const budgets = [...account.budgets, ...globalLimits(state, job)];
     const added = totals?.descendantNanos ?? 0;
     return {
       ...account,
@@ -81,7 +131,7 @@ export function payersOf(state: State, job: Job): Payer[] {
       totals,
       costNanos: account.costNanos + added,
       agentCostNanos: account.agentCostNanos + added,
-      budgets: state.budgets.filter((budget) => account.budgets.some((other) => isSame(budget, other))),
+      budgets: state.budgets.filter((budget) => budgets.some((other) => isSame(budget, other))),
     };
   });
 }

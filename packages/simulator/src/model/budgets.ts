@@ -1,6 +1,6 @@
 // Budgets and usage in the model. It keeps every usage report, and computes totals from them when they are needed.
 
-import { ancestorTotals, type Payer, payersOf } from "./ancestors.js";
+import { ancestorTotalsToChange, type Payer, payersOf } from "./ancestors.js";
 import type { BudgetRecord, CommandOf, Outcome, UsageReport } from "./command.js";
 import { endHold, type Hold, hold, isBudgetHold } from "./holds.js";
 import { cancelJob } from "./operator-verbs.js";
@@ -189,7 +189,7 @@ export function charge(state: State, job: Job, usage: UsageReport, byAck: boolea
     budget.day = today(state);
   }
   job.costNanos += cost;
-  for (const totals of ancestorTotals(state, job)) totals.descendantNanos += cost;
+  if (cost > 0) for (const totals of ancestorTotalsToChange(state, job)) totals.descendantNanos += cost;
   if (cost > 0 && !wasReserved) job.reservesFirst = false;
 }
 

@@ -1,6 +1,6 @@
 // Holds in the model, and the decisions that people make about them.
 
-import { ancestorTotals, payersOf } from "./ancestors.js";
+import { ancestorTotalsToChange, payersOf } from "./ancestors.js";
 import { exceededBy, stillOverBudget } from "./budgets.js";
 import type { CommandOf, Outcome } from "./command.js";
 import { joinLimits, unknownLimit } from "./limits.js";
@@ -58,7 +58,7 @@ export function hold(state: State, job: Job, content: Omit<Hold, "id">): void {
 }
 
 export function noteIntervention(state: State, job: Job): void {
-  for (const totals of ancestorTotals(state, job)) totals.hasIntervention = true;
+  for (const totals of ancestorTotalsToChange(state, job)) totals.hasIntervention = true;
 }
 
 function removeHold(job: Job, over: Hold): void {
@@ -129,7 +129,7 @@ function decide(state: State, command: CommandOf<"approve" | "reject" | "revise"
     const step = findStep(job, decided.step!)!;
     if (!holdId || verb === "revise") return refused("WRONG_STATE");
     if (isLate(state, step)) return refused("STALE_HOLD");
-    for (const totals of ancestorTotals(state, job)) totals.hasApproval ||= verb === "approve";
+    if (verb === "approve") for (const totals of ancestorTotalsToChange(state, job)) totals.hasApproval = true;
     job.wasApproved ||= verb === "approve";
     finishStep(state, job, step, { trigger: "answer", approved: verb === "approve", note });
   } else if (verb === "reject") reject(state, job, decided, note);

@@ -47,11 +47,18 @@ function inherited(parent: Job, own: Pick<NewJob, "priority" | "tags" | "flow">)
   };
 }
 
-export function addChild(state: State, parent: Job, child: NewJob, isCall = false): ReturnType<typeof addJob> {
+export function addChild(
+  state: State,
+  parent: Job,
+  child: NewJob,
+  call?: { detached: boolean },
+): ReturnType<typeof addJob> {
   const added = addJob(state, withInheritance(parent, child));
   if (!isChildOf(parent, child) || (added.status !== "pending" && added.status !== "scheduled")) return added;
-  parent.hasUnrecordedChildren ||= !isCall;
-  setLineage(state, state.jobs.get(added.jobId)!, {
+  parent.hasUnrecordedChildren ||= !call;
+  const job = state.jobs.get(added.jobId)!;
+  job.call = call && { ...call, dueMs: job.dueMs };
+  setLineage(state, job, {
     ancestors: [...(parent.lineage?.ancestors ?? []), parent],
     queues: [...(parent.lineage?.queues ?? []), parent.queue],
     tags: [...(parent.lineage?.tags ?? []), ...tagTargets(parent)],
@@ -60,7 +67,7 @@ export function addChild(state: State, parent: Job, child: NewJob, isCall = fals
   return added;
 }
 
-export function setLineage(state: State, job: Job, lineage: Lineage | undefined): void {
+export function setLineage(state: State, job: Job, lineage: Lineage | undefined, endedMs?: number): void {
   job.lineage = lineage;
-  joinFamily(state, job);
+  joinFamily(state, job, endedMs);
 }

@@ -88,7 +88,7 @@ export function retryFinishedJob(state: State, job: Job, command: CommandOf<Plai
   if (!command.fromStep && !command.fromStart && !command.keepSteps && needsFromStep(job))
     return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
   joinLimits(state, job);
-  joinFamily(state, job);
+  joinFamily(state, job, job.endedMs);
   const before = { state: job.state, steps: job.steps };
   rewindSteps(state, job, command);
   const repetition = repetitionHold(state, job, before);

@@ -115,6 +115,9 @@ export interface Job {
   reservesFirst?: boolean;
   lineage?: Lineage;
   hasDescendants?: boolean;
+  /** When the job last finished, and the totals that it had then. */
+  endedMs?: number;
+  archivedTotals?: Totals;
   /** Whether it has added a child without a call step. */
   hasUnrecordedChildren?: boolean;
   /** Set if a call step has added the job. `dueMs` is when it was first due. */
@@ -283,6 +286,8 @@ export class State {
   /** The outcomes of each parent's children, by `familyOf`. The parent need not exist. */
   /** The totals of the jobs that have descendants. */
   readonly totals = new Map<Job, Totals>();
+  /** The latest `endedMs` of the totals that retention has forgotten. */
+  totalsForgottenUntilMs = 0;
   readonly families = new Map<string, { outcomes: JobOutcomes; endedMs: number }>();
   /** The jobs that finished in the current command, and other work for its end. `follow` handles both in order. */
   readonly endings: (Ending | (() => unknown))[] = [];

@@ -189,10 +189,9 @@ function startWait(state: State, job: Job, write: StepWrite): void {
 }
 
 function startCall(state: State, job: Job, write: StepWrite): void {
-  const childJobId = addChild(state, job, write.call!.job, true).jobId;
+  const childJobId = addChild(state, job, write.call!.job, { detached: write.call!.detached ?? false }).jobId;
   const child = state.jobs.get(childJobId)!;
   child.inStartedWorkflow = child.usesSteps = true;
-  child.call = { detached: write.call!.detached ?? false, dueMs: child.dueMs };
   child.isCoveredByApproval = job.isCoveredByApproval || job.wasApproved || state.totals.get(job)?.hasApproval;
   changeStep(state, job, addStep(state, job, write), { childJobId });
 }

@@ -13,7 +13,7 @@ import { claimStatus, leaseMsDefault, leaseRefusal, leaseStatus } from "./lease.
 import { applyReports, strayReport } from "./limits.js";
 import { addOutput, appendOutput } from "./output.js";
 import type { Handlers, State } from "./state.js";
-import { completeWhenDone, follow, openBatch } from "./workflows.js";
+import { completeWhenDone, ended, follow, openBatch } from "./workflows.js";
 
 export const workerCommands: Handlers = {
   enqueue,
@@ -276,7 +276,7 @@ function replay(state: State, command: CommandOf<"replay">): Outcome {
   if (refusal) return refusal;
   const added = addJob(state, again);
   if (added.status === "pending" || added.status === "scheduled")
-    setLineage(state, state.jobs.get(added.jobId)!, job.lineage);
+    setLineage(state, state.jobs.get(added.jobId)!, job.lineage, ended(job) ? job.endedMs : undefined);
   const rejection = job.holds.find(({ kind }) => kind === "rejected");
   if (rejection) hold(state, state.jobs.get(added.jobId)!, rejection);
   return { kind: "enqueued", jobId: added.jobId, status: rejection ? "held" : added.status, logIndex: state.index };

@@ -89,7 +89,9 @@ type JobDocument struct {
 	// 1 if a person has released the job from a hold, or had approved something for its parent when the job was called.
 	CoveredByApproval uint32 `protobuf:"varint,65,opt,name=covered_by_approval,json=coveredByApproval,proto3" json:"covered_by_approval,omitempty"`
 	// The fencing token of the latest lease that the worker ended by reporting an error. Only jobs with records have it.
-	FailedFence   uint64 `protobuf:"varint,66,opt,name=failed_fence,json=failedFence,proto3" json:"failed_fence,omitempty"`
+	FailedFence uint64 `protobuf:"varint,66,opt,name=failed_fence,json=failedFence,proto3" json:"failed_fence,omitempty"`
+	// What the job's descendants had done when it last finished, as `ArchivedTotals`.
+	Totals        []byte `protobuf:"bytes,67,opt,name=totals,proto3" json:"totals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -341,6 +343,13 @@ func (x *JobDocument) GetFailedFence() uint64 {
 	return 0
 }
 
+func (x *JobDocument) GetTotals() []byte {
+	if x != nil {
+		return x.Totals
+	}
+	return nil
+}
+
 // What a step's next run takes over from records that a retry or a revision has removed.
 type StepCarryOver struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -405,7 +414,98 @@ func (x *StepCarryOver) GetDeadlineMs() float64 {
 	return 0
 }
 
-// The budgets with a per-job limit that covered an ancestor when it finished.
+// The totals of a job's descendants, which the job takes into the archive and brings back when it is retried.
+type ArchivedTotals struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The namespace in which the job finished.
+	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// The cost of the descendants in billionths of a dollar.
+	DescendantNanos float64 `protobuf:"fixed64,2,opt,name=descendant_nanos,json=descendantNanos,proto3" json:"descendant_nanos,omitempty"`
+	// Whether earlier totals were lost.
+	IsUnknown bool `protobuf:"varint,3,opt,name=is_unknown,json=isUnknown,proto3" json:"is_unknown,omitempty"`
+	// Whether a descendant's question was approved.
+	HasApproval bool `protobuf:"varint,4,opt,name=has_approval,json=hasApproval,proto3" json:"has_approval,omitempty"`
+	// Whether a descendant was moved, or had a hold that needs a decision.
+	HasIntervention bool `protobuf:"varint,5,opt,name=has_intervention,json=hasIntervention,proto3" json:"has_intervention,omitempty"`
+	// Whether a descendant can run while the job is finished.
+	HasIndependent bool `protobuf:"varint,6,opt,name=has_independent,json=hasIndependent,proto3" json:"has_independent,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *ArchivedTotals) Reset() {
+	*x = ArchivedTotals{}
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ArchivedTotals) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ArchivedTotals) ProtoMessage() {}
+
+func (x *ArchivedTotals) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ArchivedTotals.ProtoReflect.Descriptor instead.
+func (*ArchivedTotals) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ArchivedTotals) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *ArchivedTotals) GetDescendantNanos() float64 {
+	if x != nil {
+		return x.DescendantNanos
+	}
+	return 0
+}
+
+func (x *ArchivedTotals) GetIsUnknown() bool {
+	if x != nil {
+		return x.IsUnknown
+	}
+	return false
+}
+
+func (x *ArchivedTotals) GetHasApproval() bool {
+	if x != nil {
+		return x.HasApproval
+	}
+	return false
+}
+
+func (x *ArchivedTotals) GetHasIntervention() bool {
+	if x != nil {
+		return x.HasIntervention
+	}
+	return false
+}
+
+func (x *ArchivedTotals) GetHasIndependent() bool {
+	if x != nil {
+		return x.HasIndependent
+	}
+	return false
+}
+
+// The queue and tag budgets with a per-job limit that covered an ancestor when it finished.
 type CoveringBudgets struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The keys of their rows.
@@ -416,7 +516,7 @@ type CoveringBudgets struct {
 
 func (x *CoveringBudgets) Reset() {
 	*x = CoveringBudgets{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -428,7 +528,7 @@ func (x *CoveringBudgets) String() string {
 func (*CoveringBudgets) ProtoMessage() {}
 
 func (x *CoveringBudgets) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -441,7 +541,7 @@ func (x *CoveringBudgets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoveringBudgets.ProtoReflect.Descriptor instead.
 func (*CoveringBudgets) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{2}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *CoveringBudgets) GetKeys() []string {
@@ -462,7 +562,7 @@ type HoldList struct {
 
 func (x *HoldList) Reset() {
 	*x = HoldList{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -474,7 +574,7 @@ func (x *HoldList) String() string {
 func (*HoldList) ProtoMessage() {}
 
 func (x *HoldList) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -487,7 +587,7 @@ func (x *HoldList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldList.ProtoReflect.Descriptor instead.
 func (*HoldList) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{3}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *HoldList) GetHolds() []*v1.Hold {
@@ -514,7 +614,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -526,7 +626,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -539,7 +639,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Lineage) GetAncestors() []float64 {
@@ -587,7 +687,7 @@ type ExportedLineage struct {
 
 func (x *ExportedLineage) Reset() {
 	*x = ExportedLineage{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -599,7 +699,7 @@ func (x *ExportedLineage) String() string {
 func (*ExportedLineage) ProtoMessage() {}
 
 func (x *ExportedLineage) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -612,7 +712,7 @@ func (x *ExportedLineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportedLineage.ProtoReflect.Descriptor instead.
 func (*ExportedLineage) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ExportedLineage) GetAncestors() []string {
@@ -668,7 +768,7 @@ type IterationRecord struct {
 
 func (x *IterationRecord) Reset() {
 	*x = IterationRecord{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -680,7 +780,7 @@ func (x *IterationRecord) String() string {
 func (*IterationRecord) ProtoMessage() {}
 
 func (x *IterationRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -693,7 +793,7 @@ func (x *IterationRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IterationRecord.ProtoReflect.Descriptor instead.
 func (*IterationRecord) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *IterationRecord) GetId() uint32 {
@@ -775,7 +875,7 @@ type JobFailure struct {
 
 func (x *JobFailure) Reset() {
 	*x = JobFailure{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -787,7 +887,7 @@ func (x *JobFailure) String() string {
 func (*JobFailure) ProtoMessage() {}
 
 func (x *JobFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -800,7 +900,7 @@ func (x *JobFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobFailure.ProtoReflect.Descriptor instead.
 func (*JobFailure) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *JobFailure) GetAttempt() uint32 {
@@ -897,7 +997,7 @@ type ArchivedJob struct {
 
 func (x *ArchivedJob) Reset() {
 	*x = ArchivedJob{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -909,7 +1009,7 @@ func (x *ArchivedJob) String() string {
 func (*ArchivedJob) ProtoMessage() {}
 
 func (x *ArchivedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -922,7 +1022,7 @@ func (x *ArchivedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchivedJob.ProtoReflect.Descriptor instead.
 func (*ArchivedJob) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ArchivedJob) GetSeq() uint64 {
@@ -1064,7 +1164,7 @@ type OwnedRecord struct {
 
 func (x *OwnedRecord) Reset() {
 	*x = OwnedRecord{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1076,7 +1176,7 @@ func (x *OwnedRecord) String() string {
 func (*OwnedRecord) ProtoMessage() {}
 
 func (x *OwnedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1089,7 +1189,7 @@ func (x *OwnedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnedRecord.ProtoReflect.Descriptor instead.
 func (*OwnedRecord) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *OwnedRecord) GetKind() uint32 {
@@ -1110,7 +1210,7 @@ var File_corvo_internal_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\x85\t\n" +
+	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\x9d\t\n" +
 	"\vJobDocument\x12'\n" +
 	"\x0fcheckpoint_json\x18\x01 \x01(\fR\x0echeckpointJson\x12#\n" +
 	"\rprogress_json\x18\x02 \x01(\fR\fprogressJson\x12\x1f\n" +
@@ -1148,14 +1248,23 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\x0fexceeded_limits\x188 \x01(\fR\x0eexceededLimits\x12\x1c\n" +
 	"\tapprovals\x189 \x01(\rR\tapprovals\x12.\n" +
 	"\x13covered_by_approval\x18A \x01(\rR\x11coveredByApproval\x12!\n" +
-	"\ffailed_fence\x18B \x01(\x04R\vfailedFence:\x06\x9a\xb5\x18\x02\b\x01\"d\n" +
+	"\ffailed_fence\x18B \x01(\x04R\vfailedFence\x12\x16\n" +
+	"\x06totals\x18C \x01(\fR\x06totals:\x06\x9a\xb5\x18\x02\b\x01\"d\n" +
 	"\rStepCarryOver\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\rR\n" +
 	"generation\x12\x1f\n" +
 	"\vdeadline_ms\x18\x03 \x01(\x01R\n" +
-	"deadlineMs\"%\n" +
+	"deadlineMs\"\xef\x01\n" +
+	"\x0eArchivedTotals\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12)\n" +
+	"\x10descendant_nanos\x18\x02 \x01(\x01R\x0fdescendantNanos\x12\x1d\n" +
+	"\n" +
+	"is_unknown\x18\x03 \x01(\bR\tisUnknown\x12!\n" +
+	"\fhas_approval\x18\x04 \x01(\bR\vhasApproval\x12)\n" +
+	"\x10has_intervention\x18\x05 \x01(\bR\x0fhasIntervention\x12'\n" +
+	"\x0fhas_independent\x18\x06 \x01(\bR\x0ehasIndependent\"%\n" +
 	"\x0fCoveringBudgets\x12\x12\n" +
 	"\x04keys\x18\x01 \x03(\tR\x04keys\"0\n" +
 	"\bHoldList\x12$\n" +
@@ -1230,24 +1339,25 @@ func file_corvo_internal_v1_job_proto_rawDescGZIP() []byte {
 	return file_corvo_internal_v1_job_proto_rawDescData
 }
 
-var file_corvo_internal_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_corvo_internal_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_corvo_internal_v1_job_proto_goTypes = []any{
 	(*JobDocument)(nil),     // 0: corvo.internal.v1.JobDocument
 	(*StepCarryOver)(nil),   // 1: corvo.internal.v1.StepCarryOver
-	(*CoveringBudgets)(nil), // 2: corvo.internal.v1.CoveringBudgets
-	(*HoldList)(nil),        // 3: corvo.internal.v1.HoldList
-	(*Lineage)(nil),         // 4: corvo.internal.v1.Lineage
-	(*ExportedLineage)(nil), // 5: corvo.internal.v1.ExportedLineage
-	(*IterationRecord)(nil), // 6: corvo.internal.v1.IterationRecord
-	(*JobFailure)(nil),      // 7: corvo.internal.v1.JobFailure
-	(*ArchivedJob)(nil),     // 8: corvo.internal.v1.ArchivedJob
-	(*OwnedRecord)(nil),     // 9: corvo.internal.v1.OwnedRecord
-	(*v1.Hold)(nil),         // 10: corvo.v1.Hold
+	(*ArchivedTotals)(nil),  // 2: corvo.internal.v1.ArchivedTotals
+	(*CoveringBudgets)(nil), // 3: corvo.internal.v1.CoveringBudgets
+	(*HoldList)(nil),        // 4: corvo.internal.v1.HoldList
+	(*Lineage)(nil),         // 5: corvo.internal.v1.Lineage
+	(*ExportedLineage)(nil), // 6: corvo.internal.v1.ExportedLineage
+	(*IterationRecord)(nil), // 7: corvo.internal.v1.IterationRecord
+	(*JobFailure)(nil),      // 8: corvo.internal.v1.JobFailure
+	(*ArchivedJob)(nil),     // 9: corvo.internal.v1.ArchivedJob
+	(*OwnedRecord)(nil),     // 10: corvo.internal.v1.OwnedRecord
+	(*v1.Hold)(nil),         // 11: corvo.v1.Hold
 }
 var file_corvo_internal_v1_job_proto_depIdxs = []int32{
-	7,  // 0: corvo.internal.v1.JobDocument.failures:type_name -> corvo.internal.v1.JobFailure
-	10, // 1: corvo.internal.v1.HoldList.holds:type_name -> corvo.v1.Hold
-	9,  // 2: corvo.internal.v1.ArchivedJob.records:type_name -> corvo.internal.v1.OwnedRecord
+	8,  // 0: corvo.internal.v1.JobDocument.failures:type_name -> corvo.internal.v1.JobFailure
+	11, // 1: corvo.internal.v1.HoldList.holds:type_name -> corvo.v1.Hold
+	10, // 2: corvo.internal.v1.ArchivedJob.records:type_name -> corvo.internal.v1.OwnedRecord
 	3,  // [3:3] is the sub-list for method output_type
 	3,  // [3:3] is the sub-list for method input_type
 	3,  // [3:3] is the sub-list for extension type_name
@@ -1266,7 +1376,7 @@ func file_corvo_internal_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_job_proto_rawDesc), len(file_corvo_internal_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   10,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

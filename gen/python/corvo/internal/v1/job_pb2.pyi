@@ -41,6 +41,7 @@ class JobDocument(_message.Message):
     APPROVALS_FIELD_NUMBER: _ClassVar[int]
     COVERED_BY_APPROVAL_FIELD_NUMBER: _ClassVar[int]
     FAILED_FENCE_FIELD_NUMBER: _ClassVar[int]
+    TOTALS_FIELD_NUMBER: _ClassVar[int]
     checkpoint_json: bytes
     progress_json: bytes
     result_json: bytes
@@ -72,7 +73,8 @@ class JobDocument(_message.Message):
     approvals: int
     covered_by_approval: int
     failed_fence: int
-    def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., attempt_deadline_ms: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., parent_step: _Optional[bytes] = ..., detached: _Optional[int] = ..., holds: _Optional[bytes] = ..., holds_total: _Optional[int] = ..., holds_index: _Optional[int] = ..., approved_step: _Optional[bytes] = ..., approved_nanos: _Optional[int] = ..., lineage: _Optional[bytes] = ..., exceeded_limits: _Optional[bytes] = ..., approvals: _Optional[int] = ..., covered_by_approval: _Optional[int] = ..., failed_fence: _Optional[int] = ...) -> None: ...
+    totals: bytes
+    def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., attempt_deadline_ms: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., parent_step: _Optional[bytes] = ..., detached: _Optional[int] = ..., holds: _Optional[bytes] = ..., holds_total: _Optional[int] = ..., holds_index: _Optional[int] = ..., approved_step: _Optional[bytes] = ..., approved_nanos: _Optional[int] = ..., lineage: _Optional[bytes] = ..., exceeded_limits: _Optional[bytes] = ..., approvals: _Optional[int] = ..., covered_by_approval: _Optional[int] = ..., failed_fence: _Optional[int] = ..., totals: _Optional[bytes] = ...) -> None: ...
 
 class StepCarryOver(_message.Message):
     __slots__ = ()
@@ -83,6 +85,22 @@ class StepCarryOver(_message.Message):
     generation: int
     deadline_ms: float
     def __init__(self, name: _Optional[str] = ..., generation: _Optional[int] = ..., deadline_ms: _Optional[float] = ...) -> None: ...
+
+class ArchivedTotals(_message.Message):
+    __slots__ = ()
+    NAMESPACE_FIELD_NUMBER: _ClassVar[int]
+    DESCENDANT_NANOS_FIELD_NUMBER: _ClassVar[int]
+    IS_UNKNOWN_FIELD_NUMBER: _ClassVar[int]
+    HAS_APPROVAL_FIELD_NUMBER: _ClassVar[int]
+    HAS_INTERVENTION_FIELD_NUMBER: _ClassVar[int]
+    HAS_INDEPENDENT_FIELD_NUMBER: _ClassVar[int]
+    namespace: str
+    descendant_nanos: float
+    is_unknown: bool
+    has_approval: bool
+    has_intervention: bool
+    has_independent: bool
+    def __init__(self, namespace: _Optional[str] = ..., descendant_nanos: _Optional[float] = ..., is_unknown: _Optional[bool] = ..., has_approval: _Optional[bool] = ..., has_intervention: _Optional[bool] = ..., has_independent: _Optional[bool] = ...) -> None: ...
 
 class CoveringBudgets(_message.Message):
     __slots__ = ()

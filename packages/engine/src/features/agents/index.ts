@@ -460,7 +460,8 @@ function replay(s: State, c: Command): Refusal | undefined {
       checkpointJson: textOf(checkpointJson),
     }),
   );
-  const inserted = capacityRefusal(s, added) ?? addWithLineage(s, source.lineage, () => insert(s, added));
+  const endedMs = job.row < 0 ? archivedJob.endedMs : undefined;
+  const inserted = capacityRefusal(s, added) ?? addWithLineage(s, source.lineage, () => insert(s, added), endedMs);
   if (isRefusal(inserted)) return inserted;
   const row = liveJobRow(s, inserted.seq);
   if (source.rejection !== undefined) holdJob(s, row, { ...source.rejection, id: "" });

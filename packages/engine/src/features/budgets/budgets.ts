@@ -161,13 +161,23 @@ export function jobBudgets(s: State, row: number): BudgetRow[] {
   return [...new Set([...queueBudgets(s, s.queueOfJob(row).name), ...personalBudgets(s, row)])];
 }
 
-/** Returns the budgets whose per-job limits apply to a job or an ancestor. A finished ancestor keeps those that it had. */
+/** Returns the global budgets with a per-job limit that cover a namespace. */
+export function globalPerJobBudgets(s: State, namespace: number): BudgetRow[] {
+  return ["", s.namespaceNames[namespace]]
+    .flatMap((owner) => findBudget(s, { scope: "global", target: "*", namespace: owner }) ?? [])
+    .filter(({ perJobLimit }) => perJobLimit >= 0);
+}
+
+/**
+ * Returns the budgets whose per-job limits apply to a job or an ancestor. A finished ancestor keeps the queue and tag budgets
+ * that it had.
+ */
 export function budgetsOfPayer(s: State, { row, totals }: Payer): BudgetRow[] {
   if (row !== -1) return jobBudgets(s, row);
-  if (totals!.byteLength === 0) return [];
-  const { keys } = totals!.load();
+  const keys = totals!.byteLength === 0 ? [] : totals!.load().keys;
   s.work.tagWork += keys.length * tagWorkOfStep;
-  return keys.flatMap((key) => budgetTable.find(s, noNamespace, key) ?? []);
+  const kept = keys.flatMap((key) => budgetTable.find(s, noNamespace, key) ?? []);
+  return [...globalPerJobBudgets(s, totals!.namespace), ...kept];
 }
 
 /**

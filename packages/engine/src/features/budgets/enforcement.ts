@@ -10,7 +10,7 @@ import type { State } from "../../core/state.js";
 import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import type { Queue } from "../../core/tables/queues.js";
-import { ancestorsOf, totalsTable } from "../../lifecycle/ancestors.js";
+import { ancestorsToChange, totalsTable } from "../../lifecycle/ancestors.js";
 import { cancelJob } from "../../lifecycle/finish.js";
 import { holdJob, type NewHold } from "../../lifecycle/holds.js";
 import {
@@ -221,7 +221,7 @@ function charge(s: State, row: number, usage: Usage, isAck: boolean, unsavedNano
   if (usage.costNanos === 0) return;
   for (const [budget, cost] of exceededPerJobBudgets(s, row, unsavedNanos + usage.costNanos))
     if (cost - usage.costNanos <= budget.perJobLimit) alert(s, row, budget, "per_job", cost);
-  for (const totals of ancestorsOf(s, row)) totals.descendantNanos += usage.costNanos;
+  for (const totals of ancestorsToChange(s, row)) totals.descendantNanos += usage.costNanos;
   const today = dayOf(s.logTimeMs);
   for (const budget of jobBudgets(s, row)) {
     budget.spent = spentOnDay(budget, s.logTimeMs) + usage.costNanos;

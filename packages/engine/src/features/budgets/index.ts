@@ -30,8 +30,8 @@ import {
   hasAncestors,
   hasDescendants,
   hasUnrecordedChildren,
-  joinFamily,
   leaveFamily,
+  purgedTotalsTable,
   totalsTable,
 } from "../../lifecycle/ancestors.js";
 import { exportLineage } from "../../lifecycle/inheritance.js";
@@ -82,13 +82,22 @@ import {
   reservedInQueues,
   reservedTotalTable,
 } from "./reservations.js";
-import { checkTotals, purgeTotals, rejoinFamily, saveLimits } from "./totals.js";
+import { archiveTotals, checkTotals, followMove, purgeTotals, rejoinFamily, releaseTotals } from "./totals.js";
 import { mergeUsage, spentToday, type UsageGrouping, UsageWalk, usageSince, usageTable } from "./usage.js";
 
 export type BudgetRecord = ReturnType<typeof readBudget>;
 
 export const budgets = defineFeature({
-  tables: [budgetTable, holdTable, reviewTable, usageTable, reservationTable, reservedTotalTable, totalsTable],
+  tables: [
+    budgetTable,
+    holdTable,
+    reviewTable,
+    usageTable,
+    reservationTable,
+    reservedTotalTable,
+    totalsTable,
+    purgedTotalsTable,
+  ],
   jobFlags: [heldByBudget, overridesBudget, reservesFirst, hasDescendants, hasAncestors, hasUnrecordedChildren],
   holds: budgetHolds,
   commands: [
@@ -178,14 +187,14 @@ export const budgets = defineFeature({
     // Finding the budgets now counts their work before anything has changed.
     admitUsage: (s, row) => (isTagWorkSpent(s) ? tooMuchTagWork("jobs") : void tagBudgets(s, row)),
     recordUsage: chargeRunningJob,
-    jobEnded: (s, row, _state, change) => saveLimits(s, row, change),
+    jobEnded: (s, row, _state, change) => archiveTotals(s, row, change),
     jobRemoved(s, row) {
       stopReviewing(s, row);
-      leaveFamily(s, row);
+      releaseTotals(s, row);
     },
     moving: leaveFamily,
-    moved(s, row) {
-      joinFamily(s, row);
+    moved(s, row, from) {
+      followMove(s, row, from);
       // The new queue may have other budgets.
       if (s.jobs.hasFlag(row, heldByBudget | hasDescendants) && holdTable.count(s) > 0) scheduleReview(s);
     },

@@ -1,39 +1,95 @@
 // Keeps the totals of `lifecycle/ancestors.ts` current while their jobs finish, are retried and expire.
 
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { type DocumentEdit, readDocument } from "../../core/document.js";
+import { ArchivedTotalsSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
+import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { type DocumentEdit, readDocument, readFacts, updateFacts } from "../../core/document.js";
 import type { State } from "../../core/state.js";
+import { decode, encode } from "../../core/tables/bytes.js";
+import { noNamespace } from "../../core/tables/entities.js";
 import { ensure } from "../../core/tables/invariant.js";
+import type { Queue } from "../../core/tables/queues.js";
 import {
   ancestorsOf,
   hasAncestors,
   hasDescendants,
   hasUnrecordedChildren,
   joinFamily,
+  leaveFamily,
   lineageOf,
+  markUnknown,
   maxCostOf,
+  purgedTotalsTable,
   rowOfAncestor,
+  type Totals,
   totalsOf,
   totalsTable,
 } from "../../lifecycle/ancestors.js";
 import { purgeRows } from "../batches/outcomes.js";
-import { jobBudgets } from "./budgets.js";
+import { budgetKey, globalPerJobBudgets, jobBudgets } from "./budgets.js";
 
-/** Copies the cost and the limits of a job that is finishing into its totals, where its descendants still find them. */
-export function saveLimits(s: State, row: number, change: DocumentEdit | undefined): void {
+const request = new EnqueueRequestReader();
+
+/**
+ * Copies the cost and the limits of a job that is finishing into its totals, where its descendants still find them. It also
+ * copies the totals into the job's document, where a retry finds them.
+ */
+export function archiveTotals(s: State, row: number, change: DocumentEdit | undefined): void {
   const totals = totalsOf(s, row);
   if (totals === undefined) return;
   const { costNanos, agentCostNanos, approvals } = change?.facts ?? readDocument(s, row);
   Object.assign(totals, { costNanos, agentCostNanos, maxCostNanos: maxCostOf(s, row), hadOwnApproval: approvals > 0 });
-  const keys = jobBudgets(s, row).flatMap(({ perJobLimit, key }) => (perJobLimit >= 0 ? key : []));
+  const keys = jobBudgets(s, row)
+    .filter((budget) => budget.perJobLimit >= 0 && budgetKey(budget).scope !== "global")
+    .map(({ key }) => key);
   if (keys.length + totals.byteLength > 0) totals.save({ keys });
+  // An approval policy can limit the cost of any agent job.
+  totals.wasLimited = totals.maxCostNanos > 0 || keys.length > 0 || s.readRequest(row, request).hasAgent;
+
+  const { descendantNanos, isUnknown, hasApproval, hasIntervention, hasIndependent } = totals;
+  const namespace = s.namespaceNames[totals.namespace];
+  const fields = { namespace, descendantNanos, isUnknown, hasApproval, hasIntervention, hasIndependent };
+  const archived = encode(ArchivedTotalsSchema, fields);
+  totals.archivedNanos = descendantNanos;
+  if (change?.facts === undefined) updateFacts(s, row, { totals: archived });
+  else change.facts.totals = archived;
+}
+
+/** Takes a job that has finished or was deleted out of its family, and removes the totals that nobody needs any more. */
+export function releaseTotals(s: State, row: number): void {
+  leaveFamily(s, row);
+  const finished = ancestorsOf(s, row).filter((totals) => rowOfAncestor(s, totals) === -1);
+  for (const totals of [totalsOf(s, row), ...finished])
+    if (totals?.unfinished === 0 && !mustOutliveFamily(s, totals)) totals.remove();
+}
+
+/** Reports whether the totals have something to remember that may be needed without the ancestor's record, or is not in it. */
+function mustOutliveFamily(s: State, totals: Totals): boolean {
+  if (!totals.hasIndependent) return false;
+  if (totals.wasLimited || totals.hadOwnApproval || totals.hasApproval || totals.hasIntervention) return true;
+  return totals.costNanos + totals.descendantNanos > 0 && globalPerJobBudgets(s, totals.namespace).length > 0;
 }
 
 export function rejoinFamily(s: State, row: number, job: ArchivedJobReader): void {
   const flags = job.jobFlags & (hasDescendants | hasAncestors | hasUnrecordedChildren);
   if (flags === 0) return;
   s.jobs.setFlag(row, flags);
-  joinFamily(s, row);
+  joinFamily(s, row, job.endedMs);
+  const totals = totalsOf(s, row);
+  if (totals === undefined) return;
+  const archived = decode(ArchivedTotalsSchema, readFacts(s, row).totals);
+  totals.descendantNanos += archived.descendantNanos - totals.archivedNanos;
+  totals.hasApproval ||= archived.hasApproval;
+  totals.hasIntervention ||= archived.hasIntervention;
+  totals.hasIndependent ||= archived.hasIndependent;
+  if (archived.isUnknown || archived.namespace !== s.namespaceNames[totals.namespace]) markUnknown(totals);
+}
+
+/** Totals belong to one namespace, so they are unknown to a job that comes from another one. */
+export function followMove(s: State, row: number, from: Queue): void {
+  joinFamily(s, row, 0);
+  const totals = totalsOf(s, row);
+  if (totals !== undefined && totals.namespace !== from.namespace) markUnknown(totals);
 }
 
 export function purgeTotals(s: State, endedBeforeMs: number): void {
@@ -41,13 +97,19 @@ export function purgeTotals(s: State, endedBeforeMs: number): void {
     s,
     totalsTable,
     (totals) => totals.unfinished === 0 && totals.lastEndedMs < endedBeforeMs && rowOfAncestor(s, totals) === -1,
+    (totals) => {
+      const purged = purgedTotalsTable.findOrAdd(s, noNamespace, "");
+      purged.lastEndedMs = Math.max(purged.lastEndedMs, totals.lastEndedMs);
+      totals.remove();
+    },
   );
 }
 
 export function checkTotals(s: State): void {
   const counts = new Map<number, number>();
   for (let row = 0; row < s.jobs.rows; row++) {
-    if (s.jobs.state(row) === 0 || !s.jobs.hasFlag(row, hasAncestors)) continue;
+    if (s.jobs.state(row) === 0 || !s.jobs.hasFlag(row, hasAncestors | hasDescendants)) continue;
+    ensure(!s.jobs.hasFlag(row, hasDescendants) || totalsOf(s, row) !== undefined, `row ${row} has lost its totals`);
     const ancestors = ancestorsOf(s, row);
     ensure(ancestors.length === lineageOf(s, row).ancestors.length, `an ancestor of row ${row} has no totals`);
     for (const { serial } of ancestors) counts.set(serial, (counts.get(serial) ?? 0) + 1);

@@ -67,6 +67,8 @@ export class JobDocumentReader extends Reader {
   failedFence = -0;
   failedFenceLo = -0;
   failedFenceHi = -0;
+  totalsStart = 0;
+  totalsEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -126,6 +128,8 @@ export class JobDocumentReader extends Reader {
     this.failedFence = 0;
     this.failedFenceLo = 0;
     this.failedFenceHi = 0;
+    this.totalsStart = 0;
+    this.totalsEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -681,6 +685,24 @@ export class JobDocumentReader extends Reader {
           }
           break;
         }
+        case 67: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.totalsEnd !== 0) this.hasUnknown = true;
+          this.totalsStart = pos;
+          this.totalsEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -723,6 +745,7 @@ export const JobDocumentTag = {
   approvals: 456,
   coveredByApproval: 520,
   failedFence: 528,
+  totals: 538,
 } as const;
 
 /** What `encodeJobDocument` writes. What is absent or zero is not written. */
@@ -758,6 +781,7 @@ export interface JobDocumentInit {
   approvals?: number;
   coveredByApproval?: number;
   failedFence?: number | bigint;
+  totals?: string | Uint8Array;
 }
 
 let failuresOfJobDocument = 0;
@@ -800,6 +824,7 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.approvals !== undefined && init.approvals !== 0) putUint32(w, 456, init.approvals);
   if (init.coveredByApproval !== undefined && init.coveredByApproval !== 0) putUint32(w, 520, init.coveredByApproval);
   if (init.failedFence !== undefined && init.failedFence != 0) putInt64OrBigInt(w, 528, init.failedFence);
+  if (init.totals !== undefined && init.totals.length > 0) putStringOrBytes(w, 538, init.totals);
 }
 
 /** Reads corvo.internal.v1.IterationRecord. */

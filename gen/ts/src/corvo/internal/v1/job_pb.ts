@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/job.proto.
  */
 export const file_corvo_internal_v1_job: GenFile = /*@__PURE__*/
-  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9qb2IucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIuoFCgtKb2JEb2N1bWVudBIXCg9jaGVja3BvaW50X2pzb24YASABKAwSFQoNcHJvZ3Jlc3NfanNvbhgCIAEoDBITCgtyZXN1bHRfanNvbhgDIAEoDBIvCghmYWlsdXJlcxgFIAMoCzIdLmNvcnZvLmludGVybmFsLnYxLkpvYkZhaWx1cmUSFgoOZmFpbHVyZXNfdG90YWwYBiABKA0SEQoJYXJ0aWZhY3RzGAcgAygMEhEKCWl0ZXJhdGlvbhgUIAEoDRIYChBhZ2VudF9jb3N0X25hbm9zGBUgASgEEhIKCmNvc3RfbmFub3MYFiABKAQSFwoPYXR0ZW1wdHNfYmVmb3JlGBcgASgNEhcKD2l0ZXJhdGlvbnNfa2VwdBgYIAEoDRIYChBpdGVyYXRpb25zX3RvdGFsGBkgASgNEhcKD2l0ZXJhdGlvbl9ieXRlcxgaIAEoDRIlChNhdHRlbXB0X2RlYWRsaW5lX21zGBsgASgEQgiKtRgEMgJtcxIVCg1yZXZpc2lvbl9ub3RlGBwgASgMEhEKCXJldmlzaW9ucxgdIAEoDRISCgpsZWFzZV9sb3N0GB8gASgNEhAKCHJlbGVhc2VzGCAgASgNEhYKDnJlbGVhc2VfcmVhc29uGCEgASgMEhMKC3BhcmVudF9zdGVwGCYgASgMEhAKCGRldGFjaGVkGCcgASgNEg0KBWhvbGRzGDIgASgMEhMKC2hvbGRzX3RvdGFsGDMgASgNEhMKC2hvbGRzX2luZGV4GDQgASgEEhUKDWFwcHJvdmVkX3N0ZXAYNSABKAwSFgoOYXBwcm92ZWRfbmFub3MYNiABKAQSDwoHbGluZWFnZRg3IAEoDBIXCg9leGNlZWRlZF9saW1pdHMYOCABKAwSEQoJYXBwcm92YWxzGDkgASgNEhsKE2NvdmVyZWRfYnlfYXBwcm92YWwYQSABKA0SFAoMZmFpbGVkX2ZlbmNlGEIgASgEOgaatRgCCAEiRgoNU3RlcENhcnJ5T3ZlchIMCgRuYW1lGAEgASgJEhIKCmdlbmVyYXRpb24YAiABKA0SEwoLZGVhZGxpbmVfbXMYAyABKAEiHwoPQ292ZXJpbmdCdWRnZXRzEgwKBGtleXMYASADKAkiKQoISG9sZExpc3QSHQoFaG9sZHMYASADKAsyDi5jb3J2by52MS5Ib2xkIlIKB0xpbmVhZ2USEQoJYW5jZXN0b3JzGAEgAygBEg4KBnF1ZXVlcxgCIAMoCRIMCgR0YWdzGAMgAygJEhYKDm1heF9jb3N0X25hbm9zGAQgASgBIlgKD0V4cG9ydGVkTGluZWFnZRIRCglhbmNlc3RvcnMYASADKAkSDgoGcXVldWVzGAIgAygJEgwKBHRhZ3MYAyADKAkSFAoMbWF4X2Nvc3RfdXNkGAQgASgBIrMBCg9JdGVyYXRpb25SZWNvcmQSCgoCaWQYASABKA0SEQoJaXRlcmF0aW9uGAIgASgNEg4KBnN0YXR1cxgDIAEoDRIXCg9jaGVja3BvaW50X2pzb24YBCABKAwSEwoLaG9sZF9yZWFzb24YBSABKAwSEwoLcmVzdWx0X2pzb24YBiABKAwSDQoFdXNhZ2UYByABKAwSFwoFYXRfbXMYCCABKARCCIq1GAQyAm1zOgaatRgCCAEirAEKCkpvYkZhaWx1cmUSDwoHYXR0ZW1wdBgBIAEoDRINCgVlcnJvchgCIAEoDBIRCgliYWNrdHJhY2UYAyABKAwSFwoFYXRfbXMYBCABKARCCIq1GAQyAm1zEhEKCXdvcmtlcl9pZBgFIAEoDBIfCg1zdGFydGVkX2F0X21zGAYgASgEQgiKtRgEMgJtcxIWCg53b3JrZXJfdmVyc2lvbhgHIAEoDDoGmrUYAggBIqYDCgtBcmNoaXZlZEpvYhILCgNzZXEYASABKAQSHAoKY3JlYXRlZF9tcxgCIAEoBEIIirUYBDICbXMSDQoFc3RhdGUYAyABKA0SDQoFcXVldWUYBCABKAwSDwoHcmVxdWVzdBgFIAEoDBIQCghkb2N1bWVudBgGIAEoDBIPCgdhdHRlbXB0GAcgASgNEhwKCnN0YXJ0ZWRfbXMYCCABKARCCIq1GAQyAm1zEhoKCGVuZGVkX21zGAkgASgEQgiKtRgEMgJtcxIbCglmYWlsZWRfbXMYCiABKARCCIq1GAQyAm1zEhsKCWV4cGlyZV9tcxgLIAEoBEIIirUYBDICbXMSEQoJd29ya2VyX2lkGAwgASgMEhAKCGhvc3RuYW1lGA0gASgMEg0KBWZlbmNlGA4gASgEEhMKC2VuZGVkX2luZGV4GA8gASgEEhEKCW5hbWVzcGFjZRgQIAEoDBIRCglqb2JfZmxhZ3MYESABKA0SLwoHcmVjb3JkcxgUIAMoCzIeLmNvcnZvLmludGVybmFsLnYxLk93bmVkUmVjb3JkOgaatRgCCAEiLAoLT3duZWRSZWNvcmQSDAoEa2luZBgBIAEoDRIPCgdjb250ZW50GAIgASgMQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options, file_corvo_v1_hold]);
+  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9qb2IucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIvoFCgtKb2JEb2N1bWVudBIXCg9jaGVja3BvaW50X2pzb24YASABKAwSFQoNcHJvZ3Jlc3NfanNvbhgCIAEoDBITCgtyZXN1bHRfanNvbhgDIAEoDBIvCghmYWlsdXJlcxgFIAMoCzIdLmNvcnZvLmludGVybmFsLnYxLkpvYkZhaWx1cmUSFgoOZmFpbHVyZXNfdG90YWwYBiABKA0SEQoJYXJ0aWZhY3RzGAcgAygMEhEKCWl0ZXJhdGlvbhgUIAEoDRIYChBhZ2VudF9jb3N0X25hbm9zGBUgASgEEhIKCmNvc3RfbmFub3MYFiABKAQSFwoPYXR0ZW1wdHNfYmVmb3JlGBcgASgNEhcKD2l0ZXJhdGlvbnNfa2VwdBgYIAEoDRIYChBpdGVyYXRpb25zX3RvdGFsGBkgASgNEhcKD2l0ZXJhdGlvbl9ieXRlcxgaIAEoDRIlChNhdHRlbXB0X2RlYWRsaW5lX21zGBsgASgEQgiKtRgEMgJtcxIVCg1yZXZpc2lvbl9ub3RlGBwgASgMEhEKCXJldmlzaW9ucxgdIAEoDRISCgpsZWFzZV9sb3N0GB8gASgNEhAKCHJlbGVhc2VzGCAgASgNEhYKDnJlbGVhc2VfcmVhc29uGCEgASgMEhMKC3BhcmVudF9zdGVwGCYgASgMEhAKCGRldGFjaGVkGCcgASgNEg0KBWhvbGRzGDIgASgMEhMKC2hvbGRzX3RvdGFsGDMgASgNEhMKC2hvbGRzX2luZGV4GDQgASgEEhUKDWFwcHJvdmVkX3N0ZXAYNSABKAwSFgoOYXBwcm92ZWRfbmFub3MYNiABKAQSDwoHbGluZWFnZRg3IAEoDBIXCg9leGNlZWRlZF9saW1pdHMYOCABKAwSEQoJYXBwcm92YWxzGDkgASgNEhsKE2NvdmVyZWRfYnlfYXBwcm92YWwYQSABKA0SFAoMZmFpbGVkX2ZlbmNlGEIgASgEEg4KBnRvdGFscxhDIAEoDDoGmrUYAggBIkYKDVN0ZXBDYXJyeU92ZXISDAoEbmFtZRgBIAEoCRISCgpnZW5lcmF0aW9uGAIgASgNEhMKC2RlYWRsaW5lX21zGAMgASgBIpoBCg5BcmNoaXZlZFRvdGFscxIRCgluYW1lc3BhY2UYASABKAkSGAoQZGVzY2VuZGFudF9uYW5vcxgCIAEoARISCgppc191bmtub3duGAMgASgIEhQKDGhhc19hcHByb3ZhbBgEIAEoCBIYChBoYXNfaW50ZXJ2ZW50aW9uGAUgASgIEhcKD2hhc19pbmRlcGVuZGVudBgGIAEoCCIfCg9Db3ZlcmluZ0J1ZGdldHMSDAoEa2V5cxgBIAMoCSIpCghIb2xkTGlzdBIdCgVob2xkcxgBIAMoCzIOLmNvcnZvLnYxLkhvbGQiUgoHTGluZWFnZRIRCglhbmNlc3RvcnMYASADKAESDgoGcXVldWVzGAIgAygJEgwKBHRhZ3MYAyADKAkSFgoObWF4X2Nvc3RfbmFub3MYBCABKAEiWAoPRXhwb3J0ZWRMaW5lYWdlEhEKCWFuY2VzdG9ycxgBIAMoCRIOCgZxdWV1ZXMYAiADKAkSDAoEdGFncxgDIAMoCRIUCgxtYXhfY29zdF91c2QYBCABKAEiswEKD0l0ZXJhdGlvblJlY29yZBIKCgJpZBgBIAEoDRIRCglpdGVyYXRpb24YAiABKA0SDgoGc3RhdHVzGAMgASgNEhcKD2NoZWNrcG9pbnRfanNvbhgEIAEoDBITCgtob2xkX3JlYXNvbhgFIAEoDBITCgtyZXN1bHRfanNvbhgGIAEoDBINCgV1c2FnZRgHIAEoDBIXCgVhdF9tcxgIIAEoBEIIirUYBDICbXM6Bpq1GAIIASKsAQoKSm9iRmFpbHVyZRIPCgdhdHRlbXB0GAEgASgNEg0KBWVycm9yGAIgASgMEhEKCWJhY2t0cmFjZRgDIAEoDBIXCgVhdF9tcxgEIAEoBEIIirUYBDICbXMSEQoJd29ya2VyX2lkGAUgASgMEh8KDXN0YXJ0ZWRfYXRfbXMYBiABKARCCIq1GAQyAm1zEhYKDndvcmtlcl92ZXJzaW9uGAcgASgMOgaatRgCCAEipgMKC0FyY2hpdmVkSm9iEgsKA3NlcRgBIAEoBBIcCgpjcmVhdGVkX21zGAIgASgEQgiKtRgEMgJtcxINCgVzdGF0ZRgDIAEoDRINCgVxdWV1ZRgEIAEoDBIPCgdyZXF1ZXN0GAUgASgMEhAKCGRvY3VtZW50GAYgASgMEg8KB2F0dGVtcHQYByABKA0SHAoKc3RhcnRlZF9tcxgIIAEoBEIIirUYBDICbXMSGgoIZW5kZWRfbXMYCSABKARCCIq1GAQyAm1zEhsKCWZhaWxlZF9tcxgKIAEoBEIIirUYBDICbXMSGwoJZXhwaXJlX21zGAsgASgEQgiKtRgEMgJtcxIRCgl3b3JrZXJfaWQYDCABKAwSEAoIaG9zdG5hbWUYDSABKAwSDQoFZmVuY2UYDiABKAQSEwoLZW5kZWRfaW5kZXgYDyABKAQSEQoJbmFtZXNwYWNlGBAgASgMEhEKCWpvYl9mbGFncxgRIAEoDRIvCgdyZWNvcmRzGBQgAygLMh4uY29ydm8uaW50ZXJuYWwudjEuT3duZWRSZWNvcmQ6Bpq1GAIIASIsCgtPd25lZFJlY29yZBIMCgRraW5kGAEgASgNEg8KB2NvbnRlbnQYAiABKAxCNVozY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by9pbnRlcm5hbC92MTtpbnRlcm5hbHYxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_hold]);
 
 /**
  * Variable data of a job outside its table row. It is written anew with each change.
@@ -239,6 +239,13 @@ export type JobDocument = Message<"corvo.internal.v1.JobDocument"> & {
    * @generated from field: uint64 failed_fence = 66;
    */
   failedFence: bigint;
+
+  /**
+   * What the job's descendants had done when it last finished, as `ArchivedTotals`.
+   *
+   * @generated from field: bytes totals = 67;
+   */
+  totals: Uint8Array;
 };
 
 /**
@@ -284,7 +291,63 @@ export const StepCarryOverSchema: GenMessage<StepCarryOver> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_job, 1);
 
 /**
- * The budgets with a per-job limit that covered an ancestor when it finished.
+ * The totals of a job's descendants, which the job takes into the archive and brings back when it is retried.
+ *
+ * @generated from message corvo.internal.v1.ArchivedTotals
+ */
+export type ArchivedTotals = Message<"corvo.internal.v1.ArchivedTotals"> & {
+  /**
+   * The namespace in which the job finished.
+   *
+   * @generated from field: string namespace = 1;
+   */
+  namespace: string;
+
+  /**
+   * The cost of the descendants in billionths of a dollar.
+   *
+   * @generated from field: double descendant_nanos = 2;
+   */
+  descendantNanos: number;
+
+  /**
+   * Whether earlier totals were lost.
+   *
+   * @generated from field: bool is_unknown = 3;
+   */
+  isUnknown: boolean;
+
+  /**
+   * Whether a descendant's question was approved.
+   *
+   * @generated from field: bool has_approval = 4;
+   */
+  hasApproval: boolean;
+
+  /**
+   * Whether a descendant was moved, or had a hold that needs a decision.
+   *
+   * @generated from field: bool has_intervention = 5;
+   */
+  hasIntervention: boolean;
+
+  /**
+   * Whether a descendant can run while the job is finished.
+   *
+   * @generated from field: bool has_independent = 6;
+   */
+  hasIndependent: boolean;
+};
+
+/**
+ * Describes the message corvo.internal.v1.ArchivedTotals.
+ * Use `create(ArchivedTotalsSchema)` to create a new message.
+ */
+export const ArchivedTotalsSchema: GenMessage<ArchivedTotals> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_job, 2);
+
+/**
+ * The queue and tag budgets with a per-job limit that covered an ancestor when it finished.
  *
  * @generated from message corvo.internal.v1.CoveringBudgets
  */
@@ -302,7 +365,7 @@ export type CoveringBudgets = Message<"corvo.internal.v1.CoveringBudgets"> & {
  * Use `create(CoveringBudgetsSchema)` to create a new message.
  */
 export const CoveringBudgetsSchema: GenMessage<CoveringBudgets> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 2);
+  messageDesc(file_corvo_internal_v1_job, 3);
 
 /**
  * The holds of a job.
@@ -323,7 +386,7 @@ export type HoldList = Message<"corvo.internal.v1.HoldList"> & {
  * Use `create(HoldListSchema)` to create a new message.
  */
 export const HoldListSchema: GenMessage<HoldList> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 3);
+  messageDesc(file_corvo_internal_v1_job, 4);
 
 /**
  * What the cost of a child job counts against, apart from its own limits. It never changes.
@@ -365,7 +428,7 @@ export type Lineage = Message<"corvo.internal.v1.Lineage"> & {
  * Use `create(LineageSchema)` to create a new message.
  */
 export const LineageSchema: GenMessage<Lineage> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 4);
+  messageDesc(file_corvo_internal_v1_job, 5);
 
 /**
  * A `Lineage` as an export has it, which does not depend on the server or the namespace.
@@ -407,7 +470,7 @@ export type ExportedLineage = Message<"corvo.internal.v1.ExportedLineage"> & {
  * Use `create(ExportedLineageSchema)` to create a new message.
  */
 export const ExportedLineageSchema: GenMessage<ExportedLineage> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 5);
+  messageDesc(file_corvo_internal_v1_job, 6);
 
 /**
  * One iteration of an agent job, from its ack.
@@ -477,7 +540,7 @@ export type IterationRecord = Message<"corvo.internal.v1.IterationRecord"> & {
  * Use `create(IterationRecordSchema)` to create a new message.
  */
 export const IterationRecordSchema: GenMessage<IterationRecord> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 6);
+  messageDesc(file_corvo_internal_v1_job, 7);
 
 /**
  * One failed attempt.
@@ -540,7 +603,7 @@ export type JobFailure = Message<"corvo.internal.v1.JobFailure"> & {
  * Use `create(JobFailureSchema)` to create a new message.
  */
 export const JobFailureSchema: GenMessage<JobFailure> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 7);
+  messageDesc(file_corvo_internal_v1_job, 8);
 
 /**
  * A finished job: one record of an archive segment.
@@ -680,7 +743,7 @@ export type ArchivedJob = Message<"corvo.internal.v1.ArchivedJob"> & {
  * Use `create(ArchivedJobSchema)` to create a new message.
  */
 export const ArchivedJobSchema: GenMessage<ArchivedJob> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 8);
+  messageDesc(file_corvo_internal_v1_job, 9);
 
 /**
  * A row of a feature's table that belongs to one job.
@@ -708,5 +771,5 @@ export type OwnedRecord = Message<"corvo.internal.v1.OwnedRecord"> & {
  * Use `create(OwnedRecordSchema)` to create a new message.
  */
 export const OwnedRecordSchema: GenMessage<OwnedRecord> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 9);
+  messageDesc(file_corvo_internal_v1_job, 10);
 
