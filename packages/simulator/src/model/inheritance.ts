@@ -47,11 +47,17 @@ function inherited(parent: Job, own: Pick<NewJob, "priority" | "tags" | "flow">)
   };
 }
 
-export function addChild(state: State, parent: Job, child: NewJob, isCall = false): ReturnType<typeof addJob> {
+export function addChild(
+  state: State,
+  parent: Job,
+  child: NewJob,
+  call?: { detached: boolean },
+): ReturnType<typeof addJob> {
   const added = addJob(state, withInheritance(parent, child));
   if (!isChildOf(parent, child) || (added.status !== "pending" && added.status !== "scheduled")) return added;
-  parent.hasUnrecordedChildren ||= !isCall;
+  parent.hasUnrecordedChildren ||= !call;
   const job = state.jobs.get(added.jobId)!;
+  job.call = call && { ...call, dueMs: job.dueMs };
   job.isCoveredByApproval = parent.isCoveredByApproval || parent.wasApproved || state.totals.get(parent)?.hasApproval;
   setLineage(state, job, {
     ancestors: [...(parent.lineage?.ancestors ?? []), parent],
@@ -62,7 +68,7 @@ export function addChild(state: State, parent: Job, child: NewJob, isCall = fals
   return added;
 }
 
-export function setLineage(state: State, job: Job, lineage: Lineage | undefined): void {
+export function setLineage(state: State, job: Job, lineage: Lineage | undefined, endedMs?: number): void {
   job.lineage = lineage;
-  joinFamily(state, job);
+  joinFamily(state, job, endedMs);
 }
