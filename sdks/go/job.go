@@ -123,11 +123,12 @@ func (d *Delivery) LeaseExpiresAt() time.Time {
 }
 
 // SetResult sets the job's result, which is stored when the handler returns nil. It can be up to 256 KiB as JSON. SetResult
-// fails if the value cannot be encoded. Without a call, the result is an empty object.
+// fails if JSON would lose a part of the value. Returning that error makes the job dead at once, because another attempt would
+// repeat the handler's work and fail in the same way. Without a call, the result is an empty object.
 func (d *Delivery) SetResult(result any) error {
 	text, err := jsonText("result", result)
 	if err != nil {
-		return err
+		return Discard(err)
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()

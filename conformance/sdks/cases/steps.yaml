@@ -606,8 +606,8 @@
   each: [{ edge: nan }, { edge: opaque }, { edge: odd keys }]
   steps:
     - work: { worker: =w, handlers: [{ queue: =q, program: [{ edge: $edge }] }] }
-    - { enqueue: { queue: =q, payload: 1, options: { maxAttempts: 1 } }, as: job }
-    - { finished: { id: $job.id }, gives: { state: dead, errors: [{ error: /result/ }] } }
+    - { enqueue: { queue: =q, payload: 1, options: { maxAttempts: 2, backoff: none } }, as: job }
+    - { finished: { id: $job.id }, gives: { state: dead, attempt: 1, errors: [{ error: /result/ }] } }
 
 - name: a new result that does not fit its type is an ordinary failure, and is not stored
   steps:
