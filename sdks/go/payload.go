@@ -161,12 +161,22 @@ func isOpaque(v reflect.Value) bool {
 	if v.Kind() != reflect.Struct || v.IsZero() {
 		return false
 	}
-	for i := range v.NumField() {
-		if field := v.Type().Field(i); field.IsExported() || field.Anonymous {
+	for _, field := range reflect.VisibleFields(v.Type()) {
+		if (field.IsExported() || field.Anonymous) && !isFlattened(field) {
 			return false
 		}
 	}
 	return !reflect.PointerTo(v.Type()).Implements(reflect.TypeFor[proto.Message]()) // an empty message has only internal state
+}
+
+// isFlattened reports whether encoding/json writes the fields of an embedded struct as fields of the outer struct.
+func isFlattened(field reflect.StructField) bool {
+	t := field.Type
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+	return field.Anonymous && t.Kind() == reflect.Struct && name == ""
 }
 
 // findPart returns the first match among the parts of a value that encoding/json writes, or else the zero Value.
@@ -193,10 +203,18 @@ func findPart(v reflect.Value, matches func(reflect.Value) bool, depth int) (fou
 			}
 		}
 	case reflect.Struct:
-		for i := 0; i < v.NumField() && !found.IsValid(); i++ {
-			if field := v.Type().Field(i); (field.IsExported() || field.Anonymous) && field.Tag.Get("json") != "-" {
-				found = findPart(v.Field(i), matches, depth+1)
-			}
+		return findInFields(v, matches, depth)
+	}
+	return found
+}
+
+// findInFields is findPart for the fields of a struct. A flattened struct is not a part of its own, but its fields are.
+func findInFields(v reflect.Value, matches func(reflect.Value) bool, depth int) (found reflect.Value) {
+	for i := 0; v.IsValid() && depth <= 1000 && i < v.NumField() && !found.IsValid(); i++ {
+		if field := v.Type().Field(i); isFlattened(field) {
+			found = findInFields(reflect.Indirect(v.Field(i)), matches, depth+1)
+		} else if (field.IsExported() || field.Anonymous) && field.Tag.Get("json") != "-" {
+			found = findPart(v.Field(i), matches, depth+1)
 		}
 	}
 	return found

@@ -58,6 +58,24 @@ func TestTextThatJSONWouldChangeIsRejected(t *testing.T) {
 	must(t, new(corvo.Delivery).SetResult([]any{json.RawMessage(`"\ufffd"`), []byte("caf\xe9")}))
 }
 
+type hidden struct{ id int }
+
+func TestAStructIsRejectedOnlyIfAllOfItWouldBeLost(t *testing.T) {
+	type report struct {
+		hidden
+		Counts map[string]int
+	}
+	must(t, new(corvo.Delivery).SetResult(report{hidden{7}, map[string]int{}}))
+	type named struct {
+		hidden `json:"part"`
+	}
+	for _, value := range []any{hidden{7}, struct{ hidden }{hidden{7}}, struct{ Part hidden }{hidden{7}}, named{hidden{7}}} {
+		if err := new(corvo.Delivery).SetResult(value); !errors.Is(err, corvo.InvalidArgument) {
+			t.Errorf("%T: %v", value, err)
+		}
+	}
+}
+
 func TestWhatTheClientReturnsSurvivesJSON(t *testing.T) {
 	client, queue := connect(t)
 	ctx, id := within(t), addJob(t, client, queue)
