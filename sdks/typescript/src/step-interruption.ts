@@ -3,18 +3,20 @@
 // of such a branch belongs to the application, so the SDK cannot attach a handler to it.
 import { Interrupted } from "./step-api.js";
 
-let isInstalled = false;
+/** An event that only the filter handles. It shows whether the filter is in place, even below another library's wrapper. */
+const probe = Symbol("corvo.probe");
+const ignored = new WeakSet<object>();
 
 /**
  * Hides the unhandled rejections that an interruption has caused, and leaves all others alone. A listener could not do
  * that: it would switch off Node's default for every rejection, and the application's own listeners would still run.
  */
 export function ignoreUnhandledInterruptions(): void {
-  if (isInstalled) return;
-  isInstalled = true;
-  const ignored = new WeakSet<object>();
-  const emit = process.emit as (this: unknown, event: string, ...args: unknown[]) => boolean;
-  process.emit = function (this: unknown, event: string, ...args: unknown[]) {
+  const emit = process.emit as (this: unknown, event: string | symbol, ...args: unknown[]) => boolean;
+  // Libraries such as signal-exit can remove the filter, because they restore the function that they saw at their import.
+  if (emit.call(process, probe)) return;
+  process.emit = function (this: unknown, event: string | symbol, ...args: unknown[]) {
+    if (event === probe) return true;
     if (event === "rejectionHandled" && ignored.has(args[0] as object)) return true;
     if (event !== "unhandledRejection" || !isInterruption(args[0])) return emit.call(this, event, ...args);
     if (args[1]) ignored.add(args[1]);

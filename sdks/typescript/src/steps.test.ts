@@ -198,6 +198,8 @@ test.each(["all", "allSettled", "race", "any"] as const)(
   },
 );
 
+const originalEmit = process.emit;
+
 test("branches that nobody awaits are unwound without an unhandled rejection", async () => {
   const [unhandled, released] = [vi.fn(), vi.fn()];
   process.on("unhandledRejection", unhandled);
@@ -212,6 +214,11 @@ test("branches that nobody awaits are unwound without an unhandled rejection", a
   expect(await run((job) => void branch(job, "left behind"))).toMatchObject({ outcome: "complete" });
   await setTimeout(1);
   expect([released.mock.calls.length, unhandled.mock.calls]).toEqual([4, []]);
+  // Libraries such as signal-exit replace `process.emit` with the function that they saw when they were imported.
+  process.emit = originalEmit;
+  await run((job) => void branch(job, "after another library"));
+  await setTimeout(1);
+  expect(unhandled).not.toHaveBeenCalled();
   // Other errors still reach the listeners. The test runner's own listener would fail the run.
   const listeners = process.listeners("unhandledRejection").filter((one) => one !== unhandled);
   for (const listener of listeners) process.off("unhandledRejection", listener);
