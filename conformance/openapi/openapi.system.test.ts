@@ -52,6 +52,12 @@ test("the server serves the generated document", async () => {
   expect((await server.rest.get("/openapi.json")).json.paths).toEqual(document.paths);
 });
 
+test("the document allows a step's write to report a handled failure, but not together with another change", () => {
+  const schema = { $ref: "#/components/schemas/StepWrite" };
+  const writes = [{ handled: true }, { handled: true, run: {} }, { handled: false, run: {} }];
+  expect(writes.map((write) => api.accepts(schema, { name: "ship", ...write }))).toEqual([true, false, true]);
+});
+
 // The body of a restore is a backup, which has no schema.
 const operations = api.operations.filter(({ template }) => template !== "/api/v1/admin/restore");
 

@@ -110,6 +110,7 @@ const someObject = { type: "object" };
 const stepChanges = {
   ...every("run wait call settle", someObject),
   reserve_usd: { type: "number", exclusiveMinimum: 0 },
+  handled: { const: true },
 };
 /** A child is always a new job that belongs only to its step. */
 const ofChild = {
