@@ -57,6 +57,8 @@ test("a retry says whether a call continues its child, and asks before it starts
   });
   await corvo(`cancel ${id}`);
   expect((await corvo(`retry ${id} --dry-run`)).out).toContain("Continues its child: pay (cancelled)");
+  const child = (await server.rest.get(`jobs/${id}/steps`)).json.steps[0].child_job_id;
+  expect((await corvo(`retry ${child}`)).err).toMatch(new RegExp(`hint: .* corvo explain ${child}\n$`));
   const options = { env: { CORVO_SERVER: server.url }, tty: true, typed: "n" };
   expect(await runCli(["retry", id, "--from-start"], options)).toMatchObject({
     err: expect.stringContaining("Starts a new child: pay (cancelled)"),
@@ -81,7 +83,9 @@ test("a refunded order needs a choice, and the operator sees which steps run aga
   expect(await corvo(`retry ${id} --dry-run`)).toMatchObject(rejected);
   const bulk = await runCli(["bulk", "retry", "--yes"], { env: { CORVO_SERVER: server.url }, stdin: id });
   expect(bulk.err).toContain("skipped: 1 with completed or compensated steps");
-  expect((await server.rest.get(`jobs/${id}/explain`)).json.reasons).toMatchObject([{ remedy: `corvo steps ${id}` }]);
+  expect((await server.rest.get(`jobs/${id}/explain`)).json.reasons).toMatchObject([
+    { message: expect.stringContaining("no stock. A plain retry"), remedy: `corvo steps ${id}` },
+  ]);
 
   expect((await corvo(`retry ${id} --from-step ship --dry-run`)).out).toContain(
     "  Run again with a new key: refund (completed)\n  Run again: ship (failed)\n  Kept: charge (completed)\n  If a later step has undone",

@@ -88,6 +88,11 @@ async function addStateHint(session: Session, id: string, rejection: ServerError
   if (rejection.reason !== "WRONG_STATE") return rejection;
   if (rejection.field === "from_step")
     return new Failure(rejection.exitCode, rejection.message, { hint: `to list its steps, run: corvo steps ${id}` });
+  // The list of commands below would recommend the retry of a child that the server has just rejected.
+  if (rejection.field === "job_id")
+    return new Failure(rejection.exitCode, rejection.message, {
+      hint: `to see what you can do instead, run: corvo explain ${id}`,
+    });
   try {
     const { state } = (await session.client.call("getJob", { job_id: id })).body;
     const hint = verbs[state] ? `the job is ${state}, so you can use: ${verbs[state]}` : rejection.hint;

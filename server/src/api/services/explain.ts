@@ -63,7 +63,10 @@ const parentsMax = 32;
 async function recommendRetry(deps: ServiceDeps, call: Call, jobId: string, reason: Reason, depth = 0): Promise<void> {
   const preview = await previewRetry(deps, call, jobId);
   const refusal = preview !== undefined && isRefusal(preview) ? preview : undefined;
-  if (refusal !== undefined && depth === 0) reason.message += ` A plain retry is not possible. ${refusal.message}`;
+  if (refusal !== undefined && depth === 0) {
+    if (!/[.!?]$/.test(reason.message)) reason.message += "."; // It may end with the text of a handler's error.
+    reason.message += ` A plain retry is not possible. ${refusal.message}`;
+  }
   reason.remedy = `corvo ${refusal ? "steps" : "retry"} ${jobId}`;
   const child = refusal?.field === "job_id" ? await findJob(deps, call, jobId) : undefined;
   const parent = child && (await findJob(deps, call, child.parentId));
