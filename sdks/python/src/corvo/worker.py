@@ -163,7 +163,7 @@ class Worker:
     def wind_down(self) -> None:
         """Like `stop`, but running jobs may take as long as they need, until `stop` or a signal starts the time limit.
 
-        Call it on the event loop of `run`.
+        A job with steps is released before its next step, as with `stop`. Call it on the event loop of `run`.
         """
         if self._jobs:
             self._jobs.wind_down()
