@@ -101,3 +101,13 @@ it("does not let an application exceed a parent's maximum cost by cancelling it"
   const second = await run("free", { name: "llm", reserve_usd: 5 });
   expect(await admin.job(second)).toMatchObject({ holds: [{ kind: "reservation" }] });
 });
+
+it("does not let an application compute an amount again while a later step keeps the old one", async () => {
+  await app.add("quote");
+  const id = await run("quote", { name: "amount", run: { result: 5 } }, { name: "copy", run: { result: 5 } });
+  await app.post(`jobs/${id}/cancel`);
+  const options = { from_step: "amount", keep_steps: true };
+  expect((await app.post(`jobs/${id}/retry`, options)).status).toBe(403);
+  expect(await admin.job(id)).toMatchObject({ state: "cancelled" });
+  expect((await admin.post(`jobs/${id}/retry`, options)).status).toBe(200);
+});

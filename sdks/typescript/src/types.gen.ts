@@ -2275,7 +2275,8 @@ export interface RetryJobOptions extends ChangeOptions {
    * Keeps the records of all steps that you do not name. With `fromStep`, only that step runs again, and not
    * those that followed it. Without it, the job continues after its recorded steps even if it has completed or
    * compensated. If the named step is a call that has not completed, it continues its child instead of starting
-   * a new one.
+   * a new one. You need the permission `jobs:approve`, because the records that are kept can contradict the new
+   * result.
    */
   keepSteps?: boolean;
 }

@@ -1,5 +1,5 @@
 import type { DescField, DescMethod } from "@bufbuild/protobuf";
-import { JobService, RejectJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import { JobService, RejectJobRequestSchema, RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { DeclareSchedulesRequestSchema, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { LifecycleStreamRequestSchema, StepRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits as requestLimits } from "@corvo/protocol";
@@ -121,6 +121,8 @@ const guardedFields = new Map(
   [
     { field: StepRequestSchema.field.jobs, needs: WorkerService.method.enqueue },
     { field: RejectJobRequestSchema.field.revise, needs: JobService.method.approveJob },
+    // Like a revision, this can leave a job with records that contradict each other, such as two different amounts.
+    { field: RetryJobRequestSchema.field.keepSteps, needs: JobService.method.approveJob },
     { field: DeclareSchedulesRequestSchema.field.takeOver, needs: ScheduleService.method.putSchedule },
   ].map(({ field, needs }) => [field.parent, { count: countOf(field), access: accessTo(needs) }]),
 );

@@ -1,7 +1,7 @@
 import type { DescField, DescMessage, MessageShape } from "@bufbuild/protobuf";
 import * as codeq from "@corvo/gen/codeq/v1/task_pb.js";
 import { WireError } from "@corvo/gen/corvo/fast/runtime.js";
-import { RejectJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import { RejectJobRequestSchema, RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { DeclareSchedulesRequestSchema } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { WriteStepsRequestReader } from "@corvo/gen/corvo/v1/step_fast.js";
 import { WriteStepsRequestSchema } from "@corvo/gen/corvo/v1/step_pb.js";
@@ -46,6 +46,7 @@ const counters = new Map<DescField, Count>([
   [pb.AckBatchRequestSchema.field.items, counter(fast.AckBatchRequestReader, (r) => r.itemsCount)],
   [pb.StepRequestSchema.field.jobs, counter(fast.StepRequestReader, (r) => r.jobsCount)],
   [RejectJobRequestSchema.field.revise, decoding(RejectJobRequestSchema, (r) => Number(r.revise))],
+  [RetryJobRequestSchema.field.keepSteps, decoding(RetryJobRequestSchema, (r) => Number(r.keepSteps))],
   [DeclareSchedulesRequestSchema.field.takeOver, decoding(DeclareSchedulesRequestSchema, (r) => Number(r.takeOver))],
   [WriteStepsRequestSchema.field.updates, counter(WriteStepsRequestReader, (r) => r.updatesCount)],
   [pb.LifecycleStreamRequestSchema.field.acks, counter(fast.LifecycleStreamRequestReader, (r) => r.acksCount)],

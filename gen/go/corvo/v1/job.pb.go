@@ -1040,6 +1040,7 @@ type RetryJobRequest struct {
 	// Keeps the records of all steps that you do not name. With `from_step`, only that step runs again, and not those
 	// that followed it. Without it, the job continues after its recorded steps even if it has completed or compensated.
 	// If the named step is a call that has not completed, it continues its child instead of starting a new one.
+	// You need the permission `jobs:approve`, because the records that are kept can contradict the new result.
 	KeepSteps     bool `protobuf:"varint,122,opt,name=keep_steps,json=keepSteps,proto3" json:"keep_steps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1546,7 +1546,8 @@ class ClientBase(Calls):
             keep_steps: Keeps the records of all steps that you do not name. With `from_step`, only that step
                 runs again, and not those that followed it. Without it, the job continues after its recorded
                 steps even if it has completed or compensated. If the named step is a call that has not
-                completed, it continues its child instead of starting a new one.
+                completed, it continues its child instead of starting a new one. You need the permission
+                `jobs:approve`, because the records that are kept can contradict the new result.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -3148,7 +3149,8 @@ class SyncClientBase(SyncCalls):
             keep_steps: Keeps the records of all steps that you do not name. With `from_step`, only that step
                 runs again, and not those that followed it. Without it, the job continues after its recorded
                 steps even if it has completed or compensated. If the named step is a call that has not
-                completed, it continues its child instead of starting a new one.
+                completed, it continues its child instead of starting a new one. You need the permission
+                `jobs:approve`, because the records that are kept can contradict the new result.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
