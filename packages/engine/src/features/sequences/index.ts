@@ -125,10 +125,14 @@ function storedOptions(s: State, row: number): SequenceReader {
   return optionsOf(s.readRequest(row, request))!;
 }
 
-/** Reports whether a new job would join the sequence of an unfinished job, and so start only after that job. */
-export function joinsSequenceOf(s: State, row: number, r: EnqueueRequestReader): boolean {
+/**
+ * Reports whether a job would join the sequence of an unfinished job, and so start only after that job. Pass the job's
+ * `queue` if it may differ from the one in its request.
+ */
+export function joinsSequenceOf(s: State, row: number, r: EnqueueRequestReader, queue?: Queue): boolean {
   const options = s.jobs.hasFlag(row, inSequence) ? optionsOf(r) : undefined;
-  if (options === undefined || findQueue(s, r.buf, r.queueStart, r.queueEnd) !== s.queueOfJob(row)) return false;
+  if (options === undefined) return false;
+  if ((queue ?? findQueue(s, r.buf, r.queueStart, r.queueEnd)) !== s.queueOfJob(row)) return false;
   return textOf(keyOf(options)) === textOf(keyOf(storedOptions(s, row)));
 }
 

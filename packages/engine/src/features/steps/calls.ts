@@ -54,7 +54,7 @@ export function callsRefusal(s: State, row: number, calls: ReadonlyMap<string, C
   for (const [name, call] of calls) {
     const child = request.read(call.job);
     if (child.hasFlow && !call.detached && waiting.some((one) => joinsSequenceOf(s, one, child))) {
-      const message = `Step ${quoted(name)}: the child would never start, because its sequence begins with a job that waits for it. Use another queue or sequence key, or detach the child.`;
+      const message = `Step ${quoted(name)}: the child would never start, because its sequence begins with a job that waits for it. Use another queue or sequence key, or detach the child and do not wait for it.`;
       return refuse("INVALID_VALUE", message, { field: "call.job.flow.sequence" });
     }
     const at = beginMessage(w, EnqueueBatchRequestTag.jobs, call.job.length);
@@ -121,7 +121,7 @@ function findCall(s: State, child: number): Step | undefined {
 const ancestorsMax = 16;
 
 /** Returns the rows of a job and of its nearest ancestors, up to the first one that is detached. */
-function withAncestors(s: State, row: number): number[] {
+export function withAncestors(s: State, row: number): number[] {
   const rows = [row];
   for (const child of rows) {
     const call = rows.length > ancestorsMax ? undefined : findCall(s, child);

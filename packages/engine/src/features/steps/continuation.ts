@@ -24,7 +24,8 @@ import { archivedJob, revivalRefusal, revive } from "../../lifecycle/finished-jo
 import { isHeldForReview } from "../../lifecycle/holds.js";
 import { findTargetJob } from "../../lifecycle/job-commands.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
-import { failed, outcomeOfChild } from "./calls.js";
+import { joinsSequenceOf } from "../sequences/index.js";
+import { failed, outcomeOfChild, withAncestors } from "./calls.js";
 import { finishStep, isAwaited } from "./finish.js";
 import { changeStep, findStep, nameOf, readStep, workOfRow } from "./records.js";
 import {
@@ -199,6 +200,18 @@ export function childRetryRefusal(s: State, job: ArchivedJobReader, queue: Queue
   if (isHeldForReview(s, run.row)) return because("which is held. Approve or reject that job first.");
   if (call.isOpen || canReopen(run, call)) return undefined;
   return because("which has already been given its failure. If that job fails too, retry that job instead.");
+}
+
+/** Returns an error if a move has put a finished child into the sequence of a job that would wait for it. */
+export function deadlockRefusal(s: State, job: ArchivedJobReader, queue: Queue): Refusal | undefined {
+  const origin = originOf(s, job, queue);
+  if (origin?.run === undefined || origin.isDetached) return undefined;
+  const waiting = withAncestors(s, origin.run.row);
+  const child = request.read(job.buf, job.requestStart, job.requestEnd);
+  const ahead = waiting.find((one) => joinsSequenceOf(s, one, child, queue));
+  if (ahead === undefined) return undefined;
+  const message = `Job "${formatJobId(job.createdMs, job.seq)}" would never start, because it is in the queue and sequence of job "${s.jobId(ahead)}", which waits for it. Move one of them to another queue, and retry again.`;
+  return refuse("WRONG_STATE", message);
 }
 
 /** Makes the parent wait for a child that runs again, if it still can. */

@@ -21,6 +21,7 @@ import {
   callsToContinue,
   childRetryRefusal,
   continueCall,
+  deadlockRefusal,
   reattachChild,
   requestContinuation,
   valuesToContinue,
@@ -101,7 +102,7 @@ export const steps = defineFeature({
     admitRetry(s, job, _request, _action, queue) {
       const options = retryOptions(s.command);
       const asChild = s.command.verb === Verb.CONTINUE_CALL ? undefined : childRetryRefusal(s, job, queue);
-      return asChild ?? retryRefusal(job, options) ?? carryOverRefusal(job, options);
+      return asChild ?? deadlockRefusal(s, job, queue) ?? retryRefusal(job, options) ?? carryOverRefusal(job, options);
     },
     revived(s, row, _request, job, queue) {
       reviveSteps(s, row, job);
