@@ -152,6 +152,8 @@ function isAccepted({ template }: Described, { status, json }: Answer): boolean 
   // Sign-in checks the credential in the body, which is random.
   if (status === 401 || status === 403) return /^\/api\/v1\/auth\/(session|provider)/.test(template);
   if (status !== 400) return status < 500;
+  // OpenAPI cannot say that two query parameters exclude each other.
+  if (template.endsWith("/retry-preview") && json.error.includes('cannot be combined with "from_start"')) return true;
   return errorsOfValidRequests.some((pattern) => pattern.test(`${json.code} ${json.error}`));
 }
 
