@@ -14,7 +14,8 @@ from hypothesis import strategies as st
 KEY = {"X-API-Key": os.environ["CORVO_API_KEY"]}
 
 # Texts that no regular expression describes.
-schemathesis.openapi.format("cron", st.sampled_from(["*/5 * * * *", "30 2 * * 1-5", "0 0 1 1,7 *", "15 30 2 * * *", "@daily", "@every 90s"]))
+CRONS = ["*/5 * * * *", "30 2 * * 1-5", "0 0 1 1,7 *", "15 30 2 * * *", "@daily", "@every 90s"]
+schemathesis.openapi.format("cron", st.sampled_from(CRONS))
 schemathesis.openapi.format("timezone", st.sampled_from(["UTC", "Europe/Madrid", "America/New_York", "Asia/Kolkata"]))
 
 # Methods of v0.3 answer 400 to an unknown id and to a wrong state, where others answer 404 and 409: their clients expect it.
@@ -63,6 +64,10 @@ def filter_failure(context, failure, case, response):
         return False  # whether a node can join depends on the network
     if error["error"].startswith("The cursor is not valid"):
         return False  # a search's cursor must come from an earlier response
+    if error.get("field") == "cron" and (case.query or {}).get("cron", CRONS[0]) not in CRONS:
+        return False  # Schemathesis cannot check this format, and sometimes sends another text as if it were valid
+    if "already exists outside this set" in error["error"]:
+        return False  # an earlier request has created that schedule
     if "must be your own ID" in error["error"] or "an update cannot change that" in error["error"]:
         return False  # a job's creator depends on the caller, and a webhook's namespace on an earlier request
     if re.match(r'Invalid (value -?[1-9]\d* for "shard"|shard -?[1-9]\d*:)', error["error"]):

@@ -36,8 +36,8 @@ const overridesByRoute: Record<string, Fields> = {
   "/api/v1/jobs/search": { cursor: "" },
   "/api/v1/jobs/{job_id}/children": { cursor: "" },
   "/api/v1/namespaces": { shard: 0 },
-  // These requests name a running job, and any other values would name somebody else's lease.
-  "/api/v1/jobs/{job_id}/step": { fence: 0, worker_id: "", attempt: 0 },
+  // Each of these requests gets a new running job. Other values would name somebody else's lease, or reuse a request ID.
+  "/api/v1/jobs/{job_id}/step": { fence: 0, worker_id: "", attempt: 0, request_id: "" },
 };
 
 let server: TestServer;
@@ -161,6 +161,8 @@ function isAccepted({ template }: Described, { status, json }: Answer): boolean 
 const errorsOfValidRequests = [
   // The methods of Corvo 0.3 respond with 400 instead of 404 or 409, as their clients expect.
   /^(?!PARSE|VALIDATION)\w+_ERROR .*(not found|not active|cannot be \w+ from|is not an agent job|no longer has this name)/,
+  // No schema knows the limits of the running job that a request names.
+  /does not use the limit /,
   // Whether a node can join depends on the network.
   /^JOIN_ERROR /,
   // JSON Schema cannot compare two fields, or two parameters.
