@@ -24,7 +24,7 @@ import { defaultNamespace } from "../core/tenant.js";
 export const hasDescendants = jobFlag(19);
 /** Marks the jobs that have a lineage. */
 export const hasAncestors = jobFlag(20);
-/** The job has added a child without a call step, so it adds that child again whenever it runs again. */
+/** Marks the jobs that have added a child with `commit`. No step records such a child, so a retry can add it a second time. */
 export const hasUnrecordedChildren = jobFlag(21);
 
 /**
@@ -189,7 +189,7 @@ export interface Payer {
   readonly maxCost: number;
 }
 
-/** Returns a job and then its ancestors, each with its cost so far. */
+/** Lists the jobs whose limits apply to a job's spending: the job itself, followed by its ancestors. */
 export function payersOf(s: State, row: number): Payer[] {
   const ancestors = ancestorsOf(s, row).map((totals) => payerOf(s, rowOfAncestor(s, totals), totals));
   return [payerOf(s, row, totalsOf(s, row)), ...ancestors];

@@ -182,7 +182,7 @@ function canReopen({ s, row, journal }: Run, call: Step): boolean {
   });
 }
 
-/** Returns why a finished child cannot be retried by itself. A detached child is as free as any other job. */
+/** Returns why a finished child cannot be retried by itself. A detached child can always be retried. */
 export function childRetryRefusal(s: State, job: ArchivedJobReader, queue: Queue): Refusal | undefined {
   const origin = originOf(s, job, queue);
   if (origin === undefined || origin.isDetached) return undefined;

@@ -46,7 +46,7 @@ function compensatedFailure(job: ArchivedJobReader, steps: Uint8Array[]): string
   const { failedFence } = document.read(job.buf, job.documentStart, job.documentEnd);
   if (job.state !== JobState.dead || handled === 0 || failedFence !== job.fence) return undefined;
   const later = steps.filter((bytes) => record.read(bytes).afterVersion >= handled);
-  // Without a record, the step that the handler went on to was interrupted.
+  // A failure is marked as handled just before the next step starts. If no later step has a record, that one was interrupted.
   if (later.length === 0 || later.some((bytes) => record.read(bytes).state !== StepState.COMPLETED)) return undefined;
   return nameOf(record.read(steps.find((bytes) => record.read(bytes).handledVersion === handled)!));
 }
