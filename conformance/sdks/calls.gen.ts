@@ -25,7 +25,7 @@ import * as webhook from "@corvo/gen/corvo/v1/webhook_pb.js";
 export const generatedCalls = {
   "serverInfo": { method: worker.WorkerService.method.getServerInfo, ...{"args":[],"fields":{}} },
   "retry": { method: job.JobService.method.retryJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","fromStep":"from_step","fromStart":"from_start","keepSteps":"keep_steps"}} },
-  "cancel": { method: job.JobService.method.cancelJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note"},"result":"status"} },
+  "cancel": { method: job.JobService.method.cancelJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note","force":"force"},"result":"status"} },
   "hold": { method: job.JobService.method.holdJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note"}} },
   "approve": { method: job.JobService.method.approveJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note","holdId":"hold_id"}} },
   "reject": { method: job.JobService.method.rejectJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note","holdId":"hold_id"}} },

@@ -5641,6 +5641,9 @@ type JobInfo struct {
 	// Holds is why the job is held, newest first, except that a question comes last. A finished job lists the holds
 	// that still need a decision, which hold it again if it is retried.
 	Holds []HoldInfo
+
+	// Cancelling is true if the job has been asked to cancel, and its handler has yet to finish undoing its steps.
+	Cancelling bool
 }
 
 func decodeJobInfo(message *corvov1.Job) (value JobInfo) {
@@ -5697,6 +5700,7 @@ func decodeJobInfo(message *corvov1.Job) (value JobInfo) {
 	value.ParentStep = message.GetParentStep()
 	value.Suspended = message.GetSuspended()
 	value.Holds = mapList(message.GetHolds(), func(item *corvov1.Hold) HoldInfo { return decodeHoldInfo(item) })
+	value.Cancelling = message.GetCancelling()
 	return value
 }
 
@@ -6074,11 +6078,14 @@ const (
 	// The step runs a function on the worker.
 	StepKindRun StepKind = "run"
 
-	// The step waits for a signal, an answer, another step or a deadline.
+	// The step waits for a signal, another step or a deadline.
 	StepKindWait StepKind = "wait"
 
 	// The step enqueues a child job and takes its result.
 	StepKindCall StepKind = "call"
+
+	// The step asks a person a question, and waits for the answer or a deadline.
+	StepKindQuestion StepKind = "question"
 )
 
 // StepState is the state of a step.
@@ -6095,7 +6102,7 @@ const (
 	// The step has failed, and is not run again unless you retry the job.
 	StepStateFailed StepState = "failed"
 
-	// The step was still open when its job finished.
+	// The step was still open when its job finished, or it was cancelled for the reason in `error_reason`.
 	StepStateCancelled StepState = "cancelled"
 )
 

@@ -1287,10 +1287,11 @@ export class ClientBase extends WorkCalls {
    * immediately, but a running job's worker may not have found out yet.
    */
   async cancel(jobId: string, options: CancelJobOptions = {}): Promise<CancelStatus> {
-    checkOptions("cancel", options, { ...changeOptionNames, note: true });
+    checkOptions("cancel", options, { ...changeOptionNames, note: true, force: true });
     const request = {
       jobId: convert.checkedType("jobId", jobId, "string"),
       note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
+      force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
     };
     const response = await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).cancelJob({ ...request, requestId }, call));
     return response.status as CancelStatus;

@@ -1139,6 +1139,7 @@ export function decodeJobInfo(message: jobPb.Job): JobInfo {
     parentStep: message.parentStep,
     suspended: message.suspended,
     holds: message.holds.map((item) => decodeHoldInfo(item)),
+    cancelling: message.cancelling,
   };
 }
 

@@ -293,6 +293,7 @@ function decodeJob(r: FetchBatchJobReader, bytes: Buffer): FetchBatchJob {
     timeLimitMs: BigInt(r.timeLimitMs),
     stepsCursor: text(bytes, r.stepsCursorStart, r.stepsCursorEnd),
     attemptsBefore: r.attemptsBefore,
+    outputPosition: text(bytes, r.outputPositionStart, r.outputPositionEnd),
   };
 }
 

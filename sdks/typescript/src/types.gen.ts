@@ -30,7 +30,7 @@ export type Overlap = "skip" | "allow" | "buffer_one" | "cancel_previous";
 export type CatchUp = "last" | "none" | "all";
 
 /** What a step does. */
-export type StepKind = "run" | "wait" | "call";
+export type StepKind = "run" | "wait" | "call" | "question";
 
 /** The state of a step. */
 export type StepState = "open" | "completed" | "failed" | "cancelled";
@@ -2187,6 +2187,8 @@ export interface JobInfo<Result = unknown> {
    * still need a decision, which hold it again if it is retried.
    */
   holds: HoldInfo[];
+  /** True if the job has been asked to cancel, and its handler has yet to finish undoing its steps. */
+  cancelling: boolean;
 }
 
 /** The error from one failed attempt. */
@@ -2288,6 +2290,11 @@ export interface CancelJobOptions extends ChangeOptions {
    * appear as the reason in the job's event. The maximum length is 4,096 characters.
    */
   note?: string;
+  /**
+   * Stops a job with steps at once. By default its handler receives the cancellation first, so that it can undo
+   * its steps.
+   */
+  force?: boolean;
 }
 
 /** The options of `client.hold`. */

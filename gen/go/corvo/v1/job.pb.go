@@ -331,7 +331,9 @@ type Job struct {
 	Suspended bool `protobuf:"varint,162,opt,name=suspended,proto3" json:"suspended,omitempty"`
 	// Why the job is held, newest first, except that a question comes last. A finished job lists the holds that still
 	// need a decision, which hold it again if it is retried.
-	Holds         []*Hold `protobuf:"bytes,163,rep,name=holds,proto3" json:"holds,omitempty"`
+	Holds []*Hold `protobuf:"bytes,163,rep,name=holds,proto3" json:"holds,omitempty"`
+	// True if the job has been asked to cancel, and its handler has yet to finish undoing its steps.
+	Cancelling    bool `protobuf:"varint,164,opt,name=cancelling,proto3" json:"cancelling,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -721,6 +723,13 @@ func (x *Job) GetHolds() []*Hold {
 		return x.Holds
 	}
 	return nil
+}
+
+func (x *Job) GetCancelling() bool {
+	if x != nil {
+		return x.Cancelling
+	}
+	return false
 }
 
 // A job that another job depends on.
@@ -1177,7 +1186,9 @@ type CancelJobRequest struct {
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// An explanation of why you are making the change. It is recorded in the audit log, and its first 256 bytes appear as
 	// the reason in the job's event.
-	Note          string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
+	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
+	// Stops a job with steps at once. By default its handler receives the cancellation first, so that it can undo its steps.
+	Force         bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1238,6 +1249,13 @@ func (x *CancelJobRequest) GetNote() string {
 		return x.Note
 	}
 	return ""
+}
+
+func (x *CancelJobRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
 }
 
 // The result of `CancelJob`.
@@ -2237,7 +2255,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\tworker_id\x18d \x01(\tR\bworkerId\x129\n" +
 	"\n" +
 	"started_at\x18e \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x12%\n" +
-	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\"\x9b\x11\n" +
+	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\"\xbc\x11\n" +
 	"\x03Job\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x120\n" +
@@ -2303,7 +2321,10 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\vparent_step\x18\xa1\x01 \x01(\tR\n" +
 	"parentStep\x12\x1d\n" +
 	"\tsuspended\x18\xa2\x01 \x01(\bR\tsuspended\x12%\n" +
-	"\x05holds\x18\xa3\x01 \x03(\v2\x0e.corvo.v1.HoldR\x05holdsB\r\n" +
+	"\x05holds\x18\xa3\x01 \x03(\v2\x0e.corvo.v1.HoldR\x05holds\x12\x1f\n" +
+	"\n" +
+	"cancelling\x18\xa4\x01 \x01(\bR\n" +
+	"cancellingB\r\n" +
 	"\v_chain_step\"\x80\x01\n" +
 	"\rJobDependency\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x05jobId\x12\x1c\n" +
@@ -2334,13 +2355,14 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\n" +
 	"keep_steps\x18z \x01(\bR\tkeepSteps:\x06\x9a\xb5\x18\x02\b\x01\"2\n" +
 	"\x10RetryJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xa6\x01\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xbc\x01\n" +
 	"\x10CancelJobRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
-	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
+	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\x12\x14\n" +
+	"\x05force\x18\x02 \x01(\bR\x05force:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
 	"\x11CancelJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x9c\x01\n" +
 	"\x0eHoldJobRequest\x12\x1d\n" +

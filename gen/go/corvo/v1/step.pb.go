@@ -34,10 +34,12 @@ const (
 	StepKind_STEP_KIND_UNSPECIFIED StepKind = 0
 	// The step runs a function on the worker.
 	StepKind_STEP_KIND_RUN StepKind = 1
-	// The step waits for a signal, an answer, another step or a deadline.
+	// The step waits for a signal, another step or a deadline.
 	StepKind_STEP_KIND_WAIT StepKind = 2
 	// The step enqueues a child job and takes its result.
 	StepKind_STEP_KIND_CALL StepKind = 3
+	// The step asks a person a question, and waits for the answer or a deadline.
+	StepKind_STEP_KIND_QUESTION StepKind = 4
 )
 
 // Enum value maps for StepKind.
@@ -47,12 +49,14 @@ var (
 		1: "STEP_KIND_RUN",
 		2: "STEP_KIND_WAIT",
 		3: "STEP_KIND_CALL",
+		4: "STEP_KIND_QUESTION",
 	}
 	StepKind_value = map[string]int32{
 		"STEP_KIND_UNSPECIFIED": 0,
 		"STEP_KIND_RUN":         1,
 		"STEP_KIND_WAIT":        2,
 		"STEP_KIND_CALL":        3,
+		"STEP_KIND_QUESTION":    4,
 	}
 )
 
@@ -95,7 +99,7 @@ const (
 	StepState_STEP_STATE_COMPLETED StepState = 2
 	// The step has failed, and is not run again unless you retry the job.
 	StepState_STEP_STATE_FAILED StepState = 3
-	// The step was still open when its job finished.
+	// The step was still open when its job finished, or it was cancelled for the reason in `error_reason`.
 	StepState_STEP_STATE_CANCELLED StepState = 4
 )
 
@@ -205,6 +209,75 @@ func (WaitTrigger) EnumDescriptor() ([]byte, []int) {
 	return file_corvo_v1_step_proto_rawDescGZIP(), []int{2}
 }
 
+// What a worker has to do after an update.
+type StepAction int32
+
+const (
+	// Continue with the handler.
+	StepAction_STEP_ACTION_UNSPECIFIED StepAction = 0
+	// Send the same update again after `retry_after_ms`.
+	StepAction_STEP_ACTION_RESEND StepAction = 1
+	// Stop the handler, and snooze the job for `retry_after_ms`.
+	StepAction_STEP_ACTION_SNOOZE StepAction = 2
+	// Stop the handler, and fail the attempt with the error.
+	StepAction_STEP_ACTION_FAIL StepAction = 3
+	// Stop the handler, and fail the job for good, because another attempt would get the same error.
+	StepAction_STEP_ACTION_DISCARD StepAction = 4
+	// Stop the handler, and report nothing, because the worker no longer has the job.
+	StepAction_STEP_ACTION_LEASE_LOST StepAction = 5
+	// The function's result cannot be stored. Record the step as failed, with the error's message and the reason `TOO_LARGE`.
+	StepAction_STEP_ACTION_FAIL_STEP StepAction = 6
+)
+
+// Enum value maps for StepAction.
+var (
+	StepAction_name = map[int32]string{
+		0: "STEP_ACTION_UNSPECIFIED",
+		1: "STEP_ACTION_RESEND",
+		2: "STEP_ACTION_SNOOZE",
+		3: "STEP_ACTION_FAIL",
+		4: "STEP_ACTION_DISCARD",
+		5: "STEP_ACTION_LEASE_LOST",
+		6: "STEP_ACTION_FAIL_STEP",
+	}
+	StepAction_value = map[string]int32{
+		"STEP_ACTION_UNSPECIFIED": 0,
+		"STEP_ACTION_RESEND":      1,
+		"STEP_ACTION_SNOOZE":      2,
+		"STEP_ACTION_FAIL":        3,
+		"STEP_ACTION_DISCARD":     4,
+		"STEP_ACTION_LEASE_LOST":  5,
+		"STEP_ACTION_FAIL_STEP":   6,
+	}
+)
+
+func (x StepAction) Enum() *StepAction {
+	p := new(StepAction)
+	*p = x
+	return p
+}
+
+func (x StepAction) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (StepAction) Descriptor() protoreflect.EnumDescriptor {
+	return file_corvo_v1_step_proto_enumTypes[3].Descriptor()
+}
+
+func (StepAction) Type() protoreflect.EnumType {
+	return &file_corvo_v1_step_proto_enumTypes[3]
+}
+
+func (x StepAction) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use StepAction.Descriptor instead.
+func (StepAction) EnumDescriptor() ([]byte, []int) {
+	return file_corvo_v1_step_proto_rawDescGZIP(), []int{3}
+}
+
 // The stored record of one step.
 type StepRecord struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -216,12 +289,14 @@ type StepRecord struct {
 	State StepState `protobuf:"varint,3,opt,name=state,proto3,enum=corvo.v1.StepState" json:"state,omitempty"`
 	// The function's return value, the signal's value or the child's result. It is empty if there is none.
 	ResultJson string `protobuf:"bytes,4,opt,name=result_json,json=resultJson,proto3" json:"result_json,omitempty"`
-	// The error message of a failed step.
+	// The error message of a failed step. An open function has the error of its latest attempt here, and a wait has the
+	// reason why it skipped a signal.
 	Error string `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
-	// Why the server failed the step: `CHILD_DEAD`, `CHILD_CANCELLED`, `CHILD_DELETED`, `TOO_LARGE` or
-	// `BUDGET_EXCEEDED`. It is empty if the step's function failed.
+	// Why the step failed: `CHILD_DEAD`, `CHILD_CANCELLED`, `CHILD_DELETED`, `TOO_LARGE`, `INVALID_JSON`, `TIMED_OUT`,
+	// `INTERRUPTED` or `BUDGET_EXCEEDED`. It is empty if the step's function threw an error. A cancelled step has
+	// `JOB_CANCELLED` if its job was asked to cancel, and `STEP_CANCELLED` if the handler no longer wanted it.
 	ErrorReason string `protobuf:"bytes,6,opt,name=error_reason,json=errorReason,proto3" json:"error_reason,omitempty"`
-	// The version of the job's steps that the worker knew when it started this step. This step follows every completed step
+	// The highest version among the results that the handler had received when it started this step. This step follows every completed step
 	// whose `finished_version`, and every failed step whose `handled_version`, is between 1 and this value.
 	AfterVersion uint32 `protobuf:"varint,7,opt,name=after_version,json=afterVersion,proto3" json:"after_version,omitempty"`
 	// The version at which the record was created. Sort by this field to list steps in the order of their creation.
@@ -268,6 +343,19 @@ type StepRecord struct {
 	// The version at which the handler went on to another step after it had received this step's failure, or 0 if it has
 	// not done so. A plain retry does not run such a step again.
 	HandledVersion uint32 `protobuf:"varint,30,opt,name=handled_version,json=handledVersion,proto3" json:"handled_version,omitempty"`
+	// The highest version among the results that the handler had received when it got this step's failure. It is set
+	// together with `handled_version`, so that a replay gets the failure at the same point.
+	ReceivedVersion uint32 `protobuf:"varint,31,opt,name=received_version,json=receivedVersion,proto3" json:"received_version,omitempty"`
+	// Identifies the queue and payload of a call, so that a replay notices if they have changed.
+	Fingerprint string `protobuf:"bytes,32,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
+	// How many attempts of the step's function have failed.
+	Failures uint32 `protobuf:"varint,33,opt,name=failures,proto3" json:"failures,omitempty"`
+	// The number of attempts that the step's function has, or 0 if it has as many as its job.
+	MaxAttempts uint32 `protobuf:"varint,34,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
+	// True if the function started during a replay, which usually means that newer code has added the step.
+	Inserted bool `protobuf:"varint,35,opt,name=inserted,proto3" json:"inserted,omitempty"`
+	// How many signals the wait has skipped because they did not fit the type that the handler expects.
+	SkippedSignals uint32 `protobuf:"varint,36,opt,name=skipped_signals,json=skippedSignals,proto3" json:"skipped_signals,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -498,12 +586,56 @@ func (x *StepRecord) GetHandledVersion() uint32 {
 	return 0
 }
 
-// A change to one step. Set exactly one of `run`, `wait`, `call`, `reserve_usd`, `settle` and `handled`.
+func (x *StepRecord) GetReceivedVersion() uint32 {
+	if x != nil {
+		return x.ReceivedVersion
+	}
+	return 0
+}
+
+func (x *StepRecord) GetFingerprint() string {
+	if x != nil {
+		return x.Fingerprint
+	}
+	return ""
+}
+
+func (x *StepRecord) GetFailures() uint32 {
+	if x != nil {
+		return x.Failures
+	}
+	return 0
+}
+
+func (x *StepRecord) GetMaxAttempts() uint32 {
+	if x != nil {
+		return x.MaxAttempts
+	}
+	return 0
+}
+
+func (x *StepRecord) GetInserted() bool {
+	if x != nil {
+		return x.Inserted
+	}
+	return false
+}
+
+func (x *StepRecord) GetSkippedSignals() uint32 {
+	if x != nil {
+		return x.SkippedSignals
+	}
+	return 0
+}
+
+// A change to one step. Set exactly one of `begin`, `run`, `wait`, `call`, `reserve_usd`, `settle`, `handled`, `cancel`
+// and `skip_signal`.
 type StepWrite struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The step's name, which must be unique within its job.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The latest `version` that the worker had received when it started the step.
+	// The highest version among the results that the handler had received when it started the step. With `handled`, it is
+	// that version when the handler got the failure. With `skip_signal`, it is the wait's `finished_version`.
 	AfterVersion uint32 `protobuf:"varint,2,opt,name=after_version,json=afterVersion,proto3" json:"after_version,omitempty"`
 	// Records the outcome of a function, and replaces the step's reservation with its real cost.
 	Run *StepOutcome `protobuf:"bytes,3,opt,name=run,proto3" json:"run,omitempty"`
@@ -520,7 +652,21 @@ type StepWrite struct {
 	Settle *UsageReport `protobuf:"bytes,7,opt,name=settle,proto3" json:"settle,omitempty"`
 	// Reports that the handler has received this step's failure, and is about to start another step. Wait for the
 	// response before you start that step. If this step has not failed, the update fails with `STEP_CHANGED`.
-	Handled       bool `protobuf:"varint,10,opt,name=handled,proto3" json:"handled,omitempty"`
+	Handled bool `protobuf:"varint,10,opt,name=handled,proto3" json:"handled,omitempty"`
+	// Reports that the step's function is about to run. Run it only if the step's record is then open. If the attempt fails
+	// or its lease expires before the function's outcome is recorded, that counts as a failed attempt of the step.
+	Begin bool `protobuf:"varint,11,opt,name=begin,proto3" json:"begin,omitempty"`
+	// Reports that the handler no longer wants the open step of this name, or a function that has no record yet. A cancelled
+	// wait takes no signal, and the child of a cancelled call is cancelled too unless it is detached.
+	Cancel bool `protobuf:"varint,12,opt,name=cancel,proto3" json:"cancel,omitempty"`
+	// Sets aside the signal that has completed this wait, for the reason in this text. The wait then continues until its
+	// original deadline. If a later step has already followed the signal, the update fails with `STEP_CHANGED`.
+	SkipSignal string `protobuf:"bytes,13,opt,name=skip_signal,json=skipSignal,proto3" json:"skip_signal,omitempty"`
+	// How many attempts the step's function has in total. By default it has as many as the job.
+	MaxAttempts uint32 `protobuf:"varint,14,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
+	// True if the function started before the handler had reached the end of its replay. Such a step is not progress, so it
+	// does not give the job new attempts.
+	Inserted      bool `protobuf:"varint,15,opt,name=inserted,proto3" json:"inserted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -611,18 +757,58 @@ func (x *StepWrite) GetHandled() bool {
 	return false
 }
 
+func (x *StepWrite) GetBegin() bool {
+	if x != nil {
+		return x.Begin
+	}
+	return false
+}
+
+func (x *StepWrite) GetCancel() bool {
+	if x != nil {
+		return x.Cancel
+	}
+	return false
+}
+
+func (x *StepWrite) GetSkipSignal() string {
+	if x != nil {
+		return x.SkipSignal
+	}
+	return ""
+}
+
+func (x *StepWrite) GetMaxAttempts() uint32 {
+	if x != nil {
+		return x.MaxAttempts
+	}
+	return 0
+}
+
+func (x *StepWrite) GetInserted() bool {
+	if x != nil {
+		return x.Inserted
+	}
+	return false
+}
+
 // The outcome of a step's function.
 type StepOutcome struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The function's return value, as JSON. It has the same size limit as a payload.
 	ResultJson string `protobuf:"bytes,1,opt,name=result_json,json=resultJson,proto3" json:"result_json,omitempty"`
-	// The error message if the function has failed for the last time. Text beyond 4 KiB is truncated.
+	// The error message if the function has failed. Text beyond 4 KiB is truncated.
 	Error string `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`
 	// How long the function ran, in milliseconds.
 	DurationMs int64 `protobuf:"varint,3,opt,name=duration_ms,json=durationMs,proto3" json:"duration_ms,omitempty"`
 	// The tokens and cost that the function used. They count towards the job's usage and its budgets. If you omit
 	// this field, or report tokens without a cost, the step's whole reservation is charged.
-	Usage         *UsageReport `protobuf:"bytes,4,opt,name=usage,proto3" json:"usage,omitempty"`
+	Usage *UsageReport `protobuf:"bytes,4,opt,name=usage,proto3" json:"usage,omitempty"`
+	// True if another attempt could succeed. If the step has attempts left, its record stays open, and you must fail the
+	// job's attempt with the same error. Only the first such report for a step counts under each lease.
+	Retryable bool `protobuf:"varint,5,opt,name=retryable,proto3" json:"retryable,omitempty"`
+	// Why the function failed, if it did not throw the error itself: `TIMED_OUT`, `TOO_LARGE` or `INVALID_JSON`.
+	ErrorReason   string `protobuf:"bytes,6,opt,name=error_reason,json=errorReason,proto3" json:"error_reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -683,6 +869,20 @@ func (x *StepOutcome) GetUsage() *UsageReport {
 		return x.Usage
 	}
 	return nil
+}
+
+func (x *StepOutcome) GetRetryable() bool {
+	if x != nil {
+		return x.Retryable
+	}
+	return false
+}
+
+func (x *StepOutcome) GetErrorReason() string {
+	if x != nil {
+		return x.ErrorReason
+	}
+	return ""
 }
 
 // What a step waits for. Whichever happens first completes the step. A sleep has only a timeout or a deadline.
@@ -777,7 +977,10 @@ type StepCall struct {
 	// parent's. Its cost also counts against its ancestors and their budgets.
 	Job *EnqueueRequest `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	// Lets the child keep running when its parent finishes. By default, an unfinished child is then cancelled.
-	Detached      bool `protobuf:"varint,2,opt,name=detached,proto3" json:"detached,omitempty"`
+	Detached bool `protobuf:"varint,2,opt,name=detached,proto3" json:"detached,omitempty"`
+	// Identifies the child's queue and payload. If the step was recorded with another fingerprint, the update fails with
+	// `STEP_CHANGED`. An empty fingerprint matches every other.
+	Fingerprint   string `protobuf:"bytes,3,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -824,6 +1027,13 @@ func (x *StepCall) GetDetached() bool {
 		return x.Detached
 	}
 	return false
+}
+
+func (x *StepCall) GetFingerprint() string {
+	if x != nil {
+		return x.Fingerprint
+	}
+	return ""
 }
 
 // The condition on which a suspended job resumes.
@@ -903,7 +1113,16 @@ type StepUpdate struct {
 	Cursor string `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// Gives up the lease after recording the steps, without using up an attempt. The job is `scheduled` until the
 	// condition is met, or `held` while it waits for an answer. If the condition is already met, the job becomes `pending`.
-	Suspend       *Suspension `protobuf:"bytes,5,opt,name=suspend,proto3" json:"suspend,omitempty"`
+	Suspend *Suspension `protobuf:"bytes,5,opt,name=suspend,proto3" json:"suspend,omitempty"`
+	// True if the job has running functions whose outcomes are not in this update. A budget then does not hold the job yet.
+	HasRunningSteps bool `protobuf:"varint,6,opt,name=has_running_steps,json=hasRunningSteps,proto3" json:"has_running_steps,omitempty"`
+	// How many more new steps will follow in later updates, if a long list of calls takes several. If the job has no room for
+	// them all, this update is rejected, so that no child starts in vain.
+	FurtherSteps uint32 `protobuf:"varint,7,opt,name=further_steps,json=furtherSteps,proto3" json:"further_steps,omitempty"`
+	// Reports that a branch of the handler called a step this many milliseconds after the worker had begun to suspend the
+	// job. Send it with `suspend`, or by itself afterwards with the same `fence`. Unless `linger_ms` already allows for
+	// such a delay, the server raises it and wakes the job.
+	LateMs        uint32 `protobuf:"varint,8,opt,name=late_ms,json=lateMs,proto3" json:"late_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -973,6 +1192,27 @@ func (x *StepUpdate) GetSuspend() *Suspension {
 	return nil
 }
 
+func (x *StepUpdate) GetHasRunningSteps() bool {
+	if x != nil {
+		return x.HasRunningSteps
+	}
+	return false
+}
+
+func (x *StepUpdate) GetFurtherSteps() uint32 {
+	if x != nil {
+		return x.FurtherSteps
+	}
+	return 0
+}
+
+func (x *StepUpdate) GetLateMs() uint32 {
+	if x != nil {
+		return x.LateMs
+	}
+	return 0
+}
+
 // The parameters of `WriteSteps`.
 type WriteStepsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1032,7 +1272,7 @@ func (x *WriteStepsRequest) GetValidateOnly() bool {
 // The result of one job's update.
 type StepUpdateResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Why the update was rejected, in which case it changed nothing and no other field is set.
+	// Why the update was rejected, in which case it changed nothing. Only `action` and `retry_after_ms` are then set too.
 	Error *FrameError `protobuf:"bytes,1,opt,name=error,proto3" json:"error,omitempty"`
 	// The job's state after the update. Unless it is `active`, the worker no longer has the lease, because the job was
 	// suspended or a budget has stopped it.
@@ -1047,9 +1287,17 @@ type StepUpdateResult struct {
 	HasMore bool `protobuf:"varint,6,opt,name=has_more,json=hasMore,proto3" json:"has_more,omitempty"`
 	// How many more attempts the job has if this attempt fails. Attempts are counted since the last step finished.
 	AttemptsLeft int32 `protobuf:"varint,7,opt,name=attempts_left,json=attemptsLeft,proto3" json:"attempts_left,omitempty"`
-	// Set if a reservation was not granted because other steps have reserved the rest of a budget. The other steps of the
-	// update were recorded. Snooze the job for this many milliseconds.
-	RetryAfterMs  uint32 `protobuf:"varint,8,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
+	// How many milliseconds to wait for the actions `resend` and `snooze`.
+	RetryAfterMs uint32 `protobuf:"varint,8,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
+	// What the worker has to do. Without an `error`, it is `snooze` if a budget makes the job wait, and `lease_lost` if a
+	// budget has stopped the job. The update's other steps were recorded in both cases.
+	Action StepAction `protobuf:"varint,9,opt,name=action,proto3,enum=corvo.v1.StepAction" json:"action,omitempty"`
+	// True if the job has been asked to cancel. Send `begin` before you run a function.
+	Cancelling bool `protobuf:"varint,10,opt,name=cancelling,proto3" json:"cancelling,omitempty"`
+	// True if the functions that are running should stop soon, because the handler has yet to receive the cancellation.
+	StopFunctions bool `protobuf:"varint,11,opt,name=stop_functions,json=stopFunctions,proto3" json:"stop_functions,omitempty"`
+	// How many milliseconds to wait for slow branches of the handler before you suspend the job. See `late_ms`.
+	LingerMs      uint32 `protobuf:"varint,12,opt,name=linger_ms,json=lingerMs,proto3" json:"linger_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1136,6 +1384,34 @@ func (x *StepUpdateResult) GetAttemptsLeft() int32 {
 func (x *StepUpdateResult) GetRetryAfterMs() uint32 {
 	if x != nil {
 		return x.RetryAfterMs
+	}
+	return 0
+}
+
+func (x *StepUpdateResult) GetAction() StepAction {
+	if x != nil {
+		return x.Action
+	}
+	return StepAction_STEP_ACTION_UNSPECIFIED
+}
+
+func (x *StepUpdateResult) GetCancelling() bool {
+	if x != nil {
+		return x.Cancelling
+	}
+	return false
+}
+
+func (x *StepUpdateResult) GetStopFunctions() bool {
+	if x != nil {
+		return x.StopFunctions
+	}
+	return false
+}
+
+func (x *StepUpdateResult) GetLingerMs() uint32 {
+	if x != nil {
+		return x.LingerMs
 	}
 	return 0
 }
@@ -1818,7 +2094,7 @@ var File_corvo_v1_step_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_step_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x95\b\n" +
+	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe6\t\n" +
 	"\n" +
 	"StepRecord\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12.\n" +
@@ -1853,7 +2129,13 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\freserved_usd\x18\x19 \x01(\x01R\vreservedUsd\x12%\n" +
 	"\x0ecost_estimated\x18\x1a \x01(\bR\rcostEstimated\x12\x1f\n" +
 	"\ahold_id\x18\x1b \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x06holdId\x12'\n" +
-	"\x0fhandled_version\x18\x1e \x01(\rR\x0ehandledVersion\"\xca\x02\n" +
+	"\x0fhandled_version\x18\x1e \x01(\rR\x0ehandledVersion\x12)\n" +
+	"\x10received_version\x18\x1f \x01(\rR\x0freceivedVersion\x12 \n" +
+	"\vfingerprint\x18  \x01(\tR\vfingerprint\x12\x1a\n" +
+	"\bfailures\x18! \x01(\rR\bfailures\x12!\n" +
+	"\fmax_attempts\x18\" \x01(\rR\vmaxAttempts\x12\x1a\n" +
+	"\binserted\x18# \x01(\bR\binserted\x12'\n" +
+	"\x0fskipped_signals\x18$ \x01(\rR\x0eskippedSignals\"\xf4\x03\n" +
 	"\tStepWrite\x12\x1d\n" +
 	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12#\n" +
 	"\rafter_version\x18\x02 \x01(\rR\fafterVersion\x12'\n" +
@@ -1864,14 +2146,22 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"reserveUsd\x12-\n" +
 	"\x06settle\x18\a \x01(\v2\x15.corvo.v1.UsageReportR\x06settle\x12\x18\n" +
 	"\ahandled\x18\n" +
-	" \x01(\bR\ahandled\"\xc8\x01\n" +
+	" \x01(\bR\ahandled\x12\x14\n" +
+	"\x05begin\x18\v \x01(\bR\x05begin\x12\x16\n" +
+	"\x06cancel\x18\f \x01(\bR\x06cancel\x12,\n" +
+	"\vskip_signal\x18\r \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80\bR\n" +
+	"skipSignal\x120\n" +
+	"\fmax_attempts\x18\x0e \x01(\rB\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x00@\x8f@R\vmaxAttempts\x12\x1a\n" +
+	"\binserted\x18\x0f \x01(\bR\binserted\"\xb6\x02\n" +
 	"\vStepOutcome\x12,\n" +
 	"\vresult_json\x18\x01 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\n" +
 	"resultJson\x12!\n" +
 	"\x05error\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80 R\x05error\x12;\n" +
 	"\vduration_ms\x18\x03 \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dBR\n" +
 	"durationMs\x12+\n" +
-	"\x05usage\x18\x04 \x01(\v2\x15.corvo.v1.UsageReportR\x05usage\"\x8a\x02\n" +
+	"\x05usage\x18\x04 \x01(\v2\x15.corvo.v1.UsageReportR\x05usage\x12\x1c\n" +
+	"\tretryable\x18\x05 \x01(\bR\tretryable\x12N\n" +
+	"\ferror_reason\x18\x06 \x01(\tB+\x8a\xb5\x18'\x8a\x01\tTIMED_OUT\x8a\x01\tTOO_LARGE\x8a\x01\fINVALID_JSONR\verrorReason\"\x8a\x02\n" +
 	"\bStepWait\x12(\n" +
 	"\asignals\x18\x01 \x03(\tB\x0e\x8a\xb5\x18\n" +
 	"hd\xa2\x01\x05X\x01`\xff\x01R\asignals\x12%\n" +
@@ -1881,25 +2171,29 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\n" +
 	"timeout_ms\x18\x04 \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dBH\x00R\ttimeoutMs\x88\x01\x01\x126\n" +
 	"\bdeadline\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\bdeadlineB\r\n" +
-	"\v_timeout_ms\"R\n" +
+	"\v_timeout_ms\"|\n" +
 	"\bStepCall\x12*\n" +
 	"\x03job\x18\x01 \x01(\v2\x18.corvo.v1.EnqueueRequestR\x03job\x12\x1a\n" +
-	"\bdetached\x18\x02 \x01(\bR\bdetached\"\x94\x01\n" +
+	"\bdetached\x18\x02 \x01(\bR\bdetached\x12(\n" +
+	"\vfingerprint\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02`@R\vfingerprint\"\x94\x01\n" +
 	"\n" +
 	"Suspension\x12'\n" +
 	"\x05steps\x18\x01 \x03(\tB\x11\x8a\xb5\x18\rX\x01h\x90N\xa2\x01\x05X\x01`\xff\x01R\x05steps\x12#\n" +
 	"\x05count\x18\x02 \x01(\rB\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x00\x88\xc3@R\x05count\x128\n" +
-	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits\"\xc6\x01\n" +
+	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits\"\xba\x02\n" +
 	"\n" +
 	"StepUpdate\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x122\n" +
 	"\x05steps\x18\x03 \x03(\v2\x13.corvo.v1.StepWriteB\a\x8a\xb5\x18\x03h\x90NR\x05steps\x12\x1f\n" +
 	"\x06cursor\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\x06cursor\x12.\n" +
-	"\asuspend\x18\x05 \x01(\v2\x14.corvo.v1.SuspensionR\asuspend\"~\n" +
+	"\asuspend\x18\x05 \x01(\v2\x14.corvo.v1.SuspensionR\asuspend\x12*\n" +
+	"\x11has_running_steps\x18\x06 \x01(\bR\x0fhasRunningSteps\x12#\n" +
+	"\rfurther_steps\x18\a \x01(\rR\ffurtherSteps\x12!\n" +
+	"\alate_ms\x18\b \x01(\rB\b\x8a\xb5\x18\x042\x02msR\x06lateMs\"~\n" +
 	"\x11WriteStepsRequest\x12;\n" +
 	"\aupdates\x18\x01 \x03(\v2\x14.corvo.v1.StepUpdateB\v\x8a\xb5\x18\aP\x01X\x01h\xe8\aR\aupdates\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\xa2\x02\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\xbe\x03\n" +
 	"\x10StepUpdateResult\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.corvo.v1.FrameErrorR\x05error\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12*\n" +
@@ -1908,7 +2202,14 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\aversion\x18\x05 \x01(\rR\aversion\x12\x19\n" +
 	"\bhas_more\x18\x06 \x01(\bR\ahasMore\x12#\n" +
 	"\rattempts_left\x18\a \x01(\x05R\fattemptsLeft\x12.\n" +
-	"\x0eretry_after_ms\x18\b \x01(\rB\b\x8a\xb5\x18\x042\x02msR\fretryAfterMs\"Z\n" +
+	"\x0eretry_after_ms\x18\b \x01(\rB\b\x8a\xb5\x18\x042\x02msR\fretryAfterMs\x12,\n" +
+	"\x06action\x18\t \x01(\x0e2\x14.corvo.v1.StepActionR\x06action\x12\x1e\n" +
+	"\n" +
+	"cancelling\x18\n" +
+	" \x01(\bR\n" +
+	"cancelling\x12%\n" +
+	"\x0estop_functions\x18\v \x01(\bR\rstopFunctions\x12%\n" +
+	"\tlinger_ms\x18\f \x01(\rB\b\x8a\xb5\x18\x042\x02msR\blingerMs\"Z\n" +
 	"\x12WriteStepsResponse\x12<\n" +
 	"\aresults\x18\x01 \x03(\v2\x1a.corvo.v1.StepUpdateResultB\x06\x8a\xb5\x18\x02\x18\x01R\aresults:\x06\x9a\xb5\x18\x02\b\x01\"p\n" +
 	"\x10ListStepsRequest\x12\x1d\n" +
@@ -1965,12 +2266,13 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"F\n" +
 	"\x11SignalJobResponse\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x12\n" +
-	"\x04step\x18\x02 \x01(\tR\x04step*`\n" +
+	"\x04step\x18\x02 \x01(\tR\x04step*x\n" +
 	"\bStepKind\x12\x19\n" +
 	"\x15STEP_KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rSTEP_KIND_RUN\x10\x01\x12\x12\n" +
 	"\x0eSTEP_KIND_WAIT\x10\x02\x12\x12\n" +
-	"\x0eSTEP_KIND_CALL\x10\x03*\x87\x01\n" +
+	"\x0eSTEP_KIND_CALL\x10\x03\x12\x16\n" +
+	"\x12STEP_KIND_QUESTION\x10\x04*\x87\x01\n" +
 	"\tStepState\x12\x1a\n" +
 	"\x16STEP_STATE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fSTEP_STATE_OPEN\x10\x01\x12\x18\n" +
@@ -1982,7 +2284,16 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x13WAIT_TRIGGER_SIGNAL\x10\x01\x12\x15\n" +
 	"\x11WAIT_TRIGGER_STEP\x10\x02\x12\x17\n" +
 	"\x13WAIT_TRIGGER_ANSWER\x10\x03\x12\x18\n" +
-	"\x14WAIT_TRIGGER_TIMEOUT\x10\x042\xdc\x04\n" +
+	"\x14WAIT_TRIGGER_TIMEOUT\x10\x04*\xbf\x01\n" +
+	"\n" +
+	"StepAction\x12\x1b\n" +
+	"\x17STEP_ACTION_UNSPECIFIED\x10\x00\x12\x16\n" +
+	"\x12STEP_ACTION_RESEND\x10\x01\x12\x16\n" +
+	"\x12STEP_ACTION_SNOOZE\x10\x02\x12\x14\n" +
+	"\x10STEP_ACTION_FAIL\x10\x03\x12\x17\n" +
+	"\x13STEP_ACTION_DISCARD\x10\x04\x12\x1a\n" +
+	"\x16STEP_ACTION_LEASE_LOST\x10\x05\x12\x19\n" +
+	"\x15STEP_ACTION_FAIL_STEP\x10\x062\xdc\x04\n" +
 	"\vStepService\x12\x96\x01\n" +
 	"\n" +
 	"WriteSteps\x12\x1b.corvo.v1.WriteStepsRequest\x1a\x1c.corvo.v1.WriteStepsResponse\"M\x92\xb5\x18\f2\n" +
@@ -2007,80 +2318,82 @@ func file_corvo_v1_step_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_step_proto_rawDescData
 }
 
-var file_corvo_v1_step_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_corvo_v1_step_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
 var file_corvo_v1_step_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_corvo_v1_step_proto_goTypes = []any{
 	(StepKind)(0),                 // 0: corvo.v1.StepKind
 	(StepState)(0),                // 1: corvo.v1.StepState
 	(WaitTrigger)(0),              // 2: corvo.v1.WaitTrigger
-	(*StepRecord)(nil),            // 3: corvo.v1.StepRecord
-	(*StepWrite)(nil),             // 4: corvo.v1.StepWrite
-	(*StepOutcome)(nil),           // 5: corvo.v1.StepOutcome
-	(*StepWait)(nil),              // 6: corvo.v1.StepWait
-	(*StepCall)(nil),              // 7: corvo.v1.StepCall
-	(*Suspension)(nil),            // 8: corvo.v1.Suspension
-	(*StepUpdate)(nil),            // 9: corvo.v1.StepUpdate
-	(*WriteStepsRequest)(nil),     // 10: corvo.v1.WriteStepsRequest
-	(*StepUpdateResult)(nil),      // 11: corvo.v1.StepUpdateResult
-	(*WriteStepsResponse)(nil),    // 12: corvo.v1.WriteStepsResponse
-	(*ListStepsRequest)(nil),      // 13: corvo.v1.ListStepsRequest
-	(*UnreadSignal)(nil),          // 14: corvo.v1.UnreadSignal
-	(*ListStepsResponse)(nil),     // 15: corvo.v1.ListStepsResponse
-	(*PreviewRetryRequest)(nil),   // 16: corvo.v1.PreviewRetryRequest
-	(*PreviewedStep)(nil),         // 17: corvo.v1.PreviewedStep
-	(*PreviewRetryResponse)(nil),  // 18: corvo.v1.PreviewRetryResponse
-	(*SignalJobRequest)(nil),      // 19: corvo.v1.SignalJobRequest
-	(*SignalJobResponse)(nil),     // 20: corvo.v1.SignalJobResponse
-	nil,                           // 21: corvo.v1.ListStepsResponse.GenerationsEntry
-	(*timestamppb.Timestamp)(nil), // 22: google.protobuf.Timestamp
-	(*UsageReport)(nil),           // 23: corvo.v1.UsageReport
-	(*EnqueueRequest)(nil),        // 24: corvo.v1.EnqueueRequest
-	(*LimitReport)(nil),           // 25: corvo.v1.LimitReport
-	(*FrameError)(nil),            // 26: corvo.v1.FrameError
+	(StepAction)(0),               // 3: corvo.v1.StepAction
+	(*StepRecord)(nil),            // 4: corvo.v1.StepRecord
+	(*StepWrite)(nil),             // 5: corvo.v1.StepWrite
+	(*StepOutcome)(nil),           // 6: corvo.v1.StepOutcome
+	(*StepWait)(nil),              // 7: corvo.v1.StepWait
+	(*StepCall)(nil),              // 8: corvo.v1.StepCall
+	(*Suspension)(nil),            // 9: corvo.v1.Suspension
+	(*StepUpdate)(nil),            // 10: corvo.v1.StepUpdate
+	(*WriteStepsRequest)(nil),     // 11: corvo.v1.WriteStepsRequest
+	(*StepUpdateResult)(nil),      // 12: corvo.v1.StepUpdateResult
+	(*WriteStepsResponse)(nil),    // 13: corvo.v1.WriteStepsResponse
+	(*ListStepsRequest)(nil),      // 14: corvo.v1.ListStepsRequest
+	(*UnreadSignal)(nil),          // 15: corvo.v1.UnreadSignal
+	(*ListStepsResponse)(nil),     // 16: corvo.v1.ListStepsResponse
+	(*PreviewRetryRequest)(nil),   // 17: corvo.v1.PreviewRetryRequest
+	(*PreviewedStep)(nil),         // 18: corvo.v1.PreviewedStep
+	(*PreviewRetryResponse)(nil),  // 19: corvo.v1.PreviewRetryResponse
+	(*SignalJobRequest)(nil),      // 20: corvo.v1.SignalJobRequest
+	(*SignalJobResponse)(nil),     // 21: corvo.v1.SignalJobResponse
+	nil,                           // 22: corvo.v1.ListStepsResponse.GenerationsEntry
+	(*timestamppb.Timestamp)(nil), // 23: google.protobuf.Timestamp
+	(*UsageReport)(nil),           // 24: corvo.v1.UsageReport
+	(*EnqueueRequest)(nil),        // 25: corvo.v1.EnqueueRequest
+	(*LimitReport)(nil),           // 26: corvo.v1.LimitReport
+	(*FrameError)(nil),            // 27: corvo.v1.FrameError
 }
 var file_corvo_v1_step_proto_depIdxs = []int32{
 	0,  // 0: corvo.v1.StepRecord.kind:type_name -> corvo.v1.StepKind
 	1,  // 1: corvo.v1.StepRecord.state:type_name -> corvo.v1.StepState
-	22, // 2: corvo.v1.StepRecord.started_at:type_name -> google.protobuf.Timestamp
-	22, // 3: corvo.v1.StepRecord.finished_at:type_name -> google.protobuf.Timestamp
-	22, // 4: corvo.v1.StepRecord.deadline:type_name -> google.protobuf.Timestamp
+	23, // 2: corvo.v1.StepRecord.started_at:type_name -> google.protobuf.Timestamp
+	23, // 3: corvo.v1.StepRecord.finished_at:type_name -> google.protobuf.Timestamp
+	23, // 4: corvo.v1.StepRecord.deadline:type_name -> google.protobuf.Timestamp
 	2,  // 5: corvo.v1.StepRecord.trigger:type_name -> corvo.v1.WaitTrigger
-	23, // 6: corvo.v1.StepRecord.usage:type_name -> corvo.v1.UsageReport
-	5,  // 7: corvo.v1.StepWrite.run:type_name -> corvo.v1.StepOutcome
-	6,  // 8: corvo.v1.StepWrite.wait:type_name -> corvo.v1.StepWait
-	7,  // 9: corvo.v1.StepWrite.call:type_name -> corvo.v1.StepCall
-	23, // 10: corvo.v1.StepWrite.settle:type_name -> corvo.v1.UsageReport
-	23, // 11: corvo.v1.StepOutcome.usage:type_name -> corvo.v1.UsageReport
-	22, // 12: corvo.v1.StepWait.deadline:type_name -> google.protobuf.Timestamp
-	24, // 13: corvo.v1.StepCall.job:type_name -> corvo.v1.EnqueueRequest
-	25, // 14: corvo.v1.Suspension.limits:type_name -> corvo.v1.LimitReport
-	4,  // 15: corvo.v1.StepUpdate.steps:type_name -> corvo.v1.StepWrite
-	8,  // 16: corvo.v1.StepUpdate.suspend:type_name -> corvo.v1.Suspension
-	9,  // 17: corvo.v1.WriteStepsRequest.updates:type_name -> corvo.v1.StepUpdate
-	26, // 18: corvo.v1.StepUpdateResult.error:type_name -> corvo.v1.FrameError
-	3,  // 19: corvo.v1.StepUpdateResult.steps:type_name -> corvo.v1.StepRecord
-	11, // 20: corvo.v1.WriteStepsResponse.results:type_name -> corvo.v1.StepUpdateResult
-	22, // 21: corvo.v1.UnreadSignal.sent_at:type_name -> google.protobuf.Timestamp
-	3,  // 22: corvo.v1.ListStepsResponse.steps:type_name -> corvo.v1.StepRecord
-	14, // 23: corvo.v1.ListStepsResponse.unread_signals:type_name -> corvo.v1.UnreadSignal
-	21, // 24: corvo.v1.ListStepsResponse.generations:type_name -> corvo.v1.ListStepsResponse.GenerationsEntry
-	0,  // 25: corvo.v1.PreviewedStep.kind:type_name -> corvo.v1.StepKind
-	1,  // 26: corvo.v1.PreviewedStep.state:type_name -> corvo.v1.StepState
-	17, // 27: corvo.v1.PreviewRetryResponse.repeated_steps:type_name -> corvo.v1.PreviewedStep
-	17, // 28: corvo.v1.PreviewRetryResponse.kept_steps:type_name -> corvo.v1.PreviewedStep
-	10, // 29: corvo.v1.StepService.WriteSteps:input_type -> corvo.v1.WriteStepsRequest
-	13, // 30: corvo.v1.StepService.ListSteps:input_type -> corvo.v1.ListStepsRequest
-	16, // 31: corvo.v1.StepService.PreviewRetry:input_type -> corvo.v1.PreviewRetryRequest
-	19, // 32: corvo.v1.StepService.SignalJob:input_type -> corvo.v1.SignalJobRequest
-	12, // 33: corvo.v1.StepService.WriteSteps:output_type -> corvo.v1.WriteStepsResponse
-	15, // 34: corvo.v1.StepService.ListSteps:output_type -> corvo.v1.ListStepsResponse
-	18, // 35: corvo.v1.StepService.PreviewRetry:output_type -> corvo.v1.PreviewRetryResponse
-	20, // 36: corvo.v1.StepService.SignalJob:output_type -> corvo.v1.SignalJobResponse
-	33, // [33:37] is the sub-list for method output_type
-	29, // [29:33] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	24, // 6: corvo.v1.StepRecord.usage:type_name -> corvo.v1.UsageReport
+	6,  // 7: corvo.v1.StepWrite.run:type_name -> corvo.v1.StepOutcome
+	7,  // 8: corvo.v1.StepWrite.wait:type_name -> corvo.v1.StepWait
+	8,  // 9: corvo.v1.StepWrite.call:type_name -> corvo.v1.StepCall
+	24, // 10: corvo.v1.StepWrite.settle:type_name -> corvo.v1.UsageReport
+	24, // 11: corvo.v1.StepOutcome.usage:type_name -> corvo.v1.UsageReport
+	23, // 12: corvo.v1.StepWait.deadline:type_name -> google.protobuf.Timestamp
+	25, // 13: corvo.v1.StepCall.job:type_name -> corvo.v1.EnqueueRequest
+	26, // 14: corvo.v1.Suspension.limits:type_name -> corvo.v1.LimitReport
+	5,  // 15: corvo.v1.StepUpdate.steps:type_name -> corvo.v1.StepWrite
+	9,  // 16: corvo.v1.StepUpdate.suspend:type_name -> corvo.v1.Suspension
+	10, // 17: corvo.v1.WriteStepsRequest.updates:type_name -> corvo.v1.StepUpdate
+	27, // 18: corvo.v1.StepUpdateResult.error:type_name -> corvo.v1.FrameError
+	4,  // 19: corvo.v1.StepUpdateResult.steps:type_name -> corvo.v1.StepRecord
+	3,  // 20: corvo.v1.StepUpdateResult.action:type_name -> corvo.v1.StepAction
+	12, // 21: corvo.v1.WriteStepsResponse.results:type_name -> corvo.v1.StepUpdateResult
+	23, // 22: corvo.v1.UnreadSignal.sent_at:type_name -> google.protobuf.Timestamp
+	4,  // 23: corvo.v1.ListStepsResponse.steps:type_name -> corvo.v1.StepRecord
+	15, // 24: corvo.v1.ListStepsResponse.unread_signals:type_name -> corvo.v1.UnreadSignal
+	22, // 25: corvo.v1.ListStepsResponse.generations:type_name -> corvo.v1.ListStepsResponse.GenerationsEntry
+	0,  // 26: corvo.v1.PreviewedStep.kind:type_name -> corvo.v1.StepKind
+	1,  // 27: corvo.v1.PreviewedStep.state:type_name -> corvo.v1.StepState
+	18, // 28: corvo.v1.PreviewRetryResponse.repeated_steps:type_name -> corvo.v1.PreviewedStep
+	18, // 29: corvo.v1.PreviewRetryResponse.kept_steps:type_name -> corvo.v1.PreviewedStep
+	11, // 30: corvo.v1.StepService.WriteSteps:input_type -> corvo.v1.WriteStepsRequest
+	14, // 31: corvo.v1.StepService.ListSteps:input_type -> corvo.v1.ListStepsRequest
+	17, // 32: corvo.v1.StepService.PreviewRetry:input_type -> corvo.v1.PreviewRetryRequest
+	20, // 33: corvo.v1.StepService.SignalJob:input_type -> corvo.v1.SignalJobRequest
+	13, // 34: corvo.v1.StepService.WriteSteps:output_type -> corvo.v1.WriteStepsResponse
+	16, // 35: corvo.v1.StepService.ListSteps:output_type -> corvo.v1.ListStepsResponse
+	19, // 36: corvo.v1.StepService.PreviewRetry:output_type -> corvo.v1.PreviewRetryResponse
+	21, // 37: corvo.v1.StepService.SignalJob:output_type -> corvo.v1.SignalJobResponse
+	34, // [34:38] is the sub-list for method output_type
+	30, // [30:34] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_step_proto_init() }
@@ -2096,7 +2409,7 @@ func file_corvo_v1_step_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_step_proto_rawDesc), len(file_corvo_v1_step_proto_rawDesc)),
-			NumEnums:      3,
+			NumEnums:      4,
 			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   1,

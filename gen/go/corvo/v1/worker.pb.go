@@ -1878,6 +1878,8 @@ type FetchResponse struct {
 	// How many of the job's attempts do not count towards `max_retries`, because a step has finished since then. The job
 	// is on its last attempt when `attempt` minus this value reaches `max_retries`.
 	AttemptsBefore int32 `protobuf:"varint,141,opt,name=attempts_before,json=attemptsBefore,proto3" json:"attempts_before,omitempty"`
+	// The `position` of the job's latest output chunk that had one. It is set only if the job has steps.
+	OutputPosition string `protobuf:"bytes,142,opt,name=output_position,json=outputPosition,proto3" json:"output_position,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2036,6 +2038,13 @@ func (x *FetchResponse) GetAttemptsBefore() int32 {
 		return x.AttemptsBefore
 	}
 	return 0
+}
+
+func (x *FetchResponse) GetOutputPosition() string {
+	if x != nil {
+		return x.OutputPosition
+	}
+	return ""
 }
 
 // The parameters of `FetchBatch`.
@@ -2202,6 +2211,8 @@ type FetchBatchJob struct {
 	// How many of the job's attempts do not count towards `max_retries`, because a step has finished since then. The job
 	// is on its last attempt when `attempt` minus this value reaches `max_retries`.
 	AttemptsBefore int32 `protobuf:"varint,141,opt,name=attempts_before,json=attemptsBefore,proto3" json:"attempts_before,omitempty"`
+	// The `position` of the job's latest output chunk that had one. It is set only if the job has steps.
+	OutputPosition string `protobuf:"bytes,142,opt,name=output_position,json=outputPosition,proto3" json:"output_position,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2360,6 +2371,13 @@ func (x *FetchBatchJob) GetAttemptsBefore() int32 {
 		return x.AttemptsBefore
 	}
 	return 0
+}
+
+func (x *FetchBatchJob) GetOutputPosition() string {
+	if x != nil {
+		return x.OutputPosition
+	}
+	return ""
 }
 
 // The result of `FetchBatch`.
@@ -5672,7 +5690,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x0elease_duration\x18\x04 \x01(\x05B\x19\x8a\xb5\x18\x15\x12\atimeout2\x01sy\x00\x00\x00\x00\x00\x18\xf5@R\rleaseDuration\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\xba\x05\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\xe4\x05\n" +
 	"\rFetchResponse\x12\x1c\n" +
 	"\x05found\x18\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x05found\x12\x1d\n" +
 	"\x06job_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
@@ -5693,7 +5711,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowR\x04flow\x12-\n" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\vtimeLimitMs\x12\"\n" +
 	"\fsteps_cursor\x18\x8c\x01 \x01(\tR\vstepsCursor\x12(\n" +
-	"\x0fattempts_before\x18\x8d\x01 \x01(\x05R\x0eattemptsBefore:\x06\x9a\xb5\x18\x02\b\x01\"\xeb\x02\n" +
+	"\x0fattempts_before\x18\x8d\x01 \x01(\x05R\x0eattemptsBefore\x12(\n" +
+	"\x0foutput_position\x18\x8e\x01 \x01(\tR\x0eoutputPosition:\x06\x9a\xb5\x18\x02\b\x01\"\xeb\x02\n" +
 	"\x11FetchBatchRequest\x12(\n" +
 	"\x06queues\x18\x01 \x03(\tB\x10\x8a\xb5\x18\fX\x01hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12$\n" +
 	"\tworker_id\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\bworkerId\x12%\n" +
@@ -5705,7 +5724,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
-	"\v_free_slots\"\xba\x05\n" +
+	"\v_free_slots\"\xe4\x05\n" +
 	"\rFetchBatchJob\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12+\n" +
@@ -5725,7 +5744,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowR\x04flow\x12-\n" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\vtimeLimitMs\x12\"\n" +
 	"\fsteps_cursor\x18\x8c\x01 \x01(\tR\vstepsCursor\x12(\n" +
-	"\x0fattempts_before\x18\x8d\x01 \x01(\x05R\x0eattemptsBefore:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
+	"\x0fattempts_before\x18\x8d\x01 \x01(\x05R\x0eattemptsBefore\x12(\n" +
+	"\x0foutput_position\x18\x8e\x01 \x01(\tR\x0eoutputPosition:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
 	"\x12FetchBatchResponse\x123\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x17.corvo.v1.FetchBatchJobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs:\x06\x9a\xb5\x18\x02\b\x01\"\xab\x02\n" +
 	"\vUsageReport\x12!\n" +

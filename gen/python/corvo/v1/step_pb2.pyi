@@ -20,6 +20,7 @@ class StepKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     STEP_KIND_RUN: _ClassVar[StepKind]
     STEP_KIND_WAIT: _ClassVar[StepKind]
     STEP_KIND_CALL: _ClassVar[StepKind]
+    STEP_KIND_QUESTION: _ClassVar[StepKind]
 
 class StepState(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -36,10 +37,21 @@ class WaitTrigger(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     WAIT_TRIGGER_STEP: _ClassVar[WaitTrigger]
     WAIT_TRIGGER_ANSWER: _ClassVar[WaitTrigger]
     WAIT_TRIGGER_TIMEOUT: _ClassVar[WaitTrigger]
+
+class StepAction(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    STEP_ACTION_UNSPECIFIED: _ClassVar[StepAction]
+    STEP_ACTION_RESEND: _ClassVar[StepAction]
+    STEP_ACTION_SNOOZE: _ClassVar[StepAction]
+    STEP_ACTION_FAIL: _ClassVar[StepAction]
+    STEP_ACTION_DISCARD: _ClassVar[StepAction]
+    STEP_ACTION_LEASE_LOST: _ClassVar[StepAction]
+    STEP_ACTION_FAIL_STEP: _ClassVar[StepAction]
 STEP_KIND_UNSPECIFIED: StepKind
 STEP_KIND_RUN: StepKind
 STEP_KIND_WAIT: StepKind
 STEP_KIND_CALL: StepKind
+STEP_KIND_QUESTION: StepKind
 STEP_STATE_UNSPECIFIED: StepState
 STEP_STATE_OPEN: StepState
 STEP_STATE_COMPLETED: StepState
@@ -50,6 +62,13 @@ WAIT_TRIGGER_SIGNAL: WaitTrigger
 WAIT_TRIGGER_STEP: WaitTrigger
 WAIT_TRIGGER_ANSWER: WaitTrigger
 WAIT_TRIGGER_TIMEOUT: WaitTrigger
+STEP_ACTION_UNSPECIFIED: StepAction
+STEP_ACTION_RESEND: StepAction
+STEP_ACTION_SNOOZE: StepAction
+STEP_ACTION_FAIL: StepAction
+STEP_ACTION_DISCARD: StepAction
+STEP_ACTION_LEASE_LOST: StepAction
+STEP_ACTION_FAIL_STEP: StepAction
 
 class StepRecord(_message.Message):
     __slots__ = ()
@@ -81,6 +100,12 @@ class StepRecord(_message.Message):
     COST_ESTIMATED_FIELD_NUMBER: _ClassVar[int]
     HOLD_ID_FIELD_NUMBER: _ClassVar[int]
     HANDLED_VERSION_FIELD_NUMBER: _ClassVar[int]
+    RECEIVED_VERSION_FIELD_NUMBER: _ClassVar[int]
+    FINGERPRINT_FIELD_NUMBER: _ClassVar[int]
+    FAILURES_FIELD_NUMBER: _ClassVar[int]
+    MAX_ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
+    INSERTED_FIELD_NUMBER: _ClassVar[int]
+    SKIPPED_SIGNALS_FIELD_NUMBER: _ClassVar[int]
     name: str
     kind: StepKind
     state: StepState
@@ -109,7 +134,13 @@ class StepRecord(_message.Message):
     cost_estimated: bool
     hold_id: str
     handled_version: int
-    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., error_reason: _Optional[str] = ..., after_version: _Optional[int] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., signals: _Optional[_Iterable[str]] = ..., steps: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., trigger: _Optional[_Union[WaitTrigger, str]] = ..., trigger_name: _Optional[str] = ..., approved: _Optional[bool] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ..., handled_version: _Optional[int] = ...) -> None: ...
+    received_version: int
+    fingerprint: str
+    failures: int
+    max_attempts: int
+    inserted: bool
+    skipped_signals: int
+    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., error_reason: _Optional[str] = ..., after_version: _Optional[int] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., signals: _Optional[_Iterable[str]] = ..., steps: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., trigger: _Optional[_Union[WaitTrigger, str]] = ..., trigger_name: _Optional[str] = ..., approved: _Optional[bool] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ..., handled_version: _Optional[int] = ..., received_version: _Optional[int] = ..., fingerprint: _Optional[str] = ..., failures: _Optional[int] = ..., max_attempts: _Optional[int] = ..., inserted: _Optional[bool] = ..., skipped_signals: _Optional[int] = ...) -> None: ...
 
 class StepWrite(_message.Message):
     __slots__ = ()
@@ -121,6 +152,11 @@ class StepWrite(_message.Message):
     RESERVE_USD_FIELD_NUMBER: _ClassVar[int]
     SETTLE_FIELD_NUMBER: _ClassVar[int]
     HANDLED_FIELD_NUMBER: _ClassVar[int]
+    BEGIN_FIELD_NUMBER: _ClassVar[int]
+    CANCEL_FIELD_NUMBER: _ClassVar[int]
+    SKIP_SIGNAL_FIELD_NUMBER: _ClassVar[int]
+    MAX_ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
+    INSERTED_FIELD_NUMBER: _ClassVar[int]
     name: str
     after_version: int
     run: StepOutcome
@@ -129,7 +165,12 @@ class StepWrite(_message.Message):
     reserve_usd: float
     settle: _worker_pb2.UsageReport
     handled: bool
-    def __init__(self, name: _Optional[str] = ..., after_version: _Optional[int] = ..., run: _Optional[_Union[StepOutcome, _Mapping]] = ..., wait: _Optional[_Union[StepWait, _Mapping]] = ..., call: _Optional[_Union[StepCall, _Mapping]] = ..., reserve_usd: _Optional[float] = ..., settle: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., handled: _Optional[bool] = ...) -> None: ...
+    begin: bool
+    cancel: bool
+    skip_signal: str
+    max_attempts: int
+    inserted: bool
+    def __init__(self, name: _Optional[str] = ..., after_version: _Optional[int] = ..., run: _Optional[_Union[StepOutcome, _Mapping]] = ..., wait: _Optional[_Union[StepWait, _Mapping]] = ..., call: _Optional[_Union[StepCall, _Mapping]] = ..., reserve_usd: _Optional[float] = ..., settle: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., handled: _Optional[bool] = ..., begin: _Optional[bool] = ..., cancel: _Optional[bool] = ..., skip_signal: _Optional[str] = ..., max_attempts: _Optional[int] = ..., inserted: _Optional[bool] = ...) -> None: ...
 
 class StepOutcome(_message.Message):
     __slots__ = ()
@@ -137,11 +178,15 @@ class StepOutcome(_message.Message):
     ERROR_FIELD_NUMBER: _ClassVar[int]
     DURATION_MS_FIELD_NUMBER: _ClassVar[int]
     USAGE_FIELD_NUMBER: _ClassVar[int]
+    RETRYABLE_FIELD_NUMBER: _ClassVar[int]
+    ERROR_REASON_FIELD_NUMBER: _ClassVar[int]
     result_json: str
     error: str
     duration_ms: int
     usage: _worker_pb2.UsageReport
-    def __init__(self, result_json: _Optional[str] = ..., error: _Optional[str] = ..., duration_ms: _Optional[int] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ...) -> None: ...
+    retryable: bool
+    error_reason: str
+    def __init__(self, result_json: _Optional[str] = ..., error: _Optional[str] = ..., duration_ms: _Optional[int] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., retryable: _Optional[bool] = ..., error_reason: _Optional[str] = ...) -> None: ...
 
 class StepWait(_message.Message):
     __slots__ = ()
@@ -161,9 +206,11 @@ class StepCall(_message.Message):
     __slots__ = ()
     JOB_FIELD_NUMBER: _ClassVar[int]
     DETACHED_FIELD_NUMBER: _ClassVar[int]
+    FINGERPRINT_FIELD_NUMBER: _ClassVar[int]
     job: _worker_pb2.EnqueueRequest
     detached: bool
-    def __init__(self, job: _Optional[_Union[_worker_pb2.EnqueueRequest, _Mapping]] = ..., detached: _Optional[bool] = ...) -> None: ...
+    fingerprint: str
+    def __init__(self, job: _Optional[_Union[_worker_pb2.EnqueueRequest, _Mapping]] = ..., detached: _Optional[bool] = ..., fingerprint: _Optional[str] = ...) -> None: ...
 
 class Suspension(_message.Message):
     __slots__ = ()
@@ -182,12 +229,18 @@ class StepUpdate(_message.Message):
     STEPS_FIELD_NUMBER: _ClassVar[int]
     CURSOR_FIELD_NUMBER: _ClassVar[int]
     SUSPEND_FIELD_NUMBER: _ClassVar[int]
+    HAS_RUNNING_STEPS_FIELD_NUMBER: _ClassVar[int]
+    FURTHER_STEPS_FIELD_NUMBER: _ClassVar[int]
+    LATE_MS_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     fence: int
     steps: _containers.RepeatedCompositeFieldContainer[StepWrite]
     cursor: str
     suspend: Suspension
-    def __init__(self, job_id: _Optional[str] = ..., fence: _Optional[int] = ..., steps: _Optional[_Iterable[_Union[StepWrite, _Mapping]]] = ..., cursor: _Optional[str] = ..., suspend: _Optional[_Union[Suspension, _Mapping]] = ...) -> None: ...
+    has_running_steps: bool
+    further_steps: int
+    late_ms: int
+    def __init__(self, job_id: _Optional[str] = ..., fence: _Optional[int] = ..., steps: _Optional[_Iterable[_Union[StepWrite, _Mapping]]] = ..., cursor: _Optional[str] = ..., suspend: _Optional[_Union[Suspension, _Mapping]] = ..., has_running_steps: _Optional[bool] = ..., further_steps: _Optional[int] = ..., late_ms: _Optional[int] = ...) -> None: ...
 
 class WriteStepsRequest(_message.Message):
     __slots__ = ()
@@ -207,6 +260,10 @@ class StepUpdateResult(_message.Message):
     HAS_MORE_FIELD_NUMBER: _ClassVar[int]
     ATTEMPTS_LEFT_FIELD_NUMBER: _ClassVar[int]
     RETRY_AFTER_MS_FIELD_NUMBER: _ClassVar[int]
+    ACTION_FIELD_NUMBER: _ClassVar[int]
+    CANCELLING_FIELD_NUMBER: _ClassVar[int]
+    STOP_FUNCTIONS_FIELD_NUMBER: _ClassVar[int]
+    LINGER_MS_FIELD_NUMBER: _ClassVar[int]
     error: _worker_pb2.FrameError
     state: str
     steps: _containers.RepeatedCompositeFieldContainer[StepRecord]
@@ -215,7 +272,11 @@ class StepUpdateResult(_message.Message):
     has_more: bool
     attempts_left: int
     retry_after_ms: int
-    def __init__(self, error: _Optional[_Union[_worker_pb2.FrameError, _Mapping]] = ..., state: _Optional[str] = ..., steps: _Optional[_Iterable[_Union[StepRecord, _Mapping]]] = ..., cursor: _Optional[str] = ..., version: _Optional[int] = ..., has_more: _Optional[bool] = ..., attempts_left: _Optional[int] = ..., retry_after_ms: _Optional[int] = ...) -> None: ...
+    action: StepAction
+    cancelling: bool
+    stop_functions: bool
+    linger_ms: int
+    def __init__(self, error: _Optional[_Union[_worker_pb2.FrameError, _Mapping]] = ..., state: _Optional[str] = ..., steps: _Optional[_Iterable[_Union[StepRecord, _Mapping]]] = ..., cursor: _Optional[str] = ..., version: _Optional[int] = ..., has_more: _Optional[bool] = ..., attempts_left: _Optional[int] = ..., retry_after_ms: _Optional[int] = ..., action: _Optional[_Union[StepAction, str]] = ..., cancelling: _Optional[bool] = ..., stop_functions: _Optional[bool] = ..., linger_ms: _Optional[int] = ...) -> None: ...
 
 class WriteStepsResponse(_message.Message):
     __slots__ = ()

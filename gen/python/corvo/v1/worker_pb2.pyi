@@ -357,6 +357,7 @@ class FetchResponse(_message.Message):
     TIME_LIMIT_MS_FIELD_NUMBER: _ClassVar[int]
     STEPS_CURSOR_FIELD_NUMBER: _ClassVar[int]
     ATTEMPTS_BEFORE_FIELD_NUMBER: _ClassVar[int]
+    OUTPUT_POSITION_FIELD_NUMBER: _ClassVar[int]
     found: bool
     job_id: str
     queue: str
@@ -375,7 +376,8 @@ class FetchResponse(_message.Message):
     time_limit_ms: int
     steps_cursor: str
     attempts_before: int
-    def __init__(self, found: _Optional[bool] = ..., job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ...) -> None: ...
+    output_position: str
+    def __init__(self, found: _Optional[bool] = ..., job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ..., output_position: _Optional[str] = ...) -> None: ...
 
 class FetchBatchRequest(_message.Message):
     __slots__ = ()
@@ -417,6 +419,7 @@ class FetchBatchJob(_message.Message):
     TIME_LIMIT_MS_FIELD_NUMBER: _ClassVar[int]
     STEPS_CURSOR_FIELD_NUMBER: _ClassVar[int]
     ATTEMPTS_BEFORE_FIELD_NUMBER: _ClassVar[int]
+    OUTPUT_POSITION_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     queue: str
     payload_json: str
@@ -435,7 +438,8 @@ class FetchBatchJob(_message.Message):
     time_limit_ms: int
     steps_cursor: str
     attempts_before: int
-    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., start_now: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ...) -> None: ...
+    output_position: str
+    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., start_now: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ..., output_position: _Optional[str] = ...) -> None: ...
 
 class FetchBatchResponse(_message.Message):
     __slots__ = ()

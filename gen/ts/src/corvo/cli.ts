@@ -244,6 +244,7 @@ export const methods = {
   cancelJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/cancel","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
     {"name":"note","kind":"text","help":["An explanation of why you are making the change.","It is recorded in the audit log, and its first 256 bytes appear as the reason in the job's event."]},
+    {"name":"force","kind":"bool","help":["Stops a job with steps at once.","By default its handler receives the cancellation first, so that it can undo its steps."]},
   ]},
   holdJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/hold","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},

@@ -1,6 +1,6 @@
 import type { DescMessage } from "@bufbuild/protobuf";
 import type { Rules } from "./field-rules.js";
-import { AckBatchItemRules, AckBatchRequestRules, AckRequestRules, AgentConfigRules, BatchCallbackRules, ChainRules, ChainStepRules, EnqueueBatchRequestRules, EnqueueRequestRules, FailRequestRules, FetchBatchRequestRules, FetchRequestRules, FlowRules, HeartbeatJobUpdateRules, HeartbeatRequestRules, JobArtifactRules, JobEndingRules, JobOptionsRules, LifecycleEnqueueItemRules, LifecycleStreamRequestRules, LimitReportRules, LimitUseRules, noRules, ReleaseRequestRules, SequenceRules, StepOutcomeRules, StepRequestRules, StepUpdateRules, StepWaitRules, StepWriteRules, SuspensionRules, UsageReportRules, WorkerFactsRules, WriteStepsRequestRules } from "./field-rules.js";
+import { AckBatchItemRules, AckBatchRequestRules, AckRequestRules, AgentConfigRules, BatchCallbackRules, ChainRules, ChainStepRules, EnqueueBatchRequestRules, EnqueueRequestRules, FailRequestRules, FetchBatchRequestRules, FetchRequestRules, FlowRules, HeartbeatJobUpdateRules, HeartbeatRequestRules, JobArtifactRules, JobEndingRules, JobOptionsRules, LifecycleEnqueueItemRules, LifecycleStreamRequestRules, LimitReportRules, LimitUseRules, noRules, ReleaseRequestRules, SequenceRules, StepCallRules, StepOutcomeRules, StepRequestRules, StepUpdateRules, StepWaitRules, StepWriteRules, SuspensionRules, UsageReportRules, WorkerFactsRules, WriteStepsRequestRules } from "./field-rules.js";
 import { AckBatchItemReader, AckBatchRequestReader, AckRequestReader, AgentConfigReader, BatchCallbackReader, ChainReader, ChainStepReader, EnqueueBatchRequestReader, EnqueueRequestReader, FailRequestReader, FetchBatchRequestReader, FetchRequestReader, HeartbeatJobUpdateReader, HeartbeatRequestReader, JobArtifactReader, JobEndingReader, JobOptionsReader, LifecycleEnqueueItemReader, LifecycleStreamRequestReader, ReleaseRequestReader, StepRequestReader, UsageReportReader, WorkerFactsReader } from "./v1/worker_fast.js";
 import { StepCallReader, StepOutcomeReader, StepUpdateReader, StepWaitReader, StepWriteReader, SuspensionReader, WriteStepsRequestReader } from "./v1/step_fast.js";
 import { FlowReader, LimitReportReader, LimitUseReader, SequenceReader } from "./v1/flow_fast.js";
@@ -481,6 +481,8 @@ export function checkStepWrite<O, V>(r: StepWriteReader, c: FieldChecker<O, V>, 
   if (r.hasCall && (v = checkStepCall(sharedStepCall.read(buf, r.callStart, r.callEnd), c, o)) !== undefined) return c.within("call", v);
   if (r.reserveUsd !== 0 && (v = c.number(r.reserveUsd, "reserve_usd", StepWriteRules.reserveUsd)) !== undefined) return v;
   if (r.hasSettle && (v = checkUsageReport(sharedUsageReport.read(buf, r.settleStart, r.settleEnd), c, o)) !== undefined) return c.within("settle", v);
+  if (r.skipSignalEnd > r.skipSignalStart && (v = c.text(buf, r.skipSignalStart, r.skipSignalEnd, "skip_signal", StepWriteRules.skipSignal, o)) !== undefined) return v;
+  if (r.maxAttempts !== 0 && (v = c.number(r.maxAttempts, "max_attempts", StepWriteRules.maxAttempts)) !== undefined) return v;
   return undefined;
 }
 
@@ -509,6 +511,7 @@ export function checkStepOutcome<O, V>(r: StepOutcomeReader, c: FieldChecker<O, 
   if (r.errorEnd > r.errorStart && (v = c.text(buf, r.errorStart, r.errorEnd, "error", StepOutcomeRules.error, o)) !== undefined) return v;
   if (r.durationMs !== 0 && (v = c.number(r.durationMs, "duration_ms", StepOutcomeRules.durationMs)) !== undefined) return v;
   if (r.hasUsage && (v = checkUsageReport(sharedUsageReport.read(buf, r.usageStart, r.usageEnd), c, o)) !== undefined) return c.within("usage", v);
+  if (r.errorReasonEnd > r.errorReasonStart && (v = c.text(buf, r.errorReasonStart, r.errorReasonEnd, "error_reason", StepOutcomeRules.errorReason, o)) !== undefined) return v;
   return undefined;
 }
 
@@ -537,5 +540,6 @@ export function checkStepCall<O, V>(r: StepCallReader, c: FieldChecker<O, V>, o:
   const { buf } = r;
   let v: V | undefined;
   if (r.hasJob && (v = checkEnqueueRequest(sharedEnqueueRequest.read(buf, r.jobStart, r.jobEnd), c, o)) !== undefined) return c.within("job", v);
+  if (r.fingerprintEnd > r.fingerprintStart && (v = c.text(buf, r.fingerprintStart, r.fingerprintEnd, "fingerprint", StepCallRules.fingerprint, o)) !== undefined) return v;
   return undefined;
 }

@@ -889,6 +889,7 @@ export const JobOptionsRules = /*@__PURE__*/ (() => ({
 export const OutputChunkRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true },
   entries: { ...noRules, required: true, maxItems: 10000 },
+  position: { ...noRules, maxLength: 64 },
 }))();
 
 export const StepUpdateRules = /*@__PURE__*/ (() => ({
@@ -924,6 +925,8 @@ export const OutputEntryRules = /*@__PURE__*/ (() => ({
 export const StepWriteRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255 },
   reserveUsd: { ...noRules, min: 0, max: 1000000 },
+  skipSignal: { ...noRules, truncateBytes: 1024 },
+  maxAttempts: { ...noRules, max: 1000 },
 }))();
 
 export const SuspensionRules = /*@__PURE__*/ (() => ({
@@ -936,6 +939,7 @@ export const StepOutcomeRules = /*@__PURE__*/ (() => ({
   resultJson: { ...noRules, payload: true, jsonText: true },
   error: { ...noRules, truncateBytes: 4096 },
   durationMs: { ...noRules, min: 0, max: 31622400000 },
+  errorReason: { ...noRules, words: ["TIMED_OUT","TOO_LARGE","INVALID_JSON"] },
 }))();
 
 export const StepWaitRules = /*@__PURE__*/ (() => ({
@@ -943,4 +947,8 @@ export const StepWaitRules = /*@__PURE__*/ (() => ({
   steps: { ...noRules, maxItems: 1000, items: { ...noRules, required: true, maxLength: 255 } },
   question: { ...noRules, maxLength: 4096 },
   timeoutMs: { ...noRules, min: 0, max: 31622400000 },
+}))();
+
+export const StepCallRules = /*@__PURE__*/ (() => ({
+  fingerprint: { ...noRules, maxLength: 64 },
 }))();

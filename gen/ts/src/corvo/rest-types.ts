@@ -357,6 +357,7 @@ export interface FetchResponse {
   time_limit_ms?: number;
   steps_cursor?: string;
   attempts_before?: number;
+  output_position?: string;
 }
 
 export interface FetchBatchResponse {
@@ -451,6 +452,7 @@ export interface Job {
   parent_step?: string;
   suspended?: boolean;
   holds?: Hold[];
+  cancelling?: boolean;
 }
 
 export interface BulkGetJobsResponse {
@@ -1244,6 +1246,7 @@ export interface FetchBatchJob {
   time_limit_ms?: number;
   steps_cursor?: string;
   attempts_before?: number;
+  output_position?: string;
 }
 
 export interface HeartbeatJobResponse {
@@ -1640,6 +1643,10 @@ export interface StepUpdateResult {
   has_more?: boolean;
   attempts_left?: number;
   retry_after_ms?: number;
+  action?: string;
+  cancelling?: boolean;
+  stop_functions?: boolean;
+  linger_ms?: number;
 }
 
 export interface StepRecord {
@@ -1671,6 +1678,12 @@ export interface StepRecord {
   cost_estimated?: boolean;
   hold_id?: string;
   handled_version?: number;
+  received_version?: number;
+  fingerprint?: string;
+  failures?: number;
+  max_attempts?: number;
+  inserted?: boolean;
+  skipped_signals?: number;
 }
 
 export interface UnreadSignal {

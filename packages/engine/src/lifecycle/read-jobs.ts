@@ -92,6 +92,7 @@ export interface JobRecord {
   stepCount: number;
   /** Whether the job is waiting for its steps without occupying a worker. */
   suspended: boolean;
+  cancelling: boolean;
   batchId: string;
   chainId: string;
   /** The job's index in its chain, if it is a step of one. */
@@ -276,6 +277,7 @@ function recordOf(shown: Shown, seq: number, createdMs: number, state: number, s
     parentStep: "",
     stepCount: 0,
     suspended: false,
+    cancelling: false,
     batchId: textOf(source, r.batchIdStart, r.batchIdEnd),
     chainId: chainNameFor(shown.s, shown.tenant, shown.home, textOf(source, r.chainIdStart, r.chainIdEnd)),
     chainStep: r.hasChainStep ? r.chainStep : undefined,

@@ -1559,7 +1559,7 @@ class ClientBase(Calls):
         )
         await self._change(request, job_pb2.RetryJobResponse, request_id)
 
-    async def cancel(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> CancelStatus:
+    async def cancel(self, job_id: str, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
         """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
         failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at
         the latest.
@@ -1568,6 +1568,8 @@ class ClientBase(Calls):
             job_id: The ID of the job.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
+            force: Stops a job with steps at once. By default its handler receives the cancellation first, so
+                that it can undo its steps.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -1578,6 +1580,7 @@ class ClientBase(Calls):
         request = job_pb2.CancelJobRequest(
             job_id=job_id,
             note=note,
+            force=force,
         )
         response = await self._change(request, job_pb2.CancelJobResponse, request_id)
         result: CancelStatus = convert.word(response.status)
@@ -3156,7 +3159,7 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps, request_id=request_id))
 
-    def cancel(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> CancelStatus:
+    def cancel(self, job_id: str, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
         """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
         failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at
         the latest.
@@ -3165,6 +3168,8 @@ class SyncClientBase(SyncCalls):
             job_id: The ID of the job.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
+            force: Stops a job with steps at once. By default its handler receives the cancellation first, so
+                that it can undo its steps.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -3172,7 +3177,7 @@ class SyncClientBase(SyncCalls):
             `cancelled`, or `cancelling` if the job was running. In both cases the job is cancelled
             immediately, but a running job's worker may not have found out yet.
         """
-        return run(self._calls.cancel(job_id, note=note, request_id=request_id))
+        return run(self._calls.cancel(job_id, note=note, force=force, request_id=request_id))
 
     def hold(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> None:
         """Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job

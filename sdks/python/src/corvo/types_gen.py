@@ -139,7 +139,7 @@ CatchUp = Literal["last", "none", "all"]
 """What a schedule does about runs that it missed while the server was down. A run counts as missed if it is more
 than a minute late, not counting jitter.
 """
-StepKind = Literal["run", "wait", "call"]
+StepKind = Literal["run", "wait", "call", "question"]
 """What a step does."""
 StepState = Literal["open", "completed", "failed", "cancelled"]
 """The state of a step."""
@@ -3460,6 +3460,8 @@ class JobInfo(Generic[Result]):
             occupying a worker.
         holds: Why the job is held, newest first, except that a question comes last. A finished job lists the
             holds that still need a decision, which hold it again if it is retried.
+        cancelling: True if the job has been asked to cancel, and its handler has yet to finish undoing its
+            steps.
     """
 
     id: str
@@ -3513,6 +3515,7 @@ class JobInfo(Generic[Result]):
     parent_step: str | None
     suspended: bool
     holds: list[HoldInfo]
+    cancelling: bool
 
     @property
     def payload(self) -> Any:
@@ -3594,6 +3597,7 @@ def decode_job_info(message: job_pb2.Job) -> JobInfo:
         parent_step=message.parent_step or None,
         suspended=message.suspended,
         holds=[decode_hold_info(item) for item in message.holds],
+        cancelling=message.cancelling,
     )
 
 

@@ -206,6 +206,7 @@ export class CancelJobRequestReader extends Reader {
   validateOnly = false;
   noteStart = 0;
   noteEnd = 0;
+  force = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -219,6 +220,7 @@ export class CancelJobRequestReader extends Reader {
     this.validateOnly = false;
     this.noteStart = 0;
     this.noteEnd = 0;
+    this.force = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -252,6 +254,22 @@ export class CancelJobRequestReader extends Reader {
           if (this.jobIdEnd !== 0) this.hasUnknown = true;
           this.jobIdStart = pos;
           this.jobIdEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.force = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.force = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
           break;
         }
         default:
@@ -326,6 +344,7 @@ export const CancelJobRequestTag = {
   requestId: 882,
   validateOnly: 1520,
   note: 986,
+  force: 16,
 } as const;
 
 /** What `encodeCancelJobRequest` writes. What is absent or zero is not written. */
@@ -334,11 +353,13 @@ export interface CancelJobRequestInit {
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
   note?: string | Uint8Array;
+  force?: boolean;
 }
 
 /** Writes the fields of corvo.v1.CancelJobRequest, without a length before them. */
 export function encodeCancelJobRequest(w: Writer, init: CancelJobRequestInit): void {
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
+  if (init.force !== undefined && init.force) putBool(w, 16, init.force);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 986, init.note);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);

@@ -66,6 +66,13 @@ export class StepRecordReader extends Reader {
   holdIdStart = 0;
   holdIdEnd = 0;
   handledVersion = -0;
+  receivedVersion = -0;
+  fingerprintStart = 0;
+  fingerprintEnd = 0;
+  failures = -0;
+  maxAttempts = -0;
+  inserted = false;
+  skippedSignals = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -118,6 +125,13 @@ export class StepRecordReader extends Reader {
     this.holdIdStart = 0;
     this.holdIdEnd = 0;
     this.handledVersion = 0;
+    this.receivedVersion = 0;
+    this.fingerprintStart = 0;
+    this.fingerprintEnd = 0;
+    this.failures = 0;
+    this.maxAttempts = 0;
+    this.inserted = false;
+    this.skippedSignals = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -617,6 +631,100 @@ export class StepRecordReader extends Reader {
           }
           break;
         }
+        case 31: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4096) !== 0) this.hasUnknown = true;
+          seen |= 4096;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.receivedVersion = b;
+          } else {
+            this.pos = pos;
+            this.receivedVersion = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 32: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.fingerprintEnd !== 0) this.hasUnknown = true;
+          this.fingerprintStart = pos;
+          this.fingerprintEnd = pos += n;
+          break;
+        }
+        case 33: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8192) !== 0) this.hasUnknown = true;
+          seen |= 8192;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.failures = b;
+          } else {
+            this.pos = pos;
+            this.failures = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 34: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16384) !== 0) this.hasUnknown = true;
+          seen |= 16384;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.maxAttempts = b;
+          } else {
+            this.pos = pos;
+            this.maxAttempts = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 35: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32768) !== 0) this.hasUnknown = true;
+          seen |= 32768;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.inserted = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.inserted = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 36: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 65536) !== 0) this.hasUnknown = true;
+          seen |= 65536;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.skippedSignals = b;
+          } else {
+            this.pos = pos;
+            this.skippedSignals = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -656,6 +764,12 @@ export const StepRecordTag = {
   costEstimated: 208,
   holdId: 218,
   handledVersion: 240,
+  receivedVersion: 248,
+  fingerprint: 258,
+  failures: 264,
+  maxAttempts: 272,
+  inserted: 280,
+  skippedSignals: 288,
 } as const;
 
 /** What `encodeStepRecord` writes. What is absent or zero is not written. */
@@ -688,6 +802,12 @@ export interface StepRecordInit {
   costEstimated?: boolean;
   holdId?: string | Uint8Array;
   handledVersion?: number;
+  receivedVersion?: number;
+  fingerprint?: string | Uint8Array;
+  failures?: number;
+  maxAttempts?: number;
+  inserted?: boolean;
+  skippedSignals?: number;
 }
 
 let startedAtOfStepRecord = 0;
@@ -740,6 +860,12 @@ export function encodeStepRecord(w: Writer, init: StepRecordInit): void {
   if (init.costEstimated !== undefined && init.costEstimated) putBool(w, 208, init.costEstimated);
   if (init.holdId !== undefined && init.holdId.length > 0) putStringOrBytes(w, 218, init.holdId);
   if (init.handledVersion !== undefined && init.handledVersion !== 0) putUint32(w, 240, init.handledVersion);
+  if (init.receivedVersion !== undefined && init.receivedVersion !== 0) putUint32(w, 248, init.receivedVersion);
+  if (init.fingerprint !== undefined && init.fingerprint.length > 0) putStringOrBytes(w, 258, init.fingerprint);
+  if (init.failures !== undefined && init.failures !== 0) putUint32(w, 264, init.failures);
+  if (init.maxAttempts !== undefined && init.maxAttempts !== 0) putUint32(w, 272, init.maxAttempts);
+  if (init.inserted !== undefined && init.inserted) putBool(w, 280, init.inserted);
+  if (init.skippedSignals !== undefined && init.skippedSignals !== 0) putUint32(w, 288, init.skippedSignals);
 }
 
 /** Reads corvo.v1.StepWrite. */
@@ -761,6 +887,12 @@ export class StepWriteReader extends Reader {
   settleEnd = 0;
   hasSettle = false;
   handled = false;
+  begin = false;
+  cancel = false;
+  skipSignalStart = 0;
+  skipSignalEnd = 0;
+  maxAttempts = -0;
+  inserted = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -784,6 +916,12 @@ export class StepWriteReader extends Reader {
     this.settleEnd = 0;
     this.hasSettle = false;
     this.handled = false;
+    this.begin = false;
+    this.cancel = false;
+    this.skipSignalStart = 0;
+    this.skipSignalEnd = 0;
+    this.maxAttempts = 0;
+    this.inserted = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -934,6 +1072,87 @@ export class StepWriteReader extends Reader {
           }
           break;
         }
+        case 11: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.begin = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.begin = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 12: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.cancel = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.cancel = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 13: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.skipSignalEnd !== 0) this.hasUnknown = true;
+          this.skipSignalStart = pos;
+          this.skipSignalEnd = pos += n;
+          break;
+        }
+        case 14: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.maxAttempts = b;
+          } else {
+            this.pos = pos;
+            this.maxAttempts = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 15: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 64) !== 0) this.hasUnknown = true;
+          seen |= 64;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.inserted = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.inserted = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -952,6 +1171,11 @@ export const StepWriteTag = {
   reserveUsd: 49,
   settle: 58,
   handled: 80,
+  begin: 88,
+  cancel: 96,
+  skipSignal: 106,
+  maxAttempts: 112,
+  inserted: 120,
 } as const;
 
 /** What `encodeStepWrite` writes. What is absent or zero is not written. */
@@ -964,6 +1188,11 @@ export interface StepWriteInit {
   reserveUsd?: number;
   settle?: UsageReportInit;
   handled?: boolean;
+  begin?: boolean;
+  cancel?: boolean;
+  skipSignal?: string | Uint8Array;
+  maxAttempts?: number;
+  inserted?: boolean;
 }
 
 let runOfStepWrite = 0;
@@ -996,6 +1225,11 @@ export function encodeStepWrite(w: Writer, init: StepWriteInit): void {
     settleOfStepWrite = endMessage(w, at);
   }
   if (init.handled !== undefined && init.handled) putBool(w, 80, init.handled);
+  if (init.begin !== undefined && init.begin) putBool(w, 88, init.begin);
+  if (init.cancel !== undefined && init.cancel) putBool(w, 96, init.cancel);
+  if (init.skipSignal !== undefined && init.skipSignal.length > 0) putStringOrBytes(w, 106, init.skipSignal);
+  if (init.maxAttempts !== undefined && init.maxAttempts !== 0) putUint32(w, 112, init.maxAttempts);
+  if (init.inserted !== undefined && init.inserted) putBool(w, 120, init.inserted);
 }
 
 /** Reads corvo.v1.StepOutcome. */
@@ -1010,6 +1244,9 @@ export class StepOutcomeReader extends Reader {
   usageStart = 0;
   usageEnd = 0;
   hasUsage = false;
+  retryable = false;
+  errorReasonStart = 0;
+  errorReasonEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1026,6 +1263,9 @@ export class StepOutcomeReader extends Reader {
     this.usageStart = 0;
     this.usageEnd = 0;
     this.hasUsage = false;
+    this.retryable = false;
+    this.errorReasonStart = 0;
+    this.errorReasonEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1116,6 +1356,40 @@ export class StepOutcomeReader extends Reader {
           this.hasUsage = true;
           break;
         }
+        case 5: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.retryable = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.retryable = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 6: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.errorReasonEnd !== 0) this.hasUnknown = true;
+          this.errorReasonStart = pos;
+          this.errorReasonEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1130,6 +1404,8 @@ export const StepOutcomeTag = {
   error: 18,
   durationMs: 24,
   usage: 34,
+  retryable: 40,
+  errorReason: 50,
 } as const;
 
 /** What `encodeStepOutcome` writes. What is absent or zero is not written. */
@@ -1138,6 +1414,8 @@ export interface StepOutcomeInit {
   error?: string | Uint8Array;
   durationMs?: number | bigint;
   usage?: UsageReportInit;
+  retryable?: boolean;
+  errorReason?: string | Uint8Array;
 }
 
 let usageOfStepOutcome = 0;
@@ -1151,6 +1429,8 @@ export function encodeStepOutcome(w: Writer, init: StepOutcomeInit): void {
     encodeUsageReport(w, init.usage);
     usageOfStepOutcome = endMessage(w, at);
   }
+  if (init.retryable !== undefined && init.retryable) putBool(w, 40, init.retryable);
+  if (init.errorReason !== undefined && init.errorReason.length > 0) putStringOrBytes(w, 50, init.errorReason);
 }
 
 /** Reads corvo.v1.StepWait. */
@@ -1350,6 +1630,8 @@ export class StepCallReader extends Reader {
   jobEnd = 0;
   hasJob = false;
   detached = false;
+  fingerprintStart = 0;
+  fingerprintEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1360,6 +1642,8 @@ export class StepCallReader extends Reader {
     this.jobEnd = 0;
     this.hasJob = false;
     this.detached = false;
+    this.fingerprintStart = 0;
+    this.fingerprintEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1411,6 +1695,24 @@ export class StepCallReader extends Reader {
           }
           break;
         }
+        case 3: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.fingerprintEnd !== 0) this.hasUnknown = true;
+          this.fingerprintStart = pos;
+          this.fingerprintEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1423,12 +1725,14 @@ export class StepCallReader extends Reader {
 export const StepCallTag = {
   job: 10,
   detached: 16,
+  fingerprint: 26,
 } as const;
 
 /** What `encodeStepCall` writes. What is absent or zero is not written. */
 export interface StepCallInit {
   job?: EnqueueRequestInit;
   detached?: boolean;
+  fingerprint?: string | Uint8Array;
 }
 
 let jobOfStepCall = 0;
@@ -1440,6 +1744,7 @@ export function encodeStepCall(w: Writer, init: StepCallInit): void {
     jobOfStepCall = endMessage(w, at);
   }
   if (init.detached !== undefined && init.detached) putBool(w, 16, init.detached);
+  if (init.fingerprint !== undefined && init.fingerprint.length > 0) putStringOrBytes(w, 26, init.fingerprint);
 }
 
 /** Reads corvo.v1.Suspension. */
@@ -1593,6 +1898,9 @@ export class StepUpdateReader extends Reader {
   suspendStart = 0;
   suspendEnd = 0;
   hasSuspend = false;
+  hasRunningSteps = false;
+  furtherSteps = -0;
+  lateMs = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1610,6 +1918,9 @@ export class StepUpdateReader extends Reader {
     this.suspendStart = 0;
     this.suspendEnd = 0;
     this.hasSuspend = false;
+    this.hasRunningSteps = false;
+    this.furtherSteps = 0;
+    this.lateMs = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1722,6 +2033,52 @@ export class StepUpdateReader extends Reader {
           this.hasSuspend = true;
           break;
         }
+        case 6: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.hasRunningSteps = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.hasRunningSteps = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 7: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.furtherSteps = b;
+          } else {
+            this.pos = pos;
+            this.furtherSteps = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 8: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.lateMs = b;
+          } else {
+            this.pos = pos;
+            this.lateMs = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1737,6 +2094,9 @@ export const StepUpdateTag = {
   steps: 26,
   cursor: 34,
   suspend: 42,
+  hasRunningSteps: 48,
+  furtherSteps: 56,
+  lateMs: 64,
 } as const;
 
 /** What `encodeStepUpdate` writes. What is absent or zero is not written. */
@@ -1746,6 +2106,9 @@ export interface StepUpdateInit {
   steps?: readonly StepWriteInit[];
   cursor?: string | Uint8Array;
   suspend?: SuspensionInit;
+  hasRunningSteps?: boolean;
+  furtherSteps?: number;
+  lateMs?: number;
 }
 
 let stepsOfStepUpdate = 0;
@@ -1767,6 +2130,9 @@ export function encodeStepUpdate(w: Writer, init: StepUpdateInit): void {
     encodeSuspension(w, init.suspend);
     suspendOfStepUpdate = endMessage(w, at);
   }
+  if (init.hasRunningSteps !== undefined && init.hasRunningSteps) putBool(w, 48, init.hasRunningSteps);
+  if (init.furtherSteps !== undefined && init.furtherSteps !== 0) putUint32(w, 56, init.furtherSteps);
+  if (init.lateMs !== undefined && init.lateMs !== 0) putUint32(w, 64, init.lateMs);
 }
 
 /** Reads corvo.v1.WriteStepsRequest. */
@@ -1893,6 +2259,10 @@ export class StepUpdateResultReader extends Reader {
   hasMore = false;
   attemptsLeft = 0;
   retryAfterMs = -0;
+  action = 0;
+  cancelling = false;
+  stopFunctions = false;
+  lingerMs = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1911,6 +2281,10 @@ export class StepUpdateResultReader extends Reader {
     this.hasMore = false;
     this.attemptsLeft = 0;
     this.retryAfterMs = 0;
+    this.action = 0;
+    this.cancelling = false;
+    this.stopFunctions = false;
+    this.lingerMs = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -2065,6 +2439,68 @@ export class StepUpdateResultReader extends Reader {
           }
           break;
         }
+        case 9: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.action = b;
+          } else {
+            this.pos = pos;
+            this.action = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 10: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.cancelling = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.cancelling = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 11: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 64) !== 0) this.hasUnknown = true;
+          seen |= 64;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.stopFunctions = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.stopFunctions = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 12: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 128) !== 0) this.hasUnknown = true;
+          seen |= 128;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.lingerMs = b;
+          } else {
+            this.pos = pos;
+            this.lingerMs = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -2083,6 +2519,10 @@ export const StepUpdateResultTag = {
   hasMore: 48,
   attemptsLeft: 56,
   retryAfterMs: 64,
+  action: 72,
+  cancelling: 80,
+  stopFunctions: 88,
+  lingerMs: 96,
 } as const;
 
 /** What `encodeStepUpdateResult` writes. What is absent or zero is not written. */
@@ -2095,6 +2535,10 @@ export interface StepUpdateResultInit {
   hasMore?: boolean;
   attemptsLeft?: number;
   retryAfterMs?: number;
+  action?: number;
+  cancelling?: boolean;
+  stopFunctions?: boolean;
+  lingerMs?: number;
 }
 
 let errorOfStepUpdateResult = 0;
@@ -2119,6 +2563,10 @@ export function encodeStepUpdateResult(w: Writer, init: StepUpdateResultInit): v
   if (init.hasMore !== undefined && init.hasMore) putBool(w, 48, init.hasMore);
   if (init.attemptsLeft !== undefined && init.attemptsLeft !== 0) putInt32(w, 56, init.attemptsLeft);
   if (init.retryAfterMs !== undefined && init.retryAfterMs !== 0) putUint32(w, 64, init.retryAfterMs);
+  if (init.action !== undefined && init.action !== 0) putInt32(w, 72, init.action);
+  if (init.cancelling !== undefined && init.cancelling) putBool(w, 80, init.cancelling);
+  if (init.stopFunctions !== undefined && init.stopFunctions) putBool(w, 88, init.stopFunctions);
+  if (init.lingerMs !== undefined && init.lingerMs !== 0) putUint32(w, 96, init.lingerMs);
 }
 
 /** Reads corvo.v1.WriteStepsResponse. */

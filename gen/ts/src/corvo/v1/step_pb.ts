@@ -20,7 +20,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/step.proto.
  */
 export const file_corvo_v1_step: GenFile = /*@__PURE__*/
-  fileDesc("ChNjb3J2by92MS9zdGVwLnByb3RvEghjb3J2by52MSLxBQoKU3RlcFJlY29yZBIUCgRuYW1lGAEgASgJQgaKtRgCGAESKAoEa2luZBgCIAEoDjISLmNvcnZvLnYxLlN0ZXBLaW5kQgaKtRgCGAESKgoFc3RhdGUYAyABKA4yEy5jb3J2by52MS5TdGVwU3RhdGVCBoq1GAIYARIbCgtyZXN1bHRfanNvbhgEIAEoCUIGirUYAggBEg0KBWVycm9yGAUgASgJEhQKDGVycm9yX3JlYXNvbhgGIAEoCRIVCg1hZnRlcl92ZXJzaW9uGAcgASgNEhcKD2NyZWF0ZWRfdmVyc2lvbhgIIAEoDRIYChBmaW5pc2hlZF92ZXJzaW9uGAkgASgNEi4KCnN0YXJ0ZWRfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi8KC2ZpbmlzaGVkX2F0GAsgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdhdHRlbXB0GAwgASgFEg8KB3NpZ25hbHMYDSADKAkSDQoFc3RlcHMYDiADKAkSEAoIcXVlc3Rpb24YDyABKAkSLAoIZGVhZGxpbmUYECABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiYKB3RyaWdnZXIYESABKA4yFS5jb3J2by52MS5XYWl0VHJpZ2dlchIUCgx0cmlnZ2VyX25hbWUYEiABKAkSEAoIYXBwcm92ZWQYEyABKAgSDQoFYWN0b3IYFCABKAkSDAoEbm90ZRgVIAEoCRIUCgxjaGlsZF9qb2JfaWQYFiABKAkSEAoIZGV0YWNoZWQYFyABKAgSJAoFdXNhZ2UYGCABKAsyFS5jb3J2by52MS5Vc2FnZVJlcG9ydBIUCgxyZXNlcnZlZF91c2QYGSABKAESFgoOY29zdF9lc3RpbWF0ZWQYGiABKAgSFwoHaG9sZF9pZBgbIAEoCUIGirUYAkABEhcKD2hhbmRsZWRfdmVyc2lvbhgeIAEoDSKIAgoJU3RlcFdyaXRlEhcKBG5hbWUYASABKAlCCYq1GAVYAWD/ARIVCg1hZnRlcl92ZXJzaW9uGAIgASgNEiIKA3J1bhgDIAEoCzIVLmNvcnZvLnYxLlN0ZXBPdXRjb21lEiAKBHdhaXQYBCABKAsyEi5jb3J2by52MS5TdGVwV2FpdBIgCgRjYWxsGAUgASgLMhIuY29ydm8udjEuU3RlcENhbGwSKwoLcmVzZXJ2ZV91c2QYBiABKAFCFoq1GBJxAAAAAAAAAAB5AAAAAICELkESJQoGc2V0dGxlGAcgASgLMhUuY29ydm8udjEuVXNhZ2VSZXBvcnQSDwoHaGFuZGxlZBgKIAEoCCKiAQoLU3RlcE91dGNvbWUSIAoLcmVzdWx0X2pzb24YASABKAlCC4q1GAcIATgByAEBEhoKBWVycm9yGAIgASgJQguKtRgHuAEB0AGAIBIvCgtkdXJhdGlvbl9tcxgDIAEoA0IairUYFjICbXNxAAAAAAAAAAB5AAAAIF5zHUISJAoFdXNhZ2UYBCABKAsyFS5jb3J2by52MS5Vc2FnZVJlcG9ydCLbAQoIU3RlcFdhaXQSHwoHc2lnbmFscxgBIAMoCUIOirUYCmhkogEFWAFg/wESHgoFc3RlcHMYAiADKAlCD4q1GAto6AeiAQVYAWD/ARIcCghxdWVzdGlvbhgDIAEoCUIKirUYBmCAILgBARIzCgp0aW1lb3V0X21zGAQgASgDQhqKtRgWMgJtc3EAAAAAAAAAAHkAAAAgXnMdQkgAiAEBEiwKCGRlYWRsaW5lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEINCgtfdGltZW91dF9tcyJDCghTdGVwQ2FsbBIlCgNqb2IYASABKAsyGC5jb3J2by52MS5FbnF1ZXVlUmVxdWVzdBIQCghkZXRhY2hlZBgCIAEoCCJ+CgpTdXNwZW5zaW9uEiAKBXN0ZXBzGAEgAygJQhGKtRgNWAFokE6iAQVYAWD/ARIcCgVjb3VudBgCIAEoDUINirUYCXkAAAAAAIjDQBIwCgZsaW1pdHMYjAEgAygLMhUuY29ydm8udjEuTGltaXRSZXBvcnRCCIq1GARQAWgEIqABCgpTdGVwVXBkYXRlEhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEg0KBWZlbmNlGAIgASgEEisKBXN0ZXBzGAMgAygLMhMuY29ydm8udjEuU3RlcFdyaXRlQgeKtRgDaJBOEhcKBmN1cnNvchgEIAEoCUIHirUYA2CAARIlCgdzdXNwZW5kGAUgASgLMhQuY29ydm8udjEuU3VzcGVuc2lvbiJnChFXcml0ZVN0ZXBzUmVxdWVzdBIyCgd1cGRhdGVzGAEgAygLMhQuY29ydm8udjEuU3RlcFVwZGF0ZUILirUYB1ABWAFo6AcSFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASLXAQoQU3RlcFVwZGF0ZVJlc3VsdBIjCgVlcnJvchgBIAEoCzIULmNvcnZvLnYxLkZyYW1lRXJyb3ISDQoFc3RhdGUYAiABKAkSIwoFc3RlcHMYAyADKAsyFC5jb3J2by52MS5TdGVwUmVjb3JkEg4KBmN1cnNvchgEIAEoCRIPCgd2ZXJzaW9uGAUgASgNEhAKCGhhc19tb3JlGAYgASgIEhUKDWF0dGVtcHRzX2xlZnQYByABKAUSIAoOcmV0cnlfYWZ0ZXJfbXMYCCABKA1CCIq1GAQyAm1zIlEKEldyaXRlU3RlcHNSZXNwb25zZRIzCgdyZXN1bHRzGAEgAygLMhouY29ydm8udjEuU3RlcFVwZGF0ZVJlc3VsdEIGirUYAhgBOgaatRgCCAEiVwoQTGlzdFN0ZXBzUmVxdWVzdBIWCgZqb2JfaWQYASABKAlCBoq1GAJYARIXCgZjdXJzb3IYAiABKAlCB4q1GANggAESEgoJbWluX2luZGV4GL8BIAEoBCJ1CgxVbnJlYWRTaWduYWwSFAoEbmFtZRgBIAEoCUIGirUYAhgBEhoKCnZhbHVlX2pzb24YAiABKAlCBoq1GAIIARIrCgdzZW50X2F0GAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcDoGmrUYAggBIsECChFMaXN0U3RlcHNSZXNwb25zZRIrCgVzdGVwcxgBIAMoCzIULmNvcnZvLnYxLlN0ZXBSZWNvcmRCBoq1GAIYARIOCgZjdXJzb3IYAiABKAkSDwoHdmVyc2lvbhgDIAEoDRIQCghoYXNfbW9yZRgEIAEoCBIRCglyZXN0YXJ0ZWQYBSABKAgSLgoOdW5yZWFkX3NpZ25hbHMYBiADKAsyFi5jb3J2by52MS5VbnJlYWRTaWduYWwSQQoLZ2VuZXJhdGlvbnMYByADKAsyLC5jb3J2by52MS5MaXN0U3RlcHNSZXNwb25zZS5HZW5lcmF0aW9uc0VudHJ5EhIKCWxvZ19pbmRleBjAASABKAQaMgoQR2VuZXJhdGlvbnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKA06AjgBIoUBChNQcmV2aWV3UmV0cnlSZXF1ZXN0EhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEhoKCWZyb21fc3RlcBgCIAEoCUIHirUYA2D/ARISCgpmcm9tX3N0YXJ0GAMgASgIEhIKCmtlZXBfc3RlcHMYBCABKAgSEgoJbWluX2luZGV4GL8BIAEoBCKMAQoNUHJldmlld2VkU3RlcBIUCgRuYW1lGAEgASgJQgaKtRgCGAESKAoEa2luZBgCIAEoDjISLmNvcnZvLnYxLlN0ZXBLaW5kQgaKtRgCGAESKgoFc3RhdGUYAyABKA4yEy5jb3J2by52MS5TdGVwU3RhdGVCBoq1GAIYARIPCgduZXdfa2V5GAQgASgIIqABChRQcmV2aWV3UmV0cnlSZXNwb25zZRI3Cg5yZXBlYXRlZF9zdGVwcxgBIAMoCzIXLmNvcnZvLnYxLlByZXZpZXdlZFN0ZXBCBoq1GAIYARIzCgprZXB0X3N0ZXBzGAIgAygLMhcuY29ydm8udjEuUHJldmlld2VkU3RlcEIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASLiAQoQU2lnbmFsSm9iUmVxdWVzdBIOCgZqb2JfaWQYASABKAkSFgoFcXVldWUYAiABKAlCB4q1GANg/wESGwoKdW5pcXVlX2tleRgDIAEoCUIHirUYA2D/ARIXCgRuYW1lGAQgASgJQgmKtRgFWAFg/wESHwoKdmFsdWVfanNvbhgFIAEoCUILirUYBwgBOAHIAQESGgoKZnJvbV90b2tlbhgGIAEoCEIGirUYAiABEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiOQoRU2lnbmFsSm9iUmVzcG9uc2USFgoGam9iX2lkGAEgASgJQgaKtRgCGAESDAoEc3RlcBgCIAEoCSpgCghTdGVwS2luZBIZChVTVEVQX0tJTkRfVU5TUEVDSUZJRUQQABIRCg1TVEVQX0tJTkRfUlVOEAESEgoOU1RFUF9LSU5EX1dBSVQQAhISCg5TVEVQX0tJTkRfQ0FMTBADKocBCglTdGVwU3RhdGUSGgoWU1RFUF9TVEFURV9VTlNQRUNJRklFRBAAEhMKD1NURVBfU1RBVEVfT1BFThABEhgKFFNURVBfU1RBVEVfQ09NUExFVEVEEAISFQoRU1RFUF9TVEFURV9GQUlMRUQQAxIYChRTVEVQX1NUQVRFX0NBTkNFTExFRBAEKo4BCgtXYWl0VHJpZ2dlchIcChhXQUlUX1RSSUdHRVJfVU5TUEVDSUZJRUQQABIXChNXQUlUX1RSSUdHRVJfU0lHTkFMEAESFQoRV0FJVF9UUklHR0VSX1NURVAQAhIXChNXQUlUX1RSSUdHRVJfQU5TV0VSEAMSGAoUV0FJVF9UUklHR0VSX1RJTUVPVVQQBDLcBAoLU3RlcFNlcnZpY2USlgEKCldyaXRlU3RlcHMSGy5jb3J2by52MS5Xcml0ZVN0ZXBzUmVxdWVzdBocLmNvcnZvLnYxLldyaXRlU3RlcHNSZXNwb25zZSJNkrUYDDIKU1RFUF9FUlJPUqK1GBsKBXN0ZXBzEgV3cml0ZRgFIAMqB3VwZGF0ZXOqtRgCCG+C0+STAhI6ASoiDS9hcGkvdjEvc3RlcHMSgAEKCUxpc3RTdGVwcxIaLmNvcnZvLnYxLkxpc3RTdGVwc1JlcXVlc3QaGy5jb3J2by52MS5MaXN0U3RlcHNSZXNwb25zZSI6kAIBorUYEAoEam9icxIEcmVhZBgEIAOC0+STAh0SGy9hcGkvdjEvam9icy97am9iX2lkfS9zdGVwcxKRAQoMUHJldmlld1JldHJ5Eh0uY29ydm8udjEuUHJldmlld1JldHJ5UmVxdWVzdBoeLmNvcnZvLnYxLlByZXZpZXdSZXRyeVJlc3BvbnNlIkKQAgGitRgQCgRqb2JzEgRyZWFkGAQgA4LT5JMCJRIjL2FwaS92MS9qb2JzL3tqb2JfaWR9L3JldHJ5LXByZXZpZXcSnAEKCVNpZ25hbEpvYhIaLmNvcnZvLnYxLlNpZ25hbEpvYlJlcXVlc3QaGy5jb3J2by52MS5TaWduYWxKb2JSZXNwb25zZSJWkrUYEDIMU0lHTkFMX0VSUk9SYAGitRgUCgdzaWduYWxzEgV3cml0ZRgFIAOqtRgMCHASBnNpZ25hbCABgtPkkwIUOgEqIg8vYXBpL3YxL3NpZ25hbHNCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_flow, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChNjb3J2by92MS9zdGVwLnByb3RvEghjb3J2by52MSLzBgoKU3RlcFJlY29yZBIUCgRuYW1lGAEgASgJQgaKtRgCGAESKAoEa2luZBgCIAEoDjISLmNvcnZvLnYxLlN0ZXBLaW5kQgaKtRgCGAESKgoFc3RhdGUYAyABKA4yEy5jb3J2by52MS5TdGVwU3RhdGVCBoq1GAIYARIbCgtyZXN1bHRfanNvbhgEIAEoCUIGirUYAggBEg0KBWVycm9yGAUgASgJEhQKDGVycm9yX3JlYXNvbhgGIAEoCRIVCg1hZnRlcl92ZXJzaW9uGAcgASgNEhcKD2NyZWF0ZWRfdmVyc2lvbhgIIAEoDRIYChBmaW5pc2hlZF92ZXJzaW9uGAkgASgNEi4KCnN0YXJ0ZWRfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi8KC2ZpbmlzaGVkX2F0GAsgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdhdHRlbXB0GAwgASgFEg8KB3NpZ25hbHMYDSADKAkSDQoFc3RlcHMYDiADKAkSEAoIcXVlc3Rpb24YDyABKAkSLAoIZGVhZGxpbmUYECABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiYKB3RyaWdnZXIYESABKA4yFS5jb3J2by52MS5XYWl0VHJpZ2dlchIUCgx0cmlnZ2VyX25hbWUYEiABKAkSEAoIYXBwcm92ZWQYEyABKAgSDQoFYWN0b3IYFCABKAkSDAoEbm90ZRgVIAEoCRIUCgxjaGlsZF9qb2JfaWQYFiABKAkSEAoIZGV0YWNoZWQYFyABKAgSJAoFdXNhZ2UYGCABKAsyFS5jb3J2by52MS5Vc2FnZVJlcG9ydBIUCgxyZXNlcnZlZF91c2QYGSABKAESFgoOY29zdF9lc3RpbWF0ZWQYGiABKAgSFwoHaG9sZF9pZBgbIAEoCUIGirUYAkABEhcKD2hhbmRsZWRfdmVyc2lvbhgeIAEoDRIYChByZWNlaXZlZF92ZXJzaW9uGB8gASgNEhMKC2ZpbmdlcnByaW50GCAgASgJEhAKCGZhaWx1cmVzGCEgASgNEhQKDG1heF9hdHRlbXB0cxgiIAEoDRIQCghpbnNlcnRlZBgjIAEoCBIXCg9za2lwcGVkX3NpZ25hbHMYJCABKA0igAMKCVN0ZXBXcml0ZRIXCgRuYW1lGAEgASgJQgmKtRgFWAFg/wESFQoNYWZ0ZXJfdmVyc2lvbhgCIAEoDRIiCgNydW4YAyABKAsyFS5jb3J2by52MS5TdGVwT3V0Y29tZRIgCgR3YWl0GAQgASgLMhIuY29ydm8udjEuU3RlcFdhaXQSIAoEY2FsbBgFIAEoCzISLmNvcnZvLnYxLlN0ZXBDYWxsEisKC3Jlc2VydmVfdXNkGAYgASgBQhaKtRgScQAAAAAAAAAAeQAAAACAhC5BEiUKBnNldHRsZRgHIAEoCzIVLmNvcnZvLnYxLlVzYWdlUmVwb3J0Eg8KB2hhbmRsZWQYCiABKAgSDQoFYmVnaW4YCyABKAgSDgoGY2FuY2VsGAwgASgIEiAKC3NraXBfc2lnbmFsGA0gASgJQguKtRgHuAEB0AGACBIjCgxtYXhfYXR0ZW1wdHMYDiABKA1CDYq1GAl5AAAAAABAj0ASEAoIaW5zZXJ0ZWQYDyABKAgi+AEKC1N0ZXBPdXRjb21lEiAKC3Jlc3VsdF9qc29uGAEgASgJQguKtRgHCAE4AcgBARIaCgVlcnJvchgCIAEoCUILirUYB7gBAdABgCASLwoLZHVyYXRpb25fbXMYAyABKANCGoq1GBYyAm1zcQAAAAAAAAAAeQAAACBecx1CEiQKBXVzYWdlGAQgASgLMhUuY29ydm8udjEuVXNhZ2VSZXBvcnQSEQoJcmV0cnlhYmxlGAUgASgIEkEKDGVycm9yX3JlYXNvbhgGIAEoCUIrirUYJ4oBCVRJTUVEX09VVIoBCVRPT19MQVJHRYoBDElOVkFMSURfSlNPTiLbAQoIU3RlcFdhaXQSHwoHc2lnbmFscxgBIAMoCUIOirUYCmhkogEFWAFg/wESHgoFc3RlcHMYAiADKAlCD4q1GAto6AeiAQVYAWD/ARIcCghxdWVzdGlvbhgDIAEoCUIKirUYBmCAILgBARIzCgp0aW1lb3V0X21zGAQgASgDQhqKtRgWMgJtc3EAAAAAAAAAAHkAAAAgXnMdQkgAiAEBEiwKCGRlYWRsaW5lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEINCgtfdGltZW91dF9tcyJgCghTdGVwQ2FsbBIlCgNqb2IYASABKAsyGC5jb3J2by52MS5FbnF1ZXVlUmVxdWVzdBIQCghkZXRhY2hlZBgCIAEoCBIbCgtmaW5nZXJwcmludBgDIAEoCUIGirUYAmBAIn4KClN1c3BlbnNpb24SIAoFc3RlcHMYASADKAlCEYq1GA1YAWiQTqIBBVgBYP8BEhwKBWNvdW50GAIgASgNQg2KtRgJeQAAAAAAiMNAEjAKBmxpbWl0cxiMASADKAsyFS5jb3J2by52MS5MaW1pdFJlcG9ydEIIirUYBFABaAQi7QEKClN0ZXBVcGRhdGUSFgoGam9iX2lkGAEgASgJQgaKtRgCWAESDQoFZmVuY2UYAiABKAQSKwoFc3RlcHMYAyADKAsyEy5jb3J2by52MS5TdGVwV3JpdGVCB4q1GANokE4SFwoGY3Vyc29yGAQgASgJQgeKtRgDYIABEiUKB3N1c3BlbmQYBSABKAsyFC5jb3J2by52MS5TdXNwZW5zaW9uEhkKEWhhc19ydW5uaW5nX3N0ZXBzGAYgASgIEhUKDWZ1cnRoZXJfc3RlcHMYByABKA0SGQoHbGF0ZV9tcxgIIAEoDUIIirUYBDICbXMiZwoRV3JpdGVTdGVwc1JlcXVlc3QSMgoHdXBkYXRlcxgBIAMoCzIULmNvcnZvLnYxLlN0ZXBVcGRhdGVCC4q1GAdQAVgBaOgHEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEixgIKEFN0ZXBVcGRhdGVSZXN1bHQSIwoFZXJyb3IYASABKAsyFC5jb3J2by52MS5GcmFtZUVycm9yEg0KBXN0YXRlGAIgASgJEiMKBXN0ZXBzGAMgAygLMhQuY29ydm8udjEuU3RlcFJlY29yZBIOCgZjdXJzb3IYBCABKAkSDwoHdmVyc2lvbhgFIAEoDRIQCghoYXNfbW9yZRgGIAEoCBIVCg1hdHRlbXB0c19sZWZ0GAcgASgFEiAKDnJldHJ5X2FmdGVyX21zGAggASgNQgiKtRgEMgJtcxIkCgZhY3Rpb24YCSABKA4yFC5jb3J2by52MS5TdGVwQWN0aW9uEhIKCmNhbmNlbGxpbmcYCiABKAgSFgoOc3RvcF9mdW5jdGlvbnMYCyABKAgSGwoJbGluZ2VyX21zGAwgASgNQgiKtRgEMgJtcyJRChJXcml0ZVN0ZXBzUmVzcG9uc2USMwoHcmVzdWx0cxgBIAMoCzIaLmNvcnZvLnYxLlN0ZXBVcGRhdGVSZXN1bHRCBoq1GAIYAToGmrUYAggBIlcKEExpc3RTdGVwc1JlcXVlc3QSFgoGam9iX2lkGAEgASgJQgaKtRgCWAESFwoGY3Vyc29yGAIgASgJQgeKtRgDYIABEhIKCW1pbl9pbmRleBi/ASABKAQidQoMVW5yZWFkU2lnbmFsEhQKBG5hbWUYASABKAlCBoq1GAIYARIaCgp2YWx1ZV9qc29uGAIgASgJQgaKtRgCCAESKwoHc2VudF9hdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXA6Bpq1GAIIASLBAgoRTGlzdFN0ZXBzUmVzcG9uc2USKwoFc3RlcHMYASADKAsyFC5jb3J2by52MS5TdGVwUmVjb3JkQgaKtRgCGAESDgoGY3Vyc29yGAIgASgJEg8KB3ZlcnNpb24YAyABKA0SEAoIaGFzX21vcmUYBCABKAgSEQoJcmVzdGFydGVkGAUgASgIEi4KDnVucmVhZF9zaWduYWxzGAYgAygLMhYuY29ydm8udjEuVW5yZWFkU2lnbmFsEkEKC2dlbmVyYXRpb25zGAcgAygLMiwuY29ydm8udjEuTGlzdFN0ZXBzUmVzcG9uc2UuR2VuZXJhdGlvbnNFbnRyeRISCglsb2dfaW5kZXgYwAEgASgEGjIKEEdlbmVyYXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgNOgI4ASKFAQoTUHJldmlld1JldHJ5UmVxdWVzdBIWCgZqb2JfaWQYASABKAlCBoq1GAJYARIaCglmcm9tX3N0ZXAYAiABKAlCB4q1GANg/wESEgoKZnJvbV9zdGFydBgDIAEoCBISCgprZWVwX3N0ZXBzGAQgASgIEhIKCW1pbl9pbmRleBi/ASABKAQijAEKDVByZXZpZXdlZFN0ZXASFAoEbmFtZRgBIAEoCUIGirUYAhgBEigKBGtpbmQYAiABKA4yEi5jb3J2by52MS5TdGVwS2luZEIGirUYAhgBEioKBXN0YXRlGAMgASgOMhMuY29ydm8udjEuU3RlcFN0YXRlQgaKtRgCGAESDwoHbmV3X2tleRgEIAEoCCKgAQoUUHJldmlld1JldHJ5UmVzcG9uc2USNwoOcmVwZWF0ZWRfc3RlcHMYASADKAsyFy5jb3J2by52MS5QcmV2aWV3ZWRTdGVwQgaKtRgCGAESMwoKa2VwdF9zdGVwcxgCIAMoCzIXLmNvcnZvLnYxLlByZXZpZXdlZFN0ZXBCBoq1GAIYARIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEi4gEKEFNpZ25hbEpvYlJlcXVlc3QSDgoGam9iX2lkGAEgASgJEhYKBXF1ZXVlGAIgASgJQgeKtRgDYP8BEhsKCnVuaXF1ZV9rZXkYAyABKAlCB4q1GANg/wESFwoEbmFtZRgEIAEoCUIJirUYBVgBYP8BEh8KCnZhbHVlX2pzb24YBSABKAlCC4q1GAcIATgByAEBEhoKCmZyb21fdG9rZW4YBiABKAhCBoq1GAIgARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIjkKEVNpZ25hbEpvYlJlc3BvbnNlEhYKBmpvYl9pZBgBIAEoCUIGirUYAhgBEgwKBHN0ZXAYAiABKAkqeAoIU3RlcEtpbmQSGQoVU1RFUF9LSU5EX1VOU1BFQ0lGSUVEEAASEQoNU1RFUF9LSU5EX1JVThABEhIKDlNURVBfS0lORF9XQUlUEAISEgoOU1RFUF9LSU5EX0NBTEwQAxIWChJTVEVQX0tJTkRfUVVFU1RJT04QBCqHAQoJU3RlcFN0YXRlEhoKFlNURVBfU1RBVEVfVU5TUEVDSUZJRUQQABITCg9TVEVQX1NUQVRFX09QRU4QARIYChRTVEVQX1NUQVRFX0NPTVBMRVRFRBACEhUKEVNURVBfU1RBVEVfRkFJTEVEEAMSGAoUU1RFUF9TVEFURV9DQU5DRUxMRUQQBCqOAQoLV2FpdFRyaWdnZXISHAoYV0FJVF9UUklHR0VSX1VOU1BFQ0lGSUVEEAASFwoTV0FJVF9UUklHR0VSX1NJR05BTBABEhUKEVdBSVRfVFJJR0dFUl9TVEVQEAISFwoTV0FJVF9UUklHR0VSX0FOU1dFUhADEhgKFFdBSVRfVFJJR0dFUl9USU1FT1VUEAQqvwEKClN0ZXBBY3Rpb24SGwoXU1RFUF9BQ1RJT05fVU5TUEVDSUZJRUQQABIWChJTVEVQX0FDVElPTl9SRVNFTkQQARIWChJTVEVQX0FDVElPTl9TTk9PWkUQAhIUChBTVEVQX0FDVElPTl9GQUlMEAMSFwoTU1RFUF9BQ1RJT05fRElTQ0FSRBAEEhoKFlNURVBfQUNUSU9OX0xFQVNFX0xPU1QQBRIZChVTVEVQX0FDVElPTl9GQUlMX1NURVAQBjLcBAoLU3RlcFNlcnZpY2USlgEKCldyaXRlU3RlcHMSGy5jb3J2by52MS5Xcml0ZVN0ZXBzUmVxdWVzdBocLmNvcnZvLnYxLldyaXRlU3RlcHNSZXNwb25zZSJNkrUYDDIKU1RFUF9FUlJPUqK1GBsKBXN0ZXBzEgV3cml0ZRgFIAMqB3VwZGF0ZXOqtRgCCG+C0+STAhI6ASoiDS9hcGkvdjEvc3RlcHMSgAEKCUxpc3RTdGVwcxIaLmNvcnZvLnYxLkxpc3RTdGVwc1JlcXVlc3QaGy5jb3J2by52MS5MaXN0U3RlcHNSZXNwb25zZSI6kAIBorUYEAoEam9icxIEcmVhZBgEIAOC0+STAh0SGy9hcGkvdjEvam9icy97am9iX2lkfS9zdGVwcxKRAQoMUHJldmlld1JldHJ5Eh0uY29ydm8udjEuUHJldmlld1JldHJ5UmVxdWVzdBoeLmNvcnZvLnYxLlByZXZpZXdSZXRyeVJlc3BvbnNlIkKQAgGitRgQCgRqb2JzEgRyZWFkGAQgA4LT5JMCJRIjL2FwaS92MS9qb2JzL3tqb2JfaWR9L3JldHJ5LXByZXZpZXcSnAEKCVNpZ25hbEpvYhIaLmNvcnZvLnYxLlNpZ25hbEpvYlJlcXVlc3QaGy5jb3J2by52MS5TaWduYWxKb2JSZXNwb25zZSJWkrUYEDIMU0lHTkFMX0VSUk9SYAGitRgUCgdzaWduYWxzEgV3cml0ZRgFIAOqtRgMCHASBnNpZ25hbCABgtPkkwIUOgEqIg8vYXBpL3YxL3NpZ25hbHNCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_flow, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * The stored record of one step.
@@ -57,22 +57,24 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   resultJson: string;
 
   /**
-   * The error message of a failed step.
+   * The error message of a failed step. An open function has the error of its latest attempt here, and a wait has the
+   * reason why it skipped a signal.
    *
    * @generated from field: string error = 5;
    */
   error: string;
 
   /**
-   * Why the server failed the step: `CHILD_DEAD`, `CHILD_CANCELLED`, `CHILD_DELETED`, `TOO_LARGE` or
-   * `BUDGET_EXCEEDED`. It is empty if the step's function failed.
+   * Why the step failed: `CHILD_DEAD`, `CHILD_CANCELLED`, `CHILD_DELETED`, `TOO_LARGE`, `INVALID_JSON`, `TIMED_OUT`,
+   * `INTERRUPTED` or `BUDGET_EXCEEDED`. It is empty if the step's function threw an error. A cancelled step has
+   * `JOB_CANCELLED` if its job was asked to cancel, and `STEP_CANCELLED` if the handler no longer wanted it.
    *
    * @generated from field: string error_reason = 6;
    */
   errorReason: string;
 
   /**
-   * The version of the job's steps that the worker knew when it started this step. This step follows every completed step
+   * The highest version among the results that the handler had received when it started this step. This step follows every completed step
    * whose `finished_version`, and every failed step whose `handled_version`, is between 1 and this value.
    *
    * @generated from field: uint32 after_version = 7;
@@ -227,6 +229,49 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
    * @generated from field: uint32 handled_version = 30;
    */
   handledVersion: number;
+
+  /**
+   * The highest version among the results that the handler had received when it got this step's failure. It is set
+   * together with `handled_version`, so that a replay gets the failure at the same point.
+   *
+   * @generated from field: uint32 received_version = 31;
+   */
+  receivedVersion: number;
+
+  /**
+   * Identifies the queue and payload of a call, so that a replay notices if they have changed.
+   *
+   * @generated from field: string fingerprint = 32;
+   */
+  fingerprint: string;
+
+  /**
+   * How many attempts of the step's function have failed.
+   *
+   * @generated from field: uint32 failures = 33;
+   */
+  failures: number;
+
+  /**
+   * The number of attempts that the step's function has, or 0 if it has as many as its job.
+   *
+   * @generated from field: uint32 max_attempts = 34;
+   */
+  maxAttempts: number;
+
+  /**
+   * True if the function started during a replay, which usually means that newer code has added the step.
+   *
+   * @generated from field: bool inserted = 35;
+   */
+  inserted: boolean;
+
+  /**
+   * How many signals the wait has skipped because they did not fit the type that the handler expects.
+   *
+   * @generated from field: uint32 skipped_signals = 36;
+   */
+  skippedSignals: number;
 };
 
 /**
@@ -237,7 +282,8 @@ export const StepRecordSchema: GenMessage<StepRecord> = /*@__PURE__*/
   messageDesc(file_corvo_v1_step, 0);
 
 /**
- * A change to one step. Set exactly one of `run`, `wait`, `call`, `reserve_usd`, `settle` and `handled`.
+ * A change to one step. Set exactly one of `begin`, `run`, `wait`, `call`, `reserve_usd`, `settle`, `handled`, `cancel`
+ * and `skip_signal`.
  *
  * @generated from message corvo.v1.StepWrite
  */
@@ -250,7 +296,8 @@ export type StepWrite = Message<"corvo.v1.StepWrite"> & {
   name: string;
 
   /**
-   * The latest `version` that the worker had received when it started the step.
+   * The highest version among the results that the handler had received when it started the step. With `handled`, it is
+   * that version when the handler got the failure. With `skip_signal`, it is the wait's `finished_version`.
    *
    * @generated from field: uint32 after_version = 2;
    */
@@ -301,6 +348,45 @@ export type StepWrite = Message<"corvo.v1.StepWrite"> & {
    * @generated from field: bool handled = 10;
    */
   handled: boolean;
+
+  /**
+   * Reports that the step's function is about to run. Run it only if the step's record is then open. If the attempt fails
+   * or its lease expires before the function's outcome is recorded, that counts as a failed attempt of the step.
+   *
+   * @generated from field: bool begin = 11;
+   */
+  begin: boolean;
+
+  /**
+   * Reports that the handler no longer wants the open step of this name, or a function that has no record yet. A cancelled
+   * wait takes no signal, and the child of a cancelled call is cancelled too unless it is detached.
+   *
+   * @generated from field: bool cancel = 12;
+   */
+  cancel: boolean;
+
+  /**
+   * Sets aside the signal that has completed this wait, for the reason in this text. The wait then continues until its
+   * original deadline. If a later step has already followed the signal, the update fails with `STEP_CHANGED`.
+   *
+   * @generated from field: string skip_signal = 13;
+   */
+  skipSignal: string;
+
+  /**
+   * How many attempts the step's function has in total. By default it has as many as the job.
+   *
+   * @generated from field: uint32 max_attempts = 14;
+   */
+  maxAttempts: number;
+
+  /**
+   * True if the function started before the handler had reached the end of its replay. Such a step is not progress, so it
+   * does not give the job new attempts.
+   *
+   * @generated from field: bool inserted = 15;
+   */
+  inserted: boolean;
 };
 
 /**
@@ -324,7 +410,7 @@ export type StepOutcome = Message<"corvo.v1.StepOutcome"> & {
   resultJson: string;
 
   /**
-   * The error message if the function has failed for the last time. Text beyond 4 KiB is truncated.
+   * The error message if the function has failed. Text beyond 4 KiB is truncated.
    *
    * @generated from field: string error = 2;
    */
@@ -344,6 +430,21 @@ export type StepOutcome = Message<"corvo.v1.StepOutcome"> & {
    * @generated from field: corvo.v1.UsageReport usage = 4;
    */
   usage?: UsageReport | undefined;
+
+  /**
+   * True if another attempt could succeed. If the step has attempts left, its record stays open, and you must fail the
+   * job's attempt with the same error. Only the first such report for a step counts under each lease.
+   *
+   * @generated from field: bool retryable = 5;
+   */
+  retryable: boolean;
+
+  /**
+   * Why the function failed, if it did not throw the error itself: `TIMED_OUT`, `TOO_LARGE` or `INVALID_JSON`.
+   *
+   * @generated from field: string error_reason = 6;
+   */
+  errorReason: string;
 };
 
 /**
@@ -425,6 +526,14 @@ export type StepCall = Message<"corvo.v1.StepCall"> & {
    * @generated from field: bool detached = 2;
    */
   detached: boolean;
+
+  /**
+   * Identifies the child's queue and payload. If the step was recorded with another fingerprint, the update fails with
+   * `STEP_CHANGED`. An empty fingerprint matches every other.
+   *
+   * @generated from field: string fingerprint = 3;
+   */
+  fingerprint: string;
 };
 
 /**
@@ -510,6 +619,30 @@ export type StepUpdate = Message<"corvo.v1.StepUpdate"> & {
    * @generated from field: corvo.v1.Suspension suspend = 5;
    */
   suspend?: Suspension | undefined;
+
+  /**
+   * True if the job has running functions whose outcomes are not in this update. A budget then does not hold the job yet.
+   *
+   * @generated from field: bool has_running_steps = 6;
+   */
+  hasRunningSteps: boolean;
+
+  /**
+   * How many more new steps will follow in later updates, if a long list of calls takes several. If the job has no room for
+   * them all, this update is rejected, so that no child starts in vain.
+   *
+   * @generated from field: uint32 further_steps = 7;
+   */
+  furtherSteps: number;
+
+  /**
+   * Reports that a branch of the handler called a step this many milliseconds after the worker had begun to suspend the
+   * job. Send it with `suspend`, or by itself afterwards with the same `fence`. Unless `linger_ms` already allows for
+   * such a delay, the server raises it and wakes the job.
+   *
+   * @generated from field: uint32 late_ms = 8;
+   */
+  lateMs: number;
 };
 
 /**
@@ -555,7 +688,7 @@ export const WriteStepsRequestSchema: GenMessage<WriteStepsRequest> = /*@__PURE_
  */
 export type StepUpdateResult = Message<"corvo.v1.StepUpdateResult"> & {
   /**
-   * Why the update was rejected, in which case it changed nothing and no other field is set.
+   * Why the update was rejected, in which case it changed nothing. Only `action` and `retry_after_ms` are then set too.
    *
    * @generated from field: corvo.v1.FrameError error = 1;
    */
@@ -605,12 +738,40 @@ export type StepUpdateResult = Message<"corvo.v1.StepUpdateResult"> & {
   attemptsLeft: number;
 
   /**
-   * Set if a reservation was not granted because other steps have reserved the rest of a budget. The other steps of the
-   * update were recorded. Snooze the job for this many milliseconds.
+   * How many milliseconds to wait for the actions `resend` and `snooze`.
    *
    * @generated from field: uint32 retry_after_ms = 8;
    */
   retryAfterMs: number;
+
+  /**
+   * What the worker has to do. Without an `error`, it is `snooze` if a budget makes the job wait, and `lease_lost` if a
+   * budget has stopped the job. The update's other steps were recorded in both cases.
+   *
+   * @generated from field: corvo.v1.StepAction action = 9;
+   */
+  action: StepAction;
+
+  /**
+   * True if the job has been asked to cancel. Send `begin` before you run a function.
+   *
+   * @generated from field: bool cancelling = 10;
+   */
+  cancelling: boolean;
+
+  /**
+   * True if the functions that are running should stop soon, because the handler has yet to receive the cancellation.
+   *
+   * @generated from field: bool stop_functions = 11;
+   */
+  stopFunctions: boolean;
+
+  /**
+   * How many milliseconds to wait for slow branches of the handler before you suspend the job. See `late_ms`.
+   *
+   * @generated from field: uint32 linger_ms = 12;
+   */
+  lingerMs: number;
 };
 
 /**
@@ -1034,7 +1195,7 @@ export enum StepKind {
   RUN = 1,
 
   /**
-   * The step waits for a signal, an answer, another step or a deadline.
+   * The step waits for a signal, another step or a deadline.
    *
    * @generated from enum value: STEP_KIND_WAIT = 2;
    */
@@ -1046,6 +1207,13 @@ export enum StepKind {
    * @generated from enum value: STEP_KIND_CALL = 3;
    */
   CALL = 3,
+
+  /**
+   * The step asks a person a question, and waits for the answer or a deadline.
+   *
+   * @generated from enum value: STEP_KIND_QUESTION = 4;
+   */
+  QUESTION = 4,
 }
 
 /**
@@ -1089,7 +1257,7 @@ export enum StepState {
   FAILED = 3,
 
   /**
-   * The step was still open when its job finished.
+   * The step was still open when its job finished, or it was cancelled for the reason in `error_reason`.
    *
    * @generated from enum value: STEP_STATE_CANCELLED = 4;
    */
@@ -1149,6 +1317,68 @@ export enum WaitTrigger {
  */
 export const WaitTriggerSchema: GenEnum<WaitTrigger> = /*@__PURE__*/
   enumDesc(file_corvo_v1_step, 2);
+
+/**
+ * What a worker has to do after an update.
+ *
+ * @generated from enum corvo.v1.StepAction
+ */
+export enum StepAction {
+  /**
+   * Continue with the handler.
+   *
+   * @generated from enum value: STEP_ACTION_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED = 0,
+
+  /**
+   * Send the same update again after `retry_after_ms`.
+   *
+   * @generated from enum value: STEP_ACTION_RESEND = 1;
+   */
+  RESEND = 1,
+
+  /**
+   * Stop the handler, and snooze the job for `retry_after_ms`.
+   *
+   * @generated from enum value: STEP_ACTION_SNOOZE = 2;
+   */
+  SNOOZE = 2,
+
+  /**
+   * Stop the handler, and fail the attempt with the error.
+   *
+   * @generated from enum value: STEP_ACTION_FAIL = 3;
+   */
+  FAIL = 3,
+
+  /**
+   * Stop the handler, and fail the job for good, because another attempt would get the same error.
+   *
+   * @generated from enum value: STEP_ACTION_DISCARD = 4;
+   */
+  DISCARD = 4,
+
+  /**
+   * Stop the handler, and report nothing, because the worker no longer has the job.
+   *
+   * @generated from enum value: STEP_ACTION_LEASE_LOST = 5;
+   */
+  LEASE_LOST = 5,
+
+  /**
+   * The function's result cannot be stored. Record the step as failed, with the error's message and the reason `TOO_LARGE`.
+   *
+   * @generated from enum value: STEP_ACTION_FAIL_STEP = 6;
+   */
+  FAIL_STEP = 6,
+}
+
+/**
+ * Describes the enum corvo.v1.StepAction.
+ */
+export const StepActionSchema: GenEnum<StepAction> = /*@__PURE__*/
+  enumDesc(file_corvo_v1_step, 3);
 
 /**
  * Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once

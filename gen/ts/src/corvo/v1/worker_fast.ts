@@ -3300,6 +3300,8 @@ export class FetchResponseReader extends Reader {
   stepsCursorStart = 0;
   stepsCursorEnd = 0;
   attemptsBefore = 0;
+  outputPositionStart = 0;
+  outputPositionEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -3340,6 +3342,8 @@ export class FetchResponseReader extends Reader {
     this.stepsCursorStart = 0;
     this.stepsCursorEnd = 0;
     this.attemptsBefore = 0;
+    this.outputPositionStart = 0;
+    this.outputPositionEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -3673,6 +3677,24 @@ export class FetchResponseReader extends Reader {
           }
           break;
         }
+        case 142: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.outputPositionEnd !== 0) this.hasUnknown = true;
+          this.outputPositionStart = pos;
+          this.outputPositionEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -3702,6 +3724,7 @@ export const FetchResponseTag = {
   timeLimitMs: 1080,
   stepsCursor: 1122,
   attemptsBefore: 1128,
+  outputPosition: 1138,
 } as const;
 
 /** What `encodeFetchResponse` writes. What is absent or zero is not written. */
@@ -3724,6 +3747,7 @@ export interface FetchResponseInit {
   timeLimitMs?: number | bigint;
   stepsCursor?: string | Uint8Array;
   attemptsBefore?: number;
+  outputPosition?: string | Uint8Array;
 }
 
 let agentOfFetchResponse = 0;
@@ -3756,6 +3780,7 @@ export function encodeFetchResponse(w: Writer, init: FetchResponseInit): void {
   if (init.timeLimitMs !== undefined && init.timeLimitMs != 0) putInt64OrBigInt(w, 1080, init.timeLimitMs);
   if (init.stepsCursor !== undefined && init.stepsCursor.length > 0) putStringOrBytes(w, 1122, init.stepsCursor);
   if (init.attemptsBefore !== undefined && init.attemptsBefore !== 0) putInt32(w, 1128, init.attemptsBefore);
+  if (init.outputPosition !== undefined && init.outputPosition.length > 0) putStringOrBytes(w, 1138, init.outputPosition);
 }
 
 /** Reads corvo.v1.FetchBatchRequest. */
@@ -4033,6 +4058,8 @@ export class FetchBatchJobReader extends Reader {
   stepsCursorStart = 0;
   stepsCursorEnd = 0;
   attemptsBefore = 0;
+  outputPositionStart = 0;
+  outputPositionEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -4073,6 +4100,8 @@ export class FetchBatchJobReader extends Reader {
     this.stepsCursorStart = 0;
     this.stepsCursorEnd = 0;
     this.attemptsBefore = 0;
+    this.outputPositionStart = 0;
+    this.outputPositionEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -4406,6 +4435,24 @@ export class FetchBatchJobReader extends Reader {
           }
           break;
         }
+        case 142: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.outputPositionEnd !== 0) this.hasUnknown = true;
+          this.outputPositionStart = pos;
+          this.outputPositionEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -4435,6 +4482,7 @@ export const FetchBatchJobTag = {
   timeLimitMs: 1080,
   stepsCursor: 1122,
   attemptsBefore: 1128,
+  outputPosition: 1138,
 } as const;
 
 /** What `encodeFetchBatchJob` writes. What is absent or zero is not written. */
@@ -4457,6 +4505,7 @@ export interface FetchBatchJobInit {
   timeLimitMs?: number | bigint;
   stepsCursor?: string | Uint8Array;
   attemptsBefore?: number;
+  outputPosition?: string | Uint8Array;
 }
 
 let agentOfFetchBatchJob = 0;
@@ -4489,6 +4538,7 @@ export function encodeFetchBatchJob(w: Writer, init: FetchBatchJobInit): void {
   if (init.startNow !== undefined && init.startNow) putBool(w, 1088, init.startNow);
   if (init.stepsCursor !== undefined && init.stepsCursor.length > 0) putStringOrBytes(w, 1122, init.stepsCursor);
   if (init.attemptsBefore !== undefined && init.attemptsBefore !== 0) putInt32(w, 1128, init.attemptsBefore);
+  if (init.outputPosition !== undefined && init.outputPosition.length > 0) putStringOrBytes(w, 1138, init.outputPosition);
 }
 
 /** Reads corvo.v1.FetchBatchResponse. */
