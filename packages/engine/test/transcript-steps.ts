@@ -5,6 +5,9 @@
 //
 //   run:NAME:RESULT:USD   failed:NAME   sleep:NAME:MS   wait:NAME:SIGNALS:MS   first:NAME:STEPS:SIGNALS   ask:NAME:QUESTION:MS
 //   call:NAME:QUEUE:SEQUENCE   detach:NAME:QUEUE   later:NAME:QUEUE:MS   reserve:NAME:USD   settle:NAME:USD   handled:NAME
+//   begin:NAME:ATTEMPTS   throw:NAME:ATTEMPTS   cancel:NAME   skip:NAME:VERSION   payload:NAME:QUEUE:FINGERPRINT
+//
+// `inserted=1`, `running=1`, `further=COUNT` and `late=MS` set the fields with similar names.
 //
 // `continue-calls` does what the leader does by itself after a retried job has got its lease.
 
@@ -12,6 +15,7 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { encodeContinueCallCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { encodeWriteStepsRequest, type StepWriteInit } from "@corvo/gen/corvo/v1/step_fast.js";
 import {
+  StepAction,
   type StepRecord,
   StepState,
   type StepUpdateResult,
@@ -51,20 +55,26 @@ export function stepLine(
     jobId,
     fence: Number(args.get("fence") ?? bench.job(jobId)?.fence ?? 0),
     cursor: results.get(jobId)?.cursor,
-    steps: words.slice(1).map((word) => ({ ...parseWrite(word), afterVersion: page?.version })),
+    steps: words
+      .slice(1)
+      .map((word) => ({ afterVersion: page?.version, inserted: args.has("inserted"), ...parseWrite(word) })),
+    hasRunningSteps: args.has("running"),
+    furtherSteps: Number(args.get("further") ?? 0),
+    lateMs: Number(args.get("late") ?? 0),
     suspend: args.has("until") ? { steps: list(args.get("until")), count: Number(args.get("count") ?? 0) } : undefined,
   };
   return told(
     given(Verb.WRITE_STEPS, (w) => encodeWriteStepsRequest(w, { updates: [update] })),
     (bytes) => {
       const [result] = fromBinary(WriteStepsResponseSchema, bytes).results;
-      const { error, state, attemptsLeft, steps, hasMore, retryAfterMs } = result;
-      if (error !== undefined) return names.text(`${error.reason}: ${error.message} (${error.field})`);
+      const { error, state, attemptsLeft, steps, hasMore, retryAfterMs, action, lingerMs } = result;
+      const advice = action ? ` action=${StepAction[action].toLowerCase()}` : "";
+      if (error !== undefined) return names.text(`${error.reason}: ${error.message} (${error.field})${advice}`);
       if (hasMore) results.delete(jobId);
       else results.set(jobId, result);
       return names.text(
         [
-          `${state} left=${attemptsLeft}${hasMore ? " has_more" : ""}${retryAfterMs ? ` retry_after=${retryAfterMs}` : ""}`,
+          `${state} left=${attemptsLeft}${hasMore ? " has_more" : ""}${retryAfterMs ? ` retry_after=${retryAfterMs}` : ""}${advice}${lingerMs ? ` linger=${lingerMs}` : ""}`,
           ...steps.map(showStep),
         ].join(" | "),
       );
@@ -94,6 +104,11 @@ export function parseWrite(word: string): StepWriteInit {
     settle: { settle: { costUsd: Number(first) } },
     failed: { run: { error: "boom" } },
     handled: { handled: true },
+    begin: { begin: true, maxAttempts: Number(first ?? 0) },
+    throw: { run: { error: "boom", retryable: true }, maxAttempts: Number(first ?? 0) },
+    cancel: { cancel: true },
+    skip: { skipSignal: "it is not a number", afterVersion: Number(first) },
+    payload: { call: { job: { queue: first }, fingerprint: second } },
     sleep: { wait: { timeoutMs: Number(first) } },
     wait: { wait: { signals: list(first), timeoutMs } },
     first: { wait: { steps: list(first), signals: list(second) } },

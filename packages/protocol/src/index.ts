@@ -26,6 +26,7 @@ export * from "./reasons.js";
 export * from "./refusal.js";
 export * from "./request-id.js";
 export * from "./short-copy.js";
+export { putRejectedUpdate } from "./step-action.js";
 export * from "./to-message.js";
 export * from "./utf8.js";
 export * from "./validation/index.js";

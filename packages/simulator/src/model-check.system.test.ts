@@ -116,7 +116,7 @@ test("engine and model agree on limits, groups and sequences", async () => {
 const stepSeeds = [1, 2, 3, 4, 5, 6, 7, 8];
 const stepOutcomes = [
   ...["run completed", "run failed", "run estimated", "run BUDGET_EXCEEDED"],
-  ...["wait signal", "wait step", "wait answer", "wait timeout", "wait cancelled"],
+  ...["wait signal", "wait step", "question answer", "wait timeout", "wait cancelled"],
   ...["call completed", "call cancelled", "call CHILD_DEAD", "call CHILD_CANCELLED", "call CHILD_DELETED"],
   ...["suspended and scheduled", "suspended and held", "held for a reservation", "reservation waits"],
   "continueCall silent",

@@ -34,7 +34,16 @@ const weights = {
 /** Returns a random program with durable steps. Most moves of its clock are short, so that leases last for a while. */
 export function randomStepProgram(seed: number, steps: number): Step[] {
   const rng = new Rng(seed ^ 0x57e9);
-  const mix = { run: 3, wait: rng.pick([2, 8]), call: rng.pick([1, 3, 9]), reserve: rng.pick([0, 2, 8]), settle: 1 };
+  const mix = {
+    run: 3,
+    wait: rng.pick([2, 8]),
+    call: rng.pick([1, 3, 9]),
+    reserve: rng.pick([0, 2, 8]),
+    settle: 1,
+    begin: 2,
+    cancel: 1,
+    skip: 1,
+  };
   const program = rng.oneIn(4) ? randomFlowProgram(seed, steps) : randomProgram(seed, steps, weights);
   return program.map(({ move, specs }) => {
     // A family needs many commands in a row to be cancelled, retried, leased and continued.
@@ -46,7 +55,7 @@ export function randomStepProgram(seed: number, steps: number): Step[] {
   });
 }
 
-type Mix = Record<"run" | "wait" | "call" | "reserve" | "settle", number>;
+type Mix = Record<"run" | "wait" | "call" | "reserve" | "settle" | "begin" | "cancel" | "skip", number>;
 
 function randomSpec(rng: Rng, mix: Mix): Spec {
   const job = (among: JobSpec["among"]): JobSpec => (rng.oneIn(10) ? randomJobSpec(rng) : { among, n: rng.below(12) });
@@ -167,13 +176,23 @@ function randomUpdate(rng: Rng, job: JobSpec, mix: Mix): UpdateSpec {
 
 function randomWrite(rng: Rng, mix: Mix): StepWrite {
   const kind = rng.weighted(mix);
-  const name = rng.pick(rng.oneIn(40) ? allNames : names[kind === "wait" || kind === "call" ? kind : "run"]);
+  const name = rng.pick(
+    rng.oneIn(40) || kind === "cancel" ? allNames : names[kind === "wait" || kind === "call" ? kind : "run"],
+  );
   const write = { name, afterVersion: rng.pick([0, 0, 0, -2]) };
   switch (kind) {
     case "run": {
-      const outcome = rng.oneIn(4) ? { result: "", error: "boom" } : { result: rng.pick(values) };
-      return { ...write, run: { ...outcome, usage: randomUsage(rng) } };
+      const outcome = rng.oneIn(4)
+        ? { result: "", error: "boom", retryable: rng.oneIn(2) }
+        : { result: rng.pick(values) };
+      return { ...write, inserted: rng.oneIn(8), run: { ...outcome, usage: randomUsage(rng) } };
     }
+    case "begin":
+      return { ...write, begin: true, inserted: rng.oneIn(8), maxAttempts: rng.pick([0, 0, 1, 5]) };
+    case "cancel":
+      return { ...write, cancel: true };
+    case "skip":
+      return { ...write, name: rng.pick(names.wait), skipSignal: "it does not fit" };
     case "reserve":
       return { ...write, reserveUsd: rng.pick([0.25, 1, 1, 3]) };
     case "settle":
@@ -209,13 +228,22 @@ export function resolveUpdate(
   const failed = job?.steps.filter(({ state }) => state === "failed" && spec.items.length % 2 === 1) ?? [];
   const handled = failed.map(({ name }) => ({ name, afterVersion: 0, handled: true }));
   const latestVersion = (job?.stepsVersion ?? 0) + failed.filter((step) => step.handledVersion === 0).length;
-  const steps = spec.items.map(({ wait, afterVersion, ...write }) => {
+  const steps = spec.items.flatMap(({ wait, afterVersion, ...write }): StepWrite | [] => {
+    const known = job?.steps.find(({ name }) => name === write.name);
+    if (write.skipSignal) return known ? { ...write, afterVersion: known.finishedVersion } : [];
     const awaited = wait?.steps?.filter((name) => recorded.has(name) && name !== write.name);
-    if (!write.reserveUsd) recorded.add(write.name);
+    if (!write.reserveUsd && !write.begin && !write.run?.retryable) recorded.add(write.name);
+    // A wait mostly keeps what it waits for, because an update that changes that is rejected.
+    const kept = known && afterVersion === 0 ? { signals: known.signals, steps: known.steps } : {};
     return {
       ...write,
       afterVersion: Math.max(0, latestVersion + afterVersion),
-      wait: wait && { ...wait, steps: awaited, deadlineMs: wait.deadlineMs && nowMs + wait.deadlineMs },
+      wait: wait && {
+        ...wait,
+        steps: awaited,
+        ...(wait.question ? {} : kept),
+        deadlineMs: wait.deadlineMs && nowMs + wait.deadlineMs,
+      },
     };
   });
   const awaited = spec.suspend?.steps.filter((name) => recorded.has(name)) ?? [];

@@ -110,7 +110,8 @@ const someObject = { type: "object" };
 const stepChanges = {
   ...every("run wait call settle", someObject),
   reserve_usd: { type: "number", exclusiveMinimum: 0 },
-  handled: { const: true },
+  ...every("begin handled cancel", { const: true }),
+  skip_signal: { type: "string", minLength: 1 },
 };
 /** A child is always a new job that belongs only to its step. */
 const ofChild = {
@@ -190,7 +191,11 @@ export const relations = {
   StepUpdate: [oneOf({ fence: { not: zero } })],
   StepWrite: [{ oneOf: oneOf(stepChanges).anyOf }],
   // A result counts as given even if it is `null`.
-  StepOutcome: [implies(given("error"), { not: { required: ["result"] } })],
+  StepOutcome: [
+    implies(given("error"), { not: { required: ["result"] } }),
+    implies(given("error_reason"), given("error")),
+    implies({ required: ["retryable"], properties: { retryable: { const: true } } }, given("error")),
+  ],
   StepWait: [
     whenGiven("deadline", { properties: { timeout_ms: { type: "null" } } }),
     implies(given("question"), { properties: every("signals steps", noItems) }),

@@ -1188,7 +1188,7 @@ type CancelJobRequest struct {
 	// the reason in the job's event.
 	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
 	// Stops a job with steps at once. By default its handler receives the cancellation first, so that it can undo its steps.
-	Force         bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
+	Force         bool `protobuf:"varint,159,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2355,14 +2355,14 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\n" +
 	"keep_steps\x18z \x01(\bR\tkeepSteps:\x06\x9a\xb5\x18\x02\b\x01\"2\n" +
 	"\x10RetryJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xbc\x01\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xbd\x01\n" +
 	"\x10CancelJobRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
-	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\x12\x14\n" +
-	"\x05force\x18\x02 \x01(\bR\x05force:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
+	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\x12\x15\n" +
+	"\x05force\x18\x9f\x01 \x01(\bR\x05force:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
 	"\x11CancelJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x9c\x01\n" +
 	"\x0eHoldJobRequest\x12\x1d\n" +

@@ -66,7 +66,8 @@ class StepService(Protocol):
 
     async def signal_job(self, request: SignalJobRequest, ctx: RequestContext[SignalJobRequest, SignalJobResponse], /) -> SignalJobResponse:
         """
-        Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
+        Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. Of several such
+        steps, it goes to one that the handler has reached last, and among those to the oldest. If no step
         is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
         `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
         """
@@ -257,7 +258,8 @@ class StepServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> SignalJobResponse:
         """
-        Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
+        Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. Of several such
+        steps, it goes to one that the handler has reached last, and among those to the oldest. If no step
         is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
         `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
         """
@@ -304,7 +306,8 @@ class StepServiceSync(Protocol):
 
     def signal_job(self, request: SignalJobRequest, ctx: RequestContext[SignalJobRequest, SignalJobResponse], /) -> SignalJobResponse:
         """
-        Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
+        Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. Of several such
+        steps, it goes to one that the handler has reached last, and among those to the oldest. If no step
         is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
         `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
         """
@@ -493,7 +496,8 @@ class StepServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> SignalJobResponse:
         """
-        Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
+        Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. Of several such
+        steps, it goes to one that the handler has reached last, and among those to the oldest. If no step
         is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
         `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
         """

@@ -53,14 +53,15 @@ function duration({ started_at, finished_at }: StepRecord): string | undefined {
 }
 
 function describeWait(step: StepRecord): string | undefined {
-  if (step.kind === "run") return step.reserved_usd ? `has reserved $${step.reserved_usd}` : undefined;
+  if (step.kind === "run" && step.reserved_usd) return `has reserved $${step.reserved_usd}`;
+  if (step.kind === "run") return step.error && `attempt ${step.failures} failed: ${step.error}`;
   if (step.kind === "call") return `waiting for ${step.child_job_id}`;
   if (step.question) return `asking "${step.question}" until ${step.deadline}`;
   const awaited = [
     ...(step.signals ?? []).map((name) => `signal ${name}`),
     ...(step.steps ?? []).map((name) => `step ${name}`),
   ];
-  return `${awaited.length > 0 ? `waiting for ${awaited.join(" or ")}` : "sleeping"} until ${step.deadline}`;
+  return `${awaited.length > 0 ? `waiting for ${awaited.join(" or ")}` : "sleeping"} until ${step.deadline}${step.error ? `. ${step.error}` : ""}`;
 }
 
 function describeOutcome(step: StepRecord): string | undefined {

@@ -7,12 +7,13 @@ import { firstLine, payloadText } from "./why.js";
 
 export const isOpen = (step: StepRecord): boolean => step.state === StepState.OPEN;
 export const isFailed = (step: StepRecord): boolean => step.state === StepState.FAILED;
+const isWait = ({ kind }: StepRecord): boolean => kind === StepKind.WAIT || kind === StepKind.QUESTION;
 const isOpenQuestion = (step: StepRecord): boolean => isOpen(step) && step.question !== "";
 
-/** Returns the step's kind as the handler's author thinks of it. The server stores the last four as waits. */
+/** Returns the step's kind as the handler's author thinks of it. The server stores the last three as waits. */
 export function kindOf(step: StepRecord): "function" | "child job" | "question" | "race" | "signal" | "sleep" {
-  if (step.kind !== StepKind.WAIT) return step.kind === StepKind.CALL ? "child job" : "function";
   if (step.question !== "") return "question";
+  if (step.kind !== StepKind.WAIT) return step.kind === StepKind.CALL ? "child job" : "function";
   if (step.steps.length > 0) return "race";
   return step.signals.length > 0 ? "signal" : "sleep";
 }
@@ -28,7 +29,7 @@ export function statusOf(step: StepRecord): Status {
   if (isFailed(step)) return { state: "dead", word: "failed" };
   if (step.state === StepState.CANCELLED) return { state: "cancelled", word: "cancelled" };
   if (isOpen(step)) {
-    if (step.kind !== StepKind.WAIT) return { state: "active", word: "in progress" };
+    if (!isWait(step)) return { state: "active", word: "in progress" };
     return { state: kind === "question" ? "held" : "scheduled", word: kind === "sleep" ? "sleeping" : "waiting" };
   }
   if (step.trigger === WaitTrigger.TIMEOUT && kind !== "sleep") return { state: "cancelled", word: "timed out" };
@@ -52,7 +53,7 @@ export function explicitDeadline(startedMs = 0, deadlineMs = Number.POSITIVE_INF
 /** Completes the sentence "This job is …" for an open step. */
 export function waitText(step: StepRecord, nowMs: number): string {
   const kind = kindOf(step);
-  if (kind === "function") return step.reservedUsd > 0 ? "running" : "waiting to run again";
+  if (kind === "function") return step.reservedUsd > 0 || step.error === "" ? "running a step" : "retrying a step";
   if (kind === "child job") return "waiting for a child job";
   if (kind === "question") return "waiting for an answer";
   if (kind === "sleep") return `sleeping until ${clock(deadlineOf(step) ?? nowMs, nowMs)}`;
@@ -117,7 +118,7 @@ export function countsText(steps: readonly StepRecord[]): string {
 
 /** Completes the sentence "This job is …" for all that a suspended job is waiting for. */
 export function suspensionText(open: readonly StepRecord[], nowMs: number): string {
-  const waits = open.filter(({ kind }) => kind === StepKind.WAIT);
+  const waits = open.filter(isWait);
   const main = waits.find(isOpenQuestion) ?? waits[0];
   if (main === undefined) return `waiting for ${count(open.length, "child job")}`;
   const others = open.filter((step) => step !== main && !main.steps.includes(step.name)).length;

@@ -144,6 +144,8 @@ export interface JobHooks {
   recordAck(s: State, row: number, ack: Acknowledgement, change: DocumentEdit): void;
   /** Takes over an accepted ack, which otherwise completes the job. */
   handleAck(s: State, row: number, ack: Acknowledgement, change: DocumentEdit): Acknowledged | undefined;
+  /** An attempt that could be retried is about to fail. Returns the job's number of attempts, if it is not the usual one. */
+  attemptFailing(s: State, row: number, error: Uint8Array): number | undefined;
   /** The job has failed for good. Returns a hold if the job is to be held instead of dying. */
   holdFailedJob(s: State, row: number): Pick<Hold, "kind" | "reason"> | undefined;
   /** A job that was held instead of dying is going to run again. */
@@ -302,6 +304,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   admitAck: "job",
   recordAck: "job",
   handleAck: "job",
+  attemptFailing: "job",
   holdFailedJob: "job",
   failedJobReleased: "job",
   revised: "job",

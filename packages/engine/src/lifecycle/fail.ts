@@ -10,6 +10,7 @@ import {
   type DocumentEdit,
   edit,
   readDocument,
+  readFacts,
   shortenFailure,
   updateFacts,
 } from "../core/document.js";
@@ -86,6 +87,8 @@ interface FailOptions {
   afterMs?: number;
   /** Whether the job is dead even if it has attempts left. */
   final?: boolean;
+  /** Whether the server has ended the attempt, and not the worker. */
+  leaseLost?: boolean;
   /** Whether the worker stopped responding, in which case the job may have crashed it. */
   leaseExpired?: boolean;
 }
@@ -95,8 +98,12 @@ interface FailOptions {
  * Attempts from before the job's current agent iteration or revision do not count towards its limit.
  */
 export function failAttempt(s: State, row: number, change: DocumentEdit, options: FailOptions): Failed {
-  const { afterMs, final, leaseExpired } = options;
+  const { afterMs, final, leaseLost, leaseExpired } = options;
   const { jobs } = s;
+  const attempts = final
+    ? 0
+    : (s.hooks.attemptFailing.first(jobs.flags(row), s, row, errorOf(change)) ?? jobs.maxRetries(row));
+  if (leaseLost) change.facts = { ...readFacts(s, row), leaseLost: 1 };
   const attempt = jobs.attempt(row);
   change.failure = true;
   change.attempt = attempt;
@@ -106,8 +113,8 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   change.worker = s.workers.byNumber[jobs.worker(row)];
   change.startedMs = jobs.startedMs(row);
   const counted = attempt - readDocument(s, row).attemptsBefore;
-  const remaining = final ? 0 : Math.max(0, jobs.maxRetries(row) - counted);
-  const nextMs = s.logTimeMs + (remaining > 0 ? (afterMs ?? backoffMs(s, row, counted)) : 0);
+  const remaining = Math.max(0, attempts - counted);
+  const nextMs = s.logTimeMs + (remaining > 0 && counted > 0 ? (afterMs ?? backoffMs(s, row, counted)) : 0);
   jobs.touch(row);
   jobs.setFailedMs(row, s.logTimeMs);
   s.touchQueue(s.queues.of(jobs.queue(row)));
@@ -138,8 +145,12 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   return { state: jobs.state(row), remaining, nextMs };
 }
 
+function errorOf(change: DocumentEdit): Uint8Array {
+  return change.error ?? change.source.subarray(change.errorStart, change.errorEnd);
+}
+
 function recordFailure(s: State, job: JobRef, queue: Queue, change: DocumentEdit, isDead: boolean): void {
-  const error = change.error ?? change.source.subarray(change.errorStart, change.errorEnd);
+  const error = errorOf(change);
   s.events.add(EventType.failed, job.seq, job.createdMs, queue, s.logTimeMs);
   s.events.setAttempt(change.attempt, change.worker);
   s.events.setReason(error);

@@ -4,7 +4,7 @@
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { leaseExpiredError } from "@corvo/protocol";
 import { isWorkSpent } from "../core/command.js";
-import { edit, readFacts } from "../core/document.js";
+import { edit } from "../core/document.js";
 import { always } from "../core/hooks.js";
 import { tickJobsMax } from "../core/limits.js";
 import { enterFirst, leave, makePending } from "../core/lists.js";
@@ -81,10 +81,8 @@ function endLease(s: State, row: number): void {
   const text = timedOut === undefined ? leaseText : encodeUtf8(timedOut);
   const change = edit.clear(text);
   change.error = text;
-  const facts = (change.facts = readFacts(s, row));
-  facts.leaseLost = 1;
   interruptWorker(s, row);
-  failAttempt(s, row, change, { leaseExpired: timedOut === undefined });
+  failAttempt(s, row, change, { leaseLost: true, leaseExpired: timedOut === undefined });
 }
 
 function expire(s: State, row: number): void {

@@ -73,16 +73,18 @@ function ofStep(name: string, found: Violation): Violation {
 
 function writeViolation(r: readers.StepWriteReader, options: ValidationOptions): Violation | undefined {
   const { buf } = r;
-  if (+r.hasRun + +r.hasWait + +r.hasCall + +r.hasSettle + +r.handled + Math.sign(r.reserveUsd) !== 1)
+  const verbs = +r.begin + +r.handled + +r.cancel + Math.sign(r.skipSignalEnd - r.skipSignalStart);
+  if (+r.hasRun + +r.hasWait + +r.hasCall + +r.hasSettle + verbs + Math.sign(r.reserveUsd) !== 1)
     return aboutField(
       "INVALID_VALUE",
       "",
-      'must have exactly one of "run", "wait", "call", "reserve_usd", "settle" and "handled".',
+      'must have exactly one of "begin", "run", "wait", "call", "reserve_usd", "settle", "handled", "cancel" and "skip_signal".',
     );
   if (r.hasRun) {
     const o = outcome.read(buf, r.runStart, r.runEnd);
-    const hasBoth = o.errorEnd > o.errorStart && o.resultJsonEnd > o.resultJsonStart;
-    return hasBoth ? conflict("run.error", "result_json") : undefined;
+    if (o.errorEnd === o.errorStart)
+      return o.retryable || o.errorReasonEnd > o.errorReasonStart ? missing("run.error") : undefined;
+    return o.resultJsonEnd > o.resultJsonStart ? conflict("run.error", "result_json") : undefined;
   }
   if (r.hasWait) return waitViolation(wait.read(buf, r.waitStart, r.waitEnd));
   if (!r.hasCall) return undefined;

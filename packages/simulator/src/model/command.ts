@@ -147,12 +147,17 @@ export interface HeartbeatUpdate {
 export interface StepWrite {
   name: string;
   afterVersion: number;
-  run?: { result: string; error?: string; usage?: UsageReport };
+  run?: { result: string; error?: string; retryable?: boolean; usage?: UsageReport };
   wait?: { signals?: string[]; steps?: string[]; question?: string; timeoutMs?: number; deadlineMs?: number };
   call?: { job: NewJob; detached: boolean };
   reserveUsd?: number;
   settle?: UsageReport;
   handled?: boolean;
+  begin?: boolean;
+  cancel?: boolean;
+  skipSignal?: string;
+  maxAttempts?: number;
+  inserted?: boolean;
 }
 
 export interface StepUpdate {

@@ -7,7 +7,7 @@ import { hold } from "./holds.js";
 import { claimStatus } from "./lease.js";
 import { applyReports, strayReport } from "./limits.js";
 import type { Job, State } from "./state.js";
-import { closeSteps } from "./steps.js";
+import { closeSteps, interruptFunctions } from "./steps.js";
 
 const delayMsMax = 366 * 86_400_000;
 
@@ -23,10 +23,11 @@ export function failAttempt(
   backtrace: string,
   { retryAfterMs, final }: { retryAfterMs?: number; final?: boolean } = {},
 ): number {
+  const attempts = final ? 0 : interruptFunctions(state, job);
   state.noteFailure(job, error, backtrace);
   job.suspicion = undefined;
   state.queue(job.queue).failed++;
-  const remaining = final ? 0 : Math.max(0, job.maxRetries - (job.attempt - job.attemptsBefore));
+  const remaining = Math.max(0, attempts - (job.attempt - job.attemptsBefore));
   if (remaining === 0 && job.flow?.sequence?.holdOnFailure) {
     hold(state, job, { kind: "failed_sequence", reason: "the job failed, and its sequence has hold_on_failure" });
     job.failedMs = state.nowMs;
@@ -35,7 +36,7 @@ export function failAttempt(
     state.endLease(job);
     job.state = "retrying";
     job.failedMs = state.nowMs;
-    job.dueMs = state.nowMs + (retryAfterMs ?? backoffMs(state, job));
+    job.dueMs = state.nowMs + (job.attempt === job.attemptsBefore ? 0 : (retryAfterMs ?? backoffMs(state, job)));
   }
   return remaining;
 }

@@ -93,8 +93,13 @@ export function repetitionHold(
   state: State,
   job: Job,
   before: Pick<Job, "state" | "steps">,
-  { changesCourse = false, hasOutdatedChild = false } = {},
+  { changesCourse = false, hasOutdatedChild = false, keepsUndoneWork = false } = {},
 ): Omit<Hold, "id"> | undefined {
+  if (keepsUndoneWork)
+    return {
+      kind: "repetition",
+      reason: "the job would rely on earlier steps that it may have undone after the failure",
+    };
   const removed = before.steps.filter((step) => !job.steps.includes(step));
   const { hasApproval, hasIntervention } = state.totals.get(job) ?? {};
   const startsChild = job.hasUnrecordedChildren || removed.some(isCall);

@@ -9,9 +9,11 @@ import { addChild, hasBadTags, withInheritance } from "./inheritance.js";
 import { addOutput } from "./output.js";
 import { type Handlers, type Job, lockName, type State } from "./state.js";
 import {
+  cancelChild,
   changeStep,
   findStep,
   finishStep,
+  hasAttemptsLeft,
   isLate,
   isOpen,
   receiveSignal,
@@ -29,7 +31,9 @@ export const stepCommands: Handlers = {
 const waitMsMax = 366 * 86_400_000;
 const wrongState: Outcome = { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
 
-const kindOf = ({ wait, call }: StepWrite): string => (wait ? "wait" : call ? "call" : "run");
+const kindOf = ({ wait, call }: StepWrite): string =>
+  wait?.question ? "question" : wait ? "wait" : call ? "call" : "run";
+const asSet = (names: string[] = []): string => [...new Set(names)].sort().join();
 
 /** Returns the reason for which an update is rejected. */
 function updateError(state: State, job: Job, { fence, steps, suspend }: StepUpdate): string | undefined {
@@ -38,14 +42,20 @@ function updateError(state: State, job: Job, { fence, steps, suspend }: StepUpda
   // Only the worker can finish an open `run` step, so nothing may wait for it.
   const awaitable = new Set(job.steps.filter((step) => step.kind !== "run" || !isOpen(step)).map(({ name }) => name));
   for (const write of steps) {
-    if (write.handled && findStep(job, write.name)?.state !== "failed") return "STEP_CHANGED";
-    if (write.handled) continue;
-    const recorded = write.wait && findStep(job, write.name);
-    if (recorded && recorded.question !== (write.wait!.question ?? "")) return "STEP_CHANGED";
+    const recorded = findStep(job, write.name);
+    if (write.handled && recorded?.state !== "failed" && recorded?.state !== "cancelled") return "STEP_CHANGED";
+    if (write.skipSignal && (recorded?.kind !== "wait" || (hasSignal(recorded, write) && isFollowed(job, recorded))))
+      return "STEP_CHANGED";
+    if (write.cancel) awaitable.add(write.name);
+    if (write.handled || write.skipSignal || (write.cancel && kinds.has(write.name))) continue;
+    const { question = "", signals, steps: awaited } = write.wait ?? {};
+    const isSame = (one: Step) =>
+      one.question === question && asSet(one.signals) === asSet(signals) && asSet(one.steps) === asSet(awaited);
+    if (write.wait && recorded && !isSame(recorded)) return "STEP_CHANGED";
     if ((kinds.get(write.name) ?? kindOf(write)) !== kindOf(write)) return "STEP_CHANGED";
     if (!kinds.has(write.name) && write.wait?.steps?.some((name) => !awaitable.has(name))) return "INVALID_VALUE";
     kinds.set(write.name, kindOf(write));
-    if (!write.reserveUsd && !write.settle) awaitable.add(write.name);
+    if (!write.reserveUsd && !write.settle && !write.begin && !write.run?.retryable) awaitable.add(write.name);
   }
   if (suspend?.steps.some((name) => !awaitable.has(name))) return "INVALID_VALUE";
   const children = steps.flatMap(({ name, call }) => (call && !findStep(job, name) ? call.job : []));
@@ -73,7 +83,9 @@ function update(state: State, given: StepUpdate): StepUpdateOutcome {
   const spending: Spending = {};
   for (const write of given.steps) {
     const known = findStep(job, write.name);
-    if (write.handled) known!.handledVersion ||= known!.version = ++job.stepsVersion;
+    if (write.handled) markHandled(job, known!, write.afterVersion);
+    else if (write.cancel) cancelStep(state, job, known ?? addStep(state, job, write));
+    else if (write.skipSignal) skipSignal(state, job, known!, write);
     else if (kindOf(write) === "run") writeRun(state, job, write, spending);
     else if (!known && write.wait) startWait(state, job, write);
     else if (!known) startCall(state, job, write);
@@ -117,8 +129,8 @@ function addStep(state: State, job: Job, write: StepWrite): Step {
     receivedVersion: 0,
     fingerprint: "",
     failures: 0,
-    maxAttempts: 0,
-    inserted: false,
+    maxAttempts: write.maxAttempts ?? 0,
+    inserted: write.inserted ?? false,
     skippedSignals: 0,
     version: 0,
     signals: write.wait?.signals ?? [],
@@ -148,12 +160,20 @@ function writeRun(state: State, job: Job, write: StepWrite, spending: Spending):
   if (known && !isOpen(known)) return;
   const isReserved = known !== undefined && known.reservedNanos > 0;
   if (reserveUsd) return isReserved ? undefined : reserveFor(state, job, write, spending);
-  if (settle && !isReserved && known?.settledFence === job.fence) return;
+  if ((settle || run?.retryable) && !isReserved && known?.settledFence === job.fence) return;
   const step = known ?? addStep(state, job, write);
+  const maxAttempts = write.maxAttempts || step.maxAttempts;
+  if (write.begin) {
+    step.begunFence = job.fence;
+    return known?.maxAttempts === maxAttempts ? undefined : changeStep(state, job, step, { maxAttempts });
+  }
+  step.maxAttempts = maxAttempts;
   const usage = run?.usage ?? settle;
   spending.isUnreserved ||= !isReserved && isReport(usage);
   chargeStep(state, job, step, usage);
-  if (run) return finishStep(state, job, step, run.error ? { state: "failed" } : { result: run.result });
+  if (run) Object.assign(step, { failures: step.failures + Number(!!run.error), errorReason: "", begunFence: 0 });
+  if (run && !(run.retryable && hasAttemptsLeft(job, step)))
+    return finishStep(state, job, step, run.error ? { state: "failed" } : { result: run.result });
   changeStep(state, job, step, { settledFence: job.fence });
 }
 
@@ -171,7 +191,7 @@ function reserveFor(state: State, job: Job, write: StepWrite, spending: Spending
     return;
   }
   const step = findStep(job, write.name) ?? addStep(state, job, write);
-  if (verdict === "granted") return changeStep(state, job, step, { reservedNanos: amount });
+  if (verdict === "granted") return changeStep(state, job, step, { reservedNanos: amount, begunFence: job.fence });
   if (step.version === 0) changeStep(state, job, step);
   finishStep(state, job, step, { state: "failed", errorReason: "BUDGET_EXCEEDED" });
 }
@@ -183,6 +203,10 @@ function startWait(state: State, job: Job, write: StepWrite): void {
   step.deadlineMs = job.keptDeadlines.get(step.name) ?? deadlineMs ?? state.nowMs + timeoutMs;
   job.keptDeadlines.delete(step.name);
   changeStep(state, job, step);
+  awaitOutcome(state, job, step);
+}
+
+function awaitOutcome(state: State, job: Job, step: Step): void {
   const [first] = job.steps
     .filter((other) => step.steps.includes(other.name) && !isOpen(other))
     .sort((a, b) => a.finishedVersion - b.finishedVersion);
@@ -192,6 +216,49 @@ function startWait(state: State, job: Job, write: StepWrite): void {
   else if (unread >= 0) receiveSignal(state, job, step, job.signals.splice(unread, 1)[0]);
   else if (isLate(state, step)) finishStep(state, job, step, { trigger: "timeout" });
   else if (step.question) addOutput(job, "question", step.question);
+}
+
+function waitFor(state: State, job: Job, signal: string): Step | undefined {
+  const waits = job.steps.filter((one) => one.signals.includes(signal) && isOpen(one) && !isLate(state, one));
+  return waits.sort((a, b) => b.afterVersion - a.afterVersion || a.version - b.version)[0];
+}
+
+function markHandled(job: Job, step: Step, position: number): void {
+  if (step.handledVersion > 0) return;
+  step.receivedVersion = Math.min(position, job.stepsVersion);
+  step.handledVersion = step.version = ++job.stepsVersion;
+}
+
+const hasSignal = (wait: Step, { afterVersion }: StepWrite): boolean =>
+  wait.trigger === "signal" && wait.finishedVersion === afterVersion;
+const isFollowed = (job: Job, step: Step): boolean => job.steps.some((one) => one.afterVersion >= step.finishedVersion);
+const noSignal = { trigger: "", triggerName: "", result: "" };
+
+/** A wait that has already taken a signal gives it back, unless the job has gone on since. */
+function cancelStep(state: State, job: Job, step: Step): void {
+  const cancelled = { state: "cancelled", errorReason: "STEP_CANCELLED" };
+  if (step.version === 0) changeStep(state, job, step, cancelled);
+  else if (isOpen(step)) {
+    chargeStep(state, job, step, undefined);
+    finishStep(state, job, step, cancelled);
+    cancelChild(state, step);
+  } else if (step.trigger === "signal" && !isFollowed(job, step)) {
+    const returned = { name: step.triggerName, value: step.result, sentMs: step.finishedAtMs! };
+    job.stepsVersion++;
+    changeStep(state, job, step, { ...cancelled, ...noSignal });
+    const other = waitFor(state, job, returned.name);
+    if (other) receiveSignal(state, job, other, returned);
+    else job.signals.unshift(returned);
+  }
+}
+
+function skipSignal(state: State, job: Job, wait: Step, write: StepWrite): void {
+  if (!hasSignal(wait, write)) return;
+  const value = wait.result.length > 100 ? "a large value" : `the value ${JSON.stringify(wait.result)}`;
+  addOutput(job, "log", `The step skipped the signal "${wait.triggerName}" with ${value}: ${write.skipSignal}`);
+  const open = { state: "open", finishedVersion: 0, finishedAtMs: undefined };
+  changeStep(state, job, wait, { ...open, ...noSignal, skippedSignals: wait.skippedSignals + 1 });
+  awaitOutcome(state, job, wait);
 }
 
 function startCall(state: State, job: Job, write: StepWrite): void {
@@ -207,7 +274,7 @@ function signal(state: State, { jobId, queue = "", uniqueKey = "", name, value }
   if (ended(job)) return wrongState;
   const sent = { name, value: value || "true", sentMs: state.nowMs };
   job.usesSteps = true;
-  const step = job.steps.find((one) => one.signals.includes(name) && isOpen(one) && !isLate(state, one));
+  const step = waitFor(state, job, name);
   if (step) receiveSignal(state, job, step, sent);
   else job.signals.push(sent);
   return { kind: "done", status: "", fields: { jobId: job.id, step: step?.name ?? "" } };

@@ -1,7 +1,7 @@
 // Durable steps in the model: their records, what finishes them, and when a suspended job resumes. `step-verbs.ts` has
 // the commands. Nothing is indexed, so every rule looks through all of a job's steps.
 
-import { charge, reservedBy } from "./budgets.js";
+import { charge, chargeStep, reservedBy } from "./budgets.js";
 import type { CommandOf, StepRecord, StepsRecord } from "./command.js";
 import { reopenCall } from "./continuation.js";
 import { isQuestion, questionHold } from "./holds.js";
@@ -22,6 +22,8 @@ export interface Step extends StepRecord {
   version: number;
   /** The fencing token of the lease under which a failure of the step's function was last reported. */
   settledFence?: number;
+  /** The fencing token of the lease under which the worker has said that the step's function is running. */
+  begunFence?: number;
   /** Set for an open call whose child has finished or is gone. A lease of the job asks the leader to continue it. */
   dormant?: "until leased" | "requested";
 }
@@ -49,8 +51,27 @@ export function finishStep(state: State, job: Job, step: Step, outcome: Partial<
       changeStep(state, job, wait, { state: "completed", ...trigger });
       finished.push(wait.name);
     }
-  job.attemptsBefore = job.attempt - (job.state === "active" ? 1 : 0);
+  if (!step.inserted) job.attemptsBefore = job.attempt - (job.state === "active" ? 1 : 0);
   updateSuspension(state, job);
+}
+
+export function hasAttemptsLeft(job: Job, { failures, maxAttempts }: Step): boolean {
+  const isOverJobLimit = job.attempt - job.attemptsBefore >= Math.max(maxAttempts, job.maxRetries);
+  return failures < (maxAttempts || job.maxRetries) && !isOverJobLimit;
+}
+
+/** Counts a failing attempt for the functions that were running, and returns how many attempts the job has in total. */
+export function interruptFunctions(state: State, job: Job): number {
+  const open = job.steps.filter((step) => step.kind === "run" && isOpen(step));
+  const running = open.filter(({ begunFence }) => begunFence === job.fence);
+  for (const step of running) Object.assign(step, { failures: step.failures + 1, errorReason: "INTERRUPTED" });
+  const failed = running.filter((step) => !hasAttemptsLeft(job, step));
+  for (const step of running) {
+    if (failed.includes(step)) chargeStep(state, job, step, undefined);
+    changeStep(state, job, step, { state: failed.includes(step) ? "failed" : "open" });
+  }
+  if (failed.some(({ inserted }) => !inserted)) job.attemptsBefore = job.attempt;
+  return Math.max(job.maxRetries, ...open.map((step) => (isOpen(step) ? step.maxAttempts : 1)));
 }
 
 /** Reports whether a wait's deadline has come. It can then only time out, even if there has been no tick yet. */
@@ -94,15 +115,21 @@ export function closeSteps(state: State, job: Job, among = job.steps): void {
   job.suspension = undefined;
   for (const step of inOrderOfChange(among).filter(isOpen)) {
     changeStep(state, job, step, { state: "cancelled" });
-    if (step.kind !== "call" || step.detached) continue;
-    state.endings.push(() => {
-      const child = state.jobs.get(step.childJobId);
-      if (!child || ended(child)) return;
-      child.releaseReason = "its parent no longer waits for it";
-      cancelJob(state, child);
-    });
+    cancelChild(state, step);
   }
 }
+
+export function cancelChild(state: State, step: Step): void {
+  if (step.kind !== "call" || step.detached) return;
+  state.endings.push(() => {
+    const child = state.jobs.get(step.childJobId);
+    if (!child || ended(child)) return;
+    child.releaseReason = "its parent no longer waits for it";
+    cancelJob(state, child);
+  });
+}
+
+const wasLeftOpen = (step: Step): boolean => step.state === "cancelled" && step.errorReason !== "STEP_CANCELLED";
 
 /** Writes the outcome of a child into the step that called it, unless that step has finished. */
 export function reportToParent(state: State, child: Job, outcome: JobOutcome, result: string): void {
@@ -134,7 +161,7 @@ export function needsFromStep(job: Job): boolean {
   if (job.state !== "dead" || job.failedFence !== job.fence) return false;
   const later = job.steps.filter((step) => followsAllHandled(job, step));
   const hasHandled = job.steps.some((step) => step.handledVersion > 0);
-  return hasHandled && later.length > 0 && later.every((step) => step.state === "completed");
+  return hasHandled && later.length > 0 && later.every((step) => step.state !== "failed" && !wasLeftOpen(step));
 }
 
 /**
@@ -150,12 +177,16 @@ export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart =
     return isUnhandledFailure(job, step);
   };
   const isUnfinishedCall = ({ kind, state }: Step): boolean => kind === "call" && state !== "completed";
+  const work = job.steps.filter(({ kind, state }) => state === "completed" && (kind === "run" || kind === "call"));
+  const handled = keepSteps ? 0 : (from?.handledVersion ?? 0);
   const risks = {
+    keepsUndoneWork:
+      work.some((one) => one.finishedVersion < handled) && work.some((one) => one.afterVersion >= handled),
     changesCourse: job.steps.some((one) => one.state === "failed" && isRepeated(one) && !isUnhandledFailure(job, one)),
     hasOutdatedChild: keepSteps && job.steps.some((one) => from && isUnfinishedCall(one) && follows(one, from)),
   };
   if (from || fromStart) job.keptDeadlines.clear();
-  const cancelled = job.steps.filter((step) => step.state === "cancelled" && !isRepeated(step));
+  const cancelled = job.steps.filter((step) => wasLeftOpen(step) && !isRepeated(step));
   for (const { kind, name, question, deadlineMs } of cancelled)
     if (kind === "wait" && !question) job.keptDeadlines.set(name, deadlineMs!);
   const undone = inOrderOfChange(job.steps).filter((step) => isRepeated(step) || cancelled.includes(step));
@@ -208,7 +239,14 @@ export function stepsRecord({ steps, signals, generations }: Job): StepsRecord {
   return {
     generations,
     steps: steps.map(
-      ({ made: _made, version: _version, settledFence: _settledFence, dormant: _dormant, ...record }) => record,
+      ({
+        made: _made,
+        version: _version,
+        settledFence: _settledFence,
+        begunFence: _begunFence,
+        dormant: _dormant,
+        ...record
+      }) => record,
     ),
     unreadSignals: signals.map(({ name, value }) => ({ name, value })),
   };

@@ -4,7 +4,6 @@ import { beginMessage, endMessage, putBytes, putRange, Writer } from "@corvo/gen
 import { WriteStepsRequestRules } from "@corvo/gen/corvo/field-rules.js";
 import {
   StepUpdateReader,
-  StepUpdateResultTag,
   StepWriteReader,
   WriteStepsRequestReader,
   WriteStepsRequestTag,
@@ -15,7 +14,7 @@ import {
   commandRule,
   isRefusal,
   partsRefusal,
-  putFrameError,
+  putRejectedUpdate,
   type Refusal,
   shortCopy,
   type ValidRequest,
@@ -113,7 +112,7 @@ function mergeResults(parts: readonly Part[], results: Uint8Array): Uint8Array {
   for (const part of parts) {
     if (isRefusal(part)) {
       const at = beginMessage(w, WriteStepsResponseTag.results);
-      putFrameError(w, StepUpdateResultTag.error, part);
+      putRejectedUpdate(w, part);
       endMessage(w, at);
     } else putBytes(w, WriteStepsResponseTag.results, results.subarray(resultsStart[next], resultsEnd[next++]));
   }

@@ -91,7 +91,9 @@ type JobDocument struct {
 	// The fencing token of the latest lease that the worker ended by reporting an error. Only jobs with records have it.
 	FailedFence uint64 `protobuf:"varint,66,opt,name=failed_fence,json=failedFence,proto3" json:"failed_fence,omitempty"`
 	// What the job's descendants had done when it last finished, as `ArchivedTotals`.
-	Totals        []byte `protobuf:"bytes,67,opt,name=totals,proto3" json:"totals,omitempty"`
+	Totals []byte `protobuf:"bytes,67,opt,name=totals,proto3" json:"totals,omitempty"`
+	// How many milliseconds a worker waits for slow branches of the handler before it suspends the job.
+	LingerMs      uint32 `protobuf:"varint,75,opt,name=linger_ms,json=lingerMs,proto3" json:"linger_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -348,6 +350,13 @@ func (x *JobDocument) GetTotals() []byte {
 		return x.Totals
 	}
 	return nil
+}
+
+func (x *JobDocument) GetLingerMs() uint32 {
+	if x != nil {
+		return x.LingerMs
+	}
+	return 0
 }
 
 // What a step's next run takes over from records that a retry or a revision has removed.
@@ -1210,7 +1219,7 @@ var File_corvo_internal_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\x9d\t\n" +
+	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\xba\t\n" +
 	"\vJobDocument\x12'\n" +
 	"\x0fcheckpoint_json\x18\x01 \x01(\fR\x0echeckpointJson\x12#\n" +
 	"\rprogress_json\x18\x02 \x01(\fR\fprogressJson\x12\x1f\n" +
@@ -1249,7 +1258,8 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\tapprovals\x189 \x01(\rR\tapprovals\x12.\n" +
 	"\x13covered_by_approval\x18A \x01(\rR\x11coveredByApproval\x12!\n" +
 	"\ffailed_fence\x18B \x01(\x04R\vfailedFence\x12\x16\n" +
-	"\x06totals\x18C \x01(\fR\x06totals:\x06\x9a\xb5\x18\x02\b\x01\"d\n" +
+	"\x06totals\x18C \x01(\fR\x06totals\x12\x1b\n" +
+	"\tlinger_ms\x18K \x01(\rR\blingerMs:\x06\x9a\xb5\x18\x02\b\x01\"d\n" +
 	"\rStepCarryOver\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +

@@ -58,7 +58,8 @@ type StepServiceClient interface {
 	// nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
 	// the response is empty.
 	PreviewRetry(context.Context, *connect.Request[v1.PreviewRetryRequest]) (*connect.Response[v1.PreviewRetryResponse], error)
-	// Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
+	// Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. Of several such
+	// steps, it goes to one that the handler has reached last, and among those to the oldest. If no step
 	// is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
 	// `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
 	SignalJob(context.Context, *connect.Request[v1.SignalJobRequest]) (*connect.Response[v1.SignalJobResponse], error)
@@ -144,7 +145,8 @@ type StepServiceHandler interface {
 	// nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
 	// the response is empty.
 	PreviewRetry(context.Context, *connect.Request[v1.PreviewRetryRequest]) (*connect.Response[v1.PreviewRetryResponse], error)
-	// Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
+	// Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. Of several such
+	// steps, it goes to one that the handler has reached last, and among those to the oldest. If no step
 	// is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
 	// `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
 	SignalJob(context.Context, *connect.Request[v1.SignalJobRequest]) (*connect.Response[v1.SignalJobResponse], error)

@@ -46,7 +46,8 @@ type StepServiceClient interface {
 	// nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
 	// the response is empty.
 	PreviewRetry(ctx context.Context, in *PreviewRetryRequest, opts ...grpc.CallOption) (*PreviewRetryResponse, error)
-	// Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
+	// Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. Of several such
+	// steps, it goes to one that the handler has reached last, and among those to the oldest. If no step
 	// is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
 	// `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
 	SignalJob(ctx context.Context, in *SignalJobRequest, opts ...grpc.CallOption) (*SignalJobResponse, error)
@@ -117,7 +118,8 @@ type StepServiceServer interface {
 	// nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
 	// the response is empty.
 	PreviewRetry(context.Context, *PreviewRetryRequest) (*PreviewRetryResponse, error)
-	// Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
+	// Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. Of several such
+	// steps, it goes to one that the handler has reached last, and among those to the oldest. If no step
 	// is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
 	// `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
 	SignalJob(context.Context, *SignalJobRequest) (*SignalJobResponse, error)

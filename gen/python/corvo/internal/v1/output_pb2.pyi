@@ -13,13 +13,15 @@ class OutputTail(_message.Message):
     FENCE_FIELD_NUMBER: _ClassVar[int]
     RECEIVED_FIELD_NUMBER: _ClassVar[int]
     ENTRIES_FIELD_NUMBER: _ClassVar[int]
+    POSITION_FIELD_NUMBER: _ClassVar[int]
     sealed_seq: int
     last_seq: int
     block_bytes: int
     fence: int
     received: int
     entries: bytes
-    def __init__(self, sealed_seq: _Optional[int] = ..., last_seq: _Optional[int] = ..., block_bytes: _Optional[int] = ..., fence: _Optional[int] = ..., received: _Optional[int] = ..., entries: _Optional[bytes] = ...) -> None: ...
+    position: str
+    def __init__(self, sealed_seq: _Optional[int] = ..., last_seq: _Optional[int] = ..., block_bytes: _Optional[int] = ..., fence: _Optional[int] = ..., received: _Optional[int] = ..., entries: _Optional[bytes] = ..., position: _Optional[str] = ...) -> None: ...
 
 class OutputBlock(_message.Message):
     __slots__ = ()

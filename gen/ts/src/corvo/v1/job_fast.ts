@@ -256,22 +256,6 @@ export class CancelJobRequestReader extends Reader {
           this.jobIdEnd = pos += n;
           break;
         }
-        case 2: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2) !== 0) this.hasUnknown = true;
-          seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.force = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.force = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -313,6 +297,22 @@ export class CancelJobRequestReader extends Reader {
           this.noteEnd = pos += n;
           break;
         }
+        case 159: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.force = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.force = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
@@ -344,7 +344,7 @@ export const CancelJobRequestTag = {
   requestId: 882,
   validateOnly: 1520,
   note: 986,
-  force: 16,
+  force: 1272,
 } as const;
 
 /** What `encodeCancelJobRequest` writes. What is absent or zero is not written. */
@@ -359,9 +359,9 @@ export interface CancelJobRequestInit {
 /** Writes the fields of corvo.v1.CancelJobRequest, without a length before them. */
 export function encodeCancelJobRequest(w: Writer, init: CancelJobRequestInit): void {
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
-  if (init.force !== undefined && init.force) putBool(w, 16, init.force);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 986, init.note);
+  if (init.force !== undefined && init.force) putBool(w, 1272, init.force);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 

@@ -1422,7 +1422,8 @@ export const StepService: GenService<{
     output: typeof PreviewRetryResponseSchema;
   },
   /**
-   * Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
+   * Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. Of several such
+   * steps, it goes to one that the handler has reached last, and among those to the oldest. If no step
    * is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
    * `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
    *

@@ -137,6 +137,12 @@ export function noteUnreservedCost(s: State, row: number, usage: Usage): void {
   if (usage.costNanos > 0) s.jobs.clearFlag(row, reservesFirst);
 }
 
+/** Reports whether `enforcePerJobLimit` would stop a job. */
+export function exceedsPerJobLimit(s: State, row: number): boolean {
+  const verdict = perJobVerdict(s, row);
+  return verdict === OnExceed.hold || verdict === OnExceed.reject;
+}
+
 /** Returns true if a running job or an ancestor has cost more than a per-job budget allows, which may stop the job. */
 export function enforcePerJobLimit(s: State, row: number): true | undefined {
   const verdict = perJobVerdict(s, row);

@@ -37,6 +37,7 @@ export interface Call {
   /** The child's encoded `EnqueueRequest`. */
   job: Uint8Array;
   detached: boolean;
+  fingerprint: string;
 }
 
 const w = new Writer(4096);
@@ -81,7 +82,8 @@ export function startCall(run: Run, name: string, afterVersion: number, call: Ca
   inheritance.putChild(w.reset(), call.job);
   const child = insertPrevalidated(s, request.read(w.view()));
   const childJobId = isRefusal(child) ? "" : formatJobId(child.createdMs, child.seq);
-  const step = addStep(run, name, { kind: StepKind.CALL, afterVersion, childJobId, detached: call.detached });
+  const { detached, fingerprint } = call;
+  const step = addStep(run, name, { kind: StepKind.CALL, afterVersion, childJobId, detached, fingerprint });
   // Validation rejects the options that lead here, but a bad log entry must not leave the parent waiting.
   if (isRefusal(child) || child.outcome > EnqueueOutcome.scheduled)
     return finishStep(run, step, failed("CHILD_DELETED", "The child job was not enqueued."));
@@ -173,16 +175,21 @@ export function outcomeOfChild(run: Run, state: FinishedState | 0, text: Uint8Ar
 /** Cancels a job's open steps. Their children follow at the end of the command, unless they are detached. */
 export function cancelOpenSteps(run: Run, among = stepsOf(run.s, run.journal)): void {
   const { s, journal } = run;
-  const { tenant } = s;
   s.work.archivedBytes += (journal.steps + journal.signals) * workOfRow;
   for (const step of among) {
     if (!step.isOpen) continue;
     stopListening(run, step);
     changeStep(run, step, { state: StepState.CANCELLED });
-    const { childSeq, namespace } = step;
-    if (childSeq !== 0 && !readStep(step).detached)
-      defer(s, { namespace, rank: childSeq, run: () => cancelNowOrLater(s, childSeq, tenant) });
+    cancelChild(run, step);
   }
+}
+
+/** Cancels a step's child at the end of the command, if it has one that is not detached. */
+export function cancelChild({ s }: Run, step: Step): void {
+  const { tenant } = s;
+  const { childSeq, namespace } = step;
+  if (childSeq !== 0 && !readStep(step).detached)
+    defer(s, { namespace, rank: childSeq, run: () => cancelNowOrLater(s, childSeq, tenant) });
 }
 
 /** A tree of children can have any size, so one entry cancels only this much of it, and leaves the rest to timers. */

@@ -4,13 +4,13 @@
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { type StepCarryOver, StepCarryOverSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { StepRecordReader } from "@corvo/gen/corvo/v1/step_fast.js";
-import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepKind } from "@corvo/gen/corvo/v1/step_pb.js";
 import { formatJobId, limits, type Refusal, refuse } from "@corvo/protocol";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { decode } from "../../core/tables/bytes.js";
 import type { RetryOptions } from "../../lifecycle/job-commands.js";
 import { nameOf, timestampMs, workOfRow } from "./records.js";
-import { getsNewKey, type Selection } from "./selection.js";
+import { getsNewKey, type Selection, wasLeftOpen } from "./selection.js";
 import { carryOversOf, carryOverTable, keyOf, link, type Run, unlink } from "./tables.js";
 
 type Carried = Pick<StepCarryOver, "generation" | "deadlineMs">;
@@ -40,7 +40,7 @@ export function reviveCarryOvers(
   for (const bytes of steps) {
     const r = record.read(bytes);
     if (isRepeated(r)) renewKey(run, r);
-    else if (r.kind === StepKind.WAIT && r.state === StepState.CANCELLED && r.questionEnd === 0)
+    else if (r.kind === StepKind.WAIT && wasLeftOpen(r))
       save(run, nameOf(r), { ...load(run, nameOf(r)), deadlineMs: timestampMs(bytes, r.deadlineStart, r.deadlineEnd) });
   }
 }

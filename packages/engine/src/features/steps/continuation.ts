@@ -56,6 +56,7 @@ export function reopenCall(run: Run, call: Step): void {
     errorReason: "",
     finishedVersion: 0,
     handledVersion: 0,
+    receivedVersion: 0,
     finishedAt: undefined,
   });
   const { buf, childJobIdStart, childJobIdEnd } = readStep(call);

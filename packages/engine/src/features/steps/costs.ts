@@ -11,6 +11,7 @@ import {
   chargeStep,
   type Denial,
   enforcePerJobLimit,
+  exceedsPerJobLimit,
   holdForReservation,
   noteUnreservedCost,
   reserve,
@@ -18,11 +19,12 @@ import {
 import { reservedByJob, setReservation } from "../budgets/reservations.js";
 import { addUsage, emptyUsage, readUsage, type Usage } from "../budgets/usage.js";
 import { finishStep } from "./finish.js";
+import { listen } from "./listeners.js";
 import { addStep, changeStep, readStep, workOfRow } from "./records.js";
 import { findRun, type Run, type Step, stepsOf } from "./tables.js";
 
 /** How long a job waits before it asks again for money that other steps have reserved. */
-export const reservationRetryMs = 1000;
+const reservationRetryMs = 1000;
 
 /** What the writes of one update have asked of the job's budgets. `enforceBudgets` acts on it after the last write. */
 export interface Spending {
@@ -32,10 +34,14 @@ export interface Spending {
   isUnreserved?: boolean;
 }
 
-interface CostWrite {
+/** The fields of a `StepWrite` that are about a function. */
+export interface CostWrite {
   name: string;
   afterVersion: number;
+  maxAttempts: number;
+  inserted: boolean;
   reserveUsd: number;
+  /** The usage of an outcome, or of a failed execution that is being settled. A report of no usage is `emptyUsage` itself. */
   usage?: Usage;
 }
 
@@ -48,29 +54,36 @@ export function reserveStep(run: Run, write: CostWrite, open: Step | undefined, 
   if (reservedByStep(open) > 0) return;
   const nanos = Math.max(1, nanosOf(write.reserveUsd));
   const denial = reserve(run.s, run.row, write.name, nanos);
-  if (denial === undefined) saveOpenStep(run, write, open, { reservedUsd: usdOf(nanos) });
+  if (denial === undefined)
+    saveOpenStep(run, write, open, { reservedUsd: usdOf(nanos) }).begunFence = run.s.jobs.fence(run.row);
   else if (denial.action === "reject") {
     const failure = { state: StepState.FAILED, errorReason: "BUDGET_EXCEEDED", error: denial.message };
     finishStep(run, open ?? saveOpenStep(run, write, open, {}), failure);
   } else if (spending.denial?.action !== "hold") spending.denial = denial;
 }
 
-/** Charges an execution that has failed, and leaves its step open. A resent report is recognized by its lease. */
-export function settleStep(run: Run, write: CostWrite, open: Step | undefined, spending: Spending): void {
-  const fence = run.s.jobs.fence(run.row);
-  if (reservedByStep(open) === 0 && open?.settledFence === fence) return;
-  saveOpenStep(run, write, open, chargeExecution(run, open, write.usage, spending)).settledFence = fence;
+/** Reports whether the failure of a step's function has already been reported under the current lease. */
+export function isReported({ s, row }: Run, open: Step | undefined): boolean {
+  return reservedByStep(open) === 0 && open?.settledFence === s.jobs.fence(row);
 }
 
-function saveOpenStep(
-  run: Run,
-  { name, afterVersion }: CostWrite,
-  open: Step | undefined,
-  fields: StepRecordInit,
-): Step {
-  if (open === undefined) return addStep(run, name, { ...fields, kind: StepKind.RUN, afterVersion });
-  changeStep(run, open, fields);
-  return open;
+/** Charges an execution that was cut short, and leaves its step open. */
+export function settleStep(run: Run, write: CostWrite, open: Step | undefined, spending: Spending): void {
+  if (isReported(run, open)) return;
+  const fields = chargeExecution(run, open, write.usage, spending);
+  saveOpenStep(run, write, open, fields).settledFence = run.s.jobs.fence(run.row);
+}
+
+/** Adds or changes the record of a function that has not finished. */
+export function saveOpenStep(run: Run, write: CostWrite, open: Step | undefined, fields: StepRecordInit): Step {
+  const { name, afterVersion, maxAttempts, inserted } = write;
+  if (open !== undefined) {
+    changeStep(run, open, maxAttempts > 0 ? { ...fields, maxAttempts } : fields);
+    return open;
+  }
+  const step = addStep(run, name, { ...fields, kind: StepKind.RUN, afterVersion, maxAttempts, inserted });
+  listen(run, step, "attempt");
+  return step;
 }
 
 /**
@@ -108,12 +121,24 @@ function totalUsage(open: Step | undefined, usage: Usage): StepRecordInit["usage
 
 /**
  * Holds or cancels a job that is over budget. Usage that was reserved never stops the job, because its next reservation
- * does. A job with open reservations is told to wait instead of being held, so that it can finish what it has paid for.
+ * does. A job with running steps or open reservations is told to wait instead, so that their work is not lost.
+ * Returns for how many milliseconds the worker has to snooze the job, if at all.
  */
-export function enforceBudgets({ s, row }: Run, { denial, isUnreserved }: Spending): void {
-  if (isUnreserved) enforcePerJobLimit(s, row);
-  if (denial?.action === "hold" && s.jobs.state(row) === JobState.active && reservedByJob(s, row) === 0)
-    holdForReservation(s, row, denial);
+export function enforceBudgets(
+  { s, row, journal }: Run,
+  spending: Spending,
+  hasRunningSteps: boolean,
+): number | undefined {
+  const { denial } = spending;
+  const mustCheck = spending.isUnreserved || journal.hasUncheckedCost;
+  journal.hasUncheckedCost = mustCheck && hasRunningSteps && exceedsPerJobLimit(s, row);
+  if (journal.hasUncheckedCost) return 0;
+  if (mustCheck) enforcePerJobLimit(s, row);
+  if (denial === undefined || s.jobs.state(row) !== JobState.active) return undefined;
+  if (denial.action !== "hold" || reservedByJob(s, row) > 0) return reservationRetryMs;
+  if (hasRunningSteps) return 0;
+  holdForReservation(s, row, denial);
+  return undefined;
 }
 
 /** Charges all reservations of a job whose lease has ended, because nobody can report their real cost any more. */

@@ -26,7 +26,7 @@ export function explainSteps({ s, row }: ExplainSubject, reasons: Reason[]): voi
   const run = findRun(s, row)!;
   const awaited = stepsOf(s, run.journal).filter((step) => isAwaited(run, step));
   const question = awaitedQuestion(run);
-  const waits = awaited.filter(({ kind, serial }) => kind === StepKind.WAIT && serial !== question?.serial);
+  const waits = awaited.filter(({ kind, serial }) => kind !== StepKind.CALL && serial !== question?.serial);
   if (question !== undefined) waits.unshift(question);
   reasons.push(...waits.slice(0, listedMax).map((wait) => explainWait(run, wait)));
   const calls = awaited.filter(({ kind }) => kind === StepKind.CALL);

@@ -2,7 +2,7 @@
 // resumes once enough of the steps that it waits for have finished.
 
 import type { StepRecordInit } from "@corvo/gen/corvo/v1/step_fast.js";
-import { StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { readDocument, updateFacts } from "../../core/document.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { resume, suspend, suspendedFlag } from "../../lifecycle/suspension.js";
@@ -22,13 +22,15 @@ export function triggeredByStep(triggerName: string): StepRecordInit {
 /** Finishes an open step. `outcome` has its new state and the other fields that change. */
 export function finishStep(run: Run, step: Step, outcome: StepRecordInit): void {
   const { s, row, journal } = run;
-  const isQuestion = readStep(step).questionEnd > 0;
+  const isQuestion = step.kind === StepKind.QUESTION;
+  const { inserted } = readStep(step);
   const finished = [close(run, step, outcome)];
   // Waits can wait for other waits, so the list grows during the loop.
   for (const name of finished)
     for (let wait = oldestWait(run, `step:${name}`); wait; wait = oldestWait(run, `step:${name}`))
       finished.push(close(run, wait, isInTime(run, wait) ? triggeredByStep(name) : timedOut()));
-  resetAttempts(run);
+  // A handler that invents a new step name in every run would otherwise never use up its attempts.
+  if (!inserted) resetAttempts(run);
   if (s.jobs.hasFlag(row, suspendedFlag) && (isQuestion || journal.needed <= 0)) resumeOrWait(run);
 }
 

@@ -15,6 +15,7 @@ import type { State } from "../../core/state.js";
 import { noteIntervention } from "../../lifecycle/ancestors.js";
 import { retryOptions } from "../../lifecycle/job-commands.js";
 import { countReservation, uncountReservation } from "../budgets/reservations.js";
+import { outputPosition } from "../output/entries.js";
 import { cancelOpenSteps, cancelOrphan, moveRefusal, reportToParent } from "./calls.js";
 import { carryOverRefusal } from "./carry-over.js";
 import {
@@ -28,6 +29,7 @@ import {
 } from "./continuation.js";
 import { forfeitReservations } from "./costs.js";
 import { explainSteps } from "./explain.js";
+import { interruptFunctions } from "./functions.js";
 import { checkSteps } from "./invariants.js";
 import { questionRules } from "./questions.js";
 import { archivedSteps, currentCursor, liveSteps } from "./read.js";
@@ -68,7 +70,11 @@ export const steps = defineFeature({
     }),
   ],
   hooks: {
-    describeLease: (s, row, out) => putCursor(s, row, out, FetchBatchJobTag.stepsCursor),
+    describeLease(s, row, out) {
+      putCursor(s, row, out, FetchBatchJobTag.stepsCursor);
+      const position = outputPosition(s, row);
+      if (position !== "") putText(out, FetchBatchJobTag.outputPosition, position);
+    },
     describeRenewal: (s, row, out) => putCursor(s, row, out, HeartbeatJobResponseTag.stepsCursor),
     countSteps: (s, job) =>
       typeof job === "number" ? findJournal(s, job)?.steps : archivedOwnedRecords(stepTable, job).length,
@@ -85,6 +91,7 @@ export const steps = defineFeature({
       if (from !== s.queueOfJob(row)) noteIntervention(s, row);
     },
     leased: requestContinuation,
+    attemptFailing: interruptFunctions,
     leaseEnded: forfeitReservations,
     iterationEnded(s, row) {
       const run = findRun(s, row);

@@ -78,10 +78,15 @@ function checkStep(run: Run, step: Step): number {
   const r = readStep(step);
   ensure(findStep(run, nameOf(r))?.serial === serial, `step ${serial} is not found by its name`);
   const listeners = listRows(s, listenerTable, step.lastListener).length;
-  const expected = isOpen ? r.signalsCount + r.stepsCount + Math.sign(r.questionEnd) : 0;
+  const expected = isOpen
+    ? r.signalsCount + r.stepsCount + Math.sign(r.questionEnd) + Number(kind === StepKind.RUN)
+    : 0;
   ensure(listeners === expected, `step ${serial} has ${listeners} listeners, not ${expected}`);
   if (!isVisible(s, row)) return listeners;
-  ensure((step.dueMs !== 0) === (isOpen && kind === StepKind.WAIT), `step ${serial} has the wrong timer`);
+  ensure(
+    (step.dueMs !== 0) === (isOpen && kind !== StepKind.RUN && kind !== StepKind.CALL),
+    `step ${serial} has the wrong timer`,
+  );
   if (step.isDormant) {
     const child = liveJobRow(s, step.childSeq);
     const isGone = child === -1 || !isVisible(s, child) || s.queueOfJob(child).namespace !== step.namespace;

@@ -1,6 +1,6 @@
 // The index from a signal, a step or an answer to the open waits that it would complete.
 
-import { workOfRow } from "./records.js";
+import { readStep, workOfRow } from "./records.js";
 import { keyOf, listenerTable, listRows, type Run, type Step, stepTable, type Topic } from "./tables.js";
 
 export function listen(run: Run, wait: Step, topic: Topic): void {
@@ -26,9 +26,29 @@ export function oldestWait(run: Run, topic: Topic, matches: (wait: Step) => bool
   const oldest = listenerTable.find(s, journal.namespace, keyOf(run, topic));
   const wait = oldest && stepTable.bySerial(s, oldest.step);
   if (wait === undefined || matches(wait)) return wait;
+  return listening(run, topic).find(matches);
+}
+
+/** Returns all open steps that listen for a topic, oldest first. */
+export function listening(run: Run, topic: Topic): Step[] {
+  const { s, journal } = run;
   const all = listenerTable.findAll(s, journal.namespace, keyOf(run, topic));
   s.work.archivedBytes += all.length * workOfSkippedWait;
-  return all.map(({ step }) => stepTable.bySerial(s, step)!).find(matches);
+  return all.map(({ step }) => stepTable.bySerial(s, step)!);
+}
+
+/**
+ * Returns the open wait that gets a signal: the oldest of those that the handler has reached last. An earlier wait may be
+ * the loser of a race, which some languages cannot cancel, and whose result nobody would look at.
+ */
+export function waitForSignal(run: Run, name: string): Step | undefined {
+  let chosen: Step | undefined;
+  let latest = -1;
+  for (const wait of listening(run, `signal:${name}`)) {
+    const { afterVersion } = readStep(wait);
+    if (afterVersion > latest && isInTime(run, wait)) [chosen, latest] = [wait, afterVersion];
+  }
+  return chosen;
 }
 
 const workOfSkippedWait = 16;

@@ -46,7 +46,7 @@ function holdIdOf(wait: Step): string {
   return textOf(buf, holdIdStart, holdIdEnd);
 }
 
-export function questionOf(wait: Step): string {
+function questionOf(wait: Step): string {
   const { buf, questionStart, questionEnd } = readStep(wait);
   return textOf(buf, questionStart, questionEnd);
 }

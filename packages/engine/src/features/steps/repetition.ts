@@ -31,12 +31,19 @@ interface Retry {
   hasCompleted?: boolean;
   /** See `repeatsSettledFailure`. */
   changesCourse?: boolean;
+  /** See `mayKeepUndoneWork`. */
+  keepsUndoneWork?: boolean;
   /** See `keepsOutdatedChild`. */
   hasOutdatedChild?: boolean;
 }
 
 /** Returns the hold, if any, for a job that runs again after it has finished or failed for good. */
 export function holdForRetry(s: State, row: number, removed: Uint8Array[], retry: Retry = {}): NewHold | undefined {
+  if (retry.keepsUndoneWork)
+    return {
+      kind: HoldKind.REPETITION,
+      reason: "the job would rely on earlier steps that it may have undone after the failure",
+    };
   const startsChild = s.jobs.hasFlag(row, hasUnrecordedChildren) || removed.some(isCall);
   if (startsChild && totalsOf(s, row)?.hasIntervention) return replacesChild;
   // Unlike a question, a hold that a person has ended is not asked for again.

@@ -36,12 +36,14 @@ import {
   hasChild,
   hasLostWinner,
   keepsOutdatedChild,
+  mayKeepUndoneWork,
   noSuchStep,
   repeatsSettledFailure,
   type Selection,
   selectFrom,
   selectRepeated,
   selectUnhandledFailures,
+  wasLeftOpen,
 } from "./selection.js";
 import {
   findOrAddRun,
@@ -100,6 +102,7 @@ export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void
   const hold = holdForRetry(s, row, removed, {
     hasCompleted: job.state === JobState.completed,
     changesCourse: repeatsSettledFailure(steps, isRepeated),
+    keepsUndoneWork: mayKeepUndoneWork(steps, options),
     hasOutdatedChild: keepsOutdatedChild(steps, options),
   });
   if (hold !== undefined) holdLater(s, row, hold);
@@ -114,7 +117,7 @@ function restoreSteps(run: Run, job: ArchivedJobReader, steps: Uint8Array[], isR
   const continued: Step[] = [];
   for (const bytes of steps) {
     const r = record.read(bytes);
-    const isKept = r.state !== StepState.CANCELLED && !isRepeated(r);
+    const isKept = !wasLeftOpen(r) && !isRepeated(r);
     if (isKept || continuesChild(r, isRepeated, options)) {
       run.journal.version = versionOf(r);
       const step = insertStep(run, nameOf(r), bytes);
@@ -184,7 +187,7 @@ function repeatSteps(
 }
 
 /** Makes the signals that these steps have taken unread again, ahead of the other unread signals. */
-function returnSignals(run: Run, steps: Step[]): void {
+export function returnSignals(run: Run, steps: Step[]): void {
   const later = signalsOf(run.s, run.journal);
   for (const step of steps) {
     const r = record.read(step.bytes);

@@ -4,7 +4,7 @@
 import { ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { StepRecordReader } from "@corvo/gen/corvo/v1/step_fast.js";
 import { type PreviewedStep, StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
-import { formatJobId, quoted, type Refusal, refuse } from "@corvo/protocol";
+import { formatJobId, quoted, type Refusal, rangeIs, refuse } from "@corvo/protocol";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { findQueueByFullName } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
@@ -47,7 +47,8 @@ function compensatedFailure(job: ArchivedJobReader, steps: Uint8Array[]): string
   if (job.state !== JobState.dead || handled === 0 || failedFence !== job.fence) return undefined;
   const later = steps.filter((bytes) => record.read(bytes).afterVersion >= handled);
   // A failure is marked as handled just before the next step starts. If no later step has a record, that one was interrupted.
-  if (later.length === 0 || later.some((bytes) => record.read(bytes).state !== StepState.COMPLETED)) return undefined;
+  const isUnfinished = (r: StepRecordReader): boolean => r.state === StepState.FAILED || wasLeftOpen(r);
+  if (later.length === 0 || later.some((bytes) => isUnfinished(record.read(bytes)))) return undefined;
   return nameOf(record.read(steps.find((bytes) => record.read(bytes).handledVersion === handled)!));
 }
 
@@ -104,6 +105,11 @@ export function hasLostWinner(r: StepRecordReader, removed: ReadonlySet<string>)
   return r.trigger === WaitTrigger.STEP && removed.has(textOf(r.buf, r.triggerNameStart, r.triggerNameEnd));
 }
 
+/** Reports whether a step was cancelled with its job, so that a retry continues it. One that the handler has cancelled stays so. */
+export function wasLeftOpen(r: StepRecordReader): boolean {
+  return r.state === StepState.CANCELLED && !rangeIs(r.buf, r.errorReasonStart, r.errorReasonEnd, "STEP_CANCELLED");
+}
+
 /** Reports whether a step gets a new key if it runs again. A function that did not complete may have had its effect. */
 export function getsNewKey(r: StepRecordReader): boolean {
   return r.kind === StepKind.RUN && r.state === StepState.COMPLETED;
@@ -126,6 +132,25 @@ export function repeatsSettledFailure(steps: Uint8Array[], isRepeated: Selection
     const r = record.read(bytes);
     return r.state === StepState.FAILED && r.afterVersion < handled && isRepeated(r);
   });
+}
+
+/**
+ * Reports whether a retry repeats a failure that the handler has reacted to, but none of the work before it. If that
+ * reaction was a refund, the job would then ship an order that is no longer paid.
+ */
+export function mayKeepUndoneWork(steps: Uint8Array[], { fromStep, keepSteps }: RetryOptions): boolean {
+  if (fromStep === "" || keepSteps) return false;
+  const { handledVersion } = record.read(findRecord(steps, fromStep)!);
+  const hasWork = (isOnThisSide: Selection): boolean =>
+    steps.some((bytes) => {
+      const r = record.read(bytes);
+      return r.state === StepState.COMPLETED && (r.kind === StepKind.RUN || hasChild(r)) && isOnThisSide(r);
+    });
+  return (
+    handledVersion > 0 &&
+    hasWork((r) => r.finishedVersion < handledVersion) &&
+    hasWork((r) => r.afterVersion >= handledVersion)
+  );
 }
 
 /** Reports whether a retry repeats a step, but keeps a later child that could still ask for approval of its old result. */
@@ -158,7 +183,7 @@ export function previewRetry(
   const keptSteps: Previewed[] = [];
   for (const bytes of sortedBy("createdVersion", steps)) {
     const r = record.read(bytes);
-    const runs = isRepeated(r) || r.state === StepState.CANCELLED;
+    const runs = isRepeated(r) || wasLeftOpen(r);
     const newKey = runs && (hasChild(r) ? !continuesChild(r, isRepeated, options) : getsNewKey(r));
     const step = { name: nameOf(r), kind: r.kind, state: r.state, newKey };
     (runs ? repeatedSteps : keptSteps).push(step);

@@ -22,12 +22,14 @@ export const usesSteps = jobFlag(16);
  * - `size` counts towards `limits.stepsBytesMax`.
  * - `suspension` numbers the job's suspensions, and `needed` is how many more steps must finish before it resumes.
  * - `dormant` counts the steps with `isDormant`.
+ * - `hasUncheckedCost` is set while a per-job budget has to wait for running steps before it may stop the job.
  */
 export const journalTable = defineTable({
   kind: 25,
   owner: "namespace",
   numbers: ["lastStep", "lastSignal", "lastCarryOver", "epochFence", "epochSerial", "size", "suspension", "dormant"],
   integers: ["version", "steps", "signals", "needed"],
+  flags: ["hasUncheckedCost"],
 });
 export type Journal = RowIn<typeof journalTable>;
 
@@ -38,6 +40,7 @@ export type Journal = RowIn<typeof journalTable>;
  * - `suspension` is the number of the latest suspension that waited for this step.
  * - `lastListener` is the serial of an open wait's last row in `listenerTable`.
  * - `settledFence` is the fencing token of the latest lease under which a failed execution was charged.
+ * - `begunFence` is the fencing token of the lease under which the step's function is running, if the worker has said so.
  * - `isDormant` marks an open call whose child has finished or is gone. See `continuation.ts`.
  */
 export const stepTable = defineTable({
@@ -46,7 +49,7 @@ export const stepTable = defineTable({
   value: StepRecordSchema,
   valueFields: [StepRecordSchema.field.resultJson],
   rowsOfJob: (s, row): AnyRow[] => stepsOf(s, findJournal(s, row)),
-  numbers: ["prev", "next", "jobSeq", "childSeq", "suspension", "lastListener", "settledFence"],
+  numbers: ["prev", "next", "jobSeq", "childSeq", "suspension", "lastListener", "settledFence", "begunFence"],
   integers: ["version", "kind", "size"],
   flags: ["isOpen", "isDormant"],
 });
@@ -74,9 +77,12 @@ export const carryOverTable = defineTable({
 });
 type CarryOver = RowIn<typeof carryOverTable>;
 
-/** One row for each thing that an open wait listens for. The key is `keyOf` a `Topic`, and `step` is the wait's serial. */
+/**
+ * One row for each thing that an open step listens for. The key is `keyOf` a `Topic`, and `step` is the step's serial.
+ * Every open function listens for the end of the job's attempt.
+ */
 export const listenerTable = defineTable({ kind: 28, owner: "namespace", numbers: ["prev", "step"] });
-export type Topic = `signal:${string}` | `step:${string}` | "answer";
+export type Topic = `signal:${string}` | `step:${string}` | "answer" | "attempt";
 
 /** The children that still have to be cancelled because their parent has finished. Their timers are already due. */
 export const orphanTable = defineTable({

@@ -17,7 +17,7 @@ import { appendQuestion } from "../output/entries.js";
 import { holderOfKey } from "../unique-keys/index.js";
 import { takeDeadlineMs } from "./carry-over.js";
 import { finishStep, timedOut, triggeredByStep } from "./finish.js";
-import { isInTime, listen, oldestWait } from "./listeners.js";
+import { listen, waitForSignal } from "./listeners.js";
 import {
   addSignal,
   addStep,
@@ -47,19 +47,32 @@ export function startWait(run: Run, name: string, afterVersion: number, wait: Wa
   const deadlineMs = takeDeadlineMs(run, name) || wait.deadlineMs;
   const deadline = toTimestamp(deadlineMs);
   const holdId = question && newHoldId(run.s, run.row);
-  const step = addStep(run, name, { kind: StepKind.WAIT, afterVersion, signals, steps, question, holdId, deadline });
+  const kind = question === "" ? StepKind.WAIT : StepKind.QUESTION;
+  const step = addStep(run, name, { kind, afterVersion, signals, steps, question, holdId, deadline });
+  awaitOutcome(run, step, { ...wait, deadlineMs });
+  if (question !== "" && step.isOpen) appendQuestion(run.s, run.row, name, question, holdId);
+}
+
+/** Completes an open wait, or makes it listen for what would complete it. */
+export function awaitOutcome(run: Run, step: Step, wait: Wait): void {
+  const { signals, steps, question, deadlineMs } = wait;
   const outcome = takeEarliest(run, wait) ?? (deadlineMs <= run.s.logTimeMs ? timedOut() : undefined);
   if (outcome !== undefined) return finishStep(run, step, outcome);
   step.dueMs = deadlineMs;
   for (const signal of signals) listen(run, step, `signal:${signal}`);
   for (const other of steps) listen(run, step, `step:${other}`);
-  if (question === "") return;
-  listen(run, step, "answer");
-  appendQuestion(run.s, run.row, name, question, holdId);
+  if (question !== "") listen(run, step, "answer");
+}
+
+/** Gives the oldest unread signal of this name to a step that is waiting for it, if there is one. */
+export function offerUnreadSignal(run: Run, name: string): void {
+  const wait = waitForSignal(run, name);
+  const outcome = wait && takeEarliest(run, { signals: [name], steps: [] });
+  if (outcome !== undefined) finishStep(run, wait!, outcome);
 }
 
 /** Returns the outcome for the earliest of a wait's finished steps and unread signals. A signal that wins is removed. */
-function takeEarliest(run: Run, { signals, steps }: Wait): StepRecordInit | undefined {
+function takeEarliest(run: Run, { signals, steps }: Pick<Wait, "signals" | "steps">): StepRecordInit | undefined {
   const step = steps
     .map((name) => findStep(run, name)!)
     .filter(({ isOpen }) => !isOpen)
@@ -87,14 +100,14 @@ export function timeOut(s: State, wait: Step): void {
   if (isVisible(s, row)) finishStep(findRun(s, row)!, wait, timedOut());
 }
 
-/** Completes the oldest wait for a signal, or keeps the signal for a later wait. */
+/** Completes a wait for a signal, or keeps the signal for a later wait. */
 export function signalJob(s: State, request: SignalJobRequest): { jobId: string; step: string } | Refusal {
   const row = request.jobId === "" ? findByUniqueKey(s, request) : findById(s);
   if (isRefusal(row)) return row;
   const { name } = request;
   const value = encodeUtf8(request.valueJson || "true");
   const known = findRun(s, row);
-  const wait = known && oldestWait(known, `signal:${name}`, (one) => isInTime(known, one));
+  const wait = known && waitForSignal(known, name);
   if (!hasRoom(known, countedSize(value.length))) return journalFull(s, row, "value_json");
   const refusal =
     newValueRefusal(s, row, "value_json", value.length) ??

@@ -6,17 +6,15 @@ import {
   encodeStepUpdateResult,
   StepCallReader,
   StepOutcomeReader,
-  type StepRecordInit,
   StepUpdateReader,
-  StepUpdateResultTag,
   StepWaitReader,
   StepWriteReader,
   SuspensionReader,
   WriteStepsRequestReader,
   WriteStepsResponseTag,
 } from "@corvo/gen/corvo/v1/step_fast.js";
-import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
-import { isRefusal, limits, putFrameError, quoted, type Refusal, refuse } from "@corvo/protocol";
+import { StepAction, StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { isRefusal, limits, putRejectedUpdate, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { badMessage, type Command, isWorkSpent } from "../../core/command.js";
 import { newValueRefusal, readDocument } from "../../core/document.js";
 import { dataRefusal } from "../../core/memory.js";
@@ -24,60 +22,35 @@ import { findClaimedJob, notFound, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState, jobStateNames } from "../../core/tables/job-table.js";
-import { storeValue } from "../../core/values.js";
 import { payersOf } from "../../lifecycle/ancestors.js";
 import { Inheritance } from "../../lifecycle/inheritance.js";
 import { applyReports, staleFence } from "../../lifecycle/leases.js";
 import { suspendActive } from "../../lifecycle/suspension.js";
 import { budgetsOfPayer, tagBudgets } from "../budgets/budgets.js";
 import { reservedByJob } from "../budgets/reservations.js";
-import { emptyUsage, readUsage, type Usage } from "../budgets/usage.js";
+import { emptyUsage, readUsage } from "../budgets/usage.js";
 import { type Call, callsRefusal, startCall } from "./calls.js";
-import {
-  chargeExecution,
-  enforceBudgets,
-  reservationRetryMs,
-  reserveStep,
-  type Spending,
-  settleStep,
-} from "./costs.js";
-import { finishStep, resetAttempts, resumeOrWait } from "./finish.js";
-import { questionOf } from "./questions.js";
+import { type CostWrite, enforceBudgets, reserveStep, type Spending, settleStep } from "./costs.js";
+import { resumeOrWait } from "./finish.js";
+import { beginFunction, type Outcome, recordOutcome } from "./functions.js";
+import { allowForLateBranch } from "./late-branches.js";
 import { putChanges } from "./read.js";
-import {
-  addStep,
-  changeStep,
-  countedSize,
-  findStep,
-  hasRoom,
-  listenerSize,
-  readStep,
-  timestampMs,
-  toTimestamp,
-} from "./records.js";
+import { changeStep, countedSize, findStep, hasRoom, listenerSize, readStep, timestampMs } from "./records.js";
 import { findOrAddRun, findRun, type Run, type Step } from "./tables.js";
 import { startWait, type Wait } from "./waits.js";
+import { cancelStep, skipRefusal, skipSignal } from "./withdrawal.js";
 
 /** A `StepWrite`. `size` is about what it will count towards `limits.stepsBytesMax`. */
-interface Write {
-  name: string;
+interface Write extends CostWrite {
   kind: StepKind;
-  afterVersion: number;
   size: number;
-  reserveUsd: number;
-  /** The usage of an outcome, or of a failed execution that is being settled. A report of no usage is `emptyUsage` itself. */
-  usage?: Usage;
   outcome?: Outcome;
   wait?: Wait;
   call?: Call;
-  /** True if the write only reports that the handler goes on after the step's failure. */
-  handled?: boolean;
-}
-
-interface Outcome {
-  result: Uint8Array;
-  error: string;
-  durationMs: number;
+  /** Set for the writes that have no message of their own. */
+  verb?: "begin" | "handled" | "cancel" | "skip";
+  /** Why a signal is skipped. */
+  why?: string;
 }
 
 /** The job resumes when `count` of these steps have finished. */
@@ -93,6 +66,11 @@ interface Update {
   writes: Write[];
   suspension: Suspension | undefined;
   spending: Spending;
+  hasRunningSteps: boolean;
+  furtherSteps: number;
+  lateMs: number;
+  /** Set when the update is applied, if a budget makes the job wait. */
+  snoozeMs?: number;
 }
 
 const requestReader = new WriteStepsRequestReader();
@@ -134,18 +112,22 @@ function admitUpdate(s: State, buf: Uint8Array, start: number, end: number): Upd
       names: new Set(textsOf(buf, until.stepsCount, until.stepsStart, until.stepsEnd)),
       count: until.count || 1,
     };
-    const update = { row, cursor: textOf(buf, r.cursorStart, r.cursorEnd), writes, suspension, spending: {} };
+    const { hasRunningSteps, furtherSteps, lateMs } = r;
+    const cursor = textOf(buf, r.cursorStart, r.cursorEnd);
+    const update = { row, cursor, writes, suspension, spending: {}, hasRunningSteps, furtherSteps, lateMs };
     return updateRefusal(s, update) ?? (until && applyReports(s, row, until)) ?? update;
   } catch (cause) {
     return badMessage(cause);
   }
 }
 
-function findLeasedJob(s: State, { buf, jobIdStart, jobIdEnd, fence }: StepUpdateReader): number | Refusal {
+function findLeasedJob(s: State, r: StepUpdateReader): number | Refusal {
+  const { buf, jobIdStart, jobIdEnd, fence } = r;
+  const isOnlyLate = r.lateMs > 0 && r.stepsCount === 0 && !r.hasSuspend;
   const row = findClaimedJob(s, buf, jobIdStart, jobIdEnd);
   const id = (): string => textOf(buf, jobIdStart, jobIdEnd);
   if (row === notFound) return refuse("NOT_FOUND", `job ${id()} not found`, { field: "job_id" });
-  if (row < 0 || s.jobs.state(row) !== JobState.active)
+  if (row < 0 || (s.jobs.state(row) !== JobState.active && !isOnlyLate))
     return refuse("WRONG_STATE", `job ${id()} is not active`, { field: "job_id" });
   if (fence === s.jobs.fence(row)) return row;
   return staleFence(s, id(), { buf, fence, attempt: 0, workerIdStart: 0, workerIdEnd: 0 });
@@ -159,31 +141,49 @@ function textsOf(buf: Uint8Array, count: number, starts: Int32Array, ends: Int32
 const recordOverhead = 80;
 
 function readWrite(s: State, r: StepWriteReader): Write {
-  const { buf, afterVersion, reserveUsd } = r;
+  const { buf, afterVersion, reserveUsd, maxAttempts, inserted } = r;
   const name = textOf(buf, r.nameStart, r.nameEnd);
   const write: Write = {
     name,
     kind: StepKind.RUN,
     afterVersion,
+    maxAttempts,
+    inserted,
     reserveUsd,
     size: recordOverhead + r.nameEnd - r.nameStart,
   };
   if (r.hasWait) {
-    write.kind = StepKind.WAIT;
     write.wait = readWait(s, waitReader.read(buf, r.waitStart, r.waitEnd));
+    write.kind = write.wait.question === "" ? StepKind.WAIT : StepKind.QUESTION;
     write.size += r.waitEnd - r.waitStart + (waitReader.signalsCount + waitReader.stepsCount) * listenerSize;
   } else if (r.hasCall) {
-    const { jobStart, jobEnd, detached } = callReader.read(buf, r.callStart, r.callEnd);
+    const { jobStart, jobEnd, detached, fingerprintStart, fingerprintEnd } = callReader.read(
+      buf,
+      r.callStart,
+      r.callEnd,
+    );
     write.kind = StepKind.CALL;
-    write.call = { job: buf.subarray(jobStart, jobEnd), detached };
+    write.call = {
+      job: buf.subarray(jobStart, jobEnd),
+      detached,
+      fingerprint: textOf(buf, fingerprintStart, fingerprintEnd),
+    };
+    write.size += fingerprintEnd - fingerprintStart;
   } else if (r.hasRun) {
     const o = outcomeReader.read(buf, r.runStart, r.runEnd);
     const result = buf.subarray(o.resultJsonStart, o.resultJsonEnd);
-    write.outcome = { result, error: textOf(buf, o.errorStart, o.errorEnd), durationMs: o.durationMs };
+    const error = textOf(buf, o.errorStart, o.errorEnd);
+    const errorReason = textOf(buf, o.errorReasonStart, o.errorReasonEnd);
+    write.outcome = { result, error, errorReason, isRetryable: o.retryable && error !== "", durationMs: o.durationMs };
     write.size += countedSize(r.runEnd - r.runStart);
     if (o.hasUsage) write.usage = readUsage(buf.subarray(o.usageStart, o.usageEnd)) ?? emptyUsage;
-  } else if (r.handled) write.handled = true;
-  else if (r.hasSettle) {
+  } else if (r.handled) write.verb = "handled";
+  else if (r.begin) write.verb = "begin";
+  else if (r.cancel) write.verb = "cancel";
+  else if (r.skipSignalEnd > r.skipSignalStart) {
+    write.verb = "skip";
+    write.why = textOf(buf, r.skipSignalStart, r.skipSignalEnd);
+  } else if (r.hasSettle) {
     write.usage = readUsage(buf.subarray(r.settleStart, r.settleEnd)) ?? emptyUsage;
     write.size += countedSize(r.settleEnd - r.settleStart);
   }
@@ -206,36 +206,31 @@ function readWait(s: State, r: StepWaitReader): Wait {
 /** Returns a step as it will be after the earlier writes of an update, or undefined if it will not exist. */
 type StepLookup = (name: string) => Pick<Step, "kind" | "isOpen"> | undefined;
 
-function updateRefusal(s: State, { row, writes, suspension }: Update): Refusal | undefined {
+function updateRefusal(s: State, { row, writes, suspension, furtherSteps }: Update): Refusal | undefined {
   const run = findRun(s, row);
   const written = new Map<string, ReturnType<StepLookup>>();
   const lookUp: StepLookup = (name) => written.get(name) ?? findStep(run, name);
   const calls = new Map<string, Call>();
-  let count = run?.journal.steps ?? 0;
+  let count = (run?.journal.steps ?? 0) + furtherSteps;
   let size = 0;
   for (const [i, write] of writes.entries()) {
-    const { name, kind } = write;
-    if (write.handled) {
-      const step = findStep(run, name);
-      if (step !== undefined && readStep(step).state === StepState.FAILED) continue;
-      const message = `Step ${quoted(name)}: its failure cannot be handled, because it has not failed.`;
-      return refuse("STEP_CHANGED", message, { field: `steps[${i}]` });
-    }
+    const { name, kind, verb, outcome } = write;
     const known = lookUp(name);
-    if (hasChangedQuestion(run, write)) {
-      const message = `Step ${quoted(name)}: it was recorded with another question, and an answer applies only to the question that the reviewer saw. Compute the values in the question in an earlier step, or give the new question another name.`;
-      return refuse("STEP_CHANGED", message, { field: `steps[${i}]` });
+    const mismatch = mismatchRefusal(run, write);
+    if (mismatch !== undefined) return ofStep(name, i, mismatch);
+    if (verb === "handled" || verb === "skip" || (known?.kind === kind && !isOpenRun(known))) continue;
+    if (verb === "cancel" && known !== undefined) {
+      written.set(name, { kind: known.kind, isOpen: false });
+      continue;
     }
-    if (known?.kind === kind && !isOpenRun(known)) continue;
     if (known === undefined) count++;
     size += write.size;
     const refusal =
       writeRefusal(s, write, known?.kind ?? kind, lookUp) ??
-      limitRefusal(run, count, size) ??
-      newValueRefusal(s, row, "steps", write.outcome?.result.length ?? 0);
-    if (refusal !== undefined)
-      return { ...refusal, message: `Step ${quoted(name)}: ${refusal.message}`, field: `steps[${i}]` };
-    written.set(name, { kind, isOpen: write.outcome === undefined });
+      limitRefusal(run, count, size, outcome) ??
+      newValueRefusal(s, row, "steps", outcome?.result.length ?? 0);
+    if (refusal !== undefined) return ofStep(name, i, refusal);
+    written.set(name, { kind, isOpen: outcome?.isRetryable ?? verb !== "cancel" });
     if (write.call !== undefined) calls.set(name, write.call);
   }
   return (
@@ -246,14 +241,49 @@ function updateRefusal(s: State, { row, writes, suspension }: Update): Refusal |
   );
 }
 
-function hasChangedQuestion(run: Run | undefined, { name, wait }: Write): boolean {
-  const recorded = wait && findStep(run, name);
-  return recorded?.kind === StepKind.WAIT && questionOf(recorded) !== wait!.question;
+function ofStep(name: string, position: number, refusal: Refusal): Refusal {
+  const field = `steps[${position}]${refusal.field === resultField ? `.${resultField}` : ""}`;
+  return { ...refusal, message: `Step ${quoted(name)}: ${refusal.message}`, field };
+}
+
+/** An error about this field tells the worker to fail only the step. */
+const resultField = "run.result_json";
+
+/** Returns an error if a write does not fit the record that its step had before this update. */
+function mismatchRefusal(run: Run | undefined, write: Write): Refusal | undefined {
+  const { name, kind, verb, wait, call } = write;
+  if (verb === "skip") return skipRefusal(run, write, write.why!);
+  if (verb !== "handled" && kind === StepKind.RUN) return undefined;
+  const step = findStep(run, name);
+  const changed = (message: string): Refusal => refuse("STEP_CHANGED", message);
+  if (verb === "handled") {
+    const hasFailed = step !== undefined && !step.isOpen && readStep(step).state !== StepState.COMPLETED;
+    return hasFailed ? undefined : changed("its failure cannot be handled, because it has not failed.");
+  }
+  if (step?.kind !== kind) return undefined;
+  const { question, signals, steps, fingerprint } = step.load();
+  if (wait !== undefined && wait.question !== question)
+    return changed(
+      "it was recorded with another question, and an answer applies only to the question that the reviewer saw. Compute the values in the question in an earlier step, or give the new question another name.",
+    );
+  if (wait !== undefined && !(isSameSet(wait.signals, signals) && isSameSet(wait.steps, steps)))
+    return changed(
+      "it was recorded as a wait for other signals or steps. Give the new wait another name, or restore the earlier code.",
+    );
+  if (!call?.fingerprint || fingerprint === "" || call.fingerprint === fingerprint) return undefined;
+  return changed(
+    "it was recorded with another queue or payload. Compute the payload in an earlier step, or give the new call another name.",
+  );
+}
+
+function isSameSet(a: string[], b: string[]): boolean {
+  const { size } = new Set([...a, ...b]);
+  return new Set(a).size === size && new Set(b).size === size;
 }
 
 /** Each write with a cost visits the job's ancestors and all budgets of their tags, and an update cannot stop halfway. */
 function budgetWorkRefusal(s: State, row: number, writes: Write[]): Refusal | undefined {
-  const count = writes.filter(({ kind, handled }) => kind === StepKind.RUN && !handled).length;
+  const count = writes.filter(({ kind, verb }) => kind === StepKind.RUN && verb === undefined).length;
   if (count <= 100) return undefined;
   const payers = payersOf(s, row);
   const budgets = payers.flatMap((one) => (one.row === -1 ? budgetsOfPayer(s, one) : tagBudgets(s, one.row))).length;
@@ -269,7 +299,12 @@ function isOpenRun(step: ReturnType<StepLookup>): boolean {
   return step?.kind === StepKind.RUN && step.isOpen;
 }
 
-const kindNames: Record<number, string> = { [StepKind.RUN]: "run", [StepKind.WAIT]: "wait", [StepKind.CALL]: "call" };
+const kindNames: Record<number, string> = {
+  [StepKind.RUN]: "run",
+  [StepKind.WAIT]: "wait",
+  [StepKind.CALL]: "call",
+  [StepKind.QUESTION]: "question",
+};
 
 function writeRefusal(s: State, write: Write, recorded: StepKind, lookUp: StepLookup): Refusal | undefined {
   const { kind, wait } = write;
@@ -289,7 +324,12 @@ function writeRefusal(s: State, write: Write, recorded: StepKind, lookUp: StepLo
   );
 }
 
-function limitRefusal(run: Run | undefined, count: number, addedSize: number): Refusal | undefined {
+function limitRefusal(
+  run: Run | undefined,
+  count: number,
+  addedSize: number,
+  outcome: Outcome | undefined,
+): Refusal | undefined {
   if (count > limits.stepsMax)
     return refuse(
       "TOO_LARGE",
@@ -299,6 +339,7 @@ function limitRefusal(run: Run | undefined, count: number, addedSize: number): R
   return refuse(
     "TOO_LARGE",
     `the job's steps and unread signals would exceed ${limits.stepsBytesMax} bytes. Store large results elsewhere, and return references to them.`,
+    { field: outcome?.result.length ? resultField : undefined },
   );
 }
 
@@ -315,40 +356,36 @@ function suspensionRefusal({ names, count }: Suspension, lookUp: StepLookup): Re
   return refuse("INVALID_VALUE", message, { field: "suspend.count" });
 }
 
-function applyUpdate(s: State, { row, writes, suspension, spending }: Update): void {
-  if (writes.length === 0 && suspension === undefined) return;
-  const run = findOrAddRun(s, row);
+function applyUpdate(s: State, update: Update): void {
+  const { row, writes, suspension, spending, lateMs } = update;
+  const run = writes.length > 0 || suspension !== undefined ? findOrAddRun(s, row) : findRun(s, row);
+  if (run === undefined) return;
   const inheritance = writes.some(({ call }) => call) ? new Inheritance(s, row) : undefined;
   for (const write of writes) applyWrite(run, write, spending, inheritance);
-  enforceBudgets(run, spending);
+  if (s.jobs.state(row) === JobState.active) update.snoozeMs = enforceBudgets(run, spending, update.hasRunningSteps);
   if (suspension !== undefined && s.jobs.state(row) === JobState.active) suspendRun(run, suspension);
+  if (lateMs > 0 && s.jobs.state(row) !== 0) allowForLateBranch(run, lateMs);
 }
 
 function applyWrite(run: Run, write: Write, spending: Spending, inheritance: Inheritance | undefined): void {
-  const { name, afterVersion, outcome, wait, call } = write;
+  const { name, afterVersion, verb, outcome, wait, call } = write;
   const known = findStep(run, name);
-  if (write.handled && readStep(known!).handledVersion === 0)
-    changeStep(run, known!, { handledVersion: run.journal.version + 1 });
+  if (verb === "handled") return markHandled(run, known!, afterVersion);
+  if (verb === "cancel") return cancelStep(run, write, known, spending);
+  if (verb === "skip") return skipSignal(run, write, write.why!);
   if (known !== undefined && !isOpenRun(known)) return;
   if (wait !== undefined) startWait(run, name, afterVersion, wait);
   else if (call !== undefined) startCall(run, name, afterVersion, call, inheritance!);
-  else if (outcome !== undefined) recordOutcome(run, write, known, spending);
+  else if (outcome !== undefined) recordOutcome(run, write, outcome, known, spending);
+  else if (verb === "begin") beginFunction(run, write, known);
   else if (write.reserveUsd > 0) reserveStep(run, write, known, spending);
   else settleStep(run, write, known, spending);
 }
 
-function recordOutcome(run: Run, write: Write, open: Step | undefined, spending: Spending): void {
-  const { result, error, durationMs } = write.outcome!;
-  const { s, row } = run;
-  const state = error === "" ? StepState.COMPLETED : StepState.FAILED;
-  const fields: StepRecordInit = { kind: StepKind.RUN, state, error, resultJson: storeValue(s, row, result) };
-  if (open || write.usage) Object.assign(fields, chargeExecution(run, open, write.usage, spending));
-  if (open !== undefined) return finishStep(run, open, fields);
-  // Nothing can be waiting for a new step, so it is added in its final state.
-  fields.afterVersion = write.afterVersion;
-  fields.startedAt = toTimestamp(Math.max(0, s.logTimeMs - Math.max(0, durationMs)));
-  addStep(run, write.name, fields);
-  resetAttempts(run);
+function markHandled(run: Run, failure: Step, position: number): void {
+  const { version } = run.journal;
+  if (readStep(failure).handledVersion === 0)
+    changeStep(run, failure, { handledVersion: version + 1, receivedVersion: Math.min(position, version) });
 }
 
 /** Counts the steps that have finished in the same command that suspends the job, so that no wake-up can be lost. */
@@ -365,16 +402,29 @@ function suspendRun(run: Run, { names, count }: Suspension): void {
 function putResult(s: State, update: Update | Refusal): void {
   const { jobs, out } = s;
   const at = beginMessage(out, WriteStepsResponseTag.results, 100);
-  if (isRefusal(update)) putFrameError(out, StepUpdateResultTag.error, update);
+  if (isRefusal(update)) putRejectedUpdate(out, update);
   // The job's row is free if a budget has just cancelled the job.
-  else if (jobs.state(update.row) === 0) encodeStepUpdateResult(out, { state: "cancelled" });
+  else if (jobs.state(update.row) === 0)
+    encodeStepUpdateResult(out, { state: "cancelled", action: StepAction.LEASE_LOST });
   else {
-    const { row } = update;
-    const counted = jobs.attempt(row) - readDocument(s, row).attemptsBefore;
-    const attemptsLeft = Math.max(0, jobs.maxRetries(row) - counted);
-    const retryAfterMs = update.spending.denial && jobs.state(row) === JobState.active ? reservationRetryMs : 0;
-    encodeStepUpdateResult(out, { state: jobStateNames[jobs.state(row)], attemptsLeft, retryAfterMs });
+    const { row, snoozeMs } = update;
+    const { attemptsBefore, lingerMs } = readDocument(s, row);
+    const counted = jobs.attempt(row) - attemptsBefore;
+    const isActive = jobs.state(row) === JobState.active;
+    const retryAfterMs = isActive ? snoozeMs : undefined;
+    encodeStepUpdateResult(out, {
+      state: jobStateNames[jobs.state(row)],
+      attemptsLeft: Math.max(0, jobs.maxRetries(row) - counted),
+      action: isActive ? (snoozeMs === undefined ? undefined : StepAction.SNOOZE) : actionWithoutLease(update),
+      retryAfterMs,
+      lingerMs,
+    });
     putChanges(s, row, update.cursor, update.writes.length);
   }
   endMessage(out, at);
+}
+
+/** A worker that has given up its lease needs no advice. */
+function actionWithoutLease({ suspension, lateMs }: Update): StepAction | undefined {
+  return suspension === undefined && lateMs === 0 ? StepAction.LEASE_LOST : undefined;
 }

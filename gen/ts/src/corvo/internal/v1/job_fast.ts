@@ -69,6 +69,7 @@ export class JobDocumentReader extends Reader {
   failedFenceHi = -0;
   totalsStart = 0;
   totalsEnd = 0;
+  lingerMs = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -130,6 +131,7 @@ export class JobDocumentReader extends Reader {
     this.failedFenceHi = 0;
     this.totalsStart = 0;
     this.totalsEnd = 0;
+    this.lingerMs = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -703,6 +705,21 @@ export class JobDocumentReader extends Reader {
           this.totalsEnd = pos += n;
           break;
         }
+        case 75: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 524288) !== 0) this.hasUnknown = true;
+          seen |= 524288;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.lingerMs = b;
+          } else {
+            this.pos = pos;
+            this.lingerMs = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -746,6 +763,7 @@ export const JobDocumentTag = {
   coveredByApproval: 520,
   failedFence: 528,
   totals: 538,
+  lingerMs: 600,
 } as const;
 
 /** What `encodeJobDocument` writes. What is absent or zero is not written. */
@@ -782,6 +800,7 @@ export interface JobDocumentInit {
   coveredByApproval?: number;
   failedFence?: number | bigint;
   totals?: string | Uint8Array;
+  lingerMs?: number;
 }
 
 let failuresOfJobDocument = 0;
@@ -825,6 +844,7 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.coveredByApproval !== undefined && init.coveredByApproval !== 0) putUint32(w, 520, init.coveredByApproval);
   if (init.failedFence !== undefined && init.failedFence != 0) putInt64OrBigInt(w, 528, init.failedFence);
   if (init.totals !== undefined && init.totals.length > 0) putStringOrBytes(w, 538, init.totals);
+  if (init.lingerMs !== undefined && init.lingerMs !== 0) putUint32(w, 600, init.lingerMs);
 }
 
 /** Reads corvo.internal.v1.IterationRecord. */

@@ -1,0 +1,25 @@
+// Decides what a worker has to do when its update of a job's steps is rejected, so that no SDK needs a list of reasons.
+import type { Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { encodeStepUpdateResult, StepUpdateResultTag } from "@corvo/gen/corvo/v1/step_fast.js";
+import { StepAction } from "@corvo/gen/corvo/v1/step_pb.js";
+import { putFrameError } from "./frame-error.js";
+import type { Refusal } from "./refusal.js";
+
+function actionFor({ code, reason, field = "", retryAfterMs }: Refusal): StepAction {
+  const isAboutJob = field === "" || field === "job_id" || field === "fence";
+  if (isAboutJob && ["STALE_FENCE", "WRONG_STATE", "NOT_FOUND"].includes(reason)) return StepAction.LEASE_LOST;
+  if (reason === "STEP_CHANGED") return StepAction.FAIL;
+  if (reason === "TOO_LARGE") return field.endsWith("run.result_json") ? StepAction.FAIL_STEP : StepAction.DISCARD;
+  // The job's own children may be what fills the queue or the quota, so it must not keep its worker while it waits.
+  if (reason === "QUEUE_FULL" || (reason === "QUOTA_EXCEEDED" && retryAfterMs)) return StepAction.SNOOZE;
+  if (retryAfterMs || code === "unavailable") return StepAction.RESEND;
+  return code === "invalid_argument" ? StepAction.DISCARD : StepAction.FAIL;
+}
+
+/** Writes the fields of the `StepUpdateResult` for an update that was rejected. */
+export function putRejectedUpdate(w: Writer, refusal: Refusal): void {
+  const action = actionFor(refusal);
+  const waits = action === StepAction.RESEND || action === StepAction.SNOOZE;
+  putFrameError(w, StepUpdateResultTag.error, refusal);
+  encodeStepUpdateResult(w, { action, retryAfterMs: waits ? refusal.retryAfterMs || 1000 : 0 });
+}
