@@ -175,12 +175,14 @@ func (c *Client) Retry(ctx context.Context, jobID string, options ...CallOption)
 
 // Cancel cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
 // failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at the
-// latest.
+// latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo them,
+// unless you set `force`. You can ask that of a job with any hold, but its handler runs only when the hold has
+// ended.
 //
 // jobID: The ID of the job.
 //
-// Result: `cancelled`, or `cancelling` if the job was running. In both cases the job is cancelled immediately,
-// but a running job's worker may not have found out yet.
+// Result: `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without steps is
+// cancelled immediately all the same. A job with steps finishes once its handler has undone them.
 func (c *Client) Cancel(ctx context.Context, jobID string, options ...CallOption) (CancelStatus, error) {
 	check, request := new(argumentCheck), new(corvov1.CancelJobRequest)
 	request.JobId = jobID
@@ -507,7 +509,7 @@ func (c *Client) Events(ctx context.Context, o ListEventsOptions) (EventPage, er
 	request.Limit = check.limit("limit", o.Limit, 1000)
 	request.Queues = o.Queues
 	request.JobIds = o.JobIDs
-	request.Types = checkedWords(check, "types", o.Types, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "gap", "*")
+	request.Types = checkedWords(check, "types", o.Types, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "gap", "*")
 	response, err := checkedCall(ctx, c, check, c.rpc.event.ListEvents, request)
 	return decodeEventPage(response), err
 }
@@ -1855,7 +1857,7 @@ func (g *Webhooks) Set(ctx context.Context, url string, o WebhookOptions, option
 	check, request := new(argumentCheck), new(corvov1.SetWebhookRequest)
 	request.Url = url
 	request.Id = o.ID
-	request.Events = checkedWords(check, "events", o.Events, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "gap", "*")
+	request.Events = checkedWords(check, "events", o.Events, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "gap", "*")
 	request.Secret = o.Secret
 	request.Enabled = Ptr(!o.Disabled)
 	request.RetryLimit = check.int32("retry_limit", orDefault(o.RetryLimit, 20))
@@ -3679,6 +3681,9 @@ type BulkTask struct {
 
 	// Spread is the period over which the task spreads its work. It is 0 if the task runs as fast as possible.
 	Spread time.Duration
+
+	// Force is true if a `cancel` action stops jobs with steps at once.
+	Force bool
 }
 
 func decodeBulkTask(message *corvov1.BulkTask) (value BulkTask) {
@@ -3700,6 +3705,7 @@ func decodeBulkTask(message *corvov1.BulkTask) (value BulkTask) {
 	value.Principal = message.GetPrincipal()
 	value.Note = message.GetNote()
 	value.Spread = time.Duration(message.GetSpreadMs()) * time.Millisecond
+	value.Force = message.GetForce()
 	return value
 }
 
@@ -5909,6 +5915,10 @@ const (
 	// The job is suspended until a step finishes. `name` is the step, `detail` says what the step is waiting for,
 	// `until` is its deadline, and `job_ids` lists unfinished child jobs.
 	WaitCodeWaitsForStep WaitCode = "waits_for_step"
+
+	// The job has been asked to cancel, and its handler has yet to undo its steps. The other reasons say what it is
+	// waiting for.
+	WaitCodeCancelling WaitCode = "cancelling"
 )
 
 // JobState is the state of a job.
@@ -6223,4 +6233,7 @@ const (
 
 	// A job was sent a signal.
 	EventTypeSignalled EventType = "signalled"
+
+	// A job with steps was asked to cancel. It finishes once its handler has had the chance to undo those steps.
+	EventTypeCancelling EventType = "cancelling"
 )

@@ -7,7 +7,7 @@
 //   call:NAME:QUEUE:SEQUENCE   detach:NAME:QUEUE   later:NAME:QUEUE:MS   reserve:NAME:USD   settle:NAME:USD   handled:NAME
 //   begin:NAME:ATTEMPTS   throw:NAME:ATTEMPTS   cancel:NAME   skip:NAME:VERSION   payload:NAME:QUEUE:FINGERPRINT
 //
-// `inserted=1`, `running=1`, `further=COUNT` and `late=MS` set the fields with similar names.
+// `after=VERSION`, `inserted=1`, `running=1`, `further=COUNT` and `late=MS` set the fields with similar names.
 //
 // `continue-calls` does what the leader does by itself after a retried job has got its lease.
 
@@ -57,7 +57,7 @@ export function stepLine(
     cursor: results.get(jobId)?.cursor,
     steps: words
       .slice(1)
-      .map((word) => ({ afterVersion: page?.version, inserted: args.has("inserted"), ...parseWrite(word) })),
+      .map((word) => ({ afterVersion: Number(args.get("after") ?? page?.version ?? 0), inserted: args.has("inserted"), ...parseWrite(word) })),
     hasRunningSteps: args.has("running"),
     furtherSteps: Number(args.get("further") ?? 0),
     lateMs: Number(args.get("late") ?? 0),
@@ -74,7 +74,7 @@ export function stepLine(
       else results.set(jobId, result);
       return names.text(
         [
-          `${state} left=${attemptsLeft}${hasMore ? " has_more" : ""}${retryAfterMs ? ` retry_after=${retryAfterMs}` : ""}${advice}${lingerMs ? ` linger=${lingerMs}` : ""}`,
+          `${state} left=${attemptsLeft}${hasMore ? " has_more" : ""}${retryAfterMs ? ` retry_after=${retryAfterMs}` : ""}${advice}${result.cancelling ? " cancelling" : ""}${result.stopFunctions ? " stop_functions" : ""}${lingerMs ? ` linger=${lingerMs}` : ""}`,
           ...steps.map(showStep),
         ].join(" | "),
       );

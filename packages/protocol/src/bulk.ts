@@ -1,7 +1,8 @@
 // What the server and the engine share about bulk operations: which actions exist, and how the selected jobs are packed
 // into blocks for the log. A block stores the differences between consecutive values as zigzag varints.
-import { putRange, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { putBool, putRange, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { BulkBlockReader, encodeBulkBlock } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
+import { CancelJobRequestTag } from "@corvo/gen/corvo/v1/job_fast.js";
 import { Verb } from "./entry.js";
 import { jobIdBytes, putJobId } from "./ids.js";
 
@@ -95,12 +96,14 @@ export function readBulkBlock(bytes: Uint8Array): {
 }
 
 /**
- * Encodes the request that applies a bulk action to one job. `more` is the target queue of a move, or the new priority.
+ * Encodes the request that applies a bulk action to one job. `more` is the target queue of a move, the new priority,
+ * or whether a cancellation is forced.
  */
-export function bulkRequestBody(createdMs: number, seq: number, more: string): Uint8Array {
+export function bulkRequestBody(createdMs: number, seq: number, more: string | boolean): Uint8Array {
   w.reset();
   putJobId(idBytes, 0, createdMs, seq);
   putRange(w, 10, idBytes, 0, jobIdBytes);
-  if (more !== "") putText(w, 18, more);
+  if (more === true) putBool(w, CancelJobRequestTag.force, true);
+  else if (more) putText(w, 18, more);
   return w.copy();
 }

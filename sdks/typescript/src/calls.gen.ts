@@ -1128,7 +1128,7 @@ export class Webhooks {
     const request = {
       url: convert.checkedType("url", url, "string"),
       id: options.id === undefined ? undefined : convert.checkedType("id", options.id, "string"),
-      events: options.events === undefined ? undefined : convert.checkedList("events", options.events).map((item) => convert.checkedWord("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "gap", "*"])),
+      events: options.events === undefined ? undefined : convert.checkedList("events", options.events).map((item) => convert.checkedWord("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "gap", "*"])),
       secret: options.secret === undefined ? undefined : convert.checkedType("secret", options.secret, "string"),
       enabled: options.enabled === undefined ? undefined : convert.checkedType("enabled", options.enabled, "boolean"),
       retryLimit: convert.checkedInteger("retryLimit", options.retryLimit ?? 20, 0, 100),
@@ -1280,11 +1280,13 @@ export class ClientBase extends WorkCalls {
   /**
    * Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure
    * in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
+   * A job that has recorded steps stays unfinished until its handler has had the chance to undo them, unless you
+   * set `force`. You can ask that of a job with any hold, but its handler runs only when the hold has ended.
    *
    * @param jobId The ID of the job.
    *
-   * @returns `cancelled`, or `cancelling` if the job was running. In both cases the job is cancelled
-   * immediately, but a running job's worker may not have found out yet.
+   * @returns `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without steps
+   * is cancelled immediately all the same. A job with steps finishes once its handler has undone them.
    */
   async cancel(jobId: string, options: CancelJobOptions = {}): Promise<CancelStatus> {
     checkOptions("cancel", options, { ...changeOptionNames, note: true, force: true });
@@ -1666,7 +1668,7 @@ export class ClientBase extends WorkCalls {
       limit: options.limit === undefined ? undefined : convert.checkedLimit("limit", options.limit, 1000),
       queues: options.queues === undefined ? undefined : convert.checkedList("queues", options.queues).map((item) => convert.checkedType("queues", item, "string")),
       jobIds: options.jobIds === undefined ? undefined : convert.checkedList("jobIds", options.jobIds).map((item) => convert.checkedType("jobIds", item, "string")),
-      types: options.types === undefined ? undefined : convert.checkedList("types", options.types).map((item) => convert.checkedWord("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "gap", "*"])),
+      types: options.types === undefined ? undefined : convert.checkedList("types", options.types).map((item) => convert.checkedWord("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "gap", "*"])),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(eventPb.EventService).listEvents(request, call));
     return decodeEventPage(response);

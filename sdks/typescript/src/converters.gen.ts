@@ -554,6 +554,7 @@ export function decodeBulkTask(message: bulkPb.BulkTask): BulkTask {
     principal: message.principal,
     note: message.note,
     spreadMs: Number(message.spreadMs),
+    force: message.force,
   };
 }
 

@@ -3,7 +3,7 @@
 import type { CallOptions, ChangeOptions } from "./client-options.js";
 
 /** A reason why a job is not running. Each value describes the fields of `ExplainReason` that give the details. */
-export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence" | "waits_for_step";
+export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence" | "waits_for_step" | "cancelling";
 
 /** The state of a job. */
 export type JobState = "pending" | "active" | "held" | "completed" | "retrying" | "dead" | "cancelled" | "scheduled";
@@ -47,11 +47,11 @@ export type JobBackoff = "exponential" | "linear" | "fixed" | "none" | "full_jit
  * The types of events. Events, filters and webhooks name a type in lower case and without the prefix, for
  * example `queue_paused`.
  */
-export type EventType = "enqueued" | "started" | "completed" | "failed" | "retried" | "cancelled" | "held" | "approved" | "rejected" | "progress" | "moved" | "deleted" | "promoted" | "reclaimed" | "expired" | "retrying" | "dead" | "continued" | "requeued" | "revised" | "released" | "priority_changed" | "purged" | "batch_completed" | "schedule_fired" | "budget_exceeded" | "queue_created" | "queue_paused" | "queue_resumed" | "queue_drained" | "queue_cleared" | "queue_deleted" | "queue_limits_changed" | "webhook_test" | "suspended" | "resumed" | "signalled";
+export type EventType = "enqueued" | "started" | "completed" | "failed" | "retried" | "cancelled" | "held" | "approved" | "rejected" | "progress" | "moved" | "deleted" | "promoted" | "reclaimed" | "expired" | "retrying" | "dead" | "continued" | "requeued" | "revised" | "released" | "priority_changed" | "purged" | "batch_completed" | "schedule_fired" | "budget_exceeded" | "queue_created" | "queue_paused" | "queue_resumed" | "queue_drained" | "queue_cleared" | "queue_deleted" | "queue_limits_changed" | "webhook_test" | "suspended" | "resumed" | "signalled" | "cancelling";
 
 /**
- * `cancelled`, or `cancelling` if the job was running. In both cases the job is cancelled immediately, but a
- * running job's worker may not have found out yet.
+ * `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without steps is
+ * cancelled immediately all the same. A job with steps finishes once its handler has undone them.
  */
 export type CancelStatus = "cancelled" | "cancelling";
 
@@ -1065,6 +1065,8 @@ export interface BulkTask {
    * possible.
    */
   spreadMs: number;
+  /** True if a `cancel` action stops jobs with steps at once. */
+  force: boolean;
 }
 
 /** What a background task did to one job. */
@@ -2291,8 +2293,8 @@ export interface CancelJobOptions extends ChangeOptions {
    */
   note?: string;
   /**
-   * Stops a job with steps at once. By default its handler receives the cancellation first, so that it can undo
-   * its steps.
+   * Stops a job with steps and its children at once. By default its handler receives the cancellation first, so
+   * that it can undo its steps.
    */
   force?: boolean;
 }

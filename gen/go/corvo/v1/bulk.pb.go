@@ -60,6 +60,9 @@ type BulkRequest struct {
 	SpreadMs int64 `protobuf:"varint,103,opt,name=spread_ms,json=spreadMs,proto3" json:"spread_ms,omitempty"`
 	// An explanation of why you are taking the action. Its first 256 bytes appear as the reason in each job's event.
 	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
+	// Makes the `cancel` action stop jobs with steps and their children at once. By default their handlers receive the
+	// cancellation first, so that they can undo their steps.
+	Force bool `protobuf:"varint,165,opt,name=force,proto3" json:"force,omitempty"`
 	// A unique ID that makes a background action safe to retry. If you resend the request with the same ID within an
 	// hour, you get the original task. Actions that run immediately ignore the ID.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
@@ -175,6 +178,13 @@ func (x *BulkRequest) GetNote() string {
 		return x.Note
 	}
 	return ""
+}
+
+func (x *BulkRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
 }
 
 func (x *BulkRequest) GetRequestId() string {
@@ -716,7 +726,9 @@ type BulkTask struct {
 	// The explanation that was given when the task was started.
 	Note string `protobuf:"bytes,104,opt,name=note,proto3" json:"note,omitempty"`
 	// The period over which the task spreads its work, in milliseconds. It is 0 if the task runs as fast as possible.
-	SpreadMs      int64 `protobuf:"varint,105,opt,name=spread_ms,json=spreadMs,proto3" json:"spread_ms,omitempty"`
+	SpreadMs int64 `protobuf:"varint,105,opt,name=spread_ms,json=spreadMs,proto3" json:"spread_ms,omitempty"`
+	// True if a `cancel` action stops jobs with steps at once.
+	Force         bool `protobuf:"varint,165,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -868,6 +880,13 @@ func (x *BulkTask) GetSpreadMs() int64 {
 		return x.SpreadMs
 	}
 	return 0
+}
+
+func (x *BulkTask) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
 }
 
 // The parameters of `ListBulkTasks`.
@@ -1395,7 +1414,7 @@ var File_corvo_v1_bulk_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/bulk.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/search.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xba\x04\n" +
+	"\x13corvo/v1/bulk.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/search.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd1\x04\n" +
 	"\vBulkRequest\x12!\n" +
 	"\x06action\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\x98\x01\tR\x06action\x12.\n" +
 	"\ajob_ids\x18\x02 \x03(\tB\x15\x8a\xb5\x18\x11\xfa\x01\x05token\xfa\x01\x06filterR\x06jobIds\x129\n" +
@@ -1407,7 +1426,8 @@ const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\x0eexpected_count\x18e \x01(\x03B\a\x8a\xb5\x18\x03\xe8\x01\x01R\rexpectedCount\x12\x1c\n" +
 	"\tunchanged\x18f \x01(\bR\tunchanged\x127\n" +
 	"\tspread_ms\x18g \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94AR\bspreadMs\x12\x1d\n" +
-	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\x12&\n" +
+	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\x12\x15\n" +
+	"\x05force\x18\xa5\x01 \x01(\bR\x05force\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"\xd0\x03\n" +
@@ -1451,7 +1471,7 @@ const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"[\n" +
 	"\x13GetBulkTaskResponse\x12&\n" +
 	"\x04task\x18\x01 \x01(\v2\x12.corvo.v1.BulkTaskR\x04task\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xc5\x05\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xdc\x05\n" +
 	"\bBulkTask\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x04R\x02id\x12\x1e\n" +
 	"\x06status\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x1e\n" +
@@ -1473,7 +1493,8 @@ const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\bpriority\x18f \x01(\tR\bpriority\x12\x1c\n" +
 	"\tprincipal\x18g \x01(\tR\tprincipal\x12\x12\n" +
 	"\x04note\x18h \x01(\tR\x04note\x12%\n" +
-	"\tspread_ms\x18i \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\bspreadMs\x1a:\n" +
+	"\tspread_ms\x18i \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\bspreadMs\x12\x15\n" +
+	"\x05force\x18\xa5\x01 \x01(\bR\x05force\x1a:\n" +
 	"\fSkippedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"4\n" +

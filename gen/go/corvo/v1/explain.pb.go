@@ -90,6 +90,8 @@ const (
 	// The job is suspended until a step finishes. `name` is the step, `detail` says what the step is waiting for, `until`
 	// is its deadline, and `job_ids` lists unfinished child jobs.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_WAITS_FOR_STEP ExplainReasonCode = 24
+	// The job has been asked to cancel, and its handler has yet to undo its steps. The other reasons say what it is waiting for.
+	ExplainReasonCode_EXPLAIN_REASON_CODE_CANCELLING ExplainReasonCode = 27
 )
 
 // Enum value maps for ExplainReasonCode.
@@ -120,6 +122,7 @@ var (
 		22: "EXPLAIN_REASON_CODE_LIMIT",
 		23: "EXPLAIN_REASON_CODE_SEQUENCE",
 		24: "EXPLAIN_REASON_CODE_WAITS_FOR_STEP",
+		27: "EXPLAIN_REASON_CODE_CANCELLING",
 	}
 	ExplainReasonCode_value = map[string]int32{
 		"EXPLAIN_REASON_CODE_UNSPECIFIED":            0,
@@ -147,6 +150,7 @@ var (
 		"EXPLAIN_REASON_CODE_LIMIT":                  22,
 		"EXPLAIN_REASON_CODE_SEQUENCE":               23,
 		"EXPLAIN_REASON_CODE_WAITS_FOR_STEP":         24,
+		"EXPLAIN_REASON_CODE_CANCELLING":             27,
 	}
 )
 
@@ -549,7 +553,7 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	"\apending\x18\a \x01(\x03R\apending\x12&\n" +
 	"\x0frate_per_second\x18\b \x01(\x01R\rratePerSecond\x12H\n" +
 	"\x12estimated_start_at\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\x10estimatedStartAt\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex*\xa4\a\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex*\xc8\a\n" +
 	"\x11ExplainReasonCode\x12#\n" +
 	"\x1fEXPLAIN_REASON_CODE_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19EXPLAIN_REASON_CODE_READY\x10\x01\x12\x1f\n" +
@@ -576,7 +580,8 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	" EXPLAIN_REASON_CODE_WORKERS_BUSY\x10\x15\x12\x1d\n" +
 	"\x19EXPLAIN_REASON_CODE_LIMIT\x10\x16\x12 \n" +
 	"\x1cEXPLAIN_REASON_CODE_SEQUENCE\x10\x17\x12&\n" +
-	"\"EXPLAIN_REASON_CODE_WAITS_FOR_STEP\x10\x182\x98\x01\n" +
+	"\"EXPLAIN_REASON_CODE_WAITS_FOR_STEP\x10\x18\x12\"\n" +
+	"\x1eEXPLAIN_REASON_CODE_CANCELLING\x10\x1b2\x98\x01\n" +
 	"\x0eExplainService\x12\x85\x01\n" +
 	"\n" +
 	"ExplainJob\x12\x1b.corvo.v1.ExplainJobRequest\x1a\x1c.corvo.v1.ExplainJobResponse\"<\xa2\xb5\x18\x10\n" +

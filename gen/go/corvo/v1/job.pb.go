@@ -1187,7 +1187,8 @@ type CancelJobRequest struct {
 	// An explanation of why you are making the change. It is recorded in the audit log, and its first 256 bytes appear as
 	// the reason in the job's event.
 	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
-	// Stops a job with steps at once. By default its handler receives the cancellation first, so that it can undo its steps.
+	// Stops a job with steps and its children at once. By default its handler receives the cancellation first, so that it
+	// can undo its steps.
 	Force         bool `protobuf:"varint,159,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1261,8 +1262,8 @@ func (x *CancelJobRequest) GetForce() bool {
 // The result of `CancelJob`.
 type CancelJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// `cancelled`, or `cancelling` if the job was running. In both cases the job is cancelled immediately, but a running
-	// job's worker may not have found out yet.
+	// `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without steps is cancelled
+	// immediately all the same. A job with steps finishes once its handler has undone them.
 	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

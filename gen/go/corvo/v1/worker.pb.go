@@ -4111,7 +4111,7 @@ func (x *FailRequest) GetLimits() []*LimitReport {
 type FailResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The job's new state: `retrying` if it will run again, `dead` if it will not, or `held` if its sequence has the
-	// option `hold_on_failure`.
+	// option `hold_on_failure`. It is `cancelled` if the handler of a job with steps has let its cancellation propagate.
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	// When the next attempt is due. It is not set if the job is dead or held.
 	NextAttemptAt *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=next_attempt_at,json=nextAttemptAt,proto3" json:"next_attempt_at,omitempty"`

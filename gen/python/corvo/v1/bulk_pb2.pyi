@@ -25,6 +25,7 @@ class BulkRequest(_message.Message):
     UNCHANGED_FIELD_NUMBER: _ClassVar[int]
     SPREAD_MS_FIELD_NUMBER: _ClassVar[int]
     NOTE_FIELD_NUMBER: _ClassVar[int]
+    FORCE_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     action: str
@@ -37,9 +38,10 @@ class BulkRequest(_message.Message):
     unchanged: bool
     spread_ms: int
     note: str
+    force: bool
     request_id: str
     validate_only: bool
-    def __init__(self, action: _Optional[str] = ..., job_ids: _Optional[_Iterable[str]] = ..., filter: _Optional[_Union[_search_pb2.SearchFilter, _Mapping]] = ..., move_to_queue: _Optional[str] = ..., priority: _Optional[str] = ..., token: _Optional[str] = ..., expected_count: _Optional[int] = ..., unchanged: _Optional[bool] = ..., spread_ms: _Optional[int] = ..., note: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., **kwargs) -> None: ...
+    def __init__(self, action: _Optional[str] = ..., job_ids: _Optional[_Iterable[str]] = ..., filter: _Optional[_Union[_search_pb2.SearchFilter, _Mapping]] = ..., move_to_queue: _Optional[str] = ..., priority: _Optional[str] = ..., token: _Optional[str] = ..., expected_count: _Optional[int] = ..., unchanged: _Optional[bool] = ..., spread_ms: _Optional[int] = ..., note: _Optional[str] = ..., force: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., **kwargs) -> None: ...
 
 class BulkResponse(_message.Message):
     __slots__ = ()
@@ -156,6 +158,7 @@ class BulkTask(_message.Message):
     PRINCIPAL_FIELD_NUMBER: _ClassVar[int]
     NOTE_FIELD_NUMBER: _ClassVar[int]
     SPREAD_MS_FIELD_NUMBER: _ClassVar[int]
+    FORCE_FIELD_NUMBER: _ClassVar[int]
     id: str
     status: str
     action: str
@@ -173,7 +176,8 @@ class BulkTask(_message.Message):
     principal: str
     note: str
     spread_ms: int
-    def __init__(self, id: _Optional[str] = ..., status: _Optional[str] = ..., action: _Optional[str] = ..., total: _Optional[int] = ..., processed: _Optional[int] = ..., affected: _Optional[int] = ..., errors: _Optional[int] = ..., error: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., updated_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., skipped: _Optional[_Mapping[str, int]] = ..., move_to_queue: _Optional[str] = ..., priority: _Optional[str] = ..., principal: _Optional[str] = ..., note: _Optional[str] = ..., spread_ms: _Optional[int] = ...) -> None: ...
+    force: bool
+    def __init__(self, id: _Optional[str] = ..., status: _Optional[str] = ..., action: _Optional[str] = ..., total: _Optional[int] = ..., processed: _Optional[int] = ..., affected: _Optional[int] = ..., errors: _Optional[int] = ..., error: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., updated_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., skipped: _Optional[_Mapping[str, int]] = ..., move_to_queue: _Optional[str] = ..., priority: _Optional[str] = ..., principal: _Optional[str] = ..., note: _Optional[str] = ..., spread_ms: _Optional[int] = ..., force: _Optional[bool] = ...) -> None: ...
 
 class ListBulkTasksRequest(_message.Message):
     __slots__ = ()

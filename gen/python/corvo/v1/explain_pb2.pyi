@@ -39,6 +39,7 @@ class ExplainReasonCode(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     EXPLAIN_REASON_CODE_LIMIT: _ClassVar[ExplainReasonCode]
     EXPLAIN_REASON_CODE_SEQUENCE: _ClassVar[ExplainReasonCode]
     EXPLAIN_REASON_CODE_WAITS_FOR_STEP: _ClassVar[ExplainReasonCode]
+    EXPLAIN_REASON_CODE_CANCELLING: _ClassVar[ExplainReasonCode]
 EXPLAIN_REASON_CODE_UNSPECIFIED: ExplainReasonCode
 EXPLAIN_REASON_CODE_READY: ExplainReasonCode
 EXPLAIN_REASON_CODE_IN_LINE: ExplainReasonCode
@@ -64,6 +65,7 @@ EXPLAIN_REASON_CODE_WORKERS_BUSY: ExplainReasonCode
 EXPLAIN_REASON_CODE_LIMIT: ExplainReasonCode
 EXPLAIN_REASON_CODE_SEQUENCE: ExplainReasonCode
 EXPLAIN_REASON_CODE_WAITS_FOR_STEP: ExplainReasonCode
+EXPLAIN_REASON_CODE_CANCELLING: ExplainReasonCode
 
 class ExplainReason(_message.Message):
     __slots__ = ()

@@ -71,7 +71,9 @@ class JobService(Protocol):
     async def cancel_job(self, request: CancelJobRequest, ctx: RequestContext[CancelJobRequest, CancelJobResponse], /) -> CancelJobResponse:
         """
         Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
-        sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
+        sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
+        has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
+        You can ask that of a job with any hold, but its handler runs only when the hold has ended.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -389,7 +391,9 @@ class JobServiceClient(ConnectClient):
     ) -> CancelJobResponse:
         """
         Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
-        sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
+        sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
+        has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
+        You can ask that of a job with any hold, but its handler runs only when the hold has ended.
         """
         return await self.execute_unary(
             request=request,
@@ -605,7 +609,9 @@ class JobServiceSync(Protocol):
     def cancel_job(self, request: CancelJobRequest, ctx: RequestContext[CancelJobRequest, CancelJobResponse], /) -> CancelJobResponse:
         """
         Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
-        sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
+        sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
+        has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
+        You can ask that of a job with any hold, but its handler runs only when the hold has ended.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -921,7 +927,9 @@ class JobServiceClientSync(ConnectClientSync):
     ) -> CancelJobResponse:
         """
         Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
-        sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
+        sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
+        has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
+        You can ask that of a job with any hold, but its handler runs only when the hold has ended.
         """
         return self.execute_unary(
             request=request,

@@ -38,7 +38,8 @@ export const eventTypes = [
   "webhook_test",
   "suspended",
   "resumed",
-  "signalled"
+  "signalled",
+  "cancelling"
 ] as const;
 
 /** The position of each type in `eventTypes`. The engine stores these numbers. */
@@ -80,4 +81,5 @@ export const EventType = {
   suspended: 34,
   resumed: 35,
   signalled: 36,
+  cancelling: 37,
 } as const;

@@ -675,6 +675,7 @@ export interface BulkTask {
   principal?: string;
   note?: string;
   spread_ms?: number;
+  force?: boolean;
 }
 
 export interface ListBulkItemsResponse {

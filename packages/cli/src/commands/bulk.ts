@@ -42,6 +42,7 @@ export const bulk: CommandSpec = {
     },
     { flags: "--to <queue>", description: "queue to move the jobs to (required for move)" },
     { flags: "--priority <name>", description: "new priority for the jobs (required for change_priority)" },
+    { flags: "--force", description: "cancel jobs with steps at once, without letting their handlers undo the steps" },
     { flags: "--expect <n>", description: "change nothing unless the filter matches exactly this many jobs" },
     { flags: "--max <n>", description: "change nothing if the filter matches more than this many jobs" },
     {
@@ -69,12 +70,14 @@ export const bulk: CommandSpec = {
     if (action === "move" && !to)
       throw usageFailure("move needs --to, the target queue", "for example --to emails.slow");
     if (action !== "move" && to !== undefined) throw usageFailure("--to can only be used with the move action");
+    if (action !== "cancel" && flags.force) throw usageFailure("--force can only be used with the cancel action");
     const filter = await selectedFilter(session, flags);
     const spread = flagValue(flags, "spread");
     const change = {
       action,
       move_to_queue: to,
       priority: newPriority(action, flags),
+      force: flags.force,
       spread_ms: spread === undefined ? undefined : durationFlagMs("--spread", spread),
       note: flagValue(flags, "note"),
       async: flags.async || flags.detach,

@@ -105,7 +105,11 @@ const tools: Record<string, Tool> = {
     "Runs a job again. A rejected job is held until a person approves it. With from_step or from_start, completed steps such as payments happen a second time, so ask the user first.",
     ["job_id", "from_step", "from_start", "keep_steps"],
   ),
-  cancel_job: apiTool("cancelJob", "Cancels an unfinished job and the child jobs of its steps.", ["job_id", "note"]),
+  cancel_job: apiTool(
+    "cancelJob",
+    "Cancels an unfinished job and the child jobs of its steps. Their handlers can first undo their steps, unless you set force.",
+    ["job_id", "note", "force"],
+  ),
   signal_job: apiTool("signalJob", "Sends a signal to a job. Give either job_id, or queue and unique_key.", [
     "job_id",
     "queue",

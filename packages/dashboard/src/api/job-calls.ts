@@ -9,6 +9,9 @@ const { method } = JobService;
 export const retry = (jobId: string) => call(method.retryJob, { jobId }, corvo("retry", jobId));
 export const cancel = (jobId: string, note = "") =>
   call(method.cancelJob, { jobId, note }, corvo("cancel", jobId, ...flag("note", note)));
+/** Returns the call that cancels a job with steps at once, so that its handler cannot undo them. */
+export const forceCancel = (jobId: string) =>
+  call(method.cancelJob, { jobId, force: true }, corvo("cancel", jobId, ...flag("force", true)));
 export const hold = (jobId: string, note = "") =>
   call(method.holdJob, { jobId, note }, corvo("hold", jobId, ...flag("note", note)));
 /** Returns the call that approves or rejects a hold or a question. `holdId` must be the ID of what the user has seen. */

@@ -18,6 +18,7 @@ const titles: Readonly<Record<string, readonly [title: string, tone: StateName]>
   failed: ["failed", "dead"],
   retried: ["Retried", "retrying"],
   retrying: ["Retry scheduled", "retrying"],
+  cancelling: ["Asked to cancel", "cancelled"],
   cancelled: ["Cancelled", "cancelled"],
   held: ["Held", "held"],
   approved: ["Approved", "completed"],

@@ -59,6 +59,7 @@ export function factsIn(d: JobDocumentReader) {
     approvals: d.approvals,
     coveredByApproval: d.coveredByApproval,
     failedFence: d.failedFence,
+    uncertainBefore: d.uncertainBefore,
     lingerMs: d.lingerMs,
     lineage: copy(d.lineageStart, d.lineageEnd),
     exceededLimits: copy(d.exceededLimitsStart, d.exceededLimitsEnd),

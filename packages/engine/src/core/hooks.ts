@@ -62,6 +62,16 @@ export interface Revision {
   readonly keepSteps: boolean;
 }
 
+/** Why and how a job is to be cancelled. */
+export interface CancelRequest {
+  /** The text to store with the job and in its event. */
+  readonly reason?: string;
+  /** Whether the job and its children stop at once. */
+  readonly force?: boolean;
+  /** Whether the job has spent too much. It then stops at once if it goes on spending while it is cancelling. */
+  readonly isOverBudget?: boolean;
+}
+
 /** The result of a successful ack. */
 export interface Acknowledged {
   /** The `AckOutcome`, which is `acked`, `continued` or `held`. */
@@ -130,6 +140,12 @@ export interface JobHooks {
    * facts in `change` will replace the stored ones.
    */
   leaseEnded(s: State, row: number, change?: DocumentEdit): void;
+  /** The job's lease is about to end while its worker may be in the middle of something. */
+  interrupted(s: State, row: number): void;
+  /** Returns true if the job is cancelling from now on, instead of finishing at once. */
+  deferCancellation(s: State, row: number, request: CancelRequest): true | undefined;
+  /** The handler of a cancelling job has returned, or has failed for good. Returns true if the job ends as cancelled. */
+  isCancellationDone(s: State, row: number, hasFailed: boolean): boolean | undefined;
   /** An ack has asked for another iteration. Returns true if the feature has removed records of the previous one. */
   iterationEnded(s: State, row: number): true | undefined;
   /** Adds fields to a fetched job. Add `tagShift` to the tags of `FetchBatchJob` that are below that of `fence`. */
@@ -297,6 +313,9 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   needsPayload: "job",
   leased: "job",
   leaseEnded: "job",
+  interrupted: "job",
+  deferCancellation: "job",
+  isCancellationDone: "job",
   iterationEnded: "job",
   describeLease: "job",
   describeRenewal: "job",

@@ -17,6 +17,7 @@ import type { State } from "../core/state.js";
 import { noBytes, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState } from "../core/tables/job-table.js";
+import { endsAsCancelled } from "./cancellation.js";
 import { finish } from "./finish.js";
 import { applyReports, isStaleLease, staleFence } from "./leases.js";
 
@@ -159,14 +160,15 @@ function documentEdit(r: Acknowledgement, flags: number): DocumentEdit {
   return change;
 }
 
-/** Completes an active job. */
+/** Completes an active job, unless its handler has returned from a cancellation. */
 export function complete(s: State, row: number, change: DocumentEdit): void {
   const seq = s.jobs.seq(row);
   const createdMs = s.jobs.createdMs(row);
 
   const attempt = s.jobs.attempt(row);
   const worker = s.workers.byNumber[s.jobs.worker(row)];
-  const queue = finish(s, row, JobState.completed, change);
-  s.events.add(EventType.completed, seq, createdMs, queue, s.logTimeMs);
+  const isCancelled = endsAsCancelled(s, row, JobState.completed);
+  const queue = finish(s, row, isCancelled ? JobState.cancelled : JobState.completed, change);
+  s.events.add(isCancelled ? EventType.cancelled : EventType.completed, seq, createdMs, queue, s.logTimeMs);
   s.events.setAttempt(attempt, worker);
 }

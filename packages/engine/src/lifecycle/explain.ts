@@ -21,14 +21,15 @@ import { JobState, jobStateNames, Suspicion } from "../core/tables/job-table.js"
 import { nextJobIn, type Queue } from "../core/tables/queues.js";
 import type { Worker } from "../core/tables/workers.js";
 import { nameFor, type Tenant } from "../core/tenant.js";
-import { explainHolds } from "./holds.js";
+import { cancellingFlag } from "./cancellation.js";
+import { explainHolds, mayCancel } from "./holds.js";
 import { suspendedFlag } from "./suspension.js";
 
 function findReasons(subject: ExplainSubject): Reason[] {
   const reasons: Reason[] = [];
   for (const find of [running, explainHolds, scheduled, retryBackoff]) find(subject, reasons);
   subject.s.hooks.explainJob.each(always, subject, reasons);
-  for (const find of [...queueFinders, inLine, expires, ready]) find(subject, reasons);
+  for (const find of [...queueFinders, inLine, expires, ready, cancelling]) find(subject, reasons);
   return reasons;
 }
 
@@ -62,6 +63,7 @@ const passing: ReadonlySet<number> = new Set([
   ReasonCode.scheduled,
   ReasonCode.retryBackoff,
   ReasonCode.expires,
+  ReasonCode.cancelling,
 ]);
 
 /** Explains why an unfinished job is not running. */
@@ -178,6 +180,19 @@ function running({ s, row, id, state, nowMs }: ExplainSubject, found: Reason[]):
     workers: name === "" ? [] : [name],
     atMs: s.jobs.startedMs(row),
     remedy: silent ? `corvo cancel ${id}` : undefined,
+  });
+}
+
+/** Introduces the other reasons of a cancelling job. Force skips the undoing of steps, so it is a last resort. */
+function cancelling({ s, row, id }: ExplainSubject, found: Reason[]): void {
+  if (!s.jobs.hasFlag(row, cancellingFlag)) return;
+  for (const reason of found) if (reason.remedy === `corvo cancel ${id}`) reason.remedy = undefined;
+  const isStuck = mayCancel(s, row) && found.some(({ code }) => code === ReasonCode.noWorker);
+  const advice = isStuck ? " Start a worker for its queue, or stop the job without undoing them." : "";
+  found.unshift({
+    code: ReasonCode.cancelling,
+    message: `The job is being cancelled, and its handler has yet to undo its steps.${advice}`,
+    remedy: isStuck ? `corvo cancel ${id} --force` : undefined,
   });
 }
 

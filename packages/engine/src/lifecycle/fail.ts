@@ -24,6 +24,7 @@ import { EventType } from "../core/tables/event-types.js";
 import { hashNumber } from "../core/tables/hash-index.js";
 import { JobState, jobStateNames, Suspicion } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
+import { endsAsCancelled } from "./cancellation.js";
 import { suspicionAfterExpiry } from "./crash-isolation.js";
 import { finish } from "./finish.js";
 import { archivedState } from "./finished-jobs.js";
@@ -54,6 +55,13 @@ export function fail(s: State, c: Command): Refusal | undefined {
   if (isStaleLease(s, row, r)) return staleFence(s, id, r);
   const refusal = applyReports(s, row, r);
   if (refusal !== undefined) return refusal;
+  if (r.final && endsAsCancelled(s, row, JobState.dead)) {
+    // This is how a handler that lets its cancellation propagate ends, so it is not counted as a failure.
+    const [seq, createdMs] = [jobs.seq(row), jobs.createdMs(row)];
+    s.events.add(EventType.cancelled, seq, createdMs, finish(s, row, JobState.cancelled, undefined), s.logTimeMs);
+    if (s.needsResponse) putText(s.out, FailResponseTag.status, "cancelled");
+    return undefined;
+  }
   // A retry of a job with steps needs to know whether its handler gave up or was interrupted.
   if (jobs.hasFlag(row, hasRecordsFlag)) updateFacts(s, row, { failedFence: jobs.fence(row) });
 

@@ -6,6 +6,7 @@ import { defineFeature, rawCommand } from "../core/feature.js";
 import { hasRecordsFlag } from "../core/owned-records.js";
 import { namespaceNumbers } from "../core/tenant.js";
 import { ack, ackBatch } from "./ack.js";
+import { cancellingFlag } from "./cancellation.js";
 import { inStartedWorkflow, restoreMarkedRows } from "./clear.js";
 import { decisionCommands, lifecycleHolds } from "./decisions.js";
 import { enqueue } from "./enqueue.js";
@@ -24,7 +25,7 @@ import { suspendedFlag } from "./suspension.js";
 
 export const lifecycle = defineFeature({
   tables: [namespaceNumbers],
-  jobFlags: [hasRecordsFlag, suspendedFlag, inStartedWorkflow],
+  jobFlags: [hasRecordsFlag, suspendedFlag, inStartedWorkflow, cancellingFlag],
   holds: lifecycleHolds,
   hooks: { check: checkHolds, restored: restoreMarkedRows },
   commands: [

@@ -23,8 +23,9 @@ import { JobState, jobStateNames } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 import { referencesOfJob } from "../core/values.js";
+import { cancellingFlag, mayAskToCancel, requestCancellation } from "./cancellation.js";
 import { expiryOf, priorityName, priorityOf } from "./enqueue.js";
-import { addTombstone, announceEnd, cancelJob, freeJob } from "./finish.js";
+import { addTombstone, announceEnd, freeJob } from "./finish.js";
 import {
   archivedJob,
   archivedState,
@@ -34,7 +35,7 @@ import {
   revive,
   voidRecord,
 } from "./finished-jobs.js";
-import { isHeldForReview, mayCancel } from "./holds.js";
+import { isHeldForReview } from "./holds.js";
 import { interruptWorker, revokeLease } from "./leases.js";
 import { countRun } from "./statistics.js";
 import { endSuspension } from "./suspension.js";
@@ -90,7 +91,7 @@ function wrongState(message: string): Refusal {
 const request = new EnqueueRequestReader();
 
 /** Makes a waiting or active job pending immediately, without resetting its attempts. */
-function bringForward(s: State, row: number): Queue {
+export function bringForward(s: State, row: number): Queue {
   const { jobs } = s;
   const queue = leave(s, row);
   if (jobs.state(row) === JobState.active) {
@@ -119,6 +120,9 @@ function retry(s: State, c: Command): Refusal | undefined {
     const refusal = revivalRefusal(s, "retried");
     if (refusal !== undefined) return refusal;
     revive(s, c, EventType.retried);
+  } else if (s.jobs.hasFlag(row, cancellingFlag) && (state !== JobState.retrying || fromStep !== "" || fromStart)) {
+    const message = `Job "${job.id}" is being cancelled. Retry it when it has finished, or stop it now with "force" (corvo cancel --force).`;
+    return wrongState(message);
   } else if (fromStep !== "" || fromStart) {
     const message = `Job "${job.id}" is ${jobStateNames[state]}. Only a finished job can repeat its steps, so cancel it first. If it is a child job, that also fails its parent's step.`;
     return refuse("WRONG_STATE", message, { field: fromStart ? "from_start" : "from_step" });
@@ -172,11 +176,14 @@ function cancel(s: State, c: Command): Refusal | undefined {
   if (isRefusal(job)) return job;
   const { row, state } = job;
   if (state === 0) return jobNotFound(job);
-  if (row < 0 || !mayCancel(s, row))
+  const { force } = reader.read(c.buf, c.start, c.end);
+  if (row < 0 || !mayAskToCancel(s, row, force))
     return wrongState(`job "${job.id}" cannot be cancelled from state "${jobStateNames[state]}"`);
-  cancelJob(s, row);
-  explainEvent(s, c);
-  if (s.needsResponse) respondWithStatus(s.out, state === JobState.active ? "cancelling" : "cancelled");
+  const { lastSeq } = s.events;
+  requestCancellation(s, row, { force });
+  if (s.events.lastSeq !== lastSeq) explainEvent(s, c);
+  const isOver = state !== JobState.active && s.jobs.state(row) === 0;
+  if (s.needsResponse) respondWithStatus(s.out, isOver ? "cancelled" : "cancelling");
   return undefined;
 }
 

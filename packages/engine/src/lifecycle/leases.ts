@@ -59,10 +59,16 @@ export function applyReports(s: State, row: number, reports: Reports): Refusal |
 /** Records that an active job is taken from a worker that may still be running it. */
 export function revokeLease(s: State, row: number): void {
   if (readDocument(s, row).leaseLost === 0) updateFacts(s, row, { leaseLost: 1 });
+  announceInterruption(s, row);
   interruptWorker(s, row);
 }
 
-/** Has the server tell a job's worker that it has lost a lease. Call it while the job is still assigned to the worker. */
+/** Tells the features that an active job's worker may have done something that it will never report. */
+export function announceInterruption(s: State, row: number): void {
+  s.hooks.interrupted.each(s.jobs.flags(row), s, row);
+}
+
+/** Has the server tell a job's worker to send a heartbeat, which has news. Call it while the job is still assigned to the worker. */
 export function interruptWorker(s: State, row: number): void {
   s.change();
   const worker = s.workers.byNumber[s.jobs.worker(row)];

@@ -21,6 +21,7 @@ import { encodeUtf8, noBytes, textOf } from "../core/tables/bytes.js";
 import { JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { chainNameFor, nameFor, serverTenant, type Tenant, writtenNameFor } from "../core/tenant.js";
+import { cancellingFlag } from "./cancellation.js";
 import { priorityOf } from "./enqueue.js";
 import { baseDelayMs, maxDelayMs } from "./fail.js";
 import { holdsIn, rulesOf } from "./holds.js";
@@ -92,6 +93,7 @@ export interface JobRecord {
   stepCount: number;
   /** Whether the job is waiting for its steps without occupying a worker. */
   suspended: boolean;
+  /** Whether the job has been asked to cancel, and its handler has yet to undo its steps. */
   cancelling: boolean;
   batchId: string;
   chainId: string;
@@ -161,6 +163,7 @@ export function liveRecord(s: State, tenant: Tenant, row: number): JobRecord {
   record.attempt = jobs.attempt(row);
   record.stepCount = s.hooks.countSteps.first(jobs.flags(row), s, row) ?? 0;
   record.suspended = jobs.hasFlag(row, suspendedFlag);
+  record.cancelling = jobs.hasFlag(row, cancellingFlag);
   record.startedMs = jobs.startedMs(row);
   record.failedMs = jobs.failedMs(row);
   record.expireMs = Math.abs(jobs.expireMs(row));

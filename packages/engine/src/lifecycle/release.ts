@@ -13,7 +13,7 @@ import { EventType } from "../core/tables/event-types.js";
 import { JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { finish } from "./finish.js";
-import { applyReports, isStaleLease, staleFence } from "./leases.js";
+import { announceInterruption, applyReports, isStaleLease, staleFence } from "./leases.js";
 
 const reader = new ReleaseRequestReader();
 
@@ -32,6 +32,8 @@ export function release(s: State, c: Command): Refusal | undefined {
   if (isStaleLease(s, row, r)) return staleFence(s, id(), r);
   const refusal = applyReports(s, row, r);
   if (refusal !== undefined) return refusal;
+  // A worker that shuts down may have cut its handler short. A snooze is the handler's own decision.
+  if (!r.unstarted && !r.cancel && r.delayMs <= 0) announceInterruption(s, row);
   const seq = jobs.seq(row);
   const createdMs = jobs.createdMs(row);
   const change = changeOf(s, row, r);

@@ -16,7 +16,7 @@ import { JobState, Suspicion } from "../core/tables/job-table.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 import { failAttempt } from "./fail.js";
 import { finish } from "./finish.js";
-import { attemptDeadlineMs, interruptWorker, timeLimitOf } from "./leases.js";
+import { announceInterruption, attemptDeadlineMs, interruptWorker, timeLimitOf } from "./leases.js";
 
 const leaseText = encodeUtf8(leaseExpiredError);
 const expiredText = encodeUtf8("job expired");
@@ -68,6 +68,7 @@ function endLease(s: State, row: number): void {
     jobs.keep(row);
     return s.leases.remove(row);
   }
+  announceInterruption(s, row);
   const isOverLimit = jobs.dueMs(row) >= attemptDeadlineMs(s, row);
   const timedOut = isOverLimit ? timeLimitOf(s, row)?.error : undefined;
   if (timedOut === undefined) {

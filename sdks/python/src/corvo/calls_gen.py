@@ -1394,7 +1394,7 @@ class Webhooks(Calls):
         request = webhook_pb2.SetWebhookRequest(
             url=url,
             id=id,
-            events=None if events is None else [convert.one_of("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "gap", "*"]) for item in convert.items("events", events)],
+            events=None if events is None else [convert.one_of("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "gap", "*"]) for item in convert.items("events", events)],
             secret=secret,
             enabled=enabled,
             retry_limit=None if retry_limit is None else convert.whole("retry_limit", retry_limit, 0, 100),
@@ -1562,20 +1562,23 @@ class ClientBase(Calls):
     async def cancel(self, job_id: str, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
         """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
         failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at
-        the latest.
+        the latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo
+        them, unless you set `force`. You can ask that of a job with any hold, but its handler runs only when the
+        hold has ended.
 
         Args:
             job_id: The ID of the job.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
-            force: Stops a job with steps at once. By default its handler receives the cancellation first, so
-                that it can undo its steps.
+            force: Stops a job with steps and its children at once. By default its handler receives the
+                cancellation first, so that it can undo its steps.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
         Returns:
-            `cancelled`, or `cancelling` if the job was running. In both cases the job is cancelled
-            immediately, but a running job's worker may not have found out yet.
+            `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without
+            steps is cancelled immediately all the same. A job with steps finishes once its handler has
+            undone them.
         """
         request = job_pb2.CancelJobRequest(
             job_id=job_id,
@@ -1979,7 +1982,7 @@ class ClientBase(Calls):
             limit=None if limit is None else convert.whole("limit", limit, 1, 1000),
             queues=None if queues is None else [item for item in convert.items("queues", queues)],
             job_ids=None if job_ids is None else [item for item in convert.items("job_ids", job_ids)],
-            types=None if types is None else [convert.one_of("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "gap", "*"]) for item in convert.items("types", types)],
+            types=None if types is None else [convert.one_of("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "gap", "*"]) for item in convert.items("types", types)],
         )
         response = await self._connection.call(request, event_pb2.ListEventsResponse)
         result: EventPage = decode_event_page(response)
@@ -3162,20 +3165,23 @@ class SyncClientBase(SyncCalls):
     def cancel(self, job_id: str, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
         """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
         failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at
-        the latest.
+        the latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo
+        them, unless you set `force`. You can ask that of a job with any hold, but its handler runs only when the
+        hold has ended.
 
         Args:
             job_id: The ID of the job.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
-            force: Stops a job with steps at once. By default its handler receives the cancellation first, so
-                that it can undo its steps.
+            force: Stops a job with steps and its children at once. By default its handler receives the
+                cancellation first, so that it can undo its steps.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
         Returns:
-            `cancelled`, or `cancelling` if the job was running. In both cases the job is cancelled
-            immediately, but a running job's worker may not have found out yet.
+            `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without
+            steps is cancelled immediately all the same. A job with steps finishes once its handler has
+            undone them.
         """
         return run(self._calls.cancel(job_id, note=note, force=force, request_id=request_id))
 

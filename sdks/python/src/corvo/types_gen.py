@@ -121,7 +121,7 @@ __all__ = [
 
 Result = TypeVar("Result", default=Any)
 
-WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "throttled", "scheduled", "retry_backoff", "held", "running", "lease_waits_for_worker", "finished", "no_worker", "waits_for_jobs", "dependency_failed", "budget_spent", "held_by_policy", "guardrail", "expires", "no_leader", "held_back", "workers_busy", "limit", "sequence", "waits_for_step"]
+WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "throttled", "scheduled", "retry_backoff", "held", "running", "lease_waits_for_worker", "finished", "no_worker", "waits_for_jobs", "dependency_failed", "budget_spent", "held_by_policy", "guardrail", "expires", "no_leader", "held_back", "workers_busy", "limit", "sequence", "waits_for_step", "cancelling"]
 """A reason why a job is not running. Each value describes the fields of `ExplainReason` that give the details."""
 JobState = Literal["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"]
 """The state of a job."""
@@ -149,13 +149,13 @@ together from retrying together, use `full_jitter` (a random delay up to the exp
 (a random delay between half and all of the exponential delay). The default is `exponential`, which also applies
 to unknown values.
 """
-EventType = Literal["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled"]
+EventType = Literal["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling"]
 """The types of events. Events, filters and webhooks name a type in lower case and without the prefix, for example
 `queue_paused`.
 """
 CancelStatus = Literal["cancelled", "cancelling"]
-"""`cancelled`, or `cancelling` if the job was running. In both cases the job is cancelled immediately, but a
-running job's worker may not have found out yet.
+"""`cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without steps is cancelled
+immediately all the same. A job with steps finishes once its handler has undone them.
 """
 Priority = Literal["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]
 """The new priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and the digits `3` to
@@ -1705,6 +1705,7 @@ class BulkTask:
         note: The explanation that was given when the task was started.
         spread: The period over which the task spreads its work in seconds. It is 0 if the task runs as fast
             as possible.
+        force: True if a `cancel` action stops jobs with steps at once.
     """
 
     id: str
@@ -1722,6 +1723,7 @@ class BulkTask:
     principal: str | None
     note: str | None
     spread: float
+    force: bool
 
 
 def decode_bulk_task(message: bulk_pb2.BulkTask) -> BulkTask:
@@ -1741,6 +1743,7 @@ def decode_bulk_task(message: bulk_pb2.BulkTask) -> BulkTask:
         principal=message.principal or None,
         note=message.note or None,
         spread=message.spread_ms / 1000,
+        force=message.force,
     )
 
 

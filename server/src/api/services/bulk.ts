@@ -109,6 +109,10 @@ async function bulk(deps: BulkContext, call: Call, request: pb.BulkRequest): Pro
       "The field `unchanged` can only be used together with `token`. Preview the bulk action first, and send the token from that response.",
       { field: "token" },
     );
+  if (request.force && request.action !== "cancel")
+    throw rejected("INVALID_VALUE", 'The field `force` can only be used with the action "cancel". Remove it.', {
+      field: "force",
+    });
   const first = earlierResponse(deps, call, request);
   if (first !== undefined) return first;
   const chosen = await choose(deps, call, request);
@@ -307,9 +311,9 @@ async function startTask(
     blocks.push(packBulkBlock(chosen.seqs, chosen.times, from, to, chosen.states));
     await turn.end();
   }
-  const { action, moveToQueue: queue, priority, requestId, note } = request;
+  const { action, moveToQueue: queue, priority, force, requestId, note } = request;
   const start = toMessage(BulkStartCommandSchema, {
-    ...{ action, queue, priority, requestId, note, blocks },
+    ...{ action, queue, priority, force, requestId, note, blocks },
     total: chosen.seqs.length,
     principal: principalName(call),
     unchangedSinceFence: chosen.since?.fence,
@@ -333,6 +337,6 @@ async function startTask(
   return Object.assign(queued(call, { id, logIndex: Number(logIndex) }, chosen.seqs.length), { skipped });
 }
 
-function moreOf(request: pb.BulkRequest): string {
-  return request.action === "move" ? request.moveToQueue : request.action === "change_priority" ? request.priority : "";
+function moreOf({ action, moveToQueue, priority, force }: pb.BulkRequest): string | boolean {
+  return action === "move" ? moveToQueue : action === "change_priority" ? priority : force;
 }

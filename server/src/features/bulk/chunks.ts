@@ -28,8 +28,8 @@ export type ChunkLog = Pick<Replica, "engine" | "call">;
 
 export interface BulkWork {
   verb: Verb;
-  /** Target queue or priority. */
-  more: string;
+  /** The target queue, the new priority, or whether a cancellation is forced. */
+  more: string | boolean;
   seqs: ArrayLike<number>;
   times: ArrayLike<number>;
   /** Positions of the remaining jobs. */

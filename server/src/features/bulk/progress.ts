@@ -56,6 +56,7 @@ export function taskMessage(task: BulkTaskRecord): MessageInitShape<typeof BulkT
     skipped,
     moveToQueue: task.queue,
     priority: task.priority,
+    force: task.force,
     principal: task.principal,
     note: task.note,
     spreadMs: BigInt(task.spreadMs),

@@ -135,7 +135,7 @@ export class BulkRunner {
     const { seqs, times, outcomes, states } = readBulkBlock(this.replica.engine.bulkBlock(task.serial, block));
     return {
       verb: bulkActions[task.action],
-      more: task.action === "move" ? task.queue : task.action === "change_priority" ? task.priority : "",
+      more: task.action === "move" ? task.queue : task.action === "change_priority" ? task.priority : task.force,
       seqs,
       times,
       places: seqs.map((_, at) => at).filter((at) => outcomes[at] === 0),

@@ -47,6 +47,8 @@ type BulkStartCommand struct {
 	Note string `protobuf:"bytes,9,opt,name=note,proto3" json:"note,omitempty"`
 	// The log index of a preview. Jobs that have changed since then are skipped. 0: no job is skipped.
 	UnchangedSinceIndex uint64 `protobuf:"varint,10,opt,name=unchanged_since_index,json=unchangedSinceIndex,proto3" json:"unchanged_since_index,omitempty"`
+	// Whether a cancellation stops jobs with steps at once.
+	Force bool `protobuf:"varint,165,opt,name=force,proto3" json:"force,omitempty"`
 	// Idempotency key of the public request.
 	RequestId     string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -153,6 +155,13 @@ func (x *BulkStartCommand) GetUnchangedSinceIndex() uint64 {
 	return 0
 }
 
+func (x *BulkStartCommand) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
+}
+
 func (x *BulkStartCommand) GetRequestId() string {
 	if x != nil {
 		return x.RequestId
@@ -243,8 +252,10 @@ type BulkTaskText struct {
 	Note string `protobuf:"bytes,11,opt,name=note,proto3" json:"note,omitempty"`
 	// See BulkStartCommand.
 	UnchangedSinceIndex uint64 `protobuf:"varint,12,opt,name=unchanged_since_index,json=unchangedSinceIndex,proto3" json:"unchanged_since_index,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// See BulkStartCommand.
+	Force         bool `protobuf:"varint,165,opt,name=force,proto3" json:"force,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BulkTaskText) Reset() {
@@ -359,6 +370,13 @@ func (x *BulkTaskText) GetUnchangedSinceIndex() uint64 {
 		return x.UnchangedSinceIndex
 	}
 	return 0
+}
+
+func (x *BulkTaskText) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
 }
 
 // Some jobs of a task, in the order of their creation.
@@ -677,7 +695,7 @@ var File_corvo_internal_v1_bulk_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_bulk_proto_rawDesc = "" +
 	"\n" +
-	"\x1ccorvo/internal/v1/bulk.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xf2\x02\n" +
+	"\x1ccorvo/internal/v1/bulk.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\x89\x03\n" +
 	"\x10BulkStartCommand\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x1a\n" +
@@ -689,12 +707,13 @@ const file_corvo_internal_v1_bulk_proto_rawDesc = "" +
 	"\tspread_ms\x18\b \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\bspreadMs\x12\x12\n" +
 	"\x04note\x18\t \x01(\tR\x04note\x122\n" +
 	"\x15unchanged_since_index\x18\n" +
-	" \x01(\x04R\x13unchangedSinceIndex\x12\x1d\n" +
+	" \x01(\x04R\x13unchangedSinceIndex\x12\x15\n" +
+	"\x05force\x18\xa5\x01 \x01(\bR\x05force\x12\x1d\n" +
 	"\n" +
 	"request_id\x18n \x01(\tR\trequestId:\x06\x9a\xb5\x18\x02\b\x01\":\n" +
 	"\vBulkStarted\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1b\n" +
-	"\tlog_index\x18\x02 \x01(\x04R\blogIndex\"\x91\x03\n" +
+	"\tlog_index\x18\x02 \x01(\x04R\blogIndex\"\xa8\x03\n" +
 	"\fBulkTaskText\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x1a\n" +
@@ -710,7 +729,8 @@ const file_corvo_internal_v1_bulk_proto_rawDesc = "" +
 	"\tspread_ms\x18\n" +
 	" \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\bspreadMs\x12\x12\n" +
 	"\x04note\x18\v \x01(\tR\x04note\x122\n" +
-	"\x15unchanged_since_index\x18\f \x01(\x04R\x13unchangedSinceIndex\"\x87\x01\n" +
+	"\x15unchanged_since_index\x18\f \x01(\x04R\x13unchangedSinceIndex\x12\x15\n" +
+	"\x05force\x18\xa5\x01 \x01(\bR\x05force\"\x87\x01\n" +
 	"\tBulkBlock\x12\x12\n" +
 	"\x04seqs\x18\x01 \x01(\fR\x04seqs\x12\x14\n" +
 	"\x05times\x18\x02 \x01(\fR\x05times\x12\x14\n" +

@@ -92,6 +92,8 @@ type JobDocument struct {
 	FailedFence uint64 `protobuf:"varint,66,opt,name=failed_fence,json=failedFence,proto3" json:"failed_fence,omitempty"`
 	// What the job's descendants had done when it last finished, as `ArchivedTotals`.
 	Totals []byte `protobuf:"bytes,67,opt,name=totals,proto3" json:"totals,omitempty"`
+	// A function whose `after_version` is below this value may have run without a record, because a lease was interrupted.
+	UncertainBefore uint32 `protobuf:"varint,165,opt,name=uncertain_before,json=uncertainBefore,proto3" json:"uncertain_before,omitempty"`
 	// How many milliseconds a worker waits for slow branches of the handler before it suspends the job.
 	LingerMs      uint32 `protobuf:"varint,75,opt,name=linger_ms,json=lingerMs,proto3" json:"linger_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -350,6 +352,13 @@ func (x *JobDocument) GetTotals() []byte {
 		return x.Totals
 	}
 	return nil
+}
+
+func (x *JobDocument) GetUncertainBefore() uint32 {
+	if x != nil {
+		return x.UncertainBefore
+	}
+	return 0
 }
 
 func (x *JobDocument) GetLingerMs() uint32 {
@@ -1219,7 +1228,7 @@ var File_corvo_internal_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\xba\t\n" +
+	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\xe6\t\n" +
 	"\vJobDocument\x12'\n" +
 	"\x0fcheckpoint_json\x18\x01 \x01(\fR\x0echeckpointJson\x12#\n" +
 	"\rprogress_json\x18\x02 \x01(\fR\fprogressJson\x12\x1f\n" +
@@ -1258,7 +1267,8 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\tapprovals\x189 \x01(\rR\tapprovals\x12.\n" +
 	"\x13covered_by_approval\x18A \x01(\rR\x11coveredByApproval\x12!\n" +
 	"\ffailed_fence\x18B \x01(\x04R\vfailedFence\x12\x16\n" +
-	"\x06totals\x18C \x01(\fR\x06totals\x12\x1b\n" +
+	"\x06totals\x18C \x01(\fR\x06totals\x12*\n" +
+	"\x10uncertain_before\x18\xa5\x01 \x01(\rR\x0funcertainBefore\x12\x1b\n" +
 	"\tlinger_ms\x18K \x01(\rR\blingerMs:\x06\x9a\xb5\x18\x02\b\x01\"d\n" +
 	"\rStepCarryOver\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +

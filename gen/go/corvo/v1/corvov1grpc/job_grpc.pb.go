@@ -58,7 +58,9 @@ type JobServiceClient interface {
 	// If the job has steps, `PreviewRetry` tells you which of them will run again.
 	RetryJob(ctx context.Context, in *RetryJobRequest, opts ...grpc.CallOption) (*RetryJobResponse, error)
 	// Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
-	// sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
+	// sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
+	// has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
+	// You can ask that of a job with any hold, but its handler runs only when the hold has ended.
 	CancelJob(ctx context.Context, in *CancelJobRequest, opts ...grpc.CallOption) (*CancelJobResponse, error)
 	// Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
 	// a hold that only a decision can end and that outlasts a retry, such as another operator's or a policy's.
@@ -221,7 +223,9 @@ type JobServiceServer interface {
 	// If the job has steps, `PreviewRetry` tells you which of them will run again.
 	RetryJob(context.Context, *RetryJobRequest) (*RetryJobResponse, error)
 	// Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
-	// sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
+	// sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
+	// has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
+	// You can ask that of a job with any hold, but its handler runs only when the hold has ended.
 	CancelJob(context.Context, *CancelJobRequest) (*CancelJobResponse, error)
 	// Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
 	// a hold that only a decision can end and that outlasts a retry, such as another operator's or a policy's.

@@ -19,6 +19,7 @@ class BulkStartCommand(_message.Message):
     SPREAD_MS_FIELD_NUMBER: _ClassVar[int]
     NOTE_FIELD_NUMBER: _ClassVar[int]
     UNCHANGED_SINCE_INDEX_FIELD_NUMBER: _ClassVar[int]
+    FORCE_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     action: str
     queue: str
@@ -30,8 +31,9 @@ class BulkStartCommand(_message.Message):
     spread_ms: int
     note: str
     unchanged_since_index: int
+    force: bool
     request_id: str
-    def __init__(self, action: _Optional[str] = ..., queue: _Optional[str] = ..., priority: _Optional[str] = ..., total: _Optional[int] = ..., blocks: _Optional[_Iterable[bytes]] = ..., principal: _Optional[str] = ..., unchanged_since_fence: _Optional[int] = ..., spread_ms: _Optional[int] = ..., note: _Optional[str] = ..., unchanged_since_index: _Optional[int] = ..., request_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, action: _Optional[str] = ..., queue: _Optional[str] = ..., priority: _Optional[str] = ..., total: _Optional[int] = ..., blocks: _Optional[_Iterable[bytes]] = ..., principal: _Optional[str] = ..., unchanged_since_fence: _Optional[int] = ..., spread_ms: _Optional[int] = ..., note: _Optional[str] = ..., unchanged_since_index: _Optional[int] = ..., force: _Optional[bool] = ..., request_id: _Optional[str] = ...) -> None: ...
 
 class BulkStarted(_message.Message):
     __slots__ = ()
@@ -55,6 +57,7 @@ class BulkTaskText(_message.Message):
     SPREAD_MS_FIELD_NUMBER: _ClassVar[int]
     NOTE_FIELD_NUMBER: _ClassVar[int]
     UNCHANGED_SINCE_INDEX_FIELD_NUMBER: _ClassVar[int]
+    FORCE_FIELD_NUMBER: _ClassVar[int]
     action: str
     queue: str
     priority: str
@@ -67,7 +70,8 @@ class BulkTaskText(_message.Message):
     spread_ms: int
     note: str
     unchanged_since_index: int
-    def __init__(self, action: _Optional[str] = ..., queue: _Optional[str] = ..., priority: _Optional[str] = ..., total: _Optional[int] = ..., created_ms: _Optional[int] = ..., principal: _Optional[str] = ..., blocks: _Optional[int] = ..., queue_scope: _Optional[str] = ..., unchanged_since_fence: _Optional[int] = ..., spread_ms: _Optional[int] = ..., note: _Optional[str] = ..., unchanged_since_index: _Optional[int] = ...) -> None: ...
+    force: bool
+    def __init__(self, action: _Optional[str] = ..., queue: _Optional[str] = ..., priority: _Optional[str] = ..., total: _Optional[int] = ..., created_ms: _Optional[int] = ..., principal: _Optional[str] = ..., blocks: _Optional[int] = ..., queue_scope: _Optional[str] = ..., unchanged_since_fence: _Optional[int] = ..., spread_ms: _Optional[int] = ..., note: _Optional[str] = ..., unchanged_since_index: _Optional[int] = ..., force: _Optional[bool] = ...) -> None: ...
 
 class BulkBlock(_message.Message):
     __slots__ = ()

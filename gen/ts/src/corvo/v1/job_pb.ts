@@ -763,7 +763,8 @@ export type CancelJobRequest = Message<"corvo.v1.CancelJobRequest"> & {
   note: string;
 
   /**
-   * Stops a job with steps at once. By default its handler receives the cancellation first, so that it can undo its steps.
+   * Stops a job with steps and its children at once. By default its handler receives the cancellation first, so that it
+   * can undo its steps.
    *
    * @generated from field: bool force = 159;
    */
@@ -784,8 +785,8 @@ export const CancelJobRequestSchema: GenMessage<CancelJobRequest> = /*@__PURE__*
  */
 export type CancelJobResponse = Message<"corvo.v1.CancelJobResponse"> & {
   /**
-   * `cancelled`, or `cancelling` if the job was running. In both cases the job is cancelled immediately, but a running
-   * job's worker may not have found out yet.
+   * `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without steps is cancelled
+   * immediately all the same. A job with steps finishes once its handler has undone them.
    *
    * @generated from field: string status = 1;
    */
@@ -1450,7 +1451,9 @@ export const JobService: GenService<{
   },
   /**
    * Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
-   * sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
+   * sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
+   * has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
+   * You can ask that of a job with any hold, but its handler runs only when the hold has ended.
    *
    * @generated from rpc corvo.v1.JobService.CancelJob
    */

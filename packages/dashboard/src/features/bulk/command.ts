@@ -10,12 +10,13 @@ interface Choices {
   /** The number of minutes over which the jobs are spread. */
   minutes: number;
   note: string;
+  force?: boolean;
 }
 
 /** An action on many jobs as a command line. */
-export function bulkCommand(action: BulkAction, { ids, where, queue, minutes, note }: Choices): string {
+export function bulkCommand(action: BulkAction, { ids, where, queue, minutes, note, force }: Choices): string {
   const to = action === "move" ? queue || "QUEUE" : "";
-  const how = [...flag("spread", minutes > 0 ? `${minutes}m` : ""), ...flag("note", note)];
+  const how = [...flag("spread", minutes > 0 ? `${minutes}m` : ""), ...flag("note", note), ...flag("force", force)];
   const bulk = corvo("bulk", action, ...flag("where", where), ...flag("to", to), ...how);
   if (where !== undefined) return bulk;
   if (how.length > 0) return `printf '%s\\n' ${ids.join(" ")} | ${bulk}`;

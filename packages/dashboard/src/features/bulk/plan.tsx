@@ -41,6 +41,7 @@ export function Plan({ action, jobs, request, again, where, minutes = "", steps,
   const act = useAct();
   const [typedQueue, setQueue] = useState("");
   const [note, setNote] = useState("");
+  const [force, setForce] = useState(false);
   const words = actionWords[action];
   const queue = typedQueue.trim();
   const isTime = /^\d{0,4}$/.test(minutes) && Number(minutes) <= minutesMax;
@@ -57,10 +58,11 @@ export function Plan({ action, jobs, request, again, where, minutes = "", steps,
   const more: Request = {
     action,
     note,
+    force,
     moveToQueue: action === "move" ? queue : "",
     spreadMs: isTime ? BigInt(Number(minutes) * 60_000) : 0n,
   };
-  const command = bulkCommand(action, { ids: again.jobIds ?? [], where, queue, minutes: Number(minutes), note });
+  const command = bulkCommand(action, { ids: again.jobIds ?? [], where, queue, minutes: Number(minutes), note, force });
   const run = async (): Promise<boolean> => {
     const done = await act(call(BulkService.method.bulk, { ...request, ...more, async: where !== undefined }), {
       done: ({ affected, errors, queued }) =>
@@ -84,6 +86,14 @@ export function Plan({ action, jobs, request, again, where, minutes = "", steps,
       )}
       {action === "move" && (
         <TextField label="Destination queue" value={typedQueue} onText={setQueue} spellCheck={false} />
+      )}
+      {action === "cancel" && (
+        <div className="pace">
+          <label>
+            <input type="checkbox" className="check" checked={force} onChange={() => setForce(!force)} />
+            Stop jobs with steps at once, without undoing their steps
+          </label>
+        </div>
       )}
       {children}
       <TextField label="Note for the audit log" value={note} onText={setNote} maxLength={1000} />

@@ -28,6 +28,8 @@ const allowCancel = [
   HoldKind.FAILED_SEQUENCE,
 ];
 const allowAnotherHold = [...allowCancel, HoldKind.UNKNOWN_LIMIT];
+const mayStop = (holds: readonly Hold[]): boolean => holds.every(({ kind }) => allowCancel.includes(kind));
+const cancelledText = (stepCount: number): string => (stepCount > 0 ? "Job asked to cancel" : "Job cancelled");
 
 /** A job's actions: buttons for the most common ones, and menu items for the rest. */
 export function useJobActions(onDeleted: () => void, steps: readonly StepRecord[]) {
@@ -38,10 +40,12 @@ export function useJobActions(onDeleted: () => void, steps: readonly StepRecord[
     (id: string, done = "Job queued to run") =>
     (): void =>
       void act(calls.retry(id), { done });
-  const cancel = (id: string) => (): void => void act(calls.cancel(id), { done: "Job cancelled", undo: retry(id) });
+  const cancel = (id: string, stepCount: number) => (): void =>
+    void act(calls.cancel(id), { done: cancelledText(stepCount), undo: stepCount > 0 ? undefined : retry(id) });
+  const force = (id: string) => (): void => setDialog(<ForceDialog jobId={id} onClose={close} />);
   const hold = (id: string) => (): void => void act(calls.hold(id), { done: "Job held" });
 
-  const buttons = ({ id, state, suspended, holds }: Job): ReactNode => (
+  const buttons = ({ id, state, suspended, holds, stepCount, cancelling }: Job): ReactNode => (
     <>
       <HoldButtons
         key={id}
@@ -74,9 +78,14 @@ export function useJobActions(onDeleted: () => void, steps: readonly StepRecord[
           Hold
         </ActionButton>
       )}
-      {!isFinished(state) && holds.every(({ kind }) => allowCancel.includes(kind)) && (
-        <ActionButton call={calls.cancel(id)} icon="cancelled" data-key="c" onClick={cancel(id)}>
+      {!isFinished(state) && !cancelling && (stepCount > 0 || mayStop(holds)) && (
+        <ActionButton call={calls.cancel(id)} icon="cancelled" data-key="c" onClick={cancel(id, stepCount)}>
           Cancel
+        </ActionButton>
+      )}
+      {cancelling && mayStop(holds) && (
+        <ActionButton call={calls.forceCancel(id)} icon="cancelled" onClick={force(id)}>
+          Stop now
         </ActionButton>
       )}
       {dialog}
@@ -114,8 +123,15 @@ export function useJobActions(onDeleted: () => void, steps: readonly StepRecord[
       method: JobService.method.retryJob,
       act: () => setDialog(<RetryDialog jobId={id} from={{ fromStart: true }} onClose={close} />),
     };
+    const stop: MenuItem = {
+      label: "Stop without undoing steps",
+      icon: "cancelled",
+      call: calls.forceCancel(id),
+      act: force(id),
+    };
     return [
-      ...(isOpen ? [withNote("Cancel", calls.cancel, "Job cancelled")] : []),
+      ...(isOpen && !job.cancelling ? [withNote("Cancel", calls.cancel, cancelledText(job.stepCount))] : []),
+      ...(isOpen && !job.cancelling && job.stepCount > 0 ? [stop] : []),
       ...(canHold ? [withNote("Hold", calls.hold, "Job held")] : []),
       {
         label: "Move",
@@ -207,6 +223,23 @@ function DeleteDialog({ jobId, onDeleted, onClose }: JobDialogProps & { onDelete
       onAct={remove}
     >
       <p>The job's payload, result and history will be deleted. This cannot be undone.</p>
+    </Dialog>
+  );
+}
+
+function ForceDialog({ jobId, onClose }: JobDialogProps) {
+  const act = useAct();
+  const call = calls.forceCancel(jobId);
+  return (
+    <Dialog
+      title="Stop this job now"
+      action="Stop job"
+      danger
+      call={call}
+      onAct={() => act(call, { done: "Job cancelled" })}
+      onClose={onClose}
+    >
+      <p>The job and its children are cancelled at once. Their handlers do not get to undo steps, such as a payment.</p>
     </Dialog>
   );
 }

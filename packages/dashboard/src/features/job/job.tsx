@@ -91,7 +91,8 @@ function Summary({ job }: { job: Job }) {
   return (
     <>
       <StateMark state={stateName(job.state)} chip /> <Link to={at("queues", job.queue)}>{job.queue}</Link>{" "}
-      <span className="faint">·</span> {attempt} <span className="faint">·</span>{" "}
+      <span className="faint">·</span> {job.cancelling && "cancelling, "}
+      {attempt} <span className="faint">·</span>{" "}
       <span>
         enqueued <Ago since={msOf(job.createdAt)} />
       </span>

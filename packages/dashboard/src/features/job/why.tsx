@@ -41,7 +41,11 @@ export function Why({ job, explained, steps, unreadSignals }: WhyProps) {
   const open = steps.filter((step) => isOpen(step) && kindOf(step) !== "function");
   // These come from the job instead of its explanation, so that they are the holds that the page's buttons decide on.
   const holds = job.holds.filter((hold) => !isQuestion(hold));
-  const isSuspended = open.length > 0 && holds.length === 0 && reasons.some(({ code }) => code === Code.WAITS_FOR_STEP);
+  const isSuspended =
+    !job.cancelling &&
+    open.length > 0 &&
+    holds.length === 0 &&
+    reasons.some(({ code }) => code === Code.WAITS_FOR_STEP);
   // The place is said once: by the heading, or else by the last row.
   const showsPlace = place > 0n && !isPlace(reasons[0]?.code);
   return (
@@ -64,6 +68,7 @@ export function Why({ job, explained, steps, unreadSignals }: WhyProps) {
         <UnreadSignals signals={unreadSignals} />
         {reasons
           .filter(({ code }) => code !== Code.FINISHED && code !== Code.DEPENDENCY_FAILED && !isPlace(code))
+          .filter(({ code }) => code !== Code.CANCELLING)
           .filter(({ code }) => code !== Code.WAITS_FOR_STEP || open.length === 0)
           .filter(({ remedy }) => !holds.some(({ id }) => remedy.endsWith(id)))
           .map((reason) => (
@@ -145,6 +150,7 @@ const sentence = (text: string): string => `${capital(text)}${/[.!?]$/.test(text
 const endings: Readonly<Record<string, string>> = { dead: "died", completed: "completed", cancelled: "was cancelled" };
 
 function headline({ summary, state, reasons: [first] }: ExplainJobResponse, nowMs: number): string {
+  if (first?.code === Code.CANCELLING) return "This job is being cancelled, and its handler has yet to undo its steps";
   if (first?.code === Code.WAITS_FOR_JOBS) return "This job is blocked until its dependencies complete";
   if (first?.code === Code.DEPENDENCY_FAILED) return "This job is blocked by a dependency that did not complete";
   if (first?.code !== Code.FINISHED) return withLocalTimes(summary, nowMs);

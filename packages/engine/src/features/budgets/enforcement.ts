@@ -11,8 +11,9 @@ import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { ancestorsToChange, totalsTable } from "../../lifecycle/ancestors.js";
-import { cancelJob } from "../../lifecycle/finish.js";
+import { requestCancellation } from "../../lifecycle/cancellation.js";
 import { holdJob, type NewHold } from "../../lifecycle/holds.js";
+import { announceInterruption } from "../../lifecycle/leases.js";
 import {
   type BudgetKey,
   type BudgetRow,
@@ -129,6 +130,7 @@ export function chargeRunningJob(s: State, row: number, report: Uint8Array): tru
   charge(s, row, usage, false);
   noteUnreservedCost(s, row, usage);
   updateFacts(s, row, { costNanos: readDocument(s, row).costNanos + usage.costNanos });
+  if (perJobVerdict(s, row) === OnExceed.hold) announceInterruption(s, row);
   return enforcePerJobLimit(s, row);
 }
 
@@ -148,10 +150,8 @@ export function enforcePerJobLimit(s: State, row: number): true | undefined {
   const verdict = perJobVerdict(s, row);
   if (verdict === OnExceed.hold)
     holdRunningJob(s, row, { kind: HoldKind.JOB_BUDGET, reason: `per-job budget exceeded for job "${s.jobId(row)}"` });
-  else if (verdict === OnExceed.reject) {
-    cancelJob(s, row);
-    s.events.setReason(encodeUtf8("per-job budget exceeded"));
-  }
+  else if (verdict === OnExceed.reject)
+    requestCancellation(s, row, { reason: "per-job budget exceeded", isOverBudget: true });
   return verdict > 0 || undefined;
 }
 

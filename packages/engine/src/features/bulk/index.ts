@@ -32,7 +32,8 @@ import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
 import { decode, noBytes, numericKey } from "../../core/tables/bytes.js";
 import { serverTenant, type Tenant, tenantOfCaller, writtenNameFor } from "../../core/tenant.js";
-import { holdsOf, mayCancel, rulesOf } from "../../lifecycle/holds.js";
+import { mayAskToCancel } from "../../lifecycle/cancellation.js";
+import { holdsOf, rulesOf } from "../../lifecycle/holds.js";
 import { findTargetJob } from "../../lifecycle/job-commands.js";
 import { rememberedAnswer } from "../../lifecycle/request-ids.js";
 
@@ -84,6 +85,7 @@ export interface BulkTaskRecord {
   action: string;
   queue: string;
   priority: string;
+  force: boolean;
   /** The caller who started the task, if that is known. */
   principal: string;
   note: string;
@@ -189,7 +191,7 @@ export const bulk = defineFeature({
       const row = liveJobRow(s, seq);
       const rules = row === -1 ? [] : holdsOf(s, row).map((hold) => rulesOf(s, hold));
       if (rules.length === 0) return false;
-      if (action === "cancel") return mayCancel(s, row);
+      if (action === "cancel") return mayAskToCancel(s, row, false);
       if (action === "hold") return !rules.some(({ needsDecision }) => needsDecision);
       return !rules[0].needsIdFor?.includes(action === "approve" ? "approved" : "rejected");
     },
@@ -338,7 +340,7 @@ function findBlock(s: State, task: Task | undefined, number: number) {
 }
 
 function readTask(s: State, tenant: Tenant, task: Task): BulkTaskRecord {
-  const { action, queue, priority, principal, note, ...value } = task.load();
+  const { action, queue, priority, force, principal, note, ...value } = task.load();
   const {
     key: id,
     serial,
@@ -360,6 +362,7 @@ function readTask(s: State, tenant: Tenant, task: Task): BulkTaskRecord {
       state,
       action,
       priority,
+      force,
       principal,
       note,
       processed,

@@ -21,8 +21,8 @@ import { decode, encodeUtf8, replaceField } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { hashNumber } from "../../core/tables/hash-index.js";
 import { tenantOf } from "../../core/tenant.js";
+import { requestCancellation } from "../../lifecycle/cancellation.js";
 import { EnqueueOutcome, type Inserted, insertUnattended, jobMemoryRefusal } from "../../lifecycle/enqueue.js";
-import { cancelJob } from "../../lifecycle/finish.js";
 import { isHeldForReview } from "../../lifecycle/holds.js";
 import { scopeRefusal } from "./scope.js";
 
@@ -206,8 +206,7 @@ function applyOverlapPolicy(s: State, schedule: ScheduleRow, content: ScheduleCo
       !isHeldForReview(s, previous) &&
       isInQueue(s, schedule, previous, request.read(content.job))
     ) {
-      cancelJob(s, previous);
-      s.events.setReason(encodeUtf8("replaced by the next scheduled run"));
+      requestCancellation(s, previous, { reason: "replaced by the next scheduled run" });
     }
     runSlot(s, schedule, content, slotMs, false);
   } else if (content.overlap === OverlapPolicy.BUFFER_ONE && schedule.bufferedMs === 0) {

@@ -22,8 +22,8 @@ import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState, jobStateNames } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
+import { requestCancellation } from "../../lifecycle/cancellation.js";
 import { textBytes } from "../../lifecycle/fetch.js";
-import { cancelJob } from "../../lifecycle/finish.js";
 import {
   append,
   behindEarlierJob,
@@ -157,7 +157,7 @@ function addJob(s: State, row: number, r: EnqueueRequestReader, queue: Queue): v
 function cancelReplacedJob(s: State, { seq, namespace }: Member, newId: string): void {
   const run = (): void => {
     const row = liveJobRow(s, seq);
-    if (row !== -1 && isVisible(s, row)) cancelJob(s, row, `replaced by ${newId}`);
+    if (row !== -1 && isVisible(s, row)) requestCancellation(s, row, { reason: `replaced by ${newId}` });
   };
   defer(s, { namespace, bytes: textBytes(s, liveJobRow(s, seq)), run });
 }

@@ -21,13 +21,14 @@ import { cutText, encodeUtf8, noBytes, replaceField, textOf } from "../../core/t
 import { type FinishedState, JobState } from "../../core/tables/job-table.js";
 import type { Tenant } from "../../core/tenant.js";
 import { storeValue } from "../../core/values.js";
+import { requestCancellation } from "../../lifecycle/cancellation.js";
 import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { EnqueueOutcome, insertPrevalidated } from "../../lifecycle/enqueue.js";
 import { checkJobs } from "../../lifecycle/enqueue-list.js";
 import { textBytes } from "../../lifecycle/fetch.js";
-import { cancelJob } from "../../lifecycle/finish.js";
 import { Inheritance } from "../../lifecycle/inheritance.js";
 import { joinsSequenceOf } from "../sequences/index.js";
+import { cancelWithJob, withdrawCancellation } from "./cancellation.js";
 import { finishStep } from "./finish.js";
 import { stopListening } from "./listeners.js";
 import { addStep, changeStep, countedSize, findStep, hasRoom, readStep, workOfRow } from "./records.js";
@@ -147,7 +148,8 @@ export function reportToParent(
     const step = stepTable.bySerial(s, serial);
     if (step === undefined) return; // The parent has finished in the same command.
     const run = findRun(s, liveJobRow(s, step.jobSeq))!;
-    finishStep(run, step, outcomeOfChild(run, state, text));
+    if (state === JobState.cancelled && step.isCancelling) cancelWithJob(run, step);
+    else finishStep(run, step, outcomeOfChild(run, state, text));
   };
   defer(s, { namespace: tenantOfJob(s, row).namespace, bytes: text.length + workOfRow, rank: seq, run: finishCall });
 }
@@ -180,30 +182,31 @@ export function cancelOpenSteps(run: Run, among = stepsOf(run.s, run.journal)): 
     if (!step.isOpen) continue;
     stopListening(run, step);
     changeStep(run, step, { state: StepState.CANCELLED });
-    cancelChild(run, step);
+    alignChildLater(run, step);
   }
 }
 
-/** Cancels a step's child at the end of the command, if it has one that is not detached. */
-export function cancelChild({ s }: Run, step: Step): void {
+/** Runs `alignChild` at the end of the command, if the step has a child that is not detached. */
+export function alignChildLater({ s, journal }: Run, step: Step): void {
   const { tenant } = s;
+  const { isForced } = journal;
   const { childSeq, namespace } = step;
   if (childSeq !== 0 && !readStep(step).detached)
-    defer(s, { namespace, rank: childSeq, run: () => cancelNowOrLater(s, childSeq, tenant) });
+    defer(s, { namespace, rank: childSeq, run: () => alignNowOrLater(s, childSeq, tenant, isForced) });
 }
 
 /** A tree of children can have any size, so one entry cancels only this much of it, and leaves the rest to timers. */
 const cancelBudget = perEntry(() => ({ jobs: 1000, bytes: writtenBytesMax }));
 
-function cancelNowOrLater(s: State, seq: number, caller: Tenant): void {
+function alignNowOrLater(s: State, seq: number, caller: Tenant, force: boolean): void {
   const row = liveJobRow(s, seq);
   if (row === -1 || wasMovedOutOfReach(s, row, caller)) return;
   if (caller.inScope !== undefined) s.tenant = caller; // The same then applies to the child's own children.
   const budget = cancelBudget(s);
   const journal = findJournal(s, row);
   budget.bytes -= textBytes(s, row) + (journal ? journal.size + journal.steps * workOfRow : 0);
-  if (budget.jobs-- > 0 && budget.bytes > 0) return cancelOrphan(s, seq);
-  Object.assign(orphanTable.add(s, s.tenant.namespace, ""), { seq, dueMs: Math.max(1, s.logTimeMs) });
+  if (budget.jobs-- > 0 && budget.bytes > 0) return alignChild(s, seq, force);
+  Object.assign(orphanTable.add(s, s.tenant.namespace, ""), { seq, force, dueMs: Math.max(1, s.logTimeMs) });
 }
 
 /** A parent controls its children in any queue, unless an operator has moved them out of the caller's queue scope. */
@@ -213,9 +216,12 @@ function wasMovedOutOfReach(s: State, row: number, caller: Tenant): boolean {
   return findQueue(s, buf, queueStart, queueEnd, tenantOfJob(s, row)) !== s.queueOfJob(row);
 }
 
-export function cancelOrphan(s: State, seq: number): void {
+/** Cancels a child whose call has ended or is being cancelled, and lets one continue whose call has been reopened. */
+export function alignChild(s: State, seq: number, force: boolean): void {
   const row = liveJobRow(s, seq);
-  // The parent may have been retried while this child was waiting for its timer.
-  if (row === -1 || !isVisible(s, row) || findCall(s, row) !== undefined) return;
-  cancelJob(s, row, "its parent no longer waits for it");
+  if (row === -1 || !isVisible(s, row)) return;
+  const call = findCall(s, row);
+  if (call === undefined) requestCancellation(s, row, { reason: "its parent no longer waits for it", force });
+  else if (call.isCancelling) requestCancellation(s, row, { reason: "its parent is being cancelled" });
+  else withdrawCancellation(s, row);
 }

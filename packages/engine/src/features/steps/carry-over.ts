@@ -10,7 +10,7 @@ import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { decode } from "../../core/tables/bytes.js";
 import type { RetryOptions } from "../../lifecycle/job-commands.js";
 import { nameOf, timestampMs, workOfRow } from "./records.js";
-import { getsNewKey, type Selection, wasLeftOpen } from "./selection.js";
+import { getsNewKey, type Selection } from "./selection.js";
 import { carryOversOf, carryOverTable, keyOf, link, type Run, unlink } from "./tables.js";
 
 type Carried = Pick<StepCarryOver, "generation" | "deadlineMs">;
@@ -31,6 +31,7 @@ export function reviveCarryOvers(
   job: ArchivedJobReader,
   steps: Uint8Array[],
   isRepeated: Selection,
+  isContinued: Selection,
   { fromStep, fromStart }: RetryOptions,
 ): void {
   for (const bytes of archivedOwnedRecords(carryOverTable, job)) {
@@ -40,9 +41,15 @@ export function reviveCarryOvers(
   for (const bytes of steps) {
     const r = record.read(bytes);
     if (isRepeated(r)) renewKey(run, r);
-    else if (r.kind === StepKind.WAIT && wasLeftOpen(r))
-      save(run, nameOf(r), { ...load(run, nameOf(r)), deadlineMs: timestampMs(bytes, r.deadlineStart, r.deadlineEnd) });
+    else if (isContinued(r)) keepDeadline(run, r);
   }
+}
+
+/** Lets a wait that was cancelled with its job go on until the same deadline. */
+export function keepDeadline(run: Run, r: StepRecordReader): void {
+  if (r.kind !== StepKind.WAIT) return;
+  const [name, deadlineMs] = [nameOf(r), timestampMs(r.buf, r.deadlineStart, r.deadlineEnd)];
+  save(run, name, { ...load(run, name), deadlineMs });
 }
 
 /** Raises the generation of a step that is about to run again, if its function has completed. */

@@ -18,6 +18,7 @@ import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { isReference } from "../../core/tables/value-reference.js";
 import { serverTenant, type Tenant, tenantOf } from "../../core/tenant.js";
+import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { dueOf, expiryOf } from "../../lifecycle/enqueue.js";
 import { archivedJob, revivalRefusal, revive } from "../../lifecycle/finished-jobs.js";
@@ -25,7 +26,8 @@ import { isHeldForReview } from "../../lifecycle/holds.js";
 import { findTargetJob } from "../../lifecycle/job-commands.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
 import { joinsSequenceOf } from "../sequences/index.js";
-import { failed, outcomeOfChild, withAncestors } from "./calls.js";
+import { alignChildLater, failed, outcomeOfChild, withAncestors } from "./calls.js";
+import { cancelWithJob } from "./cancellation.js";
 import { finishStep, isAwaited } from "./finish.js";
 import { changeStep, findStep, nameOf, readStep, workOfRow } from "./records.js";
 import {
@@ -122,8 +124,11 @@ export function continueCall(s: State, { jobId, parentId, step }: ContinueCallCo
     const refusal = revivalRefusal(s, "retried");
     if (refusal === staleLookup || refusal?.reason === "MEMORY_FULL") return refusal;
     // The child's own error would recommend a retry of the child, which its parent could not use.
-    const cause = refusal?.field === "from_step" ? "It has compensated for a failure." : refusal?.message;
+    const wasCancelled = child.state === JobState.cancelled;
+    const compensated = `It has compensated for ${wasCancelled ? "its cancellation" : "a failure"}.`;
+    const cause = refusal?.field === "from_step" ? compensated : refusal?.message;
     if (cause === undefined) keepDelay(s, revive(s, s.command, EventType.retried));
+    else if (wasCancelled && call.isCancelling) cancelWithJob(run, call);
     else finishStep(run, call, failed("CHILD_DEAD", `The child job cannot continue. ${cause} ${remedy}`));
   }
   return undefined;
@@ -168,10 +173,12 @@ function originOf(s: State, job: ArchivedJobReader, queue: Queue): Origin | unde
 /**
  * Reports whether a parent can take another outcome of a failed call. It must be suspended, because all that it has done is
  * then recorded. As for a retry of the parent, it must not have handled any failure since the call started.
+ * A parent that is cancelling wants no more work from its children.
  */
 function canReopen({ s, row, journal }: Run, call: Step): boolean {
   const { state, afterVersion } = readStep(call);
-  if (state !== StepState.FAILED || !s.jobs.hasFlag(row, suspendedFlag)) return false;
+  if (state !== StepState.FAILED || !s.jobs.hasFlag(row, suspendedFlag) || s.jobs.hasFlag(row, cancellingFlag))
+    return false;
   const name = nameOf(readStep(call));
   const later = stepsOf(s, journal, afterVersion);
   s.work.archivedBytes += later.length * workOfRow;
@@ -227,4 +234,5 @@ export function reattachChild(s: State, row: number, job: ArchivedJobReader, que
   }
   endDormancy(run, call);
   markStartedWorkflow(s, row);
+  if (call.isCancelling) alignChildLater(run, call);
 }

@@ -18,6 +18,7 @@ import {
 } from "../budgets/enforcement.js";
 import { reservedByJob, setReservation } from "../budgets/reservations.js";
 import { addUsage, emptyUsage, readUsage, type Usage } from "../budgets/usage.js";
+import { findCancellation } from "./cancellation.js";
 import { finishStep } from "./finish.js";
 import { listen } from "./listeners.js";
 import { addStep, changeStep, readStep, workOfRow } from "./records.js";
@@ -130,10 +131,14 @@ export function enforceBudgets(
   hasRunningSteps: boolean,
 ): number | undefined {
   const { denial } = spending;
+  const wasHalted = journal.hasUncheckedCost;
   const mustCheck = spending.isUnreserved || journal.hasUncheckedCost;
   journal.hasUncheckedCost = mustCheck && hasRunningSteps && exceedsPerJobLimit(s, row);
   if (journal.hasUncheckedCost) return 0;
   if (mustCheck) enforcePerJobLimit(s, row);
+  // A worker that was told to snooze has started nothing since, so its release will interrupt nothing.
+  const cancellation = wasHalted && s.jobs.state(row) !== 0 ? findCancellation({ s, row, journal }) : undefined;
+  if (cancellation !== undefined) cancellation.fence = 0;
   if (denial === undefined || s.jobs.state(row) !== JobState.active) return undefined;
   if (denial.action !== "hold" || reservedByJob(s, row) > 0) return reservationRetryMs;
   if (hasRunningSteps) return 0;

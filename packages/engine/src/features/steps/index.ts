@@ -16,7 +16,14 @@ import { noteIntervention } from "../../lifecycle/ancestors.js";
 import { retryOptions } from "../../lifecycle/job-commands.js";
 import { countReservation, uncountReservation } from "../budgets/reservations.js";
 import { outputPosition } from "../output/entries.js";
-import { cancelOpenSteps, cancelOrphan, moveRefusal, reportToParent } from "./calls.js";
+import { alignChild, cancelOpenSteps, moveRefusal, reportToParent } from "./calls.js";
+import {
+  cancelAfterIteration,
+  deferCancellation,
+  findCancellation,
+  isCancellationDone,
+  noteInterruption,
+} from "./cancellation.js";
 import { carryOverRefusal } from "./carry-over.js";
 import {
   callsToContinue,
@@ -36,6 +43,7 @@ import { archivedSteps, currentCursor, liveSteps } from "./read.js";
 import { clearSteps, removeUnhandledFailures, reviseSteps, revisionRefusal, reviveSteps } from "./retry.js";
 import { previewRetry, retryRefusal } from "./selection.js";
 import {
+  cancellationTable,
   carryOverTable,
   continuationTable,
   findJournal,
@@ -52,7 +60,16 @@ import { signalJob, timeOut } from "./waits.js";
 import { writeSteps } from "./write.js";
 
 export const steps = defineFeature({
-  tables: [journalTable, stepTable, signalTable, carryOverTable, listenerTable, orphanTable, continuationTable],
+  tables: [
+    journalTable,
+    stepTable,
+    signalTable,
+    carryOverTable,
+    listenerTable,
+    orphanTable,
+    continuationTable,
+    cancellationTable,
+  ],
   jobFlags: [usesSteps],
   holds: [questionRules, { kind: HoldKind.REPETITION, needsDecision: true }],
   commands: [
@@ -65,7 +82,7 @@ export const steps = defineFeature({
   timers: [
     onTimer(stepTable, timeOut),
     onTimer(orphanTable, (s, orphan) => {
-      cancelOrphan(s, orphan.seq);
+      alignChild(s, orphan.seq, orphan.force);
       orphan.remove();
     }),
   ],
@@ -93,7 +110,11 @@ export const steps = defineFeature({
     leased: requestContinuation,
     attemptFailing: interruptFunctions,
     leaseEnded: forfeitReservations,
+    interrupted: noteInterruption,
+    deferCancellation,
+    isCancellationDone,
     iterationEnded(s, row) {
+      cancelAfterIteration(s, row);
       const run = findRun(s, row);
       if (!run?.journal.steps && !run?.journal.lastCarryOver) return undefined;
       clearSteps(run);
@@ -104,7 +125,11 @@ export const steps = defineFeature({
       const run = findRun(s, row);
       if (run !== undefined) cancelOpenSteps(run);
     },
-    jobRemoved: (s, row) => findJournal(s, row)?.remove(),
+    jobRemoved(s, row) {
+      const run = findRun(s, row);
+      if (run !== undefined) findCancellation(run)?.remove();
+      run?.journal.remove();
+    },
     failedJobReleased: removeUnhandledFailures,
     admitRetry(s, job, _request, _action, queue) {
       const options = retryOptions(s.command);

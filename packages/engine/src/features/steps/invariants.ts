@@ -6,12 +6,15 @@ import type { State } from "../../core/state.js";
 import { numericKey } from "../../core/tables/bytes.js";
 import { ensure } from "../../core/tables/invariant.js";
 import { JobState } from "../../core/tables/job-table.js";
+import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { holdsOf, isQuestion } from "../../lifecycle/holds.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
+import { findCancellation } from "./cancellation.js";
 import { isAwaited } from "./finish.js";
 import { asHold, awaitedQuestion } from "./questions.js";
 import { findStep, nameOf, readStep } from "./records.js";
 import {
+  cancellationTable,
   carryOversOf,
   carryOverTable,
   continuationTable,
@@ -31,11 +34,15 @@ import {
 export function checkSteps(s: State): void {
   const { jobs } = s;
   let unowned = journalTable.count(s) + stepTable.count(s) + signalTable.count(s) + listenerTable.count(s);
-  unowned += carryOverTable.count(s) + continuationTable.count(s);
+  unowned += carryOverTable.count(s) + continuationTable.count(s) + cancellationTable.count(s);
   for (let row = 0; row < jobs.rows; row++) {
     if (jobs.state(row) === 0) continue;
     const run = findRun(s, row);
     if (run !== undefined) unowned -= checkJournal(run);
+    if (jobs.hasFlag(row, cancellingFlag)) {
+      checkCancellation(row, run);
+      unowned--;
+    }
     if (jobs.hasFlag(row, suspendedFlag)) {
       ensure(run !== undefined, `row ${row} is suspended without steps`);
       checkSuspension(run);
@@ -96,6 +103,18 @@ function checkStep(run: Run, step: Step): number {
     ensure(child !== -1 && s.jobs.hasFlag(child, usesSteps), `step ${serial} is waiting for a child that is gone`);
   }
   return listeners;
+}
+
+/** Until its handler has received the cancellation, a job asks no questions, and is suspended only for its children. */
+function checkCancellation(row: number, run: Run | undefined): void {
+  const cancellation = run && findCancellation(run);
+  ensure(run !== undefined && cancellation !== undefined, `row ${row} is cancelling without a cancellation`);
+  if (cancellation.handledVersion > 0) return;
+  const open = stepsOf(run.s, run.journal).filter(({ isOpen }) => isOpen);
+  ensure(!open.some(({ kind }) => kind === StepKind.QUESTION), `the cancelling row ${row} has an open question`);
+  const children = open.filter((step) => step.kind === StepKind.CALL && isAwaited(run, step)).length;
+  const isSuspended = run.s.jobs.hasFlag(row, suspendedFlag);
+  ensure(!isSuspended || run.journal.needed <= children, `the cancelling row ${row} would not wake up`);
 }
 
 function checkSuspension(run: Run): void {

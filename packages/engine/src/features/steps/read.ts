@@ -19,6 +19,7 @@ import type { State } from "../../core/state.js";
 import { decode, encodeUtf8, replaceField, textOf } from "../../core/tables/bytes.js";
 import { isReference } from "../../core/tables/value-reference.js";
 import type { Tenant } from "../../core/tenant.js";
+import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import type { ParsedId } from "../../lifecycle/reads.js";
 import { generationsIn } from "./carry-over.js";
 import { readStep, valueLength, versionOf } from "./records.js";
@@ -58,12 +59,20 @@ function formatCursor({ epoch, version }: Position): string {
 function parseCursor(cursor: string, latest: Position): number | undefined {
   if (cursor === "") return 0;
   const isCurrent = latest.epoch !== "" && cursor.startsWith(latest.epoch);
-  const version = isCurrent ? Number(cursor.slice(latest.epoch.length)) : -1;
+  const version = isCurrent ? Number(cursor.slice(latest.epoch.length).replace(cancellingMark, "")) : -1;
   return Number.isInteger(version) && version >= 0 && version <= latest.version ? version : undefined;
 }
 
+/** A worker learns from a changed cursor that its job is cancelling. `ListSteps` does not say so, and omits the mark. */
+const cancellingMark = "-c";
+
+function cursorForWorker(s: State, row: number, position: Position): string {
+  const cursor = formatCursor(position);
+  return cursor !== "" && s.jobs.hasFlag(row, cancellingFlag) ? cursor + cancellingMark : cursor;
+}
+
 export function currentCursor(s: State, row: number): string {
-  return formatCursor(latestPosition(findJournal(s, row)));
+  return cursorForWorker(s, row, latestPosition(findJournal(s, row)));
 }
 
 /** Adds the records that have changed since a cursor to a `StepUpdateResult`. What does not fit is left to `ListSteps`. */
@@ -80,7 +89,7 @@ export function putChanges(s: State, row: number, cursor: string, written: numbe
     version = step.version;
   }
   const hasMore = version < latest.version;
-  encodeStepUpdateResult(out, { cursor: formatCursor({ epoch: latest.epoch, version }), version, hasMore });
+  encodeStepUpdateResult(out, { cursor: cursorForWorker(s, row, { epoch: latest.epoch, version }), version, hasMore });
 }
 
 /** Returns false if the step's result cannot be read. `ListSteps` then reports the damage. */

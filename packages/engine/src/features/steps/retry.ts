@@ -15,7 +15,8 @@ import { totalsOf } from "../../lifecycle/ancestors.js";
 import { addHold, holdLater } from "../../lifecycle/holds.js";
 import { retryOptions } from "../../lifecycle/job-commands.js";
 import { endSuspension } from "../../lifecycle/suspension.js";
-import { cancelOpenSteps } from "./calls.js";
+import { alignChildLater, cancelOpenSteps } from "./calls.js";
+import { cancellingRefusal, findCancellation, forgetInterruption, startCancelling } from "./cancellation.js";
 import { clearCarryOvers, forgetDeadlines, renewKey, reviveCarryOvers } from "./carry-over.js";
 import { reopenCall } from "./continuation.js";
 import {
@@ -40,10 +41,11 @@ import {
   noSuchStep,
   repeatsSettledFailure,
   type Selection,
+  selectContinued,
   selectFrom,
   selectRepeated,
   selectUnhandledFailures,
-  wasLeftOpen,
+  staysCancelling,
 } from "./selection.js";
 import {
   findOrAddRun,
@@ -65,6 +67,8 @@ const unread = new UnreadSignalReader();
 export function revisionRefusal(s: State, row: number, revision: Revision): Refusal | undefined {
   const { hasNewInput, fromStep, fromStart, keepSteps } = revision;
   const run = findRun(s, row);
+  const refusal = cancellingRefusal(s, row, revision);
+  if (refusal !== undefined) return refusal;
   if (fromStep !== "" && !findStep(run, fromStep)) return noSuchStep(s.jobId(row), fromStep);
   if (!hasNewInput || fromStart || !run?.journal.steps) return undefined;
   if (fromStep !== "" || keepSteps) return keptCallRefusal(run, fromStep);
@@ -112,12 +116,13 @@ export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void
 function restoreSteps(run: Run, job: ArchivedJobReader, steps: Uint8Array[], isRepeated: Selection): Uint8Array[] {
   const { s, row } = run;
   const options = retryOptions(s.command);
-  reviveCarryOvers(run, job, steps, isRepeated, options);
+  const isContinued = selectContinued(job, steps, options);
+  reviveCarryOvers(run, job, steps, isRepeated, isContinued, options);
   const removed: Uint8Array[] = [];
   const continued: Step[] = [];
   for (const bytes of steps) {
     const r = record.read(bytes);
-    const isKept = !wasLeftOpen(r) && !isRepeated(r);
+    const isKept = !isContinued(r) && !isRepeated(r);
     if (isKept || continuesChild(r, isRepeated, options)) {
       run.journal.version = versionOf(r);
       const step = insertStep(run, nameOf(r), bytes);
@@ -130,7 +135,10 @@ function restoreSteps(run: Run, job: ArchivedJobReader, steps: Uint8Array[], isR
     else if (isReference(result)) releaseValues(s, row, [parseReference(result)]);
   }
   for (const bytes of archivedOwnedRecords(signalTable, job)) restoreSignal(run, bytes);
+  forgetInterruption(run, run.journal.version + 1);
   for (const call of continued) reopenCall(run, call);
+  if (staysCancelling(job, steps, options)) startCancelling(run);
+  for (const call of continued) if (!call.isCancelling && !call.isDormant) alignChildLater(run, call);
   return removed;
 }
 
@@ -138,6 +146,7 @@ function restoreSteps(run: Run, job: ArchivedJobReader, steps: Uint8Array[], isR
 export function removeUnhandledFailures(s: State, row: number): void {
   const run = findRun(s, row);
   const hold = run && holdForRetry(s, row, repeatSteps(run, selectUnhandledFailures, hasChild));
+  if (run !== undefined && findCancellation(run) !== undefined) startCancelling(run);
   if (hold !== undefined) addHold(s, row, hold);
 }
 
@@ -158,7 +167,7 @@ export function reviseSteps(s: State, row: number, { hasNewInput, fromStep, from
  * Removes some steps of a held job, together with the waits that depend on them, and returns their records. The calls that
  * `continues` accepts are reopened instead. The job is then no longer suspended.
  */
-function repeatSteps(
+export function repeatSteps(
   run: Run,
   select: typeof selectUnhandledFailures,
   continues: typeof hasChild = () => false,
@@ -182,6 +191,7 @@ function repeatSteps(
   returnSignals(run, removed);
   for (const step of removed) renewKey(run, readStep(step));
   removeSteps(run, removed);
+  forgetInterruption(run, run.journal.version + 1);
   for (const call of continued) reopenCall(run, call);
   return records;
 }
@@ -219,6 +229,7 @@ function returnSignal(run: Run, r: StepRecordReader): void {
 export function clearSteps(run: Run): void {
   cancelOpenSteps(run);
   clearCarryOvers(run);
+  forgetInterruption(run);
   removeSteps(run, stepsOf(run.s, run.journal));
 }
 

@@ -11,6 +11,7 @@ import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Tenant } from "../../core/tenant.js";
+import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import type { RetryOptions } from "../../lifecycle/job-commands.js";
 import { childRetryRefusal, deadlockRefusal } from "./continuation.js";
 import { nameOf } from "./records.js";
@@ -34,7 +35,12 @@ export function retryRefusal(job: ArchivedJobReader, options: RetryOptions): Ref
     'Use "from_start" (--from-start) to run all steps again, or "from_step" (--from-step) to run one step and those that followed it. Completed steps then get new keys, so their actions happen again.';
   if (job.state === JobState.completed)
     return refuse("WRONG_STATE", `Job "${id}" has completed its steps. ${choices}`, { field: "from_step" });
-  const failure = compensatedFailure(job, steps);
+  if (job.state === JobState.cancelled && hasUndoneSteps(steps)) {
+    const message = `Job "${id}" ran more steps after it had received its cancellation, so it may have undone its earlier work. ${choices} To let it finish undoing its steps instead, use "keep_steps" (--keep-steps).`;
+    return refuse("WRONG_STATE", message, { field: "from_step" });
+  }
+  // A job that died while it was cancelling goes on with its cancellation, so a retry cannot rely on undone work.
+  const failure = job.jobFlags & cancellingFlag ? undefined : compensatedFailure(job, steps);
   if (failure === undefined) return undefined;
   const message = `Job "${id}" ran more steps after step ${quoted(failure)} had failed, so it may have undone its earlier work. ${choices} If nothing was undone, add "keep_steps" (--keep-steps) to "from_step" to run only the failed step, or use it alone to continue after the recorded steps.`;
   return refuse("WRONG_STATE", message, { field: "from_step" });
@@ -106,8 +112,40 @@ export function hasLostWinner(r: StepRecordReader, removed: ReadonlySet<string>)
 }
 
 /** Reports whether a step was cancelled with its job, so that a retry continues it. One that the handler has cancelled stays so. */
-export function wasLeftOpen(r: StepRecordReader): boolean {
+function wasLeftOpen(r: StepRecordReader): boolean {
   return r.state === StepState.CANCELLED && !rangeIs(r.buf, r.errorReasonStart, r.errorReasonEnd, "STEP_CANCELLED");
+}
+
+export function isJobCancelled(r: StepRecordReader): boolean {
+  return rangeIs(r.buf, r.errorReasonStart, r.errorReasonEnd, "JOB_CANCELLED");
+}
+
+/** Returns the version at which a handler went on from its job's cancellation, or Infinity. */
+function cancellationHandledVersion(steps: Uint8Array[]): number {
+  return steps.reduce((min, bytes) => {
+    const r = record.read(bytes);
+    return isJobCancelled(r) ? Math.min(min, r.handledVersion || min) : min;
+  }, Infinity);
+}
+
+function hasUndoneSteps(steps: Uint8Array[]): boolean {
+  const handled = cancellationHandledVersion(steps);
+  return steps.some((bytes) => record.read(bytes).createdVersion > handled);
+}
+
+/** Reports whether a retry lets a job go on with its cancellation, instead of with the work that was cancelled. */
+export function staysCancelling(job: ArchivedJobReader, steps: Uint8Array[], options: RetryOptions): boolean {
+  if (!(job.jobFlags & cancellingFlag) || options.fromStart) return false;
+  if (job.state !== JobState.dead && !hasUndoneSteps(steps)) return false;
+  if (options.fromStep === "") return true;
+  const handled = cancellationHandledVersion(steps);
+  const from = record.read(findRecord(steps, options.fromStep)!);
+  return options.keepSteps ? !isJobCancelled(from) : from.createdVersion > handled;
+}
+
+/** Selects the cancelled steps that a retry continues, unless it repeats them. */
+export function selectContinued(job: ArchivedJobReader, steps: Uint8Array[], options: RetryOptions): Selection {
+  return staysCancelling(job, steps, options) ? (r) => wasLeftOpen(r) && !isJobCancelled(r) : wasLeftOpen;
 }
 
 /** Reports whether a step gets a new key if it runs again. A function that did not complete may have had its effect. */
@@ -179,11 +217,12 @@ export function previewRetry(
   if (refusal !== undefined) return refusal;
   const steps = archivedOwnedRecords(stepTable, job);
   const isRepeated = selectRepeated(steps, options);
+  const isContinued = selectContinued(job, steps, options);
   const repeatedSteps: Previewed[] = [];
   const keptSteps: Previewed[] = [];
   for (const bytes of sortedBy("createdVersion", steps)) {
     const r = record.read(bytes);
-    const runs = isRepeated(r) || wasLeftOpen(r);
+    const runs = isRepeated(r) || isContinued(r);
     const newKey = runs && (hasChild(r) ? !continuesChild(r, isRepeated, options) : getsNewKey(r));
     const step = { name: nameOf(r), kind: r.kind, state: r.state, newKey };
     (runs ? repeatedSteps : keptSteps).push(step);

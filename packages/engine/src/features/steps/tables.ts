@@ -23,13 +23,14 @@ export const usesSteps = jobFlag(16);
  * - `suspension` numbers the job's suspensions, and `needed` is how many more steps must finish before it resumes.
  * - `dormant` counts the steps with `isDormant`.
  * - `hasUncheckedCost` is set while a per-job budget has to wait for running steps before it may stop the job.
+ * - `isForced` tells a job that is finishing to stop its children at once.
  */
 export const journalTable = defineTable({
   kind: 25,
   owner: "namespace",
   numbers: ["lastStep", "lastSignal", "lastCarryOver", "epochFence", "epochSerial", "size", "suspension", "dormant"],
   integers: ["version", "steps", "signals", "needed"],
-  flags: ["hasUncheckedCost"],
+  flags: ["hasUncheckedCost", "isForced"],
 });
 export type Journal = RowIn<typeof journalTable>;
 
@@ -42,6 +43,8 @@ export type Journal = RowIn<typeof journalTable>;
  * - `settledFence` is the fencing token of the latest lease under which a failed execution was charged.
  * - `begunFence` is the fencing token of the lease under which the step's function is running, if the worker has said so.
  * - `isDormant` marks an open call whose child has finished or is gone. See `continuation.ts`.
+ * - While the job is cancelling, `isCancelling` marks a call whose child is cancelled too, and `isProtected` a step that
+ *   may be undoing an earlier failure.
  */
 export const stepTable = defineTable({
   kind: 26,
@@ -51,7 +54,7 @@ export const stepTable = defineTable({
   rowsOfJob: (s, row): AnyRow[] => stepsOf(s, findJournal(s, row)),
   numbers: ["prev", "next", "jobSeq", "childSeq", "suspension", "lastListener", "settledFence", "begunFence"],
   integers: ["version", "kind", "size"],
-  flags: ["isOpen", "isDormant"],
+  flags: ["isOpen", "isDormant", "isCancelling", "isProtected"],
 });
 export type Step = RowIn<typeof stepTable>;
 
@@ -84,13 +87,31 @@ type CarryOver = RowIn<typeof carryOverTable>;
 export const listenerTable = defineTable({ kind: 28, owner: "namespace", numbers: ["prev", "step"] });
 export type Topic = `signal:${string}` | `step:${string}` | "answer" | "attempt";
 
-/** The children that still have to be cancelled because their parent has finished. Their timers are already due. */
+/** The children for which `alignChild` still has to run. Their timers are already due. */
 export const orphanTable = defineTable({
   kind: 29,
   owner: "namespace",
   relativeTimers: true,
   numbers: ["seq"],
+  flags: ["force"],
 });
+
+/**
+ * One row for each job that is cancelling (see `cancellation.ts`). The key is the job's sequence number.
+ *
+ * - `version` is the journal's version at the request, and `fence` the last lease whose worker may not know of the request.
+ * - `isRaised` says that a step has the outcome `JOB_CANCELLED`, and `handledVersion` when the first of them was handled.
+ * - `allowance` is how many more steps are protected, if they follow the version `protectedAfter`. `renewals` counts the
+ *   failures that have raised it since the request.
+ */
+export const cancellationTable = defineTable({
+  kind: 44,
+  owner: "namespace",
+  numbers: ["fence", "version", "handledVersion", "protectedAfter"],
+  integers: ["allowance", "renewals"],
+  flags: ["isRaised"],
+});
+export type Cancellation = RowIn<typeof cancellationTable>;
 
 /** The jobs whose dormant calls the leader has to continue. The key is the job's sequence number. */
 export const continuationTable = defineTable({ kind: 56, owner: "namespace", numbers: ["seq"] });

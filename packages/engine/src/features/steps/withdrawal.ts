@@ -6,7 +6,7 @@ import { StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js
 import { quoted, type Refusal, refuse } from "@corvo/protocol";
 import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
 import { OutputWriter } from "../output/entries.js";
-import { cancelChild } from "./calls.js";
+import { alignChildLater } from "./calls.js";
 import { type CostWrite, chargeExecution, type Spending } from "./costs.js";
 import { finishStep } from "./finish.js";
 import { addStep, changeStep, findStep, readStep, timestampMs, workOfRow } from "./records.js";
@@ -27,7 +27,7 @@ export function cancelStep(run: Run, write: CostWrite, step: Step | undefined, s
   if (step === undefined) addStep(run, name, { ...cancelled, kind: StepKind.RUN, afterVersion });
   else if (step.isOpen) {
     finishStep(run, step, { ...cancelled, ...chargeExecution(run, step, undefined, spending) });
-    cancelChild(run, step);
+    alignChildLater(run, step);
   } else if (readStep(step).trigger === WaitTrigger.SIGNAL && !isFollowed(run, step)) {
     // The signal arrived after the wait had lost its race, but before the handler could say so.
     const { triggerName } = step.load();

@@ -23,6 +23,7 @@ import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState, jobStateNames } from "../../core/tables/job-table.js";
 import { payersOf } from "../../lifecycle/ancestors.js";
+import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { Inheritance } from "../../lifecycle/inheritance.js";
 import { applyReports, staleFence } from "../../lifecycle/leases.js";
 import { suspendActive } from "../../lifecycle/suspension.js";
@@ -30,6 +31,13 @@ import { budgetsOfPayer, tagBudgets } from "../budgets/budgets.js";
 import { reservedByJob } from "../budgets/reservations.js";
 import { emptyUsage, readUsage } from "../budgets/usage.js";
 import { type Call, callsRefusal, startCall } from "./calls.js";
+import {
+  forgetInterruption,
+  noteHandled,
+  shortenSuspension,
+  stopsFunctions,
+  writeUnlessCancelled,
+} from "./cancellation.js";
 import { type CostWrite, enforceBudgets, reserveStep, type Spending, settleStep } from "./costs.js";
 import { resumeOrWait } from "./finish.js";
 import { beginFunction, type Outcome, recordOutcome } from "./functions.js";
@@ -71,6 +79,7 @@ interface Update {
   lateMs: number;
   /** Set when the update is applied, if a budget makes the job wait. */
   snoozeMs?: number;
+  stopFunctions?: boolean;
 }
 
 const requestReader = new WriteStepsRequestReader();
@@ -365,6 +374,7 @@ function applyUpdate(s: State, update: Update): void {
   if (s.jobs.state(row) === JobState.active) update.snoozeMs = enforceBudgets(run, spending, update.hasRunningSteps);
   if (suspension !== undefined && s.jobs.state(row) === JobState.active) suspendRun(run, suspension);
   if (lateMs > 0 && s.jobs.state(row) !== 0) allowForLateBranch(run, lateMs);
+  update.stopFunctions = s.jobs.state(row) === JobState.active && stopsFunctions(run);
 }
 
 function applyWrite(run: Run, write: Write, spending: Spending, inheritance: Inheritance | undefined): void {
@@ -374,18 +384,21 @@ function applyWrite(run: Run, write: Write, spending: Spending, inheritance: Inh
   if (verb === "cancel") return cancelStep(run, write, known, spending);
   if (verb === "skip") return skipSignal(run, write, write.why!);
   if (known !== undefined && !isOpenRun(known)) return;
-  if (wait !== undefined) startWait(run, name, afterVersion, wait);
-  else if (call !== undefined) startCall(run, name, afterVersion, call, inheritance!);
-  else if (outcome !== undefined) recordOutcome(run, write, outcome, known, spending);
-  else if (verb === "begin") beginFunction(run, write, known);
-  else if (write.reserveUsd > 0) reserveStep(run, write, known, spending);
-  else settleStep(run, write, known, spending);
+  writeUnlessCancelled(run, write, known, spending, () => {
+    if (wait !== undefined) startWait(run, name, afterVersion, wait);
+    else if (call !== undefined) startCall(run, name, afterVersion, call, inheritance!);
+    else if (outcome !== undefined) recordOutcome(run, write, outcome, known, spending);
+    else if (verb === "begin") beginFunction(run, write, known);
+    else if (write.reserveUsd > 0) reserveStep(run, write, known, spending);
+    else settleStep(run, write, known, spending);
+  });
 }
 
 function markHandled(run: Run, failure: Step, position: number): void {
   const { version } = run.journal;
-  if (readStep(failure).handledVersion === 0)
-    changeStep(run, failure, { handledVersion: version + 1, receivedVersion: Math.min(position, version) });
+  if (readStep(failure).handledVersion !== 0) return;
+  changeStep(run, failure, { handledVersion: version + 1, receivedVersion: Math.min(position, version) });
+  noteHandled(run, failure);
 }
 
 /** Counts the steps that have finished in the same command that suspends the job, so that no wake-up can be lost. */
@@ -395,8 +408,10 @@ function suspendRun(run: Run, { names, count }: Suspension): void {
   journal.suspension++;
   journal.needed = count - steps.filter(({ isOpen }) => !isOpen).length;
   for (const step of steps) step.suspension = journal.suspension;
+  forgetInterruption(run);
   suspendActive(s, row);
   resumeOrWait(run);
+  shortenSuspension(run, steps);
 }
 
 function putResult(s: State, update: Update | Refusal): void {
@@ -418,6 +433,8 @@ function putResult(s: State, update: Update | Refusal): void {
       action: isActive ? (snoozeMs === undefined ? undefined : StepAction.SNOOZE) : actionWithoutLease(update),
       retryAfterMs,
       lingerMs,
+      cancelling: jobs.hasFlag(row, cancellingFlag),
+      stopFunctions: update.stopFunctions,
     });
     putChanges(s, row, update.cursor, update.writes.length);
   }

@@ -35,6 +35,7 @@ export class BulkStartCommandReader extends Reader {
   unchangedSinceIndex = -0;
   unchangedSinceIndexLo = -0;
   unchangedSinceIndexHi = -0;
+  force = false;
   requestIdStart = 0;
   requestIdEnd = 0;
 
@@ -66,6 +67,7 @@ export class BulkStartCommandReader extends Reader {
     this.unchangedSinceIndex = 0;
     this.unchangedSinceIndexLo = 0;
     this.unchangedSinceIndexHi = 0;
+    this.force = false;
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     let seen = 0;
@@ -296,6 +298,22 @@ export class BulkStartCommandReader extends Reader {
           this.requestIdEnd = pos += n;
           break;
         }
+        case 165: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.force = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.force = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -317,6 +335,7 @@ export const BulkStartCommandTag = {
   spreadMs: 64,
   note: 74,
   unchangedSinceIndex: 80,
+  force: 1320,
   requestId: 882,
 } as const;
 
@@ -332,6 +351,7 @@ export interface BulkStartCommandInit {
   spreadMs?: number | bigint;
   note?: string | Uint8Array;
   unchangedSinceIndex?: number | bigint;
+  force?: boolean;
   requestId?: string | Uint8Array;
 }
 
@@ -348,6 +368,7 @@ export function encodeBulkStartCommand(w: Writer, init: BulkStartCommandInit): v
   if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 74, init.note);
   if (init.unchangedSinceIndex !== undefined && init.unchangedSinceIndex != 0) putInt64OrBigInt(w, 80, init.unchangedSinceIndex);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.force !== undefined && init.force) putBool(w, 1320, init.force);
 }
 
 /** Reads corvo.internal.v1.BulkBlock. */

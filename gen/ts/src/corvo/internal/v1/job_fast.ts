@@ -69,6 +69,7 @@ export class JobDocumentReader extends Reader {
   failedFenceHi = -0;
   totalsStart = 0;
   totalsEnd = 0;
+  uncertainBefore = -0;
   lingerMs = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
@@ -131,6 +132,7 @@ export class JobDocumentReader extends Reader {
     this.failedFenceHi = 0;
     this.totalsStart = 0;
     this.totalsEnd = 0;
+    this.uncertainBefore = 0;
     this.lingerMs = 0;
     let seen = 0;
     let pos = start;
@@ -707,8 +709,8 @@ export class JobDocumentReader extends Reader {
         }
         case 75: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 524288) !== 0) this.hasUnknown = true;
-          seen |= 524288;
+          if ((seen & 1048576) !== 0) this.hasUnknown = true;
+          seen |= 1048576;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -716,6 +718,21 @@ export class JobDocumentReader extends Reader {
           } else {
             this.pos = pos;
             this.lingerMs = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 165: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 524288) !== 0) this.hasUnknown = true;
+          seen |= 524288;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.uncertainBefore = b;
+          } else {
+            this.pos = pos;
+            this.uncertainBefore = this.varint32();
             pos = this.pos;
           }
           break;
@@ -763,6 +780,7 @@ export const JobDocumentTag = {
   coveredByApproval: 520,
   failedFence: 528,
   totals: 538,
+  uncertainBefore: 1320,
   lingerMs: 600,
 } as const;
 
@@ -800,6 +818,7 @@ export interface JobDocumentInit {
   coveredByApproval?: number;
   failedFence?: number | bigint;
   totals?: string | Uint8Array;
+  uncertainBefore?: number;
   lingerMs?: number;
 }
 
@@ -845,6 +864,7 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.failedFence !== undefined && init.failedFence != 0) putInt64OrBigInt(w, 528, init.failedFence);
   if (init.totals !== undefined && init.totals.length > 0) putStringOrBytes(w, 538, init.totals);
   if (init.lingerMs !== undefined && init.lingerMs !== 0) putUint32(w, 600, init.lingerMs);
+  if (init.uncertainBefore !== undefined && init.uncertainBefore !== 0) putUint32(w, 1320, init.uncertainBefore);
 }
 
 /** Reads corvo.internal.v1.IterationRecord. */

@@ -1,0 +1,28 @@
+// Every cause of a cancellation comes through here. A job normally finishes at once. A feature can instead keep it
+// unfinished, so that its handler can undo its work. Such a job is "cancelling", whatever its state.
+
+import { jobFlag } from "../core/feature.js";
+import type { CancelRequest } from "../core/hooks.js";
+import type { State } from "../core/state.js";
+import { type FinishedState, JobState } from "../core/tables/job-table.js";
+import { cancelJob } from "./finish.js";
+import { mayCancel } from "./holds.js";
+
+export const cancellingFlag = jobFlag(26);
+
+/** Cancels a job now or later. It emits no event if the job was already cancelling and goes on with that. */
+export function requestCancellation(s: State, row: number, request: CancelRequest): void {
+  if (s.hooks.deferCancellation.first(s.jobs.flags(row), s, row, request) === undefined)
+    cancelJob(s, row, request.reason);
+}
+
+/** Reports whether a job's holds allow an operator to cancel it. A job that is only asked to cancel keeps its holds. */
+export function mayAskToCancel(s: State, row: number, force: boolean): boolean {
+  return mayCancel(s, row) || (!force && Boolean(s.hooks.countSteps.first(s.jobs.flags(row), s, row)));
+}
+
+/** Reports whether a job is cancelled instead, although its handler has just completed it or failed it for good. */
+export function endsAsCancelled(s: State, row: number, state: FinishedState): boolean {
+  if (!s.jobs.hasFlag(row, cancellingFlag)) return false;
+  return s.hooks.isCancellationDone.first(s.jobs.flags(row), s, row, state === JobState.dead) === true;
+}
