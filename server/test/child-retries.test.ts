@@ -52,7 +52,7 @@ it("continues every level of a workflow, and recommends retrying only its root",
 it("continues more children than fit into one round of the leader", async () => {
   await app.add("wide");
   const parent = await run("wide", ...Array.from({ length: 150 }, (_, i) => call(`part/${i}`, "part")));
-  await app.post(`jobs/${parent}/cancel`);
+  await app.post(`jobs/${parent}/cancel`, { force: true });
   await app.post(`jobs/${parent}/retry`);
   await run("wide");
   const children = new Set<string>();
@@ -63,7 +63,7 @@ it("continues more children than fit into one round of the leader", async () => 
 it("gives a parent the large result of a detached child that has completed in the meantime", async () => {
   await app.add("report");
   const parent = await run("report", call("render", "render", true), call("mail", "mail"));
-  await app.post(`jobs/${parent}/cancel`);
+  await app.post(`jobs/${parent}/cancel`, { force: true });
   const result = "x".repeat(5000);
   await worker.post(`ack/${await run("render")}`, { result });
   await app.post(`jobs/${parent}/retry`);
@@ -76,7 +76,7 @@ it("gives a parent the large result of a detached child that has completed in th
 it("does not let an application replace a rejected child that has outlived its parent", async () => {
   await app.add("claim");
   const parent = await run("claim", call("refund", "refund", true), call("notify", "notify"));
-  await app.post(`jobs/${parent}/cancel`);
+  await app.post(`jobs/${parent}/cancel`, { force: true });
   const child = await run("refund");
   await admin.post(`jobs/${child}/hold`);
   await admin.post(`jobs/${child}/reject`);
@@ -86,7 +86,7 @@ it("does not let an application replace a rejected child that has outlived its p
   await run("notify");
   await server.idle();
   expect(await admin.job(child)).toMatchObject({ state: "held", holds: [{ kind: "rejected" }] });
-  await app.post(`jobs/${parent}/cancel`);
+  await app.post(`jobs/${parent}/cancel`, { force: true });
   await app.post(`jobs/${parent}/retry`, { from_start: true });
   expect(await admin.job(parent)).toMatchObject({ state: "held", holds: [{ kind: "repetition" }] });
 });
@@ -94,7 +94,7 @@ it("does not let an application replace a rejected child that has outlived its p
 it("does not let an application exceed a parent's maximum cost by cancelling it", async () => {
   await app.add("agent", { agent: { max_cost_usd: 5 } });
   const parent = await run("agent", call("a", "tool"), call("b", "free", true), call("c", "free", true));
-  await app.post(`jobs/${parent}/cancel`);
+  await app.post(`jobs/${parent}/cancel`, { force: true });
   const { child_job_id } = (await stepsOf(parent)).find(({ name }: { name: string }) => name === "a");
   expect((await app.post(`jobs/${child_job_id}/retry`)).json.reason).toBe("WRONG_STATE");
   await run("free", { name: "llm", reserve_usd: 5 }, { name: "llm", run: { usage: { cost_usd: 5 } } });
@@ -105,7 +105,7 @@ it("does not let an application exceed a parent's maximum cost by cancelling it"
 it("does not let an application compute an amount again while a later step keeps the old one", async () => {
   await app.add("quote");
   const id = await run("quote", { name: "amount", run: { result: 5 } }, { name: "copy", run: { result: 5 } });
-  await app.post(`jobs/${id}/cancel`);
+  await app.post(`jobs/${id}/cancel`, { force: true });
   const options = { from_step: "amount", keep_steps: true };
   expect((await app.post(`jobs/${id}/retry`, options)).status).toBe(403);
   expect(await admin.job(id)).toMatchObject({ state: "cancelled" });

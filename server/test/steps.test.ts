@@ -116,8 +116,25 @@ describe.each(layouts)("$name", (layout) => {
     for (const _state of ["active", "cancelled"]) {
       expect((await stranger.get(`jobs/${job.job_id}/steps`)).status).toBe(404);
       expect((await stranger.post("signals", { job_id: job.job_id, name: "s" })).status).toBe(404);
-      await rest.post(`jobs/${job.job_id}/cancel`);
+      await rest.post(`jobs/${job.job_id}/cancel`, { force: true });
     }
+  });
+
+  it.each([false, true])("cancels jobs with steps in bulk, at once only with force (async: %s)", async (async) => {
+    const job = await start(`undo-${async}`);
+    const [{ cursor }] = await write([{ ...job, steps: [run] }]);
+    const cancel = (more: object) =>
+      rest.post("jobs/bulk", { action: "cancel", job_ids: [job.job_id], async, ...more });
+    await cancel({ note: "wrong address" });
+    await expect.poll(() => rest.job(job.job_id)).toMatchObject({ state: "active", cancelling: true });
+    const { jobs } = (await rest.post("heartbeat", { jobs: { [job.job_id]: { fence: job.fence } } })).json;
+    expect(jobs[job.job_id].steps_cursor).not.toBe(cursor);
+    expect(await write([{ ...job, cursor }])).toMatchObject([
+      { cancelling: true, stop_functions: true, cursor: jobs[job.job_id].steps_cursor },
+    ]);
+    expect((await cancel({ action: "delete", force: true })).text).toContain("`force` can only be used");
+    await cancel({ force: true });
+    await expect.poll(() => rest.job(job.job_id)).toMatchObject({ state: "cancelled" });
   });
 
   it("shows questions in searches, and answers them by their IDs", async () => {

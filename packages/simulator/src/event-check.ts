@@ -94,7 +94,7 @@ export class EventCheck {
     assert(dead.join() === wanted(true), `dead letters are ${dead}, should be ${wanted(true)}`);
   }
 
-  #take({ seq, index, atMs, type, jobId, queue, data }: SeenEvent): void {
+  #take({ seq, index, atMs, type, jobId, queue, data, reason }: SeenEvent): void {
     assert(seq === this.#seq + 1, `after event ${this.#seq} comes ${seq}`);
     assert(index >= this.#index && atMs >= this.#atMs, `event ${seq} is older than the one before it`);
     this.#seq = seq;
@@ -106,6 +106,11 @@ export class EventCheck {
     const isQuestion = data.includes('"kind":"question"');
     const isAnswer = isQuestion && type !== "held";
     if (known && type === "resumed" && known.isReviewed) return;
+    // A child whose cancellation is withdrawn keeps its state, unless it has to start again.
+    if (known && known.states !== "gone" && reason === "its parent waits for it again") {
+      known.states = [...known.states, "pending"];
+      return;
+    }
     const states = isAnswer ? undefined : after[type];
     if (states !== undefined)
       this.#jobs.set(jobId, { states, queue, isReviewed: type === "held" && (!isQuestion || known?.isReviewed) });

@@ -69,8 +69,12 @@ export class Invariants {
    * deleted.
    */
   bySchedules(added: readonly { id: string; job: JobRecord | undefined }[], cancelled: readonly string[]): void {
-    for (const id of this.#cancelled) Object.assign(this.#jobs.get(id) ?? {}, { active: false, maybe: true });
+    for (const id of this.#cancelled) {
+      const job = this.#jobs.get(id);
+      if (job) Object.assign(job, { active: false, maybe: true }, job.hasSteps && { dueMs: 0, heldDueMs: 0 });
+    }
     this.#cancelled = new Set(cancelled);
+    for (const id of cancelled) Object.assign(this.#jobs.get(id) ?? {}, { mayBeCancelling: true });
     for (const { id, job } of added) {
       assert(!this.#jobs.has(id), `J2: ${id} was created twice`);
       this.#workflows.bySchedule(id, job);
@@ -128,7 +132,7 @@ export class Invariants {
         break;
       case "release":
         sendBack(this.#lease(command.jobId, command.fence ?? 0), command, this.#nowMs);
-        if (command.cancel) this.#operated({ verb: "cancel", jobId: command.jobId });
+        if (command.cancel) this.#operated({ verb: "cancel", jobId: command.jobId, force: true });
         break;
       case "writeSteps":
         if (outcome.kind !== "stepsWritten") break;
@@ -284,7 +288,10 @@ export class Invariants {
     assert(attempt === job.attempt + 1, `J7: ${jobId}: attempt ${attempt} after ${job.attempt}`);
     // A job that is held after its last attempt starts at the first attempt again.
     job.anew = grant.flow?.sequence?.holdOnFailure ?? false;
-    assert(job.dueMs <= this.#nowMs, `J7: ${jobId} was leased at ${this.#nowMs}, before ${job.dueMs}`);
+    assert(
+      job.dueMs <= this.#nowMs || (job.hasSteps === true && this.#cancelled.has(jobId)),
+      `J7: ${jobId} was leased at ${this.#nowMs}, before ${job.dueMs}`,
+    );
     const queue = this.#queue(grant.queue);
     assert(!queue.paused, `J15: ${jobId} was leased from the paused queue ${grant.queue}`);
     this.#lastFence = fence;
@@ -335,7 +342,7 @@ export class Invariants {
     job.hasSteps = true;
     job.reserves ||= steps.some(({ reserveUsd }) => reserveUsd);
     this.#workflows.called(steps.filter(({ call }) => call).length);
-    if (state === "cancelled") this.#operated({ verb: "cancel", jobId });
+    if (state === "cancelled") this.#operated({ verb: "cancel", jobId, force: true });
     else if (state === "held") Object.assign(job, { active: false, dueMs: 0, mayRepeatAttempt: true });
     else if (state !== "active") sendBack(job, {}, this.#nowMs);
   }
@@ -356,7 +363,8 @@ export class Invariants {
         heldDueMs: 0,
         dueMs: state === "held" ? Infinity : 0,
       });
-    Object.assign(job, { active: false, done: true, completed: true });
+    Object.assign(job, { active: false, done: true, completed: !(job.hasSteps && job.mayBeCancelling) });
+    job.mayLackKey ||= !job.completed;
     this.#workflows.completed(jobId);
     if (job.keyMs === 0) this.#releaseKey(jobId);
     else if (job.key && this.#held.get(job.key)?.jobId === jobId)
@@ -366,7 +374,7 @@ export class Invariants {
   #failed(jobId: string, fence: number, outcome: Outcome, final: boolean): void {
     const job = this.#lease(jobId, fence);
     if (outcome.kind !== "failed") return;
-    const dead = outcome.status === "dead";
+    const dead = outcome.status === "dead" || outcome.status === "cancelled";
     const isLast = dead || outcome.status === "held";
     assert(
       job.hasSteps || isLast === (final || job.attempt - job.before >= job.max),
@@ -389,6 +397,11 @@ export class Invariants {
   #operated(command: Command): void {
     if ("jobId" in command) {
       const job = this.#job(command.jobId);
+      if (command.verb === "cancel" && !command.force && job.hasSteps) {
+        // The response does not say whether the job has finished.
+        Object.assign(job, { maybe: job.active || job.maybe, active: false, dueMs: 0, heldDueMs: 0 });
+        return;
+      }
       if (command.verb === "retry" || command.verb === "requeue") {
         this.#workflows.again(command.jobId);
         job.completed = false;

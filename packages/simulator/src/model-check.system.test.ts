@@ -119,6 +119,7 @@ const stepOutcomes = [
   ...["wait signal", "wait step", "question answer", "wait timeout", "wait cancelled"],
   ...["call completed", "call cancelled", "call CHILD_DEAD", "call CHILD_CANCELLED", "call CHILD_DELETED"],
   ...["suspended and scheduled", "suspended and held", "held for a reservation", "reservation waits"],
+  ...["run JOB_CANCELLED", "wait JOB_CANCELLED", "question JOB_CANCELLED", "call JOB_CANCELLED"],
   "continueCall silent",
 ];
 

@@ -87,6 +87,7 @@ export function plainJob(record: EngineJob, iterations: readonly IterationInfo[]
     waits: record.waits,
     stepCount: record.stepCount,
     suspended: record.suspended,
+    cancelling: record.cancelling,
     fence: record.fence,
   };
 }

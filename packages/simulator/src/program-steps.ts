@@ -73,6 +73,8 @@ function randomSpec(rng: Rng, mix: Mix): Spec {
       family: 2 * mix.call,
       continueCall: mix.call,
       hold: 2,
+      cancel: 1,
+      giveUp: 2,
       budget: 1,
     })
   ) {
@@ -130,8 +132,16 @@ function randomSpec(rng: Rng, mix: Mix): Spec {
     }
     case "family": {
       const among = rng.weighted({ parent: 3, child: 1, finishedParent: 4, finishedChild: 1 });
-      return { do: "onJob", job: job(among), command: { verb: among.startsWith("finished") ? "retry" : "cancel" } };
+      return {
+        do: "onJob",
+        job: job(among),
+        command: among.startsWith("finished") ? { verb: "retry" } : { verb: "cancel", force: rng.oneIn(2) },
+      };
     }
+    case "cancel":
+      return { do: "onJob", job: job("active"), command: { verb: "cancel" } };
+    case "giveUp":
+      return { do: "fail", job: job("active"), fence: "right", error: "cancelled", backtrace: "", final: true };
     case "continueCall":
       return { do: "continueCall", n: rng.below(12) };
     case "ack": {
@@ -225,7 +235,11 @@ export function resolveUpdate(
 ): Pick<StepUpdate, "steps" | "suspend"> {
   const recorded = new Set(job?.steps.map(({ name }) => name));
   // An update with an odd number of writes first reports that the handler has received the job's failures.
-  const failed = job?.steps.filter(({ state }) => state === "failed" && spec.items.length % 2 === 1) ?? [];
+  const failed =
+    job?.steps.filter(
+      ({ state, errorReason }) =>
+        (state === "failed" || errorReason === "JOB_CANCELLED") && spec.items.length % 2 === 1,
+    ) ?? [];
   const handled = failed.map(({ name }) => ({ name, afterVersion: 0, handled: true }));
   const latestVersion = (job?.stepsVersion ?? 0) + failed.filter((step) => step.handledVersion === 0).length;
   const steps = spec.items.flatMap(({ wait, afterVersion, ...write }): StepWrite | [] => {

@@ -32,7 +32,9 @@ export class ScheduleCheck {
     const added = events.filter(({ type }) => type === "schedule_fired");
     for (const event of added) this.#fired(event);
     const cancelled = events.filter(
-      ({ type, reason }) => type === "cancelled" && /schedule|replaced by|its parent/.test(reason),
+      ({ type, reason }) =>
+        type === "cancelling" ||
+        (["cancelled", "retried"].includes(type) && /schedule|replaced by|its parent/.test(reason)),
     );
     return { added: added.map(({ jobId }) => jobId), cancelled: cancelled.map(({ jobId }) => jobId) };
   }

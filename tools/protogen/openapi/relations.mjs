@@ -154,6 +154,7 @@ export const relations = {
     when("action", "move", given("move_to_queue")),
     when("action", "change_priority", given("priority")),
     when("unchanged", true, given("token")),
+    when("force", true, { required: ["action"], properties: { action: { const: "cancel" } } }),
     noEmptyCondition,
     { properties: { expected_count: { not: { enum: [0, "0"] } } } },
     implies(oneOf({ token: someText, filter: { type: "object" } }), {

@@ -34,7 +34,7 @@ test("a new leader continues the children that the old one has left", async () =
   const { jobId, fence } = await fetchParent();
   const steps = Array.from({ length: children }, (_, i) => ({ name: `${i}`, call: { job: { queue: "child" } } }));
   await call(Verb.WRITE_STEPS, WriteStepsRequestSchema, { updates: [{ jobId, fence, steps }] });
-  await call(Verb.CANCEL, CancelJobRequestSchema, { jobId });
+  await call(Verb.CANCEL, CancelJobRequestSchema, { jobId, force: true });
   await call(Verb.RETRY, RetryJobRequestSchema, { jobId });
   await fetchParent();
 

@@ -1,9 +1,9 @@
 // Budgets and usage in the model. It keeps every usage report, and computes totals from them when they are needed.
 
 import { ancestorTotalsToChange, type Payer, payersOf } from "./ancestors.js";
+import { requestCancellation } from "./cancellation.js";
 import type { BudgetRecord, CommandOf, Outcome, UsageReport } from "./command.js";
 import { endHold, type Hold, hold, isBudgetHold } from "./holds.js";
-import { cancelJob } from "./operator-verbs.js";
 import type { Handlers, Job, State } from "./state.js";
 import type { Step } from "./steps.js";
 import { namespaceOf, ownNameOf } from "./workflows.js";
@@ -198,7 +198,8 @@ export function enforcePerJobBudget(state: State, job: Job): boolean {
   const action = perJobVerdict(state, job);
   if (action === "hold")
     holdForBudget(state, job, { kind: "job_budget", reason: `per-job budget exceeded for job "${job.id}"` });
-  else if (action === "reject") cancelJob(state, job);
+  else if (action === "reject")
+    requestCancellation(state, job, { reason: "per-job budget exceeded", isOverBudget: true });
   return action !== undefined;
 }
 

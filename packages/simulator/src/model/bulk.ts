@@ -1,6 +1,7 @@
 // Bulk operations in the model, which run either immediately or as a background task.
 
 import type { BulkCommand, BulkTaskRecord, BulkWord, Command, CommandOf, Outcome } from "./command.js";
+import { mayRetryAlone } from "./continuation.js";
 import type { State } from "./state.js";
 import { needsFromStep } from "./steps.js";
 
@@ -43,7 +44,7 @@ function doOne(state: State, action: Parameters<typeof single>[0], jobId: string
   const job = state.jobs.get(jobId);
   if (action.action === "retry" && (job?.state === "active" || job?.state === "held")) return "wrong_state";
   const mayRestart = action.action === "retry" || (action.action === "requeue" && job?.state === "dead");
-  const needsChoice = mayRestart && job !== undefined && needsFromStep(job);
+  const needsChoice = mayRestart && job !== undefined && needsFromStep(job) && mayRetryAlone(state, job);
   const word = wordOf(run(single(action, jobId)), state.jobs.has(jobId));
   return word === "wrong_state" && needsChoice ? "needs_from_step" : word;
 }

@@ -174,6 +174,7 @@ export interface StepUpdateOutcome {
   attemptsLeft?: number;
   /** Whether a reservation has to be tried again later. */
   mustWait?: boolean;
+  stopFunctions?: boolean;
 }
 
 export interface OutputChunk {
@@ -275,6 +276,7 @@ type HandWrittenCommand =
       fromStep?: string;
       fromStart?: boolean;
       keepSteps?: boolean;
+      force?: boolean;
     }
   | { verb: "appendOutput"; chunks: OutputChunk[] }
   | { verb: "writeSteps"; updates: StepUpdate[] }
@@ -407,7 +409,12 @@ export type Outcome =
   /** `agent` has the new state of an agent job. */
   | { kind: "acked"; agent?: { state: string; holdReason: string; iteration: number } }
   | { kind: "ackedBatch"; acked: number; statuses: AckStatus[] }
-  | { kind: "failed"; status: "retrying" | "dead" | "held"; nextAttemptMs?: number; attemptsRemaining: number }
+  | {
+      kind: "failed";
+      status: "retrying" | "dead" | "held" | "cancelled";
+      nextAttemptMs?: number;
+      attemptsRemaining: number;
+    }
   | { kind: "stepped"; state: string; jobIds: string[]; statuses: EnqueueStatus[]; logIndex: number }
   /** `errors` has the reason for each rejected chunk, and an empty string for the others. */
   | { kind: "outputAppended"; errors: string[] }

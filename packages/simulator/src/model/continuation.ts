@@ -1,9 +1,10 @@
 // How a call keeps its child in the model, when either the parent or the child is retried.
 
+import { cancelWithJob } from "./cancellation.js";
 import type { CommandOf, Outcome } from "./command.js";
 import { retryFinishedJob } from "./operator-verbs.js";
 import type { Job, State } from "./state.js";
-import { changeStep, findStep, finishStep, isOpen, isUnhandledFailure, type Step } from "./steps.js";
+import { alignChild, changeStep, findStep, finishStep, isOpen, isUnhandledFailure, type Step } from "./steps.js";
 import { ended } from "./workflows.js";
 
 /** Makes a failed or cancelled call wait for its child again. */
@@ -36,9 +37,9 @@ export function continueCall(state: State, { jobId, parentId, step }: CommandOf<
   const child = state.jobs.get(jobId);
   if (!child) finishStep(state, parent, call, { state: "failed", errorReason: "CHILD_DELETED" });
   else if (child.state === "completed") finishStep(state, parent, call, { result: child.result });
-  else if (retryFinishedJob(state, child, { verb: "retry", jobId }).kind === "refused")
-    finishStep(state, parent, call, { state: "failed", errorReason: "CHILD_DEAD" });
-  else keepDelay(state, child);
+  else if (retryFinishedJob(state, child, { verb: "retry", jobId }).kind !== "refused") keepDelay(state, child);
+  else if (child.state === "cancelled" && parent.cancellation?.calls.includes(call)) cancelWithJob(state, parent, call);
+  else finishStep(state, parent, call, { state: "failed", errorReason: "CHILD_DEAD" });
   return { kind: "silent" };
 }
 
@@ -60,7 +61,7 @@ function originOf(state: State, child: Job): [Job, Step] | undefined {
 function takesOutcome(parent: Job, call: Step): boolean {
   if (isOpen(call)) return true;
   const hasWonRace = parent.steps.some((step) => step.trigger === "step" && step.triggerName === call.name);
-  return isUnhandledFailure(parent, call) && parent.suspension !== undefined && !hasWonRace;
+  return isUnhandledFailure(parent, call) && parent.suspension !== undefined && !parent.cancellation && !hasWonRace;
 }
 
 /** Reports whether a finished job may be retried without its parent. */
@@ -78,4 +79,5 @@ export function reattachChild(state: State, child: Job): void {
   if (!isOpen(origin[1])) reopenCall(state, ...origin);
   origin[1].dormant = undefined;
   child.inStartedWorkflow = true;
+  if (origin[0].cancellation?.calls.includes(origin[1])) alignChild(state, ...origin);
 }

@@ -2,10 +2,12 @@
 
 import { agentLimits, agentWord, endIteration } from "./agent.js";
 import { charge, isReport, nanos, perJobVerdict } from "./budgets.js";
+import { hasReceivedCancellation } from "./cancellation.js";
 import type { AckItem, AckStatus, Outcome } from "./command.js";
 import { hold } from "./holds.js";
 import { claimStatus } from "./lease.js";
 import { applyReports, strayReport } from "./limits.js";
+import { cancelJob } from "./operator-verbs.js";
 import type { Job, State } from "./state.js";
 import { closeSteps, interruptFunctions } from "./steps.js";
 
@@ -39,6 +41,14 @@ export function failAttempt(
     job.dueMs = state.nowMs + (job.attempt === job.attemptsBefore ? 0 : (retryAfterMs ?? backoffMs(state, job)));
   }
   return remaining;
+}
+
+/** Cancels a job whose own worker has ended it. */
+export function endAsCancelled(state: State, job: Job): void {
+  job.state = "cancelled";
+  job.leaseEndsServingMs = undefined;
+  job.cancelledMs = state.nowMs;
+  state.ended(job, "cancelled");
 }
 
 interface Settled {
@@ -81,8 +91,10 @@ export function acknowledge(state: State, item: AckItem, keepAbsentResult: boole
   if (isReport(item.usage)) charge(state, job, item.usage, true);
   applyReports(state, job, item.limits);
   const { iteration } = job;
-  const continues = word === "continue" || word === "hold";
-  const held = continues || agentLimits(job) ? endIteration(state, job, item, word) : undefined;
+  const isCancelled = hasReceivedCancellation(job);
+  const wantsMore = word === "continue" || word === "hold";
+  const continues = wantsMore && !isCancelled;
+  const held = wantsMore || agentLimits(job) ? endIteration(state, job, item, isCancelled ? "done" : word) : undefined;
   const result = item.result || (keepAbsentResult || continues ? "" : "{}");
   if (result) job.result = result;
   if (item.checkpoint) job.checkpoint = job.savedCheckpoint = item.checkpoint;
@@ -90,23 +102,33 @@ export function acknowledge(state: State, item: AckItem, keepAbsentResult: boole
   job.suspicion = undefined;
   if (status === "continued") state.makePending(job);
   else if (held) hold(state, job, held);
+  else if (isCancelled) endAsCancelled(state, job);
   else {
     state.endLease(job);
     job.state = "completed";
     job.completedMs = state.nowMs;
     state.ended(job, "succeeded", { result, sentResult: item.result, exit: stepWord === "exit" });
   }
-  if (word === "continue" && job.steps.length + job.keptDeadlines.size + Object.keys(job.generations).length > 0) {
+  if (continues && word === "continue" && job.cancellation) state.endings.push(() => cancelJob(state, job));
+  if (
+    continues &&
+    word === "continue" &&
+    job.steps.length + job.keptDeadlines.size + Object.keys(job.generations).length > 0
+  ) {
     closeSteps(state, job);
     job.steps = [];
-    job.stepsVersion = 0;
+    job.stepsVersion = job.uncertainBefore = 0;
     job.generations = {};
     job.keptDeadlines.clear();
     job.iteration = iteration + 1;
   }
   return {
     status,
-    agent: agentLimits(job) && { state: job.state, holdReason: held?.reason ?? "", iteration: job.iteration },
+    agent: agentLimits(job) && {
+      state: isCancelled ? "completed" : job.state,
+      holdReason: held?.reason ?? "",
+      iteration: job.iteration,
+    },
   };
 }
 

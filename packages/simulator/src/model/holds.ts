@@ -198,6 +198,7 @@ function revise(state: State, job: Job, decided: Hold, command: CommandOf<"revis
   if (!payload && !checkpoint && !note) return { kind: "refused", code: "invalid_argument", reason: "REQUIRED" };
   const refusal = releaseRefusal(state, job, decided);
   if (refusal) return refusal;
+  if (job.cancellation && (payload || checkpoint || fromStep || command.fromStart)) return refused("WRONG_STATE");
   if (fromStep && !findStep(job, fromStep)) return refused("NOT_FOUND");
   if ((payload || checkpoint) && job.steps.length > 0 && !(fromStep || command.fromStart || command.keepSteps))
     return { kind: "refused", code: "invalid_argument", reason: "REQUIRED" };

@@ -2,6 +2,7 @@
 
 import { joinFamily } from "./ancestors.js";
 import { releaseSoon } from "./budgets.js";
+import { allowsCancel, noteInterruption, requestCancellation } from "./cancellation.js";
 import type { CommandOf, JobState, JobVerb, Outcome, QueueVerb } from "./command.js";
 import { jobVerbs, queueVerbs } from "./command.js";
 import { mayRetryAlone, reattachChild } from "./continuation.js";
@@ -9,7 +10,6 @@ import { groupOf, groupRecords, joinGroup } from "./groups.js";
 import {
   type Hold,
   hold,
-  isBudgetHold,
   needsDecision,
   noteIntervention,
   repetitionHold,
@@ -38,7 +38,7 @@ type PlainVerb = Exclude<JobVerb, "approve" | "reject">;
 /** Says despite which holds a command treats a held job like a scheduled one. */
 const despite: Partial<Record<PlainVerb, (one: Hold) => boolean>> = {
   retry: ({ kind }) => kind === "question",
-  cancel: (one) => one.kind === "question" || one.kind === "failed_sequence" || isBudgetHold(one),
+  cancel: (one) => allowsCancel(one),
   hold: (one) => !needsDecision(one),
 };
 
@@ -63,7 +63,10 @@ function jobVerb(state: State, command: CommandOf<PlainVerb>): Outcome {
   const { verb, fromStep, fromStart } = command;
   if ((fromStep || fromStart) && !ended(job))
     return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
-  const isFree = job.state === "held" && job.holds.every((one) => despite[verb]?.(one));
+  if (verb === "retry" && job.cancellation && !ended(job) && job.state !== "retrying")
+    return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
+  const onlyAsks = verb === "cancel" && !command.force && job.steps.length > 0;
+  const isFree = job.state === "held" && (onlyAsks || job.holds.every((one) => despite[verb]?.(one)));
   if (!from[verb].includes(isFree ? "scheduled" : job.state)) {
     return {
       kind: "refused",
@@ -72,7 +75,7 @@ function jobVerb(state: State, command: CommandOf<PlainVerb>): Outcome {
       message: refusalText(command.verb, command.jobId, job.state),
     };
   }
-  if (!ended(job) || verb === "delete") return { kind: "done", status: steps[verb](state, job) };
+  if (!ended(job) || verb === "delete") return { kind: "done", status: steps[verb](state, job, command.force) };
   if (!mayRetryAlone(state, job)) return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
   return retryFinishedJob(state, job, command);
 }
@@ -106,13 +109,14 @@ function refusalText(verb: JobVerb, jobId: string, state: JobState | undefined):
   return `job "${jobId}" cannot be ${verb === "retry" ? "retried" : "cancelled"} from state "${state}"`;
 }
 
-const steps: Record<PlainVerb, (state: State, job: Job) => string> = {
+const steps: Record<PlainVerb, (state: State, job: Job, force?: boolean) => string> = {
   /** A finished job restarts at attempt 0. A waiting or stuck one only runs earlier. */
   retry(state, job) {
     if (ended(job)) {
       job.attempt = job.attemptsBefore = 0;
       runAgain(state, job);
     } else {
+      noteInterruption(job);
       job.leaseLost ||= job.state === "active";
       job.suspension = undefined;
       job.holds = [];
@@ -128,12 +132,13 @@ const steps: Record<PlainVerb, (state: State, job: Job) => string> = {
     return "requeued";
   },
   /** The name of the worker is kept, because it may still be running the job. */
-  cancel(state, job) {
+  cancel(state, job, force) {
     const wasActive = job.state === "active";
-    cancelJob(state, job);
-    return wasActive ? "cancelling" : "cancelled";
+    requestCancellation(state, job, { force });
+    return wasActive || !ended(job) ? "cancelling" : "cancelled";
   },
   hold(state, job) {
+    noteInterruption(job);
     job.leaseLost ||= job.state === "active";
     hold(state, job, { kind: "operator", reason: "" });
     return "held";
@@ -146,6 +151,7 @@ const steps: Record<PlainVerb, (state: State, job: Job) => string> = {
 
 export function cancelJob(state: State, job: Job): void {
   state.stopReviewing(job);
+  noteInterruption(job);
   job.leaseLost ||= job.state === "active";
   state.leaveLine(job);
   job.state = "cancelled";

@@ -100,6 +100,7 @@ export interface JobRecord {
   waits: number;
   stepCount: number;
   suspended: boolean;
+  cancelling: boolean;
   fence: number;
 }
 

@@ -3,10 +3,10 @@
 
 import { addJob } from "./add.js";
 import { isRepeated } from "./admit.js";
+import { requestCancellation } from "./cancellation.js";
 import type { CommandOf, NewJob, Outcome, ReportedSlots, ScheduleRecord } from "./command.js";
 import { durationMs } from "./duration.js";
 import { isQuestion } from "./holds.js";
-import { cancelJob } from "./operator-verbs.js";
 import type { Handlers, Job, State } from "./state.js";
 import { cannotJoin, ended } from "./workflows.js";
 
@@ -282,7 +282,8 @@ function run(state: State, schedule: Schedule, slotMs: number): void {
   const { content, last, bufferedMs } = schedule;
   if (!hasLiveJob(state, schedule) || content.overlap === "allow") return runSlot(state, schedule, slotMs);
   if (content.overlap === "cancel_previous") {
-    if (last!.holds.every(isQuestion) && last!.queue === content.job.queue) cancelJob(state, last!);
+    if (last!.holds.every(isQuestion) && last!.queue === content.job.queue)
+      requestCancellation(state, last!, { reason: "replaced by the next scheduled run" });
     return runSlot(state, schedule, slotMs);
   }
   if (content.overlap === "buffer_one" && bufferedMs === undefined) schedule.bufferedMs = slotMs;

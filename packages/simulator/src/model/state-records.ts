@@ -54,6 +54,7 @@ export function jobRecord(state: State, job: Job): JobRecord {
     waits: ended(job) ? 0 : waitsFor(job) + Number(job.isBehind ?? false),
     stepCount: job.steps.length,
     suspended: job.suspension !== undefined,
+    cancelling: job.cancellation !== undefined && !["completed", "dead", "cancelled"].includes(job.state),
     fence: job.state === "active" ? job.fence : 0,
   };
 }

@@ -3,6 +3,7 @@
 import { leaveFamily, type Totals } from "./ancestors.js";
 import type { Bucket, Budget } from "./budgets.js";
 import type { BulkTask } from "./bulk.js";
+import type { Cancellation } from "./cancellation.js";
 import type {
   Agent,
   ChainSpec,
@@ -183,6 +184,12 @@ export interface Job {
   signals: Signal[];
   /** The steps that a suspended job waits for, and how many of them must finish. */
   suspension?: { steps: Step[]; count: number };
+  /** Set once the job has been asked to cancel. A finished job keeps it for its retry. */
+  cancellation?: Cancellation;
+  /** Set while the job is being cancelled by force. */
+  isForced?: boolean;
+  /** A function that follows an earlier version than this may have run without a record. */
+  uncertainBefore?: number;
   /** When the job's reservations last changed, as a number of `State.made`. */
   reservedMade?: number;
   output: string[];

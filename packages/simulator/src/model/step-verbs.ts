@@ -2,6 +2,14 @@
 
 import { refusalOfAll } from "./admit.js";
 import { chargeStep, enforcePerJobBudget, exceededBy, holdForBudget, isReport, nanos, reserve } from "./budgets.js";
+import {
+  cancelWithJob,
+  isRefused,
+  noteHandled,
+  noteNewStep,
+  shortenSuspension,
+  stopsFunctions,
+} from "./cancellation.js";
 import type { CommandOf, Outcome, StepUpdate, StepUpdateOutcome, StepWrite } from "./command.js";
 import { continueCall } from "./continuation.js";
 import { newHoldId } from "./holds.js";
@@ -9,7 +17,7 @@ import { addChild, hasBadTags, withInheritance } from "./inheritance.js";
 import { addOutput } from "./output.js";
 import { type Handlers, type Job, lockName, type State } from "./state.js";
 import {
-  cancelChild,
+  alignChild,
   changeStep,
   findStep,
   finishStep,
@@ -86,15 +94,19 @@ function update(state: State, given: StepUpdate): StepUpdateOutcome {
     if (write.handled) markHandled(job, known!, write.afterVersion);
     else if (write.cancel) cancelStep(state, job, known ?? addStep(state, job, write));
     else if (write.skipSignal) skipSignal(state, job, known!, write);
-    else if (kindOf(write) === "run") writeRun(state, job, write, spending);
-    else if (!known && write.wait) startWait(state, job, write);
-    else if (!known) startCall(state, job, write);
+    else if (!known || (known.kind === "run" && isOpen(known))) {
+      if (isRefused(job, write, known)) refuseStep(state, job, write, spending);
+      else if (write.wait) startWait(state, job, write);
+      else if (write.call) startCall(state, job, write);
+      else writeRun(state, job, write, spending);
+      if (!known) noteNewStep(job, findStep(job, write.name));
+    }
   }
   const attemptsLeft = Math.max(0, job.maxRetries - (job.attempt - job.attemptsBefore));
   enforceBudgets(state, job, spending);
   if (given.suspend && job.state === "active") suspend(state, job, given.suspend);
   return job.state === "active"
-    ? { state: job.state, attemptsLeft, mustWait: spending.mustWait }
+    ? { state: job.state, attemptsLeft, mustWait: spending.mustWait, stopFunctions: stopsFunctions(job) || undefined }
     : { state: job.state };
 }
 
@@ -112,11 +124,13 @@ function suspend(state: State, job: Job, { steps, count }: NonNullable<StepUpdat
   state.endLease(job);
   job.suspicion = undefined;
   job.suspension = { steps: steps.map((name) => findStep(job, name)!), count: count || 1 };
+  job.uncertainBefore = 0;
   updateSuspension(state, job);
+  shortenSuspension(state, job);
 }
 
 /** Adds an open step. The caller must pass it to `changeStep` or `finishStep`. */
-function addStep(state: State, job: Job, write: StepWrite): Step {
+function addStep(state: State, job: Job, write: StepWrite, asks = true): Step {
   const step: Step = {
     name: write.name,
     kind: kindOf(write),
@@ -133,10 +147,11 @@ function addStep(state: State, job: Job, write: StepWrite): Step {
     inserted: write.inserted ?? false,
     skippedSignals: 0,
     version: 0,
+    createdVersion: job.stepsVersion + 1,
     signals: write.wait?.signals ?? [],
     steps: write.wait?.steps ?? [],
     question: write.wait?.question ?? "",
-    holdId: write.wait?.question ? newHoldId(state, job) : "",
+    holdId: asks && write.wait?.question ? newHoldId(state, job) : "",
     trigger: "",
     triggerName: "",
     approved: false,
@@ -152,6 +167,18 @@ function addStep(state: State, job: Job, write: StepWrite): Step {
   job.inStartedWorkflow = true;
   job.usesSteps = true;
   return step;
+}
+
+function refuseStep(state: State, job: Job, write: StepWrite, spending: Spending): void {
+  const step = findStep(job, write.name) ?? addStep(state, job, write, false);
+  if (write.wait) step.deadlineMs = job.keptDeadlines.get(step.name);
+  if (write.wait) job.keptDeadlines.delete(step.name);
+  if (write.run && (step.reservedNanos > 0 || step.settledFence !== job.fence)) {
+    spending.isUnreserved ||= step.reservedNanos === 0 && isReport(write.run.usage);
+    chargeStep(state, job, step, write.run.usage);
+  }
+  if (step.version === 0) changeStep(state, job, step);
+  cancelWithJob(state, job, step);
 }
 
 function writeRun(state: State, job: Job, write: StepWrite, spending: Spending): void {
@@ -227,6 +254,7 @@ function markHandled(job: Job, step: Step, position: number): void {
   if (step.handledVersion > 0) return;
   step.receivedVersion = Math.min(position, job.stepsVersion);
   step.handledVersion = step.version = ++job.stepsVersion;
+  noteHandled(job);
 }
 
 const hasSignal = (wait: Step, { afterVersion }: StepWrite): boolean =>
@@ -241,7 +269,7 @@ function cancelStep(state: State, job: Job, step: Step): void {
   else if (isOpen(step)) {
     chargeStep(state, job, step, undefined);
     finishStep(state, job, step, cancelled);
-    cancelChild(state, step);
+    alignChild(state, job, step);
   } else if (step.trigger === "signal" && !isFollowed(job, step)) {
     const returned = { name: step.triggerName, value: step.result, sentMs: step.finishedAtMs! };
     job.stepsVersion++;

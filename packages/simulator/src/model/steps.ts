@@ -2,10 +2,18 @@
 // the commands. Nothing is indexed, so every rule looks through all of a job's steps.
 
 import { charge, chargeStep, reservedBy } from "./budgets.js";
+import {
+  cancelWithJob,
+  hasUndoneSteps,
+  isJobCancelled,
+  requestCancellation,
+  startCancelling,
+  staysCancelling,
+  withdrawCancellation,
+} from "./cancellation.js";
 import type { CommandOf, StepRecord, StepsRecord } from "./command.js";
 import { reopenCall } from "./continuation.js";
 import { isQuestion, questionHold } from "./holds.js";
-import { cancelJob } from "./operator-verbs.js";
 import type { Job, State } from "./state.js";
 import { ended, type JobOutcome } from "./workflows.js";
 
@@ -20,6 +28,7 @@ export interface Step extends StepRecord {
   made: number;
   /** The version of the job's steps at this step's latest change. */
   version: number;
+  createdVersion: number;
   /** The fencing token of the lease under which a failure of the step's function was last reported. */
   settledFence?: number;
   /** The fencing token of the lease under which the worker has said that the step's function is running. */
@@ -39,7 +48,7 @@ export function changeStep(state: State, job: Job, step: Step, change: Partial<S
     Object.assign(step, { finishedAtMs: state.nowMs, finishedVersion: step.version, dormant: undefined });
 }
 
-const inOrderOfChange = (steps: Step[]): Step[] => steps.toSorted((a, b) => a.version - b.version);
+export const inOrderOfChange = (steps: Step[]): Step[] => steps.toSorted((a, b) => a.version - b.version);
 
 /** Finishes a step and the waits for it, and resumes the job if it has been waiting for that. */
 export function finishStep(state: State, job: Job, step: Step, outcome: Partial<Step>): void {
@@ -115,17 +124,22 @@ export function closeSteps(state: State, job: Job, among = job.steps): void {
   job.suspension = undefined;
   for (const step of inOrderOfChange(among).filter(isOpen)) {
     changeStep(state, job, step, { state: "cancelled" });
-    cancelChild(state, step);
+    alignChild(state, job, step);
   }
 }
 
-export function cancelChild(state: State, step: Step): void {
-  if (step.kind !== "call" || step.detached) return;
+/** Makes a call's child agree with the call at the end of the command. */
+export function alignChild(state: State, job: Job, step: Step): void {
+  if (!step.childJobId || step.detached) return;
+  const force = job.isForced;
   state.endings.push(() => {
     const child = state.jobs.get(step.childJobId);
     if (!child || ended(child)) return;
-    child.releaseReason = "its parent no longer waits for it";
-    cancelJob(state, child);
+    if (!isOpen(step) || !job.steps.includes(step))
+      requestCancellation(state, child, { reason: "its parent no longer waits for it", force });
+    else if (job.cancellation?.calls.includes(step))
+      requestCancellation(state, child, { reason: "its parent is being cancelled" });
+    else withdrawCancellation(state, child);
   });
 }
 
@@ -139,7 +153,9 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
   state.endings.push(() => {
     const parent = state.jobs.get(child.parentId);
     const step = parent?.steps.find((one) => one.childJobId === child.id && isOpen(one));
-    if (parent && step) finishStep(state, parent, step, errorReason ? { state: "failed", errorReason } : { result });
+    if (!parent || !step) return;
+    if (outcome === "cancelled" && parent.cancellation?.calls.includes(step)) cancelWithJob(state, parent, step);
+    else finishStep(state, parent, step, errorReason ? { state: "failed", errorReason } : { result });
   });
 }
 
@@ -158,6 +174,7 @@ export const isUnhandledFailure = (job: Job, step: Step): boolean =>
 /** Reports whether a finished job has completed or compensated, so that a plain retry is rejected. */
 export function needsFromStep(job: Job): boolean {
   if (job.state === "completed") return job.steps.length > 0;
+  if (job.cancellation) return job.state === "cancelled" && hasUndoneSteps(job);
   if (job.state !== "dead" || job.failedFence !== job.fence) return false;
   const later = job.steps.filter((step) => followsAllHandled(job, step));
   const hasHandled = job.steps.some((step) => step.handledVersion > 0);
@@ -176,7 +193,8 @@ export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart =
     if (from) return step === from || (!keepSteps && follows(step, from));
     return isUnhandledFailure(job, step);
   };
-  const isUnfinishedCall = ({ kind, state }: Step): boolean => kind === "call" && state !== "completed";
+  const isUnfinishedCall = ({ childJobId, state }: Step): boolean => childJobId !== "" && state !== "completed";
+  const isCancelling = staysCancelling(job, from, fromStart, keepSteps);
   const work = job.steps.filter(({ kind, state }) => state === "completed" && (kind === "run" || kind === "call"));
   const handled = keepSteps ? 0 : (from?.handledVersion ?? 0);
   const risks = {
@@ -186,9 +204,11 @@ export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart =
     hasOutdatedChild: keepSteps && job.steps.some((one) => from && isUnfinishedCall(one) && follows(one, from)),
   };
   if (from || fromStart) job.keptDeadlines.clear();
-  const cancelled = job.steps.filter((step) => wasLeftOpen(step) && !isRepeated(step));
+  const cancelled = job.steps.filter(
+    (step) => wasLeftOpen(step) && !isRepeated(step) && !(isCancelling && isJobCancelled(step)),
+  );
   for (const { kind, name, question, deadlineMs } of cancelled)
-    if (kind === "wait" && !question) job.keptDeadlines.set(name, deadlineMs!);
+    if (kind === "wait" && !question && deadlineMs) job.keptDeadlines.set(name, deadlineMs);
   const undone = inOrderOfChange(job.steps).filter((step) => isRepeated(step) || cancelled.includes(step));
   const isReplaced = (step: Step): boolean => isRepeated(step) && (fromStart || (from !== undefined && !keepSteps));
   const continued = undone.filter((step) => isUnfinishedCall(step) && !isReplaced(step));
@@ -197,6 +217,10 @@ export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart =
     undone.filter((step) => !continued.includes(step)),
   );
   for (const call of continued) reopenCall(state, job, call);
+  job.cancellation = undefined;
+  if (isCancelling) startCancelling(state, job);
+  const isWanted = (call: Step): boolean => !call.dormant && !job.cancellation?.calls.includes(call);
+  if (ended(job)) for (const call of continued.filter(isWanted)) alignChild(state, job, call);
   return risks;
 }
 
@@ -221,9 +245,10 @@ export function reviseSteps(
   removeSteps(job, removed);
 }
 
-function removeSteps(job: Job, removed: Step[]): void {
+export function removeSteps(job: Job, removed: Step[]): void {
   job.steps = job.steps.filter((step) => !removed.includes(step));
   job.stepsVersion = Math.max(0, ...job.steps.map(({ version }) => version));
+  job.uncertainBefore &&= Math.min(job.uncertainBefore, job.stepsVersion + 1);
   for (const { name, kind, state } of removed)
     if (kind === "run" && state === "completed") {
       job.generations[name] = (job.generations[name] ?? 0) + 1;
@@ -242,6 +267,7 @@ export function stepsRecord({ steps, signals, generations }: Job): StepsRecord {
       ({
         made: _made,
         version: _version,
+        createdVersion: _createdVersion,
         settledFence: _settledFence,
         begunFence: _begunFence,
         dormant: _dormant,

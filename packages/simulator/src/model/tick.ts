@@ -2,6 +2,7 @@
 
 import { budgetDue, foldBuckets, nextFoldMs, releaseDue } from "./budgets.js";
 import { bulkTaskDueMs, forgetBulkTask } from "./bulk.js";
+import { noteInterruption } from "./cancellation.js";
 import { failAttempt } from "./end-attempt.js";
 import { timeoutOf } from "./grant.js";
 import { groupOf } from "./groups.js";
@@ -31,6 +32,7 @@ export function tick(state: State): void {
 
 /** Fails an attempt because its lease has expired or it has timed out. */
 function endLease(state: State, job: Job): void {
+  noteInterruption(job);
   job.leaseLost = true;
   if (job.leaseEndsServingMs! >= (job.iterationEndsServingMs ?? Infinity)) {
     failAttempt(state, job, timeoutOf(job).error, "");

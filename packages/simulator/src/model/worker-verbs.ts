@@ -3,9 +3,10 @@
 import { addItem, addJob } from "./add.js";
 import { refusalOf, refusalOfAll } from "./admit.js";
 import { replayed } from "./agent.js";
-import { charge, enforcePerJobBudget, fetchRefusal, isReport } from "./budgets.js";
+import { charge, enforcePerJobBudget, fetchRefusal, isReport, perJobVerdict } from "./budgets.js";
+import { failsAsCancelled, noteInterruption } from "./cancellation.js";
 import type { CommandOf, EnqueueStatus, NewJob, Outcome } from "./command.js";
-import { accepted, acknowledge, failAttempt } from "./end-attempt.js";
+import { accepted, acknowledge, endAsCancelled, failAttempt } from "./end-attempt.js";
 import { grant, withStartNow, workerKey } from "./grant.js";
 import { hold } from "./holds.js";
 import { addChild, hasBadTags, setLineage, withInheritance } from "./inheritance.js";
@@ -136,6 +137,10 @@ function fail(state: State, command: CommandOf<"fail">): Outcome {
   const stray = strayReport(job, command.limits);
   if (stray) return stray;
   applyReports(state, job, command.limits);
+  if (command.final && failsAsCancelled(job)) {
+    endAsCancelled(state, job);
+    return { kind: "failed", status: "cancelled", attemptsRemaining: 0 };
+  }
   job.failedFence = job.fence;
   const remaining = failAttempt(state, job, command.error, command.backtrace, command);
   return remaining === 0
@@ -209,12 +214,10 @@ function release(state: State, command: CommandOf<"release">): Outcome {
   if (command.checkpoint) job.checkpoint = job.savedCheckpoint = command.checkpoint;
   job.releaseReason = command.reason ?? "";
   if (command.cancel) {
-    job.state = "cancelled";
-    job.leaseEndsServingMs = undefined;
-    job.cancelledMs = state.nowMs;
-    state.ended(job, "cancelled");
+    endAsCancelled(state, job);
     return { kind: "released", status: "cancelled" };
   }
+  if (!command.unstarted && !command.delayMs) noteInterruption(job);
   if (!command.unstarted) job.releases++;
   if (!command.countAttempt) job.attempt--;
   state.endLease(job);
@@ -251,6 +254,7 @@ function heartbeat(state: State, command: CommandOf<"heartbeat">): Outcome {
     workerSeen = true;
     if (!isReport(update.usage)) continue;
     charge(state, job, update.usage, false);
+    if (perJobVerdict(state, job) === "hold") noteInterruption(job);
     responses[jobId].budgetExceeded = enforcePerJobBudget(state, job);
   }
   return { kind: "extended", jobs: responses };

@@ -70,9 +70,11 @@ const converters: { [V in Verb]?: (response: ResponseOf<V>) => Outcome } = {
   }),
   writeSteps: ({ results }) => ({
     kind: "stepsWritten",
-    results: results.map(({ error, state, attemptsLeft, retryAfterMs }) => {
+    results: results.map(({ error, state, attemptsLeft, retryAfterMs, stopFunctions }) => {
       if (error) return { error: error.reason };
-      return state === "active" ? { state, attemptsLeft, mustWait: retryAfterMs > 0 || undefined } : { state };
+      return state === "active"
+        ? { state, attemptsLeft, mustWait: retryAfterMs > 0 || undefined, stopFunctions: stopFunctions || undefined }
+        : { state };
     }),
   }),
   appendOutput: ({ results }) => ({ kind: "outputAppended", errors: results.map(({ error }) => error?.reason ?? "") }),

@@ -1,0 +1,208 @@
+// Cancellations that a handler can catch, in the model.
+
+import type { StepWrite } from "./command.js";
+import { reopenCall } from "./continuation.js";
+import { endHold, isBudgetHold } from "./holds.js";
+import { cancelJob } from "./operator-verbs.js";
+import type { Job, State } from "./state.js";
+import {
+  alignChild,
+  changeStep,
+  finishStep,
+  inOrderOfChange,
+  isOpen,
+  removeSteps,
+  type Step,
+  updateSuspension,
+} from "./steps.js";
+
+export interface Cancellation {
+  /** The version of the job's steps, and the fencing token of its latest lease, at the request. */
+  version: number;
+  fence: number;
+  /** The calls whose children are cancelled too. */
+  calls: Step[];
+  /** The steps that may be undoing a failure. `allowance` more of them may follow the version `protectedAfter`. */
+  protectedSteps: Step[];
+  allowance: number;
+  protectedAfter: number;
+  renewals: number;
+}
+
+export const isJobCancelled = (step: Step): boolean => step.errorReason === "JOB_CANCELLED";
+const endsWithChild = (step: Step): boolean => step.kind === "call" && !step.detached;
+const jobCancelled = { state: "cancelled", errorReason: "JOB_CANCELLED" };
+
+/** Returns the version at which the handler went on from its cancellation, or Infinity. */
+const handledAt = (job: Job): number =>
+  Math.min(...job.steps.filter(isJobCancelled).map(({ handledVersion }) => handledVersion || Infinity));
+const undoingSteps = (job: Job): Step[] => job.steps.filter((step) => step.createdVersion > handledAt(job));
+const unhandled = (job: Job): Cancellation | undefined => (handledAt(job) === Infinity ? job.cancellation : undefined);
+
+export const allowsCancel = (one: Job["holds"][number]): boolean =>
+  one.kind === "question" || one.kind === "failed_sequence" || isBudgetHold(one);
+
+export function requestCancellation(
+  state: State,
+  job: Job,
+  { reason, force = false, isOverBudget = false }: { reason?: string; force?: boolean; isOverBudget?: boolean },
+): void {
+  if (job.cancellation && !force && (!isOverBudget || stopsFunctions(job))) return;
+  if (reason) job.releaseReason = reason;
+  const hasFailed = job.holds.some(({ kind }) => kind === "failed_sequence") && job.holds.every(allowsCancel);
+  if (force || job.cancellation || job.steps.length === 0 || hasFailed) {
+    job.isForced = force;
+    cancelJob(state, job);
+    job.isForced = false;
+    return;
+  }
+  const wasSuspended = job.suspension !== undefined;
+  startCancelling(state, job);
+  if (wasSuspended) return shortenSuspension(state, job);
+  if (job.state === "active" || job.state === "pending") return;
+  job.dueMs = undefined;
+  const reservation = job.holds.find(({ kind }) => kind === "reservation");
+  if (reservation) endHold(state, job, reservation);
+  if (job.holds.length === 0) state.makePending(job, "first");
+}
+
+export function startCancelling(state: State, job: Job): void {
+  const cancellation: Cancellation = {
+    version: job.stepsVersion,
+    fence: job.fence,
+    calls: [],
+    protectedSteps: [],
+    allowance: 0,
+    protectedAfter: 0,
+    renewals: 0,
+  };
+  job.cancellation = cancellation;
+  for (let version = 1; version <= job.stepsVersion; version++)
+    for (const step of job.steps) {
+      if (step.createdVersion === version) useAllowance(cancellation, step);
+      const earlier = job.steps.filter((one) => one.createdVersion < version);
+      if (step.handledVersion === version) allow(cancellation, earlier.length, version);
+    }
+  const doomed = inOrderOfChange(job.steps).filter((step) => isOpen(step) && step.createdVersion < handledAt(job));
+  cancellation.calls = doomed.filter((step) => endsWithChild(step) && !cancellation.protectedSteps.includes(step));
+  for (const call of cancellation.calls) alignChild(state, job, call);
+  if (doomed.some(({ kind }) => kind === "question")) cancelWaits(state, job);
+}
+
+function allow(cancellation: Cancellation, stepCount: number, version: number): void {
+  if (cancellation.allowance === 0) cancellation.protectedAfter = version;
+  cancellation.allowance = stepCount + 1;
+}
+
+function useAllowance(cancellation: Cancellation, step: Step): void {
+  if (step.kind === "wait" || step.kind === "question") cancellation.allowance = 0;
+  if (cancellation.allowance === 0 || step.afterVersion < cancellation.protectedAfter) return;
+  cancellation.allowance--;
+  cancellation.protectedSteps.push(step);
+}
+
+export function shortenSuspension(state: State, job: Job): void {
+  const { suspension } = job;
+  if (!suspension || !unhandled(job)) return;
+  const finished = suspension.steps.filter((step) => !isOpen(step)).length;
+  const children = suspension.steps.filter((step) => isOpen(step) && endsWithChild(step)).length;
+  if (children > 0) suspension.count = Math.min(suspension.count, finished + children);
+  else cancelWaits(state, job);
+}
+
+function cancelWaits(state: State, job: Job): void {
+  const waits = inOrderOfChange(job.steps).filter((one) => isOpen(one) && one.kind !== "run" && !endsWithChild(one));
+  for (const wait of waits) changeStep(state, job, wait, jobCancelled);
+  if (waits.some(({ inserted }) => !inserted)) job.attemptsBefore = job.attempt - (job.state === "active" ? 1 : 0);
+  updateSuspension(state, job);
+}
+
+export function cancelWithJob(state: State, job: Job, step: Step): void {
+  if (!job.steps.some(isJobCancelled)) cancelWaits(state, job);
+  if (isOpen(step)) finishStep(state, job, step, jobCancelled);
+}
+
+/** Reports whether a write that starts or ends a step gets the outcome `JOB_CANCELLED` instead. */
+export function isRefused(job: Job, write: StepWrite, open: Step | undefined): boolean {
+  const cancellation = unhandled(job);
+  if (!cancellation || write.wait) return cancellation !== undefined;
+  const { protectedSteps, allowance, protectedAfter } = cancellation;
+  if (write.inserted) return false;
+  if (open ? protectedSteps.includes(open) : allowance > 0 && write.afterVersion >= protectedAfter) return false;
+  if (write.call || write.run?.retryable) return true;
+  if (!write.begin && !write.reserveUsd) return false;
+  return open?.begunFence !== job.fence && write.afterVersion >= (job.uncertainBefore ?? 0);
+}
+
+export function noteNewStep(job: Job, step: Step | undefined): void {
+  const cancellation = unhandled(job);
+  if (cancellation && step) useAllowance(cancellation, step);
+}
+
+export function noteHandled(job: Job): void {
+  const cancellation = unhandled(job);
+  if (!cancellation || cancellation.allowance > job.steps.length || cancellation.renewals === 3) return;
+  cancellation.renewals++;
+  allow(cancellation, job.steps.length, job.stepsVersion);
+}
+
+export function stopsFunctions(job: Job): boolean {
+  const cancellation = unhandled(job);
+  const running = job.steps.filter((step) => step.kind === "run" && isOpen(step));
+  return (
+    cancellation?.allowance === 0 && !running.some((one) => one.inserted || cancellation.protectedSteps.includes(one))
+  );
+}
+
+/** Call this before a lease ends whose worker may be in the middle of a function. */
+export function noteInterruption(job: Job): void {
+  if (job.state === "active" && job.steps.length > 0 && (job.cancellation?.fence ?? Infinity) >= job.fence)
+    job.uncertainBefore = job.stepsVersion + 1;
+}
+
+export const hasReceivedCancellation = (job: Job): boolean =>
+  job.cancellation !== undefined && job.steps.some(isJobCancelled);
+
+/** Reports whether a job whose handler has failed for good ends as cancelled, and not as dead. */
+export function failsAsCancelled(job: Job): boolean {
+  if (!hasReceivedCancellation(job)) return false;
+  const later = undoingSteps(job);
+  if (handledAt(job) < Infinity && later.length === 0) return false;
+  if (later.some((step) => step.state === "failed" || (step.kind === "run" && isOpen(step)))) return false;
+  const { version } = job.cancellation!;
+  return !job.steps.some((one) => one.state === "failed" && one.handledVersion === 0 && one.finishedVersion > version);
+}
+
+export const hasUndoneSteps = (job: Job): boolean => undoingSteps(job).length > 0;
+
+/** Reports whether a retry lets a finished job go on with its cancellation. */
+export function staysCancelling(job: Job, from: Step | undefined, fromStart: boolean, keepSteps: boolean): boolean {
+  if (!job.cancellation || fromStart || (job.state !== "dead" && job.state !== "held" && !hasUndoneSteps(job)))
+    return false;
+  return !from || (keepSteps ? !isJobCancelled(from) : undoingSteps(job).includes(from));
+}
+
+/** Lets a child continue whose parent waits for it again. */
+export function withdrawCancellation(state: State, job: Job): void {
+  const cancellation = unhandled(job);
+  if (!cancellation) return;
+  job.cancellation = undefined;
+  for (const call of inOrderOfChange(cancellation.calls)) alignChild(state, job, call);
+  const cancelled = inOrderOfChange(job.steps).filter(isJobCancelled);
+  if (cancelled.length === 0) return;
+  for (const { kind, name, deadlineMs } of cancelled)
+    if (kind === "wait" && deadlineMs) job.keptDeadlines.set(name, deadlineMs);
+  if (job.state === "active") {
+    noteInterruption(job);
+    job.leaseLost = true;
+    state.makePending(job);
+  } else if (job.suspension) {
+    job.suspension.count = 0;
+    updateSuspension(state, job);
+  }
+  removeSteps(
+    job,
+    cancelled.filter(({ childJobId }) => !childJobId),
+  );
+  for (const call of cancelled.filter(({ childJobId }) => childJobId)) reopenCall(state, job, call);
+}
