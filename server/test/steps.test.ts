@@ -112,7 +112,7 @@ describe.each(layouts)("$name", (layout) => {
         { state: "active" },
       ]);
     const stranger = await withKey({ name: "stranger", namespace: "umbrella" });
-    expect(await write([job], stranger)).toEqual([{ error: expect.objectContaining({ reason: "WRONG_STATE" }) }]);
+    expect(await write([job], stranger)).toEqual([{ action: "lease_lost", error: expect.objectContaining({ reason: "WRONG_STATE" }) }]);
     for (const _state of ["active", "cancelled"]) {
       expect((await stranger.get(`jobs/${job.job_id}/steps`)).status).toBe(404);
       expect((await stranger.post("signals", { job_id: job.job_id, name: "s" })).status).toBe(404);
