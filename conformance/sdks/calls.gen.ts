@@ -36,6 +36,7 @@ export const generatedCalls = {
   "explain": { method: explain.ExplainService.method.explainJob, ...{"args":["jobId"],"fields":{"jobId":"job_id"}} },
   "queues": { method: queue.QueueService.method.listQueues, ...{"args":[],"fields":{},"result":"queues"} },
   "queue": { method: queue.QueueService.method.getQueue, ...{"args":["queue"],"fields":{"queue":"name"},"result":"queue"} },
+  "waitingSteps": { method: queue.QueueService.method.listWaitingSteps, ...{"args":[],"fields":{"queue":"queue","limit":"limit"}} },
   "pauseQueue": { method: queue.QueueService.method.pauseQueue, ...{"args":["queue"],"fields":{"queue":"name","note":"note"}} },
   "resumeQueue": { method: queue.QueueService.method.resumeQueue, ...{"args":["queue"],"fields":{"queue":"name"}} },
   "drainQueue": { method: queue.QueueService.method.drainQueue, ...{"args":["queue"],"fields":{"queue":"name"}} },

@@ -305,6 +305,26 @@ func (c *Client) Queue(ctx context.Context, queue string) (QueueInfo, error) {
 	return decodeQueueInfo(response.GetQueue()), err
 }
 
+// ListWaitingStepsOptions holds the options of [Client.WaitingSteps].
+type ListWaitingStepsOptions struct {
+	// Queue lists only the steps of this queue. By default, you get those of all queues.
+	Queue string
+
+	// Limit is the maximum number of steps to return, from 1 to 1,000. The default is 100.
+	Limit int
+}
+
+// WaitingSteps lists the steps at which suspended jobs are waiting, with the number of jobs and how long they
+// have waited. The steps with the most jobs come first. A job that is waiting at several steps counts once for
+// each of them. This method does not need the search index.
+func (c *Client) WaitingSteps(ctx context.Context, o ListWaitingStepsOptions) (WaitingSteps, error) {
+	check, request := new(argumentCheck), new(corvov1.ListWaitingStepsRequest)
+	request.Queue = check.queue(o.Queue)
+	request.Limit = check.int32("limit", o.Limit)
+	response, err := checkedCall(ctx, c, check, c.rpc.queue.ListWaitingSteps, request)
+	return decodeWaitingSteps(response), err
+}
+
 // PauseQueue pauses a queue, so that workers receive no jobs from it. You can still enqueue jobs, and running
 // jobs continue. Corvo creates the queue if it does not exist.
 //
@@ -1162,8 +1182,9 @@ type CountJobsOptions struct {
 	Filter *JobFilter
 
 	// By is the fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`, `sequence`,
-	// `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted separately. If you omit this
-	// list, you get only the total. The list can have at most 8 items.
+	// `hold_kind`, `suspended`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field is counted
+	// separately. `waiting_step` gives patterns such as `translate/*`, and a job that is waiting at several of them
+	// counts once for each. If you omit this list, you get only the total. The list can have at most 8 items.
 	By []string
 
 	// Prefix counts only the field values that start with this text, which is useful for autocomplete.
@@ -2721,6 +2742,21 @@ type JobFilter struct {
 
 	// If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs.
 	Suspended *bool
+
+	// WaitingStep matches suspended jobs that are waiting at this step. Give the step's name, such as
+	// `translate/17`, or its pattern as `WaitingSteps` returns it, such as `translate/*`. If you set several
+	// conditions that start with `waiting`, one step must meet all of them.
+	WaitingStep *string
+
+	// WaitingFor matches suspended jobs that are waiting for any of these: `signal`, `sleep`, `question`, `child`
+	// or `race`. The list can have at most 100 items.
+	WaitingFor []WaitKind
+
+	// WaitingSinceAfter matches suspended jobs that are waiting at a step that started after this time.
+	WaitingSinceAfter time.Time
+
+	// WaitingSinceBefore matches suspended jobs that are waiting at a step that started before this time.
+	WaitingSinceBefore time.Time
 }
 
 func encodeJobFilter(check *argumentCheck, value JobFilter) *corvov1.SearchFilter {
@@ -2760,6 +2796,10 @@ func encodeJobFilter(check *argumentCheck, value JobFilter) *corvov1.SearchFilte
 	message.LimitKey = value.LimitKey
 	message.HoldKind = mapList(checkedWords(check, "hold_kind", notEmptyList(check, "hold_kind", value.HoldKind), "operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition"), func(item HoldKind) string { return string(item) })
 	message.Suspended = value.Suspended
+	message.WaitingStep = notEmptyText(check, "waiting_step", value.WaitingStep)
+	message.WaitingFor = mapList(checkedWords(check, "waiting_for", notEmptyList(check, "waiting_for", value.WaitingFor), "signal", "sleep", "question", "child", "race"), func(item WaitKind) string { return string(item) })
+	message.WaitingSinceAfter = timestampOf(value.WaitingSinceAfter)
+	message.WaitingSinceBefore = timestampOf(value.WaitingSinceBefore)
 	return message
 }
 
@@ -3760,7 +3800,8 @@ type QueueInfo struct {
 	// Dead is the number of dead jobs that are still stored.
 	Dead int64
 
-	// Scheduled is the number of jobs that are waiting for their scheduled time.
+	// Scheduled is the number of jobs in the state `Scheduled`. They are either `Delayed`, or suspended until a
+	// step finishes.
 	Scheduled int64
 
 	// Retrying is the number of jobs that are waiting to be retried.
@@ -3813,6 +3854,13 @@ type QueueInfo struct {
 
 	// FinishedBytes is the disk space that finished jobs use on each node, in bytes.
 	FinishedBytes int64
+
+	// Suspended is the number of jobs that are suspended until a step finishes. Each of them also counts as
+	// `Scheduled` or `Held`.
+	Suspended int64
+
+	// Delayed is the number of `Scheduled` jobs that are waiting for their scheduled time, and are not suspended.
+	Delayed int64
 }
 
 func decodeQueueInfo(message *corvov1.Queue) (value QueueInfo) {
@@ -3847,6 +3895,8 @@ func decodeQueueInfo(message *corvov1.Queue) (value QueueInfo) {
 	value.TextIndex = message.GetTextIndex()
 	value.UnfinishedBytes = message.GetUnfinishedBytes()
 	value.FinishedBytes = message.GetFinishedBytes()
+	value.Suspended = message.GetSuspended()
+	value.Delayed = message.GetDelayed()
 	return value
 }
 
@@ -3873,6 +3923,64 @@ func decodeRetention(message *corvov1.Retention) (value Retention) {
 	value.Dead = mapPointer(message.DeadMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
 	value.Cancelled = mapPointer(message.CancelledMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
 	value.MaxBytes = message.GetMaxBytes()
+	return value
+}
+
+// WaitingSteps is the steps at which suspended jobs are waiting.
+type WaitingSteps struct {
+	// Steps is the steps, starting with the one that has the most jobs.
+	Steps []WaitingStep
+
+	// Suspended is the number of suspended jobs. Each job counts once, even if its steps are not listed.
+	Suspended int64
+
+	// Omitted is the number of steps that were left out because of `limit`.
+	Omitted int
+}
+
+func decodeWaitingSteps(message *corvov1.ListWaitingStepsResponse) (value WaitingSteps) {
+	if message == nil {
+		return value
+	}
+	value.Steps = mapList(message.GetSteps(), func(item *corvov1.WaitingStep) WaitingStep { return decodeWaitingStep(item) })
+	value.Suspended = message.GetSuspended()
+	value.Omitted = int(message.GetOmitted())
+	return value
+}
+
+// WaitingStep is the jobs of one queue that are waiting at the same step.
+type WaitingStep struct {
+	// Queue is the name of the queue.
+	Queue string
+
+	// Step is the step's pattern, which is its name with `*` in place of numbers, IDs and everything after a slash.
+	// For example, `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search for these jobs.
+	// If a queue has more than 1,000 patterns, the rest are combined in entries whose `Step` is empty.
+	Step string
+
+	// WaitingFor is what the step is waiting for.
+	WaitingFor WaitKind
+
+	// Jobs is the number of jobs that are waiting at the step.
+	Jobs int64
+
+	// LongestWait is the longest time that one of these jobs has waited since its step started.
+	LongestWait time.Duration
+
+	// MedianWait is the median time that these jobs have waited so far.
+	MedianWait time.Duration
+}
+
+func decodeWaitingStep(message *corvov1.WaitingStep) (value WaitingStep) {
+	if message == nil {
+		return value
+	}
+	value.Queue = message.GetQueue()
+	value.Step = message.GetStep()
+	value.WaitingFor = WaitKind(enumWord("WAIT_KIND_", message.GetWaitingFor()))
+	value.Jobs = message.GetJobs()
+	value.LongestWait = time.Duration(message.GetLongestWaitMs()) * time.Millisecond
+	value.MedianWait = time.Duration(message.GetMedianWaitMs()) * time.Millisecond
 	return value
 }
 
@@ -6011,6 +6119,27 @@ const (
 	// although one of its descendants was held, rejected or moved. A retry also gets this hold if it repeats a step
 	// and keeps the unfinished child of a later call.
 	HoldKindRepetition HoldKind = "repetition"
+)
+
+// WaitKind is what a suspended job is waiting for at one step.
+type WaitKind string
+
+// The values of [WaitKind].
+const (
+	// The step is waiting for a signal.
+	WaitKindSignal WaitKind = "signal"
+
+	// The step is waiting only for time to pass.
+	WaitKindSleep WaitKind = "sleep"
+
+	// The step is waiting for a person to answer its question.
+	WaitKindQuestion WaitKind = "question"
+
+	// The step is waiting for its child job.
+	WaitKindChild WaitKind = "child"
+
+	// The step is waiting for the first of several other steps and signals.
+	WaitKindRace WaitKind = "race"
 )
 
 // LimitKeyState is whether a key of a limit lets jobs start.

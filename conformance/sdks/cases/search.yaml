@@ -77,3 +77,18 @@
       as: job
     - subscribe: { jobIds: [$job.id], types: [$type], count: 1 }
       gives: { events: [{ type: $type, jobId: $job.id }] }
+
+- name: search finds a suspended job by the step at which it is waiting
+  steps:
+    - enqueue: { queue: =q, payload: order }
+      as: job
+    - work:
+        worker: =w
+        handlers:
+          - { queue: =q, program: [{ sleep: remind-42, ms: 3600000 }] }
+    - { search: { filter: { queue: =q, waitingStep: remind-42 } }, gives: { ids: [$job.id] }, eventually: true }
+    - { search: { filter: { queue: =q, waitingStep: "remind-*", waitingFor: [sleep, race] } }, gives: { ids: [$job.id] } }
+    - { search: { filter: { queue: =q, waitingStep: remind-43 } }, gives: { ids: [] } }
+    - { search: { filter: { queue: =q, waitingFor: [signal] } }, gives: { ids: [] } }
+    - { search: { filter: { queue: =q, waitingSinceAfter: "2001-01-01T00:00:00Z" } }, gives: { ids: [$job.id] } }
+    - { search: { filter: { queue: =q, waitingSinceBefore: "2001-01-01T00:00:00Z" } }, gives: { ids: [] } }

@@ -27,9 +27,9 @@ import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import type { CallOptions, ChangeOptions } from "./client-options.js";
 import { jsonText } from "./json.js";
 import { callOptionNames, changeOptionNames, checkOptions } from "./option-names.js";
-import type { Page, CancelStatus, Priority, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, ServerInfo, Explanation, JobFilter, JobCounts, TextMatch, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, QueueInfo, ClearResult, ClusterStatus, WorkerInfo, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, Demand, PreviewRetryResult, WebhookInfo, SavedWebhook, WebhookDelivery, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, PreviewRetryOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
+import type { Page, CancelStatus, Priority, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, ServerInfo, Explanation, JobFilter, JobCounts, TextMatch, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, QueueInfo, WaitingSteps, ClearResult, ClusterStatus, WorkerInfo, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, Demand, PreviewRetryResult, WebhookInfo, SavedWebhook, WebhookDelivery, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, ListWaitingStepsOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, PreviewRetryOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
 import type { Caller } from "./connection.js";
-import { decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, decodeServerInfo, decodeExplanation, encodeJobFilter, decodeJobCounts, decodeTextMatch, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeQueueInfo, decodeClearResult, decodeClusterStatus, decodeWorkerInfo, decodeEventPage, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeJobToken, decodeScheduleInfo, decodeScheduleRun, decodeQueueGroups, decodeDemand, decodePreviewRetryResult, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "./converters.gen.js";
+import { decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, decodeServerInfo, decodeExplanation, encodeJobFilter, decodeJobCounts, decodeTextMatch, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeQueueInfo, decodeWaitingSteps, decodeClearResult, decodeClusterStatus, decodeWorkerInfo, decodeEventPage, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeJobToken, decodeScheduleInfo, decodeScheduleRun, decodeQueueGroups, decodeDemand, decodePreviewRetryResult, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "./converters.gen.js";
 import { WorkCalls } from "./work-calls.js";
 
 /** Reads the history of agent jobs, replays them, and manages approval policies. Use it as `client.agents`. */
@@ -1449,6 +1449,21 @@ export class ClientBase extends WorkCalls {
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(queuePb.QueueService).getQueue(request, call));
     return decodeQueueInfo(response.queue ?? create(queuePb.QueueSchema));
+  }
+
+  /**
+   * Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited.
+   * The steps with the most jobs come first. A job that is waiting at several steps counts once for each of
+   * them. This method does not need the search index.
+   */
+  async waitingSteps(options: ListWaitingStepsOptions = {}): Promise<WaitingSteps> {
+    checkOptions("waitingSteps", options, { ...callOptionNames, queue: true, limit: true });
+    const request = {
+      queue: options.queue === undefined ? undefined : convert.checkedQueue(convert.checkedType("queue", options.queue, "string")),
+      limit: options.limit === undefined ? undefined : convert.checkedInteger("limit", options.limit, 0, 1000),
+    };
+    const response = await this.caller.read(options, (call) => this.caller.stub(queuePb.QueueService).listWaitingSteps(request, call));
+    return decodeWaitingSteps(response);
   }
 
   /**

@@ -27,7 +27,7 @@ import * as convert from "./conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "./option-names.js";
-import type { WaitCode, JobState, SequenceMode, HoldKind, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, Explanation, WaitReason, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, QueueInfo, Retention, ClearResult, ClusterStatus, SnapshotInfo, NodeInfo, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, WorkerInfo, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
+import type { WaitCode, JobState, SequenceMode, HoldKind, WaitKind, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, Explanation, WaitReason, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, ClusterStatus, SnapshotInfo, NodeInfo, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, WorkerInfo, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
 
 export function decodeIterationInfo(message: agentPb.Iteration): IterationInfo {
   return {
@@ -232,7 +232,7 @@ export function decodeWaitReason(message: explainPb.ExplainReason): WaitReason {
 }
 
 export function encodeJobFilter(value: JobFilter): MessageInitShape<typeof searchPb.SearchFilterSchema> & { $typeName?: undefined } {
-  checkOptions("a job filter", value, { queue: true, state: true, priority: true, tags: true, payloadContains: true, payloadJq: true, createdAfter: true, createdBefore: true, scheduledAfter: true, scheduledBefore: true, startedAfter: true, startedBefore: true, completedAfter: true, completedBefore: true, expireAfter: true, expireBefore: true, attemptMin: true, attemptMax: true, uniqueKey: true, batchId: true, workerId: true, parentId: true, chainId: true, hasErrors: true, errorContains: true, jobIdPrefix: true, errorGroup: true, queuePrefix: true, agent: true, group: true, sequence: true, limitName: true, limitKey: true, holdKind: true, suspended: true });
+  checkOptions("a job filter", value, { queue: true, state: true, priority: true, tags: true, payloadContains: true, payloadJq: true, createdAfter: true, createdBefore: true, scheduledAfter: true, scheduledBefore: true, startedAfter: true, startedBefore: true, completedAfter: true, completedBefore: true, expireAfter: true, expireBefore: true, attemptMin: true, attemptMax: true, uniqueKey: true, batchId: true, workerId: true, parentId: true, chainId: true, hasErrors: true, errorContains: true, jobIdPrefix: true, errorGroup: true, queuePrefix: true, agent: true, group: true, sequence: true, limitName: true, limitKey: true, holdKind: true, suspended: true, waitingStep: true, waitingFor: true, waitingSinceAfter: true, waitingSinceBefore: true });
   return {
     queue: value.queue === undefined ? undefined : convert.checkedType("queue", convert.notEmpty("queue", value.queue), "string"),
     state: value.state === undefined ? undefined : convert.notEmpty("state", convert.checkedList("state", value.state)).map((item) => convert.checkedWord("state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"])),
@@ -269,6 +269,10 @@ export function encodeJobFilter(value: JobFilter): MessageInitShape<typeof searc
     limitKey: value.limitKey === undefined ? undefined : convert.checkedType("limitKey", value.limitKey, "string"),
     holdKind: value.holdKind === undefined ? undefined : convert.notEmpty("holdKind", convert.checkedList("holdKind", value.holdKind)).map((item) => convert.checkedWord("holdKind", item, ["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition"])),
     suspended: value.suspended === undefined ? undefined : convert.checkedType("suspended", value.suspended, "boolean"),
+    waitingStep: value.waitingStep === undefined ? undefined : convert.checkedType("waitingStep", convert.notEmpty("waitingStep", value.waitingStep), "string"),
+    waitingFor: value.waitingFor === undefined ? undefined : convert.notEmpty("waitingFor", convert.checkedList("waitingFor", value.waitingFor)).map((item) => convert.checkedWord("waitingFor", item, ["signal", "sleep", "question", "child", "race"])),
+    waitingSinceAfter: value.waitingSinceAfter === undefined ? undefined : timestampFromDate(convert.validDate("waitingSinceAfter", value.waitingSinceAfter)),
+    waitingSinceBefore: value.waitingSinceBefore === undefined ? undefined : timestampFromDate(convert.validDate("waitingSinceBefore", value.waitingSinceBefore)),
   };
 }
 
@@ -594,6 +598,8 @@ export function decodeQueueInfo(message: queuePb.Queue): QueueInfo {
     textIndex: message.textIndex,
     unfinishedBytes: Number(message.unfinishedBytes),
     finishedBytes: Number(message.finishedBytes),
+    suspended: Number(message.suspended),
+    delayed: Number(message.delayed),
   };
 }
 
@@ -603,6 +609,25 @@ export function decodeRetention(message: queuePb.Retention): Retention {
     deadMs: message.deadMs === undefined ? undefined : Number(message.deadMs),
     cancelledMs: message.cancelledMs === undefined ? undefined : Number(message.cancelledMs),
     maxBytes: Number(message.maxBytes),
+  };
+}
+
+export function decodeWaitingSteps(message: queuePb.ListWaitingStepsResponse): WaitingSteps {
+  return {
+    steps: message.steps.map((item) => decodeWaitingStep(item)),
+    suspended: Number(message.suspended),
+    omitted: message.omitted,
+  };
+}
+
+export function decodeWaitingStep(message: queuePb.WaitingStep): WaitingStep {
+  return {
+    queue: message.queue,
+    step: message.step,
+    waitingFor: convert.enumWord(queuePb.WaitKindSchema, message.waitingFor) as WaitKind,
+    jobs: Number(message.jobs),
+    longestWaitMs: Number(message.longestWaitMs),
+    medianWaitMs: Number(message.medianWaitMs),
   };
 }
 

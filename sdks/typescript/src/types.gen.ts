@@ -17,6 +17,9 @@ export type SequenceMode = "append" | "replace" | "collect" | "cancel";
 /** What has put a job on hold. */
 export type HoldKind = "operator" | "handler" | "policy" | "max_iterations" | "max_cost" | "budget" | "job_budget" | "reservation" | "unknown_limit" | "failed_sequence" | "question" | "rejected" | "imported" | "repetition";
 
+/** What a suspended job is waiting for at one step. */
+export type WaitKind = "signal" | "sleep" | "question" | "child" | "race";
+
 /** Whether a key of a limit lets jobs start. */
 export type LimitKeyState = "open" | "full" | "rate_limited" | "paused";
 
@@ -537,6 +540,21 @@ export interface JobFilter {
   holdKind?: readonly HoldKind[];
   /** If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs. */
   suspended?: boolean;
+  /**
+   * Matches suspended jobs that are waiting at this step. Give the step's name, such as `translate/17`, or its
+   * pattern as `waitingSteps` returns it, such as `translate/*`. If you set several conditions that start with
+   * `waiting`, one step must meet all of them.
+   */
+  waitingStep?: string;
+  /**
+   * Matches suspended jobs that are waiting for any of these: `signal`, `sleep`, `question`, `child` or `race`.
+   * The list can have at most 100 items.
+   */
+  waitingFor?: readonly WaitKind[];
+  /** Matches suspended jobs that are waiting at a step that started after this time. */
+  waitingSinceAfter?: Date;
+  /** Matches suspended jobs that are waiting at a step that started before this time. */
+  waitingSinceBefore?: Date;
 }
 
 /** The number of matching jobs, in total and by field value. */
@@ -1106,7 +1124,7 @@ export interface QueueInfo {
   completed: number;
   /** The number of dead jobs that are still stored. */
   dead: number;
-  /** The number of jobs that are waiting for their scheduled time. */
+  /** The number of jobs in the state `scheduled`. They are either `delayed`, or suspended until a step finishes. */
   scheduled: number;
   /** The number of jobs that are waiting to be retried. */
   retrying: number;
@@ -1140,6 +1158,13 @@ export interface QueueInfo {
   unfinishedBytes: number;
   /** The disk space that finished jobs use on each node, in bytes. */
   finishedBytes: number;
+  /**
+   * The number of jobs that are suspended until a step finishes. Each of them also counts as `scheduled` or
+   * `held`.
+   */
+  suspended: number;
+  /** The number of `scheduled` jobs that are waiting for their scheduled time, and are not suspended. */
+  delayed: number;
 }
 
 /** How long finished jobs are kept. The server's default applies to each duration that is not set. */
@@ -1152,6 +1177,36 @@ export interface Retention {
   cancelledMs: number | undefined;
   /** The most disk space that finished jobs may use, in bytes. It is 0 if there is no limit. */
   maxBytes: number;
+}
+
+/** The steps at which suspended jobs are waiting. */
+export interface WaitingSteps {
+  /** The steps, starting with the one that has the most jobs. */
+  steps: WaitingStep[];
+  /** The number of suspended jobs. Each job counts once, even if its steps are not listed. */
+  suspended: number;
+  /** The number of steps that were left out because of `limit`. */
+  omitted: number;
+}
+
+/** The jobs of one queue that are waiting at the same step. */
+export interface WaitingStep {
+  /** The name of the queue. */
+  queue: string;
+  /**
+   * The step's pattern, which is its name with `*` in place of numbers, IDs and everything after a slash. For
+   * example, `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search for these jobs. If
+   * a queue has more than 1,000 patterns, the rest are combined in entries whose `step` is empty.
+   */
+  step: string;
+  /** What the step is waiting for. */
+  waitingFor: WaitKind;
+  /** The number of jobs that are waiting at the step. */
+  jobs: number;
+  /** The longest time that one of these jobs has waited since its step started, in milliseconds. */
+  longestWaitMs: number;
+  /** The median time that these jobs have waited so far, in milliseconds. */
+  medianWaitMs: number;
 }
 
 /** The result of `clearQueue`. */
@@ -2326,6 +2381,14 @@ export interface RejectJobOptions extends ChangeOptions {
   holdId?: string;
 }
 
+/** The options of `client.waitingSteps`. */
+export interface ListWaitingStepsOptions extends CallOptions {
+  /** Lists only the steps of this queue. By default, you get those of all queues. */
+  queue?: string;
+  /** The maximum number of steps to return, from 1 to 1,000. The default is 100. */
+  limit?: number;
+}
+
 /** The options of `client.pauseQueue`. */
 export interface PauseQueueOptions extends ChangeOptions {
   /**
@@ -2591,8 +2654,9 @@ export interface CountJobsOptions extends CallOptions {
   filter?: JobFilter;
   /**
    * The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`, `sequence`,
-   * `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted separately. If you omit this
-   * list, you get only the total. The list can have at most 8 items.
+   * `hold_kind`, `suspended`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field is counted
+   * separately. `waiting_step` gives patterns such as `translate/*`, and a job that is waiting at several of
+   * them counts once for each. If you omit this list, you get only the total. The list can have at most 8 items.
    */
   by?: readonly string[];
   /** Counts only the field values that start with this text, which is useful for autocomplete. */

@@ -23,3 +23,12 @@ test("a query can name every kind of hold, and can exclude suspended jobs", () =
   for (const query of ['hold:""', "hold:question,", "suspended:no"])
     expect(() => whereFilter(query, 0)).toThrow(/empty|unknown/);
 });
+
+test("the conditions on waiting steps keep a pattern's asterisk, and reject an unknown kind", () => {
+  expect(whereFilter("step:translate/* waiting_for:child,race waiting>1h", 7_200_000)).toEqual({
+    waiting_step: "translate/*",
+    waiting_for: ["child", "race"],
+    waiting_since_before: "1970-01-01T01:00:00.000Z",
+  });
+  expect(() => whereFilter("waiting_for:singal", 0)).toThrow('unknown kind of wait "singal"');
+});

@@ -19,6 +19,7 @@ export class WhereError extends Error {
 
 const states = ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"];
 const priorities = ["critical", "high", "normal"];
+const waitKinds = ["signal", "sleep", "question", "child", "race"];
 const holdKinds = [
   "operator",
   "handler",
@@ -53,6 +54,9 @@ const names = [
   "state",
   "hold",
   "suspended",
+  "step",
+  "waiting_for",
+  "waiting",
   "priority",
   "id",
   "key",
@@ -73,6 +77,7 @@ const names = [
 ] as const;
 const plain: Readonly<Record<string, string>> = {
   id: "job_id_prefix",
+  step: "waiting_step",
   key: "unique_key",
   batch: "batch_id",
   chain: "chain_id",
@@ -128,7 +133,8 @@ function addTerm(
     needSign(term, "~");
     set(`${name}_contains`, value);
   } else if (name === "attempt") attempts(term, set);
-  else if (name === "age") age(term, nowMs, set);
+  else if (name === "age") age(term, nowMs, "created", set);
+  else if (name === "waiting") age(term, nowMs, "waiting_since", set);
   else if (name === "state") {
     needSign(term, ":");
     set(
@@ -140,6 +146,12 @@ function addTerm(
     set(
       "hold_kind",
       value.split(",").map((kind) => knownWord("kind of hold", kind, holdKinds)),
+    );
+  } else if (name === "waiting_for") {
+    needSign(term, ":");
+    set(
+      "waiting_for",
+      value.split(",").map((kind) => knownWord("kind of wait", kind, waitKinds)),
     );
   } else if (name === "suspended") {
     needSign(term, ":");
@@ -189,14 +201,19 @@ function attempts({ name, sign, value }: Term, set: (name: string, value: unknow
   if (sign !== ">" && sign !== ">=") set("attempt_max", sign === "<" ? n - 1 : n);
 }
 
-/** `age>1d`: added more than a day ago. Days are valid here, because the server does not parse this text. */
-function age({ sign, value }: Term, nowMs: number, set: (name: string, value: unknown) => void): void {
+/** `age>1d`: the time `field` is more than a day ago. Days are valid here, because the server does not parse this text. */
+function age(
+  { name, sign, value }: Term,
+  nowMs: number,
+  field: string,
+  set: (name: string, value: unknown) => void,
+): void {
   const days = /^(\d+)d$/.exec(value);
   const ms = days ? Number(days[1]) * 86_400_000 : parseDurationMs(value);
   if (ms === undefined)
-    throw new WhereError(`age${sign}${value} needs a duration`, "for example age>10m, age<2h, age>7d");
-  if (sign === ":") throw new WhereError("age needs the operator < or >", `write age>${value}`);
-  set(sign.startsWith(">") ? "created_before" : "created_after", new Date(nowMs - ms).toISOString());
+    throw new WhereError(`${name}${sign}${value} needs a duration`, `for example ${name}>10m, ${name}<2h, ${name}>7d`);
+  if (sign === ":") throw new WhereError(`${name} needs the operator < or >`, `write ${name}>${value}`);
+  set(sign.startsWith(">") ? `${field}_before` : `${field}_after`, new Date(nowMs - ms).toISOString());
 }
 
 /** The value for a comparison with the payload: JSON, otherwise text. */

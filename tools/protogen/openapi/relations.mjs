@@ -21,7 +21,7 @@ const [someText, someTime, someNumber] = [
   { type: "integer" },
 ];
 const every = (names, schema) => Object.fromEntries(names.split(" ").map((name) => [name, schema]));
-const moments = ["created", "scheduled", "started", "completed", "expire"]
+const moments = ["created", "scheduled", "started", "completed", "expire", "waiting_since"]
   .flatMap((what) => [`${what}_after`, `${what}_before`])
   .join(" ");
 
@@ -77,11 +77,11 @@ const conditions = {
     "queue priority payload_contains payload_jq unique_key batch_id worker_id parent_id chain_id error_contains",
     someText,
   ),
-  ...every("job_id_prefix error_group queue_prefix group sequence limit_name", someText),
+  ...every("job_id_prefix error_group queue_prefix group sequence limit_name waiting_step", someText),
   limit_key: { type: "string" },
   ...every(moments, someTime),
   ...every("attempt_min attempt_max", someNumber),
-  ...every("state hold_kind", { type: "array", minItems: 1 }),
+  ...every("state hold_kind waiting_for", { type: "array", minItems: 1 }),
   suspended: { type: "boolean" },
   tags: { type: "object", minProperties: 1 },
   ...every("has_errors agent", { const: true }),

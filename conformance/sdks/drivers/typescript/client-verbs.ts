@@ -128,7 +128,7 @@ const verbs: Record<string, Verb> = {
     c.schedules.put(name, cron, queue, payload, { ...others, job: optionsOf(options) }),
   async search(c, { filter }) {
     const ids: string[] = [];
-    for await (const { id } of c.search.jobs(filter)) ids.push(id);
+    for await (const { id } of c.search.jobs(withDates(filter))) ids.push(id);
     return { ids };
   },
   bulk: (c, { action, filter, ids, moveToQueue, priority }) =>
@@ -158,3 +158,11 @@ export const clientVerbs: Record<string, (args: Args) => unknown> = {
     ]),
   ),
 };
+
+/** Converts the times of a filter, which a case gives as text. */
+function withDates(filter: object): object {
+  const entries = Object.entries(filter);
+  return Object.fromEntries(
+    entries.map(([name, value]) => [name, /(After|Before)$/.test(name) ? new Date(value) : value]),
+  );
+}

@@ -26,6 +26,71 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// What a suspended job is waiting for at one step.
+type WaitKind int32
+
+const (
+	// The default value, which the server never returns.
+	WaitKind_WAIT_KIND_UNSPECIFIED WaitKind = 0
+	// The step is waiting for a signal.
+	WaitKind_WAIT_KIND_SIGNAL WaitKind = 1
+	// The step is waiting only for time to pass.
+	WaitKind_WAIT_KIND_SLEEP WaitKind = 2
+	// The step is waiting for a person to answer its question.
+	WaitKind_WAIT_KIND_QUESTION WaitKind = 3
+	// The step is waiting for its child job.
+	WaitKind_WAIT_KIND_CHILD WaitKind = 4
+	// The step is waiting for the first of several other steps and signals.
+	WaitKind_WAIT_KIND_RACE WaitKind = 5
+)
+
+// Enum value maps for WaitKind.
+var (
+	WaitKind_name = map[int32]string{
+		0: "WAIT_KIND_UNSPECIFIED",
+		1: "WAIT_KIND_SIGNAL",
+		2: "WAIT_KIND_SLEEP",
+		3: "WAIT_KIND_QUESTION",
+		4: "WAIT_KIND_CHILD",
+		5: "WAIT_KIND_RACE",
+	}
+	WaitKind_value = map[string]int32{
+		"WAIT_KIND_UNSPECIFIED": 0,
+		"WAIT_KIND_SIGNAL":      1,
+		"WAIT_KIND_SLEEP":       2,
+		"WAIT_KIND_QUESTION":    3,
+		"WAIT_KIND_CHILD":       4,
+		"WAIT_KIND_RACE":        5,
+	}
+)
+
+func (x WaitKind) Enum() *WaitKind {
+	p := new(WaitKind)
+	*p = x
+	return p
+}
+
+func (x WaitKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (WaitKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_corvo_v1_queue_proto_enumTypes[0].Descriptor()
+}
+
+func (WaitKind) Type() protoreflect.EnumType {
+	return &file_corvo_v1_queue_proto_enumTypes[0]
+}
+
+func (x WaitKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use WaitKind.Descriptor instead.
+func (WaitKind) EnumDescriptor() ([]byte, []int) {
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{0}
+}
+
 // A queue with its settings and job counts.
 type Queue struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -53,7 +118,7 @@ type Queue struct {
 	Completed int64 `protobuf:"varint,10,opt,name=completed,proto3" json:"completed,omitempty"`
 	// The number of dead jobs that are still stored.
 	Dead int64 `protobuf:"varint,11,opt,name=dead,proto3" json:"dead,omitempty"`
-	// The number of jobs that are waiting for their scheduled time.
+	// The number of jobs in the state `scheduled`. They are either `delayed`, or suspended until a step finishes.
 	Scheduled int64 `protobuf:"varint,12,opt,name=scheduled,proto3" json:"scheduled,omitempty"`
 	// The number of jobs that are waiting to be retried.
 	Retrying int64 `protobuf:"varint,13,opt,name=retrying,proto3" json:"retrying,omitempty"`
@@ -92,6 +157,10 @@ type Queue struct {
 	UnfinishedBytes int64 `protobuf:"varint,160,opt,name=unfinished_bytes,json=unfinishedBytes,proto3" json:"unfinished_bytes,omitempty"`
 	// The disk space that finished jobs use on each node, in bytes.
 	FinishedBytes int64 `protobuf:"varint,161,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
+	// The number of jobs that are suspended until a step finishes. Each of them also counts as `scheduled` or `held`.
+	Suspended int64 `protobuf:"varint,180,opt,name=suspended,proto3" json:"suspended,omitempty"`
+	// The number of `scheduled` jobs that are waiting for their scheduled time, and are not suspended.
+	Delayed       int64 `protobuf:"varint,181,opt,name=delayed,proto3" json:"delayed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -329,6 +398,251 @@ func (x *Queue) GetFinishedBytes() int64 {
 	return 0
 }
 
+func (x *Queue) GetSuspended() int64 {
+	if x != nil {
+		return x.Suspended
+	}
+	return 0
+}
+
+func (x *Queue) GetDelayed() int64 {
+	if x != nil {
+		return x.Delayed
+	}
+	return 0
+}
+
+// The jobs of one queue that are waiting at the same step.
+type WaitingStep struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the queue.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The step's pattern, which is its name with `*` in place of numbers, IDs and everything after a slash. For example,
+	// `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search for these jobs. If a queue has more
+	// than 1,000 patterns, the rest are combined in entries whose `step` is empty.
+	Step string `protobuf:"bytes,2,opt,name=step,proto3" json:"step,omitempty"`
+	// What the step is waiting for.
+	WaitingFor WaitKind `protobuf:"varint,3,opt,name=waiting_for,json=waitingFor,proto3,enum=corvo.v1.WaitKind" json:"waiting_for,omitempty"`
+	// The number of jobs that are waiting at the step.
+	Jobs int64 `protobuf:"varint,4,opt,name=jobs,proto3" json:"jobs,omitempty"`
+	// The longest time that one of these jobs has waited since its step started, in milliseconds.
+	LongestWaitMs int64 `protobuf:"varint,5,opt,name=longest_wait_ms,json=longestWaitMs,proto3" json:"longest_wait_ms,omitempty"`
+	// The median time that these jobs have waited so far, in milliseconds.
+	MedianWaitMs  int64 `protobuf:"varint,6,opt,name=median_wait_ms,json=medianWaitMs,proto3" json:"median_wait_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WaitingStep) Reset() {
+	*x = WaitingStep{}
+	mi := &file_corvo_v1_queue_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WaitingStep) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WaitingStep) ProtoMessage() {}
+
+func (x *WaitingStep) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_queue_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WaitingStep.ProtoReflect.Descriptor instead.
+func (*WaitingStep) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *WaitingStep) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *WaitingStep) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *WaitingStep) GetWaitingFor() WaitKind {
+	if x != nil {
+		return x.WaitingFor
+	}
+	return WaitKind_WAIT_KIND_UNSPECIFIED
+}
+
+func (x *WaitingStep) GetJobs() int64 {
+	if x != nil {
+		return x.Jobs
+	}
+	return 0
+}
+
+func (x *WaitingStep) GetLongestWaitMs() int64 {
+	if x != nil {
+		return x.LongestWaitMs
+	}
+	return 0
+}
+
+func (x *WaitingStep) GetMedianWaitMs() int64 {
+	if x != nil {
+		return x.MedianWaitMs
+	}
+	return 0
+}
+
+// The parameters of `ListWaitingSteps`.
+type ListWaitingStepsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Lists only the steps of this queue. By default, you get those of all queues.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The maximum number of steps to return, from 1 to 1,000. The default is 100.
+	Limit int32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
+	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListWaitingStepsRequest) Reset() {
+	*x = ListWaitingStepsRequest{}
+	mi := &file_corvo_v1_queue_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListWaitingStepsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListWaitingStepsRequest) ProtoMessage() {}
+
+func (x *ListWaitingStepsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_queue_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListWaitingStepsRequest.ProtoReflect.Descriptor instead.
+func (*ListWaitingStepsRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ListWaitingStepsRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *ListWaitingStepsRequest) GetLimit() int32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *ListWaitingStepsRequest) GetMinIndex() uint64 {
+	if x != nil {
+		return x.MinIndex
+	}
+	return 0
+}
+
+// The steps at which suspended jobs are waiting.
+type ListWaitingStepsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The steps, starting with the one that has the most jobs.
+	Steps []*WaitingStep `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
+	// The number of suspended jobs. Each job counts once, even if its steps are not listed.
+	Suspended int64 `protobuf:"varint,2,opt,name=suspended,proto3" json:"suspended,omitempty"`
+	// The number of steps that were left out because of `limit`.
+	Omitted int32 `protobuf:"varint,3,opt,name=omitted,proto3" json:"omitted,omitempty"`
+	// The position in the replicated log that this response reflects.
+	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListWaitingStepsResponse) Reset() {
+	*x = ListWaitingStepsResponse{}
+	mi := &file_corvo_v1_queue_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListWaitingStepsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListWaitingStepsResponse) ProtoMessage() {}
+
+func (x *ListWaitingStepsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_queue_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListWaitingStepsResponse.ProtoReflect.Descriptor instead.
+func (*ListWaitingStepsResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *ListWaitingStepsResponse) GetSteps() []*WaitingStep {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
+func (x *ListWaitingStepsResponse) GetSuspended() int64 {
+	if x != nil {
+		return x.Suspended
+	}
+	return 0
+}
+
+func (x *ListWaitingStepsResponse) GetOmitted() int32 {
+	if x != nil {
+		return x.Omitted
+	}
+	return 0
+}
+
+func (x *ListWaitingStepsResponse) GetLogIndex() uint64 {
+	if x != nil {
+		return x.LogIndex
+	}
+	return 0
+}
+
 // How long finished jobs are kept. The server's default applies to each duration that is not set.
 type Retention struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -346,7 +660,7 @@ type Retention struct {
 
 func (x *Retention) Reset() {
 	*x = Retention{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[1]
+	mi := &file_corvo_v1_queue_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -358,7 +672,7 @@ func (x *Retention) String() string {
 func (*Retention) ProtoMessage() {}
 
 func (x *Retention) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[1]
+	mi := &file_corvo_v1_queue_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -371,7 +685,7 @@ func (x *Retention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retention.ProtoReflect.Descriptor instead.
 func (*Retention) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{1}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Retention) GetCompletedMs() int64 {
@@ -416,7 +730,7 @@ type ListQueuesRequest struct {
 
 func (x *ListQueuesRequest) Reset() {
 	*x = ListQueuesRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[2]
+	mi := &file_corvo_v1_queue_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -428,7 +742,7 @@ func (x *ListQueuesRequest) String() string {
 func (*ListQueuesRequest) ProtoMessage() {}
 
 func (x *ListQueuesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[2]
+	mi := &file_corvo_v1_queue_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -441,7 +755,7 @@ func (x *ListQueuesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueuesRequest.ProtoReflect.Descriptor instead.
 func (*ListQueuesRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{2}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ListQueuesRequest) GetTrend() bool {
@@ -471,7 +785,7 @@ type ListQueuesResponse struct {
 
 func (x *ListQueuesResponse) Reset() {
 	*x = ListQueuesResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[3]
+	mi := &file_corvo_v1_queue_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -483,7 +797,7 @@ func (x *ListQueuesResponse) String() string {
 func (*ListQueuesResponse) ProtoMessage() {}
 
 func (x *ListQueuesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[3]
+	mi := &file_corvo_v1_queue_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -496,7 +810,7 @@ func (x *ListQueuesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueuesResponse.ProtoReflect.Descriptor instead.
 func (*ListQueuesResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{3}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListQueuesResponse) GetQueues() []*Queue {
@@ -529,7 +843,7 @@ type GetQueueRequest struct {
 
 func (x *GetQueueRequest) Reset() {
 	*x = GetQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[4]
+	mi := &file_corvo_v1_queue_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -541,7 +855,7 @@ func (x *GetQueueRequest) String() string {
 func (*GetQueueRequest) ProtoMessage() {}
 
 func (x *GetQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[4]
+	mi := &file_corvo_v1_queue_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -554,7 +868,7 @@ func (x *GetQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetQueueRequest.ProtoReflect.Descriptor instead.
 func (*GetQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{4}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetQueueRequest) GetName() string {
@@ -591,7 +905,7 @@ type GetQueueResponse struct {
 
 func (x *GetQueueResponse) Reset() {
 	*x = GetQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[5]
+	mi := &file_corvo_v1_queue_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -603,7 +917,7 @@ func (x *GetQueueResponse) String() string {
 func (*GetQueueResponse) ProtoMessage() {}
 
 func (x *GetQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[5]
+	mi := &file_corvo_v1_queue_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -616,7 +930,7 @@ func (x *GetQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetQueueResponse.ProtoReflect.Descriptor instead.
 func (*GetQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{5}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetQueueResponse) GetQueue() *Queue {
@@ -653,7 +967,7 @@ type PauseQueueRequest struct {
 
 func (x *PauseQueueRequest) Reset() {
 	*x = PauseQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[6]
+	mi := &file_corvo_v1_queue_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -665,7 +979,7 @@ func (x *PauseQueueRequest) String() string {
 func (*PauseQueueRequest) ProtoMessage() {}
 
 func (x *PauseQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[6]
+	mi := &file_corvo_v1_queue_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -678,7 +992,7 @@ func (x *PauseQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseQueueRequest.ProtoReflect.Descriptor instead.
 func (*PauseQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{6}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PauseQueueRequest) GetName() string {
@@ -720,7 +1034,7 @@ type PauseQueueResponse struct {
 
 func (x *PauseQueueResponse) Reset() {
 	*x = PauseQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[7]
+	mi := &file_corvo_v1_queue_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -732,7 +1046,7 @@ func (x *PauseQueueResponse) String() string {
 func (*PauseQueueResponse) ProtoMessage() {}
 
 func (x *PauseQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[7]
+	mi := &file_corvo_v1_queue_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -745,7 +1059,7 @@ func (x *PauseQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseQueueResponse.ProtoReflect.Descriptor instead.
 func (*PauseQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{7}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *PauseQueueResponse) GetStatus() string {
@@ -772,7 +1086,7 @@ type ResumeQueueRequest struct {
 
 func (x *ResumeQueueRequest) Reset() {
 	*x = ResumeQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[8]
+	mi := &file_corvo_v1_queue_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -784,7 +1098,7 @@ func (x *ResumeQueueRequest) String() string {
 func (*ResumeQueueRequest) ProtoMessage() {}
 
 func (x *ResumeQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[8]
+	mi := &file_corvo_v1_queue_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -797,7 +1111,7 @@ func (x *ResumeQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeQueueRequest.ProtoReflect.Descriptor instead.
 func (*ResumeQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{8}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ResumeQueueRequest) GetName() string {
@@ -832,7 +1146,7 @@ type ResumeQueueResponse struct {
 
 func (x *ResumeQueueResponse) Reset() {
 	*x = ResumeQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[9]
+	mi := &file_corvo_v1_queue_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -844,7 +1158,7 @@ func (x *ResumeQueueResponse) String() string {
 func (*ResumeQueueResponse) ProtoMessage() {}
 
 func (x *ResumeQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[9]
+	mi := &file_corvo_v1_queue_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -857,7 +1171,7 @@ func (x *ResumeQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeQueueResponse.ProtoReflect.Descriptor instead.
 func (*ResumeQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ResumeQueueResponse) GetStatus() string {
@@ -884,7 +1198,7 @@ type DrainQueueRequest struct {
 
 func (x *DrainQueueRequest) Reset() {
 	*x = DrainQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[10]
+	mi := &file_corvo_v1_queue_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -896,7 +1210,7 @@ func (x *DrainQueueRequest) String() string {
 func (*DrainQueueRequest) ProtoMessage() {}
 
 func (x *DrainQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[10]
+	mi := &file_corvo_v1_queue_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -909,7 +1223,7 @@ func (x *DrainQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainQueueRequest.ProtoReflect.Descriptor instead.
 func (*DrainQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DrainQueueRequest) GetName() string {
@@ -944,7 +1258,7 @@ type DrainQueueResponse struct {
 
 func (x *DrainQueueResponse) Reset() {
 	*x = DrainQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[11]
+	mi := &file_corvo_v1_queue_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -956,7 +1270,7 @@ func (x *DrainQueueResponse) String() string {
 func (*DrainQueueResponse) ProtoMessage() {}
 
 func (x *DrainQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[11]
+	mi := &file_corvo_v1_queue_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -969,7 +1283,7 @@ func (x *DrainQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainQueueResponse.ProtoReflect.Descriptor instead.
 func (*DrainQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DrainQueueResponse) GetStatus() string {
@@ -998,7 +1312,7 @@ type ClearQueueRequest struct {
 
 func (x *ClearQueueRequest) Reset() {
 	*x = ClearQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[12]
+	mi := &file_corvo_v1_queue_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1010,7 +1324,7 @@ func (x *ClearQueueRequest) String() string {
 func (*ClearQueueRequest) ProtoMessage() {}
 
 func (x *ClearQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[12]
+	mi := &file_corvo_v1_queue_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1023,7 +1337,7 @@ func (x *ClearQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearQueueRequest.ProtoReflect.Descriptor instead.
 func (*ClearQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ClearQueueRequest) GetName() string {
@@ -1067,7 +1381,7 @@ type ClearQueueResponse struct {
 
 func (x *ClearQueueResponse) Reset() {
 	*x = ClearQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[13]
+	mi := &file_corvo_v1_queue_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1079,7 +1393,7 @@ func (x *ClearQueueResponse) String() string {
 func (*ClearQueueResponse) ProtoMessage() {}
 
 func (x *ClearQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[13]
+	mi := &file_corvo_v1_queue_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1092,7 +1406,7 @@ func (x *ClearQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearQueueResponse.ProtoReflect.Descriptor instead.
 func (*ClearQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ClearQueueResponse) GetStatus() string {
@@ -1126,7 +1440,7 @@ type DestroyQueueRequest struct {
 
 func (x *DestroyQueueRequest) Reset() {
 	*x = DestroyQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[14]
+	mi := &file_corvo_v1_queue_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1138,7 +1452,7 @@ func (x *DestroyQueueRequest) String() string {
 func (*DestroyQueueRequest) ProtoMessage() {}
 
 func (x *DestroyQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[14]
+	mi := &file_corvo_v1_queue_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1151,7 +1465,7 @@ func (x *DestroyQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DestroyQueueRequest.ProtoReflect.Descriptor instead.
 func (*DestroyQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *DestroyQueueRequest) GetName() string {
@@ -1186,7 +1500,7 @@ type DestroyQueueResponse struct {
 
 func (x *DestroyQueueResponse) Reset() {
 	*x = DestroyQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[15]
+	mi := &file_corvo_v1_queue_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1198,7 +1512,7 @@ func (x *DestroyQueueResponse) String() string {
 func (*DestroyQueueResponse) ProtoMessage() {}
 
 func (x *DestroyQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[15]
+	mi := &file_corvo_v1_queue_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1211,7 +1525,7 @@ func (x *DestroyQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DestroyQueueResponse.ProtoReflect.Descriptor instead.
 func (*DestroyQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DestroyQueueResponse) GetStatus() string {
@@ -1240,7 +1554,7 @@ type SetConcurrencyRequest struct {
 
 func (x *SetConcurrencyRequest) Reset() {
 	*x = SetConcurrencyRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[16]
+	mi := &file_corvo_v1_queue_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1252,7 +1566,7 @@ func (x *SetConcurrencyRequest) String() string {
 func (*SetConcurrencyRequest) ProtoMessage() {}
 
 func (x *SetConcurrencyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[16]
+	mi := &file_corvo_v1_queue_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1265,7 +1579,7 @@ func (x *SetConcurrencyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetConcurrencyRequest.ProtoReflect.Descriptor instead.
 func (*SetConcurrencyRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SetConcurrencyRequest) GetName() string {
@@ -1307,7 +1621,7 @@ type SetConcurrencyResponse struct {
 
 func (x *SetConcurrencyResponse) Reset() {
 	*x = SetConcurrencyResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[17]
+	mi := &file_corvo_v1_queue_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1319,7 +1633,7 @@ func (x *SetConcurrencyResponse) String() string {
 func (*SetConcurrencyResponse) ProtoMessage() {}
 
 func (x *SetConcurrencyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[17]
+	mi := &file_corvo_v1_queue_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1332,7 +1646,7 @@ func (x *SetConcurrencyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetConcurrencyResponse.ProtoReflect.Descriptor instead.
 func (*SetConcurrencyResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{17}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SetConcurrencyResponse) GetStatus() string {
@@ -1361,7 +1675,7 @@ type SetDepthLimitRequest struct {
 
 func (x *SetDepthLimitRequest) Reset() {
 	*x = SetDepthLimitRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[18]
+	mi := &file_corvo_v1_queue_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1373,7 +1687,7 @@ func (x *SetDepthLimitRequest) String() string {
 func (*SetDepthLimitRequest) ProtoMessage() {}
 
 func (x *SetDepthLimitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[18]
+	mi := &file_corvo_v1_queue_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1386,7 +1700,7 @@ func (x *SetDepthLimitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDepthLimitRequest.ProtoReflect.Descriptor instead.
 func (*SetDepthLimitRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{18}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SetDepthLimitRequest) GetName() string {
@@ -1428,7 +1742,7 @@ type SetDepthLimitResponse struct {
 
 func (x *SetDepthLimitResponse) Reset() {
 	*x = SetDepthLimitResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[19]
+	mi := &file_corvo_v1_queue_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1440,7 +1754,7 @@ func (x *SetDepthLimitResponse) String() string {
 func (*SetDepthLimitResponse) ProtoMessage() {}
 
 func (x *SetDepthLimitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[19]
+	mi := &file_corvo_v1_queue_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1453,7 +1767,7 @@ func (x *SetDepthLimitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDepthLimitResponse.ProtoReflect.Descriptor instead.
 func (*SetDepthLimitResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{19}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SetDepthLimitResponse) GetStatus() string {
@@ -1484,7 +1798,7 @@ type SetThrottleRequest struct {
 
 func (x *SetThrottleRequest) Reset() {
 	*x = SetThrottleRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[20]
+	mi := &file_corvo_v1_queue_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1496,7 +1810,7 @@ func (x *SetThrottleRequest) String() string {
 func (*SetThrottleRequest) ProtoMessage() {}
 
 func (x *SetThrottleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[20]
+	mi := &file_corvo_v1_queue_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1509,7 +1823,7 @@ func (x *SetThrottleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetThrottleRequest.ProtoReflect.Descriptor instead.
 func (*SetThrottleRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{20}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SetThrottleRequest) GetName() string {
@@ -1558,7 +1872,7 @@ type SetThrottleResponse struct {
 
 func (x *SetThrottleResponse) Reset() {
 	*x = SetThrottleResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[21]
+	mi := &file_corvo_v1_queue_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1570,7 +1884,7 @@ func (x *SetThrottleResponse) String() string {
 func (*SetThrottleResponse) ProtoMessage() {}
 
 func (x *SetThrottleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[21]
+	mi := &file_corvo_v1_queue_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1583,7 +1897,7 @@ func (x *SetThrottleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetThrottleResponse.ProtoReflect.Descriptor instead.
 func (*SetThrottleResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{21}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SetThrottleResponse) GetStatus() string {
@@ -1610,7 +1924,7 @@ type RemoveThrottleRequest struct {
 
 func (x *RemoveThrottleRequest) Reset() {
 	*x = RemoveThrottleRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[22]
+	mi := &file_corvo_v1_queue_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1622,7 +1936,7 @@ func (x *RemoveThrottleRequest) String() string {
 func (*RemoveThrottleRequest) ProtoMessage() {}
 
 func (x *RemoveThrottleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[22]
+	mi := &file_corvo_v1_queue_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1635,7 +1949,7 @@ func (x *RemoveThrottleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveThrottleRequest.ProtoReflect.Descriptor instead.
 func (*RemoveThrottleRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{22}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RemoveThrottleRequest) GetName() string {
@@ -1670,7 +1984,7 @@ type RemoveThrottleResponse struct {
 
 func (x *RemoveThrottleResponse) Reset() {
 	*x = RemoveThrottleResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[23]
+	mi := &file_corvo_v1_queue_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1682,7 +1996,7 @@ func (x *RemoveThrottleResponse) String() string {
 func (*RemoveThrottleResponse) ProtoMessage() {}
 
 func (x *RemoveThrottleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[23]
+	mi := &file_corvo_v1_queue_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1695,7 +2009,7 @@ func (x *RemoveThrottleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveThrottleResponse.ProtoReflect.Descriptor instead.
 func (*RemoveThrottleResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{23}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RemoveThrottleResponse) GetStatus() string {
@@ -1709,7 +2023,7 @@ var File_corvo_v1_queue_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\n" +
-	"\x14corvo/v1/queue.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xdd\b\n" +
+	"\x14corvo/v1/queue.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x97\t\n" +
 	"\x05Queue\x12\x1c\n" +
 	"\x04name\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x04name\x12\x1e\n" +
 	"\x06paused\x18\x02 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x06paused\x12'\n" +
@@ -1743,7 +2057,28 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\n" +
 	"text_index\x18\x9f\x01 \x01(\bR\ttextIndex\x12*\n" +
 	"\x10unfinished_bytes\x18\xa0\x01 \x01(\x03R\x0funfinishedBytes\x12&\n" +
-	"\x0efinished_bytes\x18\xa1\x01 \x01(\x03R\rfinishedBytes\"\xe2\x01\n" +
+	"\x0efinished_bytes\x18\xa1\x01 \x01(\x03R\rfinishedBytes\x12\x1d\n" +
+	"\tsuspended\x18\xb4\x01 \x01(\x03R\tsuspended\x12\x19\n" +
+	"\adelayed\x18\xb5\x01 \x01(\x03R\adelayed\"\x88\x02\n" +
+	"\vWaitingStep\x12\x1e\n" +
+	"\x05queue\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x05queue\x12\x1a\n" +
+	"\x04step\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04step\x12;\n" +
+	"\vwaiting_for\x18\x03 \x01(\x0e2\x12.corvo.v1.WaitKindB\x06\x8a\xb5\x18\x02\x18\x01R\n" +
+	"waitingFor\x12\x1a\n" +
+	"\x04jobs\x18\x04 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x122\n" +
+	"\x0flongest_wait_ms\x18\x05 \x01(\x03B\n" +
+	"\x8a\xb5\x18\x06\x18\x012\x02msR\rlongestWaitMs\x120\n" +
+	"\x0emedian_wait_ms\x18\x06 \x01(\x03B\n" +
+	"\x8a\xb5\x18\x06\x18\x012\x02msR\fmedianWaitMs\"\x86\x01\n" +
+	"\x17ListWaitingStepsRequest\x12\x1f\n" +
+	"\x05queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05@\x02`\xff\x01R\x05queue\x12,\n" +
+	"\x05limit\x18\x02 \x01(\x05B\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00\x00@\x8f@R\x05limit\x12\x1c\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xad\x01\n" +
+	"\x18ListWaitingStepsResponse\x123\n" +
+	"\x05steps\x18\x01 \x03(\v2\x15.corvo.v1.WaitingStepB\x06\x8a\xb5\x18\x02\x18\x01R\x05steps\x12$\n" +
+	"\tsuspended\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\tsuspended\x12\x18\n" +
+	"\aomitted\x18\x03 \x01(\x05R\aomitted\x12\x1c\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xe2\x01\n" +
 	"\tRetention\x120\n" +
 	"\fcompleted_ms\x18\x01 \x01(\x03B\b\x8a\xb5\x18\x042\x02msH\x00R\vcompletedMs\x88\x01\x01\x12&\n" +
 	"\adead_ms\x18\x02 \x01(\x03B\b\x8a\xb5\x18\x042\x02msH\x01R\x06deadMs\x88\x01\x01\x120\n" +
@@ -1835,13 +2170,22 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"8\n" +
 	"\x16RemoveThrottleResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status2\xf9\r\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status*\x91\x01\n" +
+	"\bWaitKind\x12\x19\n" +
+	"\x15WAIT_KIND_UNSPECIFIED\x10\x00\x12\x14\n" +
+	"\x10WAIT_KIND_SIGNAL\x10\x01\x12\x13\n" +
+	"\x0fWAIT_KIND_SLEEP\x10\x02\x12\x16\n" +
+	"\x12WAIT_KIND_QUESTION\x10\x03\x12\x13\n" +
+	"\x0fWAIT_KIND_CHILD\x10\x04\x12\x12\n" +
+	"\x0eWAIT_KIND_RACE\x10\x052\xa3\x0f\n" +
 	"\fQueueService\x12\x82\x01\n" +
 	"\n" +
 	"ListQueues\x12\x1b.corvo.v1.ListQueuesRequest\x1a\x1c.corvo.v1.ListQueuesResponse\"9\xa2\xb5\x18\x14\n" +
 	"\x06queues\x12\x04read\x18\x03 \x04@\x01\x82\xd3\xe4\x93\x02\x18b\x06queues\x12\x0e/api/v1/queues\x90\x02\x01\x12\x82\x01\n" +
 	"\bGetQueue\x12\x19.corvo.v1.GetQueueRequest\x1a\x1a.corvo.v1.GetQueueResponse\"?\xa2\xb5\x18\x14\n" +
-	"\x06queues\x12\x04read\x18\x03 \x02@\x01\x82\xd3\xe4\x93\x02\x1eb\x05queue\x12\x15/api/v1/queues/{name}\x90\x02\x01\x12\x9f\x01\n" +
+	"\x06queues\x12\x04read\x18\x03 \x02@\x01\x82\xd3\xe4\x93\x02\x1eb\x05queue\x12\x15/api/v1/queues/{name}\x90\x02\x01\x12\xa7\x01\n" +
+	"\x10ListWaitingSteps\x12!.corvo.v1.ListWaitingStepsRequest\x1a\".corvo.v1.ListWaitingStepsResponse\"L\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x12\n" +
+	"\x04jobs\x12\x04read\x18\x03 \x04@\x01\x82\xd3\xe4\x93\x02\x1c\x12\x1a/api/v1/jobs/waiting-steps\x90\x02\x01\x12\x9f\x01\n" +
 	"\n" +
 	"PauseQueue\x12\x1b.corvo.v1.PauseQueueRequest\x1a\x1c.corvo.v1.PauseQueueResponse\"V\x92\xb5\x18\x0f2\vQUEUE_ERROR@\x01\xa2\xb5\x18\x13\n" +
 	"\x06queues\x12\x05pause\x18\x06 \x02\xaa\xb5\x18\x02\b\x11\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/api/v1/queues/{name}/pause\x12\xa2\x01\n" +
@@ -1876,69 +2220,78 @@ func file_corvo_v1_queue_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_queue_proto_rawDescData
 }
 
-var file_corvo_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_corvo_v1_queue_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_corvo_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_corvo_v1_queue_proto_goTypes = []any{
-	(*Queue)(nil),                  // 0: corvo.v1.Queue
-	(*Retention)(nil),              // 1: corvo.v1.Retention
-	(*ListQueuesRequest)(nil),      // 2: corvo.v1.ListQueuesRequest
-	(*ListQueuesResponse)(nil),     // 3: corvo.v1.ListQueuesResponse
-	(*GetQueueRequest)(nil),        // 4: corvo.v1.GetQueueRequest
-	(*GetQueueResponse)(nil),       // 5: corvo.v1.GetQueueResponse
-	(*PauseQueueRequest)(nil),      // 6: corvo.v1.PauseQueueRequest
-	(*PauseQueueResponse)(nil),     // 7: corvo.v1.PauseQueueResponse
-	(*ResumeQueueRequest)(nil),     // 8: corvo.v1.ResumeQueueRequest
-	(*ResumeQueueResponse)(nil),    // 9: corvo.v1.ResumeQueueResponse
-	(*DrainQueueRequest)(nil),      // 10: corvo.v1.DrainQueueRequest
-	(*DrainQueueResponse)(nil),     // 11: corvo.v1.DrainQueueResponse
-	(*ClearQueueRequest)(nil),      // 12: corvo.v1.ClearQueueRequest
-	(*ClearQueueResponse)(nil),     // 13: corvo.v1.ClearQueueResponse
-	(*DestroyQueueRequest)(nil),    // 14: corvo.v1.DestroyQueueRequest
-	(*DestroyQueueResponse)(nil),   // 15: corvo.v1.DestroyQueueResponse
-	(*SetConcurrencyRequest)(nil),  // 16: corvo.v1.SetConcurrencyRequest
-	(*SetConcurrencyResponse)(nil), // 17: corvo.v1.SetConcurrencyResponse
-	(*SetDepthLimitRequest)(nil),   // 18: corvo.v1.SetDepthLimitRequest
-	(*SetDepthLimitResponse)(nil),  // 19: corvo.v1.SetDepthLimitResponse
-	(*SetThrottleRequest)(nil),     // 20: corvo.v1.SetThrottleRequest
-	(*SetThrottleResponse)(nil),    // 21: corvo.v1.SetThrottleResponse
-	(*RemoveThrottleRequest)(nil),  // 22: corvo.v1.RemoveThrottleRequest
-	(*RemoveThrottleResponse)(nil), // 23: corvo.v1.RemoveThrottleResponse
-	(*timestamppb.Timestamp)(nil),  // 24: google.protobuf.Timestamp
-	(*ExplainReason)(nil),          // 25: corvo.v1.ExplainReason
+	(WaitKind)(0),                    // 0: corvo.v1.WaitKind
+	(*Queue)(nil),                    // 1: corvo.v1.Queue
+	(*WaitingStep)(nil),              // 2: corvo.v1.WaitingStep
+	(*ListWaitingStepsRequest)(nil),  // 3: corvo.v1.ListWaitingStepsRequest
+	(*ListWaitingStepsResponse)(nil), // 4: corvo.v1.ListWaitingStepsResponse
+	(*Retention)(nil),                // 5: corvo.v1.Retention
+	(*ListQueuesRequest)(nil),        // 6: corvo.v1.ListQueuesRequest
+	(*ListQueuesResponse)(nil),       // 7: corvo.v1.ListQueuesResponse
+	(*GetQueueRequest)(nil),          // 8: corvo.v1.GetQueueRequest
+	(*GetQueueResponse)(nil),         // 9: corvo.v1.GetQueueResponse
+	(*PauseQueueRequest)(nil),        // 10: corvo.v1.PauseQueueRequest
+	(*PauseQueueResponse)(nil),       // 11: corvo.v1.PauseQueueResponse
+	(*ResumeQueueRequest)(nil),       // 12: corvo.v1.ResumeQueueRequest
+	(*ResumeQueueResponse)(nil),      // 13: corvo.v1.ResumeQueueResponse
+	(*DrainQueueRequest)(nil),        // 14: corvo.v1.DrainQueueRequest
+	(*DrainQueueResponse)(nil),       // 15: corvo.v1.DrainQueueResponse
+	(*ClearQueueRequest)(nil),        // 16: corvo.v1.ClearQueueRequest
+	(*ClearQueueResponse)(nil),       // 17: corvo.v1.ClearQueueResponse
+	(*DestroyQueueRequest)(nil),      // 18: corvo.v1.DestroyQueueRequest
+	(*DestroyQueueResponse)(nil),     // 19: corvo.v1.DestroyQueueResponse
+	(*SetConcurrencyRequest)(nil),    // 20: corvo.v1.SetConcurrencyRequest
+	(*SetConcurrencyResponse)(nil),   // 21: corvo.v1.SetConcurrencyResponse
+	(*SetDepthLimitRequest)(nil),     // 22: corvo.v1.SetDepthLimitRequest
+	(*SetDepthLimitResponse)(nil),    // 23: corvo.v1.SetDepthLimitResponse
+	(*SetThrottleRequest)(nil),       // 24: corvo.v1.SetThrottleRequest
+	(*SetThrottleResponse)(nil),      // 25: corvo.v1.SetThrottleResponse
+	(*RemoveThrottleRequest)(nil),    // 26: corvo.v1.RemoveThrottleRequest
+	(*RemoveThrottleResponse)(nil),   // 27: corvo.v1.RemoveThrottleResponse
+	(*timestamppb.Timestamp)(nil),    // 28: google.protobuf.Timestamp
+	(*ExplainReason)(nil),            // 29: corvo.v1.ExplainReason
 }
 var file_corvo_v1_queue_proto_depIdxs = []int32{
-	24, // 0: corvo.v1.Queue.created_at:type_name -> google.protobuf.Timestamp
-	24, // 1: corvo.v1.Queue.oldest_pending_at:type_name -> google.protobuf.Timestamp
-	25, // 2: corvo.v1.Queue.why:type_name -> corvo.v1.ExplainReason
-	1,  // 3: corvo.v1.Queue.retention:type_name -> corvo.v1.Retention
-	0,  // 4: corvo.v1.ListQueuesResponse.queues:type_name -> corvo.v1.Queue
-	0,  // 5: corvo.v1.GetQueueResponse.queue:type_name -> corvo.v1.Queue
-	2,  // 6: corvo.v1.QueueService.ListQueues:input_type -> corvo.v1.ListQueuesRequest
-	4,  // 7: corvo.v1.QueueService.GetQueue:input_type -> corvo.v1.GetQueueRequest
-	6,  // 8: corvo.v1.QueueService.PauseQueue:input_type -> corvo.v1.PauseQueueRequest
-	8,  // 9: corvo.v1.QueueService.ResumeQueue:input_type -> corvo.v1.ResumeQueueRequest
-	10, // 10: corvo.v1.QueueService.DrainQueue:input_type -> corvo.v1.DrainQueueRequest
-	12, // 11: corvo.v1.QueueService.ClearQueue:input_type -> corvo.v1.ClearQueueRequest
-	14, // 12: corvo.v1.QueueService.DestroyQueue:input_type -> corvo.v1.DestroyQueueRequest
-	16, // 13: corvo.v1.QueueService.SetConcurrency:input_type -> corvo.v1.SetConcurrencyRequest
-	18, // 14: corvo.v1.QueueService.SetDepthLimit:input_type -> corvo.v1.SetDepthLimitRequest
-	20, // 15: corvo.v1.QueueService.SetThrottle:input_type -> corvo.v1.SetThrottleRequest
-	22, // 16: corvo.v1.QueueService.RemoveThrottle:input_type -> corvo.v1.RemoveThrottleRequest
-	3,  // 17: corvo.v1.QueueService.ListQueues:output_type -> corvo.v1.ListQueuesResponse
-	5,  // 18: corvo.v1.QueueService.GetQueue:output_type -> corvo.v1.GetQueueResponse
-	7,  // 19: corvo.v1.QueueService.PauseQueue:output_type -> corvo.v1.PauseQueueResponse
-	9,  // 20: corvo.v1.QueueService.ResumeQueue:output_type -> corvo.v1.ResumeQueueResponse
-	11, // 21: corvo.v1.QueueService.DrainQueue:output_type -> corvo.v1.DrainQueueResponse
-	13, // 22: corvo.v1.QueueService.ClearQueue:output_type -> corvo.v1.ClearQueueResponse
-	15, // 23: corvo.v1.QueueService.DestroyQueue:output_type -> corvo.v1.DestroyQueueResponse
-	17, // 24: corvo.v1.QueueService.SetConcurrency:output_type -> corvo.v1.SetConcurrencyResponse
-	19, // 25: corvo.v1.QueueService.SetDepthLimit:output_type -> corvo.v1.SetDepthLimitResponse
-	21, // 26: corvo.v1.QueueService.SetThrottle:output_type -> corvo.v1.SetThrottleResponse
-	23, // 27: corvo.v1.QueueService.RemoveThrottle:output_type -> corvo.v1.RemoveThrottleResponse
-	17, // [17:28] is the sub-list for method output_type
-	6,  // [6:17] is the sub-list for method input_type
-	6,  // [6:6] is the sub-list for extension type_name
-	6,  // [6:6] is the sub-list for extension extendee
-	0,  // [0:6] is the sub-list for field type_name
+	28, // 0: corvo.v1.Queue.created_at:type_name -> google.protobuf.Timestamp
+	28, // 1: corvo.v1.Queue.oldest_pending_at:type_name -> google.protobuf.Timestamp
+	29, // 2: corvo.v1.Queue.why:type_name -> corvo.v1.ExplainReason
+	5,  // 3: corvo.v1.Queue.retention:type_name -> corvo.v1.Retention
+	0,  // 4: corvo.v1.WaitingStep.waiting_for:type_name -> corvo.v1.WaitKind
+	2,  // 5: corvo.v1.ListWaitingStepsResponse.steps:type_name -> corvo.v1.WaitingStep
+	1,  // 6: corvo.v1.ListQueuesResponse.queues:type_name -> corvo.v1.Queue
+	1,  // 7: corvo.v1.GetQueueResponse.queue:type_name -> corvo.v1.Queue
+	6,  // 8: corvo.v1.QueueService.ListQueues:input_type -> corvo.v1.ListQueuesRequest
+	8,  // 9: corvo.v1.QueueService.GetQueue:input_type -> corvo.v1.GetQueueRequest
+	3,  // 10: corvo.v1.QueueService.ListWaitingSteps:input_type -> corvo.v1.ListWaitingStepsRequest
+	10, // 11: corvo.v1.QueueService.PauseQueue:input_type -> corvo.v1.PauseQueueRequest
+	12, // 12: corvo.v1.QueueService.ResumeQueue:input_type -> corvo.v1.ResumeQueueRequest
+	14, // 13: corvo.v1.QueueService.DrainQueue:input_type -> corvo.v1.DrainQueueRequest
+	16, // 14: corvo.v1.QueueService.ClearQueue:input_type -> corvo.v1.ClearQueueRequest
+	18, // 15: corvo.v1.QueueService.DestroyQueue:input_type -> corvo.v1.DestroyQueueRequest
+	20, // 16: corvo.v1.QueueService.SetConcurrency:input_type -> corvo.v1.SetConcurrencyRequest
+	22, // 17: corvo.v1.QueueService.SetDepthLimit:input_type -> corvo.v1.SetDepthLimitRequest
+	24, // 18: corvo.v1.QueueService.SetThrottle:input_type -> corvo.v1.SetThrottleRequest
+	26, // 19: corvo.v1.QueueService.RemoveThrottle:input_type -> corvo.v1.RemoveThrottleRequest
+	7,  // 20: corvo.v1.QueueService.ListQueues:output_type -> corvo.v1.ListQueuesResponse
+	9,  // 21: corvo.v1.QueueService.GetQueue:output_type -> corvo.v1.GetQueueResponse
+	4,  // 22: corvo.v1.QueueService.ListWaitingSteps:output_type -> corvo.v1.ListWaitingStepsResponse
+	11, // 23: corvo.v1.QueueService.PauseQueue:output_type -> corvo.v1.PauseQueueResponse
+	13, // 24: corvo.v1.QueueService.ResumeQueue:output_type -> corvo.v1.ResumeQueueResponse
+	15, // 25: corvo.v1.QueueService.DrainQueue:output_type -> corvo.v1.DrainQueueResponse
+	17, // 26: corvo.v1.QueueService.ClearQueue:output_type -> corvo.v1.ClearQueueResponse
+	19, // 27: corvo.v1.QueueService.DestroyQueue:output_type -> corvo.v1.DestroyQueueResponse
+	21, // 28: corvo.v1.QueueService.SetConcurrency:output_type -> corvo.v1.SetConcurrencyResponse
+	23, // 29: corvo.v1.QueueService.SetDepthLimit:output_type -> corvo.v1.SetDepthLimitResponse
+	25, // 30: corvo.v1.QueueService.SetThrottle:output_type -> corvo.v1.SetThrottleResponse
+	27, // 31: corvo.v1.QueueService.RemoveThrottle:output_type -> corvo.v1.RemoveThrottleResponse
+	20, // [20:32] is the sub-list for method output_type
+	8,  // [8:20] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_queue_proto_init() }
@@ -1947,19 +2300,20 @@ func file_corvo_v1_queue_proto_init() {
 		return
 	}
 	file_corvo_v1_explain_proto_init()
-	file_corvo_v1_queue_proto_msgTypes[1].OneofWrappers = []any{}
+	file_corvo_v1_queue_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_queue_proto_rawDesc), len(file_corvo_v1_queue_proto_rawDesc)),
-			NumEnums:      0,
-			NumMessages:   24,
+			NumEnums:      1,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
 		GoTypes:           file_corvo_v1_queue_proto_goTypes,
 		DependencyIndexes: file_corvo_v1_queue_proto_depIdxs,
+		EnumInfos:         file_corvo_v1_queue_proto_enumTypes,
 		MessageInfos:      file_corvo_v1_queue_proto_msgTypes,
 	}.Build()
 	File_corvo_v1_queue_proto = out.File

@@ -107,9 +107,19 @@ type SearchFilter struct {
 	// hold to which an approval or rejection applies by default.
 	HoldKind []string `protobuf:"bytes,107,rep,name=hold_kind,json=holdKind,proto3" json:"hold_kind,omitempty"`
 	// If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs.
-	Suspended     *bool `protobuf:"varint,108,opt,name=suspended,proto3,oneof" json:"suspended,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Suspended *bool `protobuf:"varint,108,opt,name=suspended,proto3,oneof" json:"suspended,omitempty"`
+	// Matches suspended jobs that are waiting at this step. Give the step's name, such as `translate/17`, or its pattern
+	// as `ListWaitingSteps` returns it, such as `translate/*`. If you set several conditions that start with `waiting`,
+	// one step must meet all of them.
+	WaitingStep string `protobuf:"bytes,180,opt,name=waiting_step,json=waitingStep,proto3" json:"waiting_step,omitempty"`
+	// Matches suspended jobs that are waiting for any of these: `signal`, `sleep`, `question`, `child` or `race`.
+	WaitingFor []string `protobuf:"bytes,181,rep,name=waiting_for,json=waitingFor,proto3" json:"waiting_for,omitempty"`
+	// Matches suspended jobs that are waiting at a step that started after this time.
+	WaitingSinceAfter *timestamppb.Timestamp `protobuf:"bytes,182,opt,name=waiting_since_after,json=waitingSinceAfter,proto3" json:"waiting_since_after,omitempty"`
+	// Matches suspended jobs that are waiting at a step that started before this time.
+	WaitingSinceBefore *timestamppb.Timestamp `protobuf:"bytes,183,opt,name=waiting_since_before,json=waitingSinceBefore,proto3" json:"waiting_since_before,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *SearchFilter) Reset() {
@@ -387,6 +397,34 @@ func (x *SearchFilter) GetSuspended() bool {
 	return false
 }
 
+func (x *SearchFilter) GetWaitingStep() string {
+	if x != nil {
+		return x.WaitingStep
+	}
+	return ""
+}
+
+func (x *SearchFilter) GetWaitingFor() []string {
+	if x != nil {
+		return x.WaitingFor
+	}
+	return nil
+}
+
+func (x *SearchFilter) GetWaitingSinceAfter() *timestamppb.Timestamp {
+	if x != nil {
+		return x.WaitingSinceAfter
+	}
+	return nil
+}
+
+func (x *SearchFilter) GetWaitingSinceBefore() *timestamppb.Timestamp {
+	if x != nil {
+		return x.WaitingSinceBefore
+	}
+	return nil
+}
+
 // The conditions, sort order and page of a job search. A job must meet all of the conditions that you set.
 type SearchJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -467,6 +505,16 @@ type SearchJobsRequest struct {
 	HoldKind []string `protobuf:"bytes,107,rep,name=hold_kind,json=holdKind,proto3" json:"hold_kind,omitempty"`
 	// If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs.
 	Suspended *bool `protobuf:"varint,108,opt,name=suspended,proto3,oneof" json:"suspended,omitempty"`
+	// Matches suspended jobs that are waiting at this step. Give the step's name, such as `translate/17`, or its pattern
+	// as `ListWaitingSteps` returns it, such as `translate/*`. If you set several conditions that start with `waiting`,
+	// one step must meet all of them.
+	WaitingStep string `protobuf:"bytes,180,opt,name=waiting_step,json=waitingStep,proto3" json:"waiting_step,omitempty"`
+	// Matches suspended jobs that are waiting for any of these: `signal`, `sleep`, `question`, `child` or `race`.
+	WaitingFor []string `protobuf:"bytes,181,rep,name=waiting_for,json=waitingFor,proto3" json:"waiting_for,omitempty"`
+	// Matches suspended jobs that are waiting at a step that started after this time.
+	WaitingSinceAfter *timestamppb.Timestamp `protobuf:"bytes,182,opt,name=waiting_since_after,json=waitingSinceAfter,proto3" json:"waiting_since_after,omitempty"`
+	// Matches suspended jobs that are waiting at a step that started before this time.
+	WaitingSinceBefore *timestamppb.Timestamp `protobuf:"bytes,183,opt,name=waiting_since_before,json=waitingSinceBefore,proto3" json:"waiting_since_before,omitempty"`
 	// The field to sort by: `created_at` (the default), `priority`, `started_at`, `completed_at` or `attempt`. Jobs with
 	// equal values are sorted by age.
 	Sort string `protobuf:"bytes,50,opt,name=sort,proto3" json:"sort,omitempty"`
@@ -765,6 +813,34 @@ func (x *SearchJobsRequest) GetSuspended() bool {
 		return *x.Suspended
 	}
 	return false
+}
+
+func (x *SearchJobsRequest) GetWaitingStep() string {
+	if x != nil {
+		return x.WaitingStep
+	}
+	return ""
+}
+
+func (x *SearchJobsRequest) GetWaitingFor() []string {
+	if x != nil {
+		return x.WaitingFor
+	}
+	return nil
+}
+
+func (x *SearchJobsRequest) GetWaitingSinceAfter() *timestamppb.Timestamp {
+	if x != nil {
+		return x.WaitingSinceAfter
+	}
+	return nil
+}
+
+func (x *SearchJobsRequest) GetWaitingSinceBefore() *timestamppb.Timestamp {
+	if x != nil {
+		return x.WaitingSinceBefore
+	}
+	return nil
 }
 
 func (x *SearchJobsRequest) GetSort() string {
@@ -1581,8 +1657,9 @@ type CountJobsRequest struct {
 	// Selects the jobs to count. By default all jobs are counted.
 	Filter *SearchFilter `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
 	// The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`, `sequence`,
-	// `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted separately. If you omit this list, you
-	// get only the total.
+	// `hold_kind`, `suspended`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field is counted
+	// separately. `waiting_step` gives patterns such as `translate/*`, and a job that is waiting at several of them
+	// counts once for each. If you omit this list, you get only the total.
 	By []string `protobuf:"bytes,2,rep,name=by,proto3" json:"by,omitempty"`
 	// Counts only the field values that start with this text, which is useful for autocomplete.
 	Prefix string `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`
@@ -1802,7 +1879,7 @@ var File_corvo_v1_search_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_search_proto_rawDesc = "" +
 	"\n" +
-	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x12corvo/v1/job.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe0\x0e\n" +
+	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x12corvo/v1/job.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x83\x11\n" +
 	"\fSearchFilter\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x03(\tR\x05state\x12E\n" +
@@ -1848,7 +1925,12 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\thold_kind\x18k \x03(\tB\xbb\x01\x8a\xb5\x18\xb6\x01hd\xa2\x01\xb0\x01X\x01\x8a\x01\boperator\x8a\x01\ahandler\x8a\x01\x06policy\x8a\x01\x0emax_iterations\x8a\x01\bmax_cost\x8a\x01\x06budget\x8a\x01\n" +
 	"job_budget\x8a\x01\vreservation\x8a\x01\runknown_limit\x8a\x01\x0ffailed_sequence\x8a\x01\bquestion\x8a\x01\brejected\x8a\x01\bimported\x8a\x01\n" +
 	"repetitionR\bholdKind\x12!\n" +
-	"\tsuspended\x18l \x01(\bH\x03R\tsuspended\x88\x01\x01\x1a7\n" +
+	"\tsuspended\x18l \x01(\bH\x03R\tsuspended\x88\x01\x01\x12+\n" +
+	"\fwaiting_step\x18\xb4\x01 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\vwaitingStep\x12X\n" +
+	"\vwaiting_for\x18\xb5\x01 \x03(\tB6\x8a\xb5\x182hd\xa2\x01-X\x01\x8a\x01\x06signal\x8a\x01\x05sleep\x8a\x01\bquestion\x8a\x01\x05child\x8a\x01\x04raceR\n" +
+	"waitingFor\x12K\n" +
+	"\x13waiting_since_after\x18\xb6\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x11waitingSinceAfter\x12M\n" +
+	"\x14waiting_since_before\x18\xb7\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x12waitingSinceBefore\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x0e\n" +
@@ -1857,7 +1939,7 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\n" +
 	"_limit_keyB\f\n" +
 	"\n" +
-	"_suspended\"\xe6\x10\n" +
+	"_suspended\"\x89\x13\n" +
 	"\x11SearchJobsRequest\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x03(\tR\x05state\x12E\n" +
@@ -1903,7 +1985,12 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\thold_kind\x18k \x03(\tB\xbb\x01\x8a\xb5\x18\xb6\x01hd\xa2\x01\xb0\x01X\x01\x8a\x01\boperator\x8a\x01\ahandler\x8a\x01\x06policy\x8a\x01\x0emax_iterations\x8a\x01\bmax_cost\x8a\x01\x06budget\x8a\x01\n" +
 	"job_budget\x8a\x01\vreservation\x8a\x01\runknown_limit\x8a\x01\x0ffailed_sequence\x8a\x01\bquestion\x8a\x01\brejected\x8a\x01\bimported\x8a\x01\n" +
 	"repetitionR\bholdKind\x12!\n" +
-	"\tsuspended\x18l \x01(\bH\x03R\tsuspended\x88\x01\x01\x12N\n" +
+	"\tsuspended\x18l \x01(\bH\x03R\tsuspended\x88\x01\x01\x12+\n" +
+	"\fwaiting_step\x18\xb4\x01 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\vwaitingStep\x12X\n" +
+	"\vwaiting_for\x18\xb5\x01 \x03(\tB6\x8a\xb5\x182hd\xa2\x01-X\x01\x8a\x01\x06signal\x8a\x01\x05sleep\x8a\x01\bquestion\x8a\x01\x05child\x8a\x01\x04raceR\n" +
+	"waitingFor\x12K\n" +
+	"\x13waiting_since_after\x18\xb6\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x11waitingSinceAfter\x12M\n" +
+	"\x14waiting_since_before\x18\xb7\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x12waitingSinceBefore\x12N\n" +
 	"\x04sort\x182 \x01(\tB:\x8a\xb5\x186\xb2\x023created_at priority started_at completed_at attemptR\x04sort\x12%\n" +
 	"\x05order\x183 \x01(\tB\x0f\x8a\xb5\x18\v\xb2\x02\basc descR\x05order\x12\x14\n" +
 	"\x05limit\x184 \x01(\x05R\x05limit\x12\x16\n" +
@@ -2071,48 +2158,52 @@ var file_corvo_v1_search_proto_depIdxs = []int32{
 	14, // 8: corvo.v1.SearchFilter.completed_before:type_name -> google.protobuf.Timestamp
 	14, // 9: corvo.v1.SearchFilter.expire_after:type_name -> google.protobuf.Timestamp
 	14, // 10: corvo.v1.SearchFilter.expire_before:type_name -> google.protobuf.Timestamp
-	13, // 11: corvo.v1.SearchJobsRequest.tags:type_name -> corvo.v1.SearchJobsRequest.TagsEntry
-	14, // 12: corvo.v1.SearchJobsRequest.created_after:type_name -> google.protobuf.Timestamp
-	14, // 13: corvo.v1.SearchJobsRequest.created_before:type_name -> google.protobuf.Timestamp
-	14, // 14: corvo.v1.SearchJobsRequest.scheduled_after:type_name -> google.protobuf.Timestamp
-	14, // 15: corvo.v1.SearchJobsRequest.scheduled_before:type_name -> google.protobuf.Timestamp
-	14, // 16: corvo.v1.SearchJobsRequest.started_after:type_name -> google.protobuf.Timestamp
-	14, // 17: corvo.v1.SearchJobsRequest.started_before:type_name -> google.protobuf.Timestamp
-	14, // 18: corvo.v1.SearchJobsRequest.completed_after:type_name -> google.protobuf.Timestamp
-	14, // 19: corvo.v1.SearchJobsRequest.completed_before:type_name -> google.protobuf.Timestamp
-	14, // 20: corvo.v1.SearchJobsRequest.expire_after:type_name -> google.protobuf.Timestamp
-	14, // 21: corvo.v1.SearchJobsRequest.expire_before:type_name -> google.protobuf.Timestamp
-	3,  // 22: corvo.v1.SearchJobsResponse.jobs:type_name -> corvo.v1.JobSummary
-	15, // 23: corvo.v1.JobSummary.state:type_name -> corvo.v1.JobState
-	14, // 24: corvo.v1.JobSummary.scheduled_at:type_name -> google.protobuf.Timestamp
-	14, // 25: corvo.v1.JobSummary.created_at:type_name -> google.protobuf.Timestamp
-	14, // 26: corvo.v1.JobSummary.started_at:type_name -> google.protobuf.Timestamp
-	14, // 27: corvo.v1.JobSummary.completed_at:type_name -> google.protobuf.Timestamp
-	14, // 28: corvo.v1.JobSummary.failed_at:type_name -> google.protobuf.Timestamp
-	14, // 29: corvo.v1.JobSummary.lease_expires_at:type_name -> google.protobuf.Timestamp
-	14, // 30: corvo.v1.JobSummary.held_at:type_name -> google.protobuf.Timestamp
-	16, // 31: corvo.v1.JobSummary.why:type_name -> corvo.v1.ExplainReason
-	17, // 32: corvo.v1.JobSummary.agent:type_name -> corvo.v1.AgentState
-	18, // 33: corvo.v1.JobSummary.flow:type_name -> corvo.v1.Flow
-	19, // 34: corvo.v1.JobSummary.holds:type_name -> corvo.v1.Hold
-	6,  // 35: corvo.v1.SearchFulltextResponse.results:type_name -> corvo.v1.FulltextResult
-	15, // 36: corvo.v1.FulltextResult.state:type_name -> corvo.v1.JobState
-	14, // 37: corvo.v1.FulltextResult.created_at:type_name -> google.protobuf.Timestamp
-	0,  // 38: corvo.v1.CountJobsRequest.filter:type_name -> corvo.v1.SearchFilter
-	11, // 39: corvo.v1.CountJobsResponse.counts:type_name -> corvo.v1.JobCount
-	1,  // 40: corvo.v1.SearchService.SearchJobs:input_type -> corvo.v1.SearchJobsRequest
-	9,  // 41: corvo.v1.SearchService.CountJobs:input_type -> corvo.v1.CountJobsRequest
-	4,  // 42: corvo.v1.SearchService.SearchFulltext:input_type -> corvo.v1.SearchFulltextRequest
-	7,  // 43: corvo.v1.SearchService.RebuildView:input_type -> corvo.v1.RebuildViewRequest
-	2,  // 44: corvo.v1.SearchService.SearchJobs:output_type -> corvo.v1.SearchJobsResponse
-	10, // 45: corvo.v1.SearchService.CountJobs:output_type -> corvo.v1.CountJobsResponse
-	5,  // 46: corvo.v1.SearchService.SearchFulltext:output_type -> corvo.v1.SearchFulltextResponse
-	8,  // 47: corvo.v1.SearchService.RebuildView:output_type -> corvo.v1.RebuildViewResponse
-	44, // [44:48] is the sub-list for method output_type
-	40, // [40:44] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	14, // 11: corvo.v1.SearchFilter.waiting_since_after:type_name -> google.protobuf.Timestamp
+	14, // 12: corvo.v1.SearchFilter.waiting_since_before:type_name -> google.protobuf.Timestamp
+	13, // 13: corvo.v1.SearchJobsRequest.tags:type_name -> corvo.v1.SearchJobsRequest.TagsEntry
+	14, // 14: corvo.v1.SearchJobsRequest.created_after:type_name -> google.protobuf.Timestamp
+	14, // 15: corvo.v1.SearchJobsRequest.created_before:type_name -> google.protobuf.Timestamp
+	14, // 16: corvo.v1.SearchJobsRequest.scheduled_after:type_name -> google.protobuf.Timestamp
+	14, // 17: corvo.v1.SearchJobsRequest.scheduled_before:type_name -> google.protobuf.Timestamp
+	14, // 18: corvo.v1.SearchJobsRequest.started_after:type_name -> google.protobuf.Timestamp
+	14, // 19: corvo.v1.SearchJobsRequest.started_before:type_name -> google.protobuf.Timestamp
+	14, // 20: corvo.v1.SearchJobsRequest.completed_after:type_name -> google.protobuf.Timestamp
+	14, // 21: corvo.v1.SearchJobsRequest.completed_before:type_name -> google.protobuf.Timestamp
+	14, // 22: corvo.v1.SearchJobsRequest.expire_after:type_name -> google.protobuf.Timestamp
+	14, // 23: corvo.v1.SearchJobsRequest.expire_before:type_name -> google.protobuf.Timestamp
+	14, // 24: corvo.v1.SearchJobsRequest.waiting_since_after:type_name -> google.protobuf.Timestamp
+	14, // 25: corvo.v1.SearchJobsRequest.waiting_since_before:type_name -> google.protobuf.Timestamp
+	3,  // 26: corvo.v1.SearchJobsResponse.jobs:type_name -> corvo.v1.JobSummary
+	15, // 27: corvo.v1.JobSummary.state:type_name -> corvo.v1.JobState
+	14, // 28: corvo.v1.JobSummary.scheduled_at:type_name -> google.protobuf.Timestamp
+	14, // 29: corvo.v1.JobSummary.created_at:type_name -> google.protobuf.Timestamp
+	14, // 30: corvo.v1.JobSummary.started_at:type_name -> google.protobuf.Timestamp
+	14, // 31: corvo.v1.JobSummary.completed_at:type_name -> google.protobuf.Timestamp
+	14, // 32: corvo.v1.JobSummary.failed_at:type_name -> google.protobuf.Timestamp
+	14, // 33: corvo.v1.JobSummary.lease_expires_at:type_name -> google.protobuf.Timestamp
+	14, // 34: corvo.v1.JobSummary.held_at:type_name -> google.protobuf.Timestamp
+	16, // 35: corvo.v1.JobSummary.why:type_name -> corvo.v1.ExplainReason
+	17, // 36: corvo.v1.JobSummary.agent:type_name -> corvo.v1.AgentState
+	18, // 37: corvo.v1.JobSummary.flow:type_name -> corvo.v1.Flow
+	19, // 38: corvo.v1.JobSummary.holds:type_name -> corvo.v1.Hold
+	6,  // 39: corvo.v1.SearchFulltextResponse.results:type_name -> corvo.v1.FulltextResult
+	15, // 40: corvo.v1.FulltextResult.state:type_name -> corvo.v1.JobState
+	14, // 41: corvo.v1.FulltextResult.created_at:type_name -> google.protobuf.Timestamp
+	0,  // 42: corvo.v1.CountJobsRequest.filter:type_name -> corvo.v1.SearchFilter
+	11, // 43: corvo.v1.CountJobsResponse.counts:type_name -> corvo.v1.JobCount
+	1,  // 44: corvo.v1.SearchService.SearchJobs:input_type -> corvo.v1.SearchJobsRequest
+	9,  // 45: corvo.v1.SearchService.CountJobs:input_type -> corvo.v1.CountJobsRequest
+	4,  // 46: corvo.v1.SearchService.SearchFulltext:input_type -> corvo.v1.SearchFulltextRequest
+	7,  // 47: corvo.v1.SearchService.RebuildView:input_type -> corvo.v1.RebuildViewRequest
+	2,  // 48: corvo.v1.SearchService.SearchJobs:output_type -> corvo.v1.SearchJobsResponse
+	10, // 49: corvo.v1.SearchService.CountJobs:output_type -> corvo.v1.CountJobsResponse
+	5,  // 50: corvo.v1.SearchService.SearchFulltext:output_type -> corvo.v1.SearchFulltextResponse
+	8,  // 51: corvo.v1.SearchService.RebuildView:output_type -> corvo.v1.RebuildViewResponse
+	48, // [48:52] is the sub-list for method output_type
+	44, // [44:48] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_search_proto_init() }

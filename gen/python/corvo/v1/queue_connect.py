@@ -21,7 +21,7 @@ from connectrpc.protocol import ProtocolType
 from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DEFAULT_READ_MAX_BYTES, Endpoint, EndpointSync
 from pyqwest import Client, SyncClient
 
-from .queue_pb2 import ClearQueueRequest, ClearQueueResponse, DestroyQueueRequest, DestroyQueueResponse, DrainQueueRequest, DrainQueueResponse, GetQueueRequest, GetQueueResponse, ListQueuesRequest, ListQueuesResponse, PauseQueueRequest, PauseQueueResponse, RemoveThrottleRequest, RemoveThrottleResponse, ResumeQueueRequest, ResumeQueueResponse, SetConcurrencyRequest, SetConcurrencyResponse, SetDepthLimitRequest, SetDepthLimitResponse, SetThrottleRequest, SetThrottleResponse
+from .queue_pb2 import ClearQueueRequest, ClearQueueResponse, DestroyQueueRequest, DestroyQueueResponse, DrainQueueRequest, DrainQueueResponse, GetQueueRequest, GetQueueResponse, ListQueuesRequest, ListQueuesResponse, ListWaitingStepsRequest, ListWaitingStepsResponse, PauseQueueRequest, PauseQueueResponse, RemoveThrottleRequest, RemoveThrottleResponse, ResumeQueueRequest, ResumeQueueResponse, SetConcurrencyRequest, SetConcurrencyResponse, SetDepthLimitRequest, SetDepthLimitResponse, SetThrottleRequest, SetThrottleResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterable, Mapping
@@ -52,6 +52,14 @@ class QueueService(Protocol):
         """
         Returns a queue with its settings and job counts. The request fails with `NOT_FOUND` if the queue has never been
         used or has been deleted.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def list_waiting_steps(self, request: ListWaitingStepsRequest, ctx: RequestContext[ListWaitingStepsRequest, ListWaitingStepsResponse], /) -> ListWaitingStepsResponse:
+        """
+        Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
+        with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
+        does not need the search index.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -150,6 +158,17 @@ class QueueServiceASGIApplication(ConnectASGIApplication[QueueService]):
                         stream_type=StreamType.UNARY,
                     ),
                     function=svc.get_queue,
+                ),
+                "/corvo.v1.QueueService/ListWaitingSteps": Endpoint.unary(
+                    method=MethodInfo(
+                        name="ListWaitingSteps",
+                        service_name="corvo.v1.QueueService",
+                        input=ListWaitingStepsRequest,
+                        output=ListWaitingStepsResponse,
+                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.list_waiting_steps,
                 ),
                 "/corvo.v1.QueueService/PauseQueue": Endpoint.unary(
                     method=MethodInfo(
@@ -336,6 +355,33 @@ class QueueServiceClient(ConnectClient):
                 service_name="corvo.v1.QueueService",
                 input=GetQueueRequest,
                 output=GetQueueResponse,
+                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+            use_get=use_get,
+        )
+    async def list_waiting_steps(
+        self,
+        request: ListWaitingStepsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> ListWaitingStepsResponse:
+        """
+        Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
+        with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
+        does not need the search index.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="ListWaitingSteps",
+                service_name="corvo.v1.QueueService",
+                input=ListWaitingStepsRequest,
+                output=ListWaitingStepsResponse,
                 idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
                 stream_type=StreamType.UNARY,
             ),
@@ -575,6 +621,14 @@ class QueueServiceSync(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
+    def list_waiting_steps(self, request: ListWaitingStepsRequest, ctx: RequestContext[ListWaitingStepsRequest, ListWaitingStepsResponse], /) -> ListWaitingStepsResponse:
+        """
+        Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
+        with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
+        does not need the search index.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
     def pause_queue(self, request: PauseQueueRequest, ctx: RequestContext[PauseQueueRequest, PauseQueueResponse], /) -> PauseQueueResponse:
         """
         Pauses a queue, so that workers receive no jobs from it. You can still enqueue jobs, and running jobs continue.
@@ -668,6 +722,17 @@ class QueueServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.UNARY,
                     ),
                     function=service.get_queue,
+                ),
+                "/corvo.v1.QueueService/ListWaitingSteps": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="ListWaitingSteps",
+                        service_name="corvo.v1.QueueService",
+                        input=ListWaitingStepsRequest,
+                        output=ListWaitingStepsResponse,
+                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.list_waiting_steps,
                 ),
                 "/corvo.v1.QueueService/PauseQueue": EndpointSync.unary(
                     method=MethodInfo(
@@ -854,6 +919,33 @@ class QueueServiceClientSync(ConnectClientSync):
                 service_name="corvo.v1.QueueService",
                 input=GetQueueRequest,
                 output=GetQueueResponse,
+                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+            use_get=use_get,
+        )
+    def list_waiting_steps(
+        self,
+        request: ListWaitingStepsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> ListWaitingStepsResponse:
+        """
+        Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
+        with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
+        does not need the search index.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="ListWaitingSteps",
+                service_name="corvo.v1.QueueService",
+                input=ListWaitingStepsRequest,
+                output=ListWaitingStepsResponse,
                 idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
                 stream_type=StreamType.UNARY,
             ),

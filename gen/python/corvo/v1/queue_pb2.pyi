@@ -5,12 +5,28 @@ from corvo.v1 import explain_pb2 as _explain_pb2
 from google.api import annotations_pb2 as _annotations_pb2
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from google.protobuf.internal import containers as _containers
+from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
 from collections.abc import Iterable as _Iterable, Mapping as _Mapping
 from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
+
+class WaitKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    WAIT_KIND_UNSPECIFIED: _ClassVar[WaitKind]
+    WAIT_KIND_SIGNAL: _ClassVar[WaitKind]
+    WAIT_KIND_SLEEP: _ClassVar[WaitKind]
+    WAIT_KIND_QUESTION: _ClassVar[WaitKind]
+    WAIT_KIND_CHILD: _ClassVar[WaitKind]
+    WAIT_KIND_RACE: _ClassVar[WaitKind]
+WAIT_KIND_UNSPECIFIED: WaitKind
+WAIT_KIND_SIGNAL: WaitKind
+WAIT_KIND_SLEEP: WaitKind
+WAIT_KIND_QUESTION: WaitKind
+WAIT_KIND_CHILD: WaitKind
+WAIT_KIND_RACE: WaitKind
 
 class Queue(_message.Message):
     __slots__ = ()
@@ -43,6 +59,8 @@ class Queue(_message.Message):
     TEXT_INDEX_FIELD_NUMBER: _ClassVar[int]
     UNFINISHED_BYTES_FIELD_NUMBER: _ClassVar[int]
     FINISHED_BYTES_FIELD_NUMBER: _ClassVar[int]
+    SUSPENDED_FIELD_NUMBER: _ClassVar[int]
+    DELAYED_FIELD_NUMBER: _ClassVar[int]
     name: str
     paused: bool
     max_concurrency: int
@@ -72,7 +90,47 @@ class Queue(_message.Message):
     text_index: bool
     unfinished_bytes: int
     finished_bytes: int
-    def __init__(self, name: _Optional[str] = ..., paused: _Optional[bool] = ..., max_concurrency: _Optional[int] = ..., rate_limit: _Optional[int] = ..., rate_window_ms: _Optional[int] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., held: _Optional[int] = ..., completed: _Optional[int] = ..., dead: _Optional[int] = ..., scheduled: _Optional[int] = ..., retrying: _Optional[int] = ..., cancelled: _Optional[int] = ..., enqueued: _Optional[int] = ..., failed: _Optional[int] = ..., oldest_pending_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., max_depth: _Optional[int] = ..., in_per_second: _Optional[float] = ..., out_per_second: _Optional[float] = ..., workers: _Optional[int] = ..., why: _Optional[_Union[_explain_pb2.ExplainReason, _Mapping]] = ..., trend: _Optional[_Iterable[int]] = ..., max_group_depth: _Optional[int] = ..., ageing_ms: _Optional[int] = ..., retention: _Optional[_Union[Retention, _Mapping]] = ..., text_index: _Optional[bool] = ..., unfinished_bytes: _Optional[int] = ..., finished_bytes: _Optional[int] = ...) -> None: ...
+    suspended: int
+    delayed: int
+    def __init__(self, name: _Optional[str] = ..., paused: _Optional[bool] = ..., max_concurrency: _Optional[int] = ..., rate_limit: _Optional[int] = ..., rate_window_ms: _Optional[int] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., held: _Optional[int] = ..., completed: _Optional[int] = ..., dead: _Optional[int] = ..., scheduled: _Optional[int] = ..., retrying: _Optional[int] = ..., cancelled: _Optional[int] = ..., enqueued: _Optional[int] = ..., failed: _Optional[int] = ..., oldest_pending_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., max_depth: _Optional[int] = ..., in_per_second: _Optional[float] = ..., out_per_second: _Optional[float] = ..., workers: _Optional[int] = ..., why: _Optional[_Union[_explain_pb2.ExplainReason, _Mapping]] = ..., trend: _Optional[_Iterable[int]] = ..., max_group_depth: _Optional[int] = ..., ageing_ms: _Optional[int] = ..., retention: _Optional[_Union[Retention, _Mapping]] = ..., text_index: _Optional[bool] = ..., unfinished_bytes: _Optional[int] = ..., finished_bytes: _Optional[int] = ..., suspended: _Optional[int] = ..., delayed: _Optional[int] = ...) -> None: ...
+
+class WaitingStep(_message.Message):
+    __slots__ = ()
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    STEP_FIELD_NUMBER: _ClassVar[int]
+    WAITING_FOR_FIELD_NUMBER: _ClassVar[int]
+    JOBS_FIELD_NUMBER: _ClassVar[int]
+    LONGEST_WAIT_MS_FIELD_NUMBER: _ClassVar[int]
+    MEDIAN_WAIT_MS_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    step: str
+    waiting_for: WaitKind
+    jobs: int
+    longest_wait_ms: int
+    median_wait_ms: int
+    def __init__(self, queue: _Optional[str] = ..., step: _Optional[str] = ..., waiting_for: _Optional[_Union[WaitKind, str]] = ..., jobs: _Optional[int] = ..., longest_wait_ms: _Optional[int] = ..., median_wait_ms: _Optional[int] = ...) -> None: ...
+
+class ListWaitingStepsRequest(_message.Message):
+    __slots__ = ()
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    limit: int
+    min_index: int
+    def __init__(self, queue: _Optional[str] = ..., limit: _Optional[int] = ..., min_index: _Optional[int] = ...) -> None: ...
+
+class ListWaitingStepsResponse(_message.Message):
+    __slots__ = ()
+    STEPS_FIELD_NUMBER: _ClassVar[int]
+    SUSPENDED_FIELD_NUMBER: _ClassVar[int]
+    OMITTED_FIELD_NUMBER: _ClassVar[int]
+    LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    steps: _containers.RepeatedCompositeFieldContainer[WaitingStep]
+    suspended: int
+    omitted: int
+    log_index: int
+    def __init__(self, steps: _Optional[_Iterable[_Union[WaitingStep, _Mapping]]] = ..., suspended: _Optional[int] = ..., omitted: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class Retention(_message.Message):
     __slots__ = ()

@@ -46,6 +46,11 @@ class QueueServiceStub:
                 request_serializer=corvo_dot_v1_dot_queue__pb2.GetQueueRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_queue__pb2.GetQueueResponse.FromString,
                 _registered_method=True)
+        self.ListWaitingSteps = channel.unary_unary(
+                '/corvo.v1.QueueService/ListWaitingSteps',
+                request_serializer=corvo_dot_v1_dot_queue__pb2.ListWaitingStepsRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_queue__pb2.ListWaitingStepsResponse.FromString,
+                _registered_method=True)
         self.PauseQueue = channel.unary_unary(
                 '/corvo.v1.QueueService/PauseQueue',
                 request_serializer=corvo_dot_v1_dot_queue__pb2.PauseQueueRequest.SerializeToString,
@@ -108,6 +113,15 @@ class QueueServiceServicer:
     def GetQueue(self, request, context):
         """Returns a queue with its settings and job counts. The request fails with `NOT_FOUND` if the queue has never been
         used or has been deleted.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListWaitingSteps(self, request, context):
+        """Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
+        with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
+        does not need the search index.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -194,6 +208,11 @@ def add_QueueServiceServicer_to_server(servicer, server):
                     servicer.GetQueue,
                     request_deserializer=corvo_dot_v1_dot_queue__pb2.GetQueueRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_queue__pb2.GetQueueResponse.SerializeToString,
+            ),
+            'ListWaitingSteps': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListWaitingSteps,
+                    request_deserializer=corvo_dot_v1_dot_queue__pb2.ListWaitingStepsRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_queue__pb2.ListWaitingStepsResponse.SerializeToString,
             ),
             'PauseQueue': grpc.unary_unary_rpc_method_handler(
                     servicer.PauseQueue,
@@ -297,6 +316,33 @@ class QueueService:
             '/corvo.v1.QueueService/GetQueue',
             corvo_dot_v1_dot_queue__pb2.GetQueueRequest.SerializeToString,
             corvo_dot_v1_dot_queue__pb2.GetQueueResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListWaitingSteps(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.QueueService/ListWaitingSteps',
+            corvo_dot_v1_dot_queue__pb2.ListWaitingStepsRequest.SerializeToString,
+            corvo_dot_v1_dot_queue__pb2.ListWaitingStepsResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -60,6 +60,10 @@ class SearchFilter(_message.Message):
     LIMIT_KEY_FIELD_NUMBER: _ClassVar[int]
     HOLD_KIND_FIELD_NUMBER: _ClassVar[int]
     SUSPENDED_FIELD_NUMBER: _ClassVar[int]
+    WAITING_STEP_FIELD_NUMBER: _ClassVar[int]
+    WAITING_FOR_FIELD_NUMBER: _ClassVar[int]
+    WAITING_SINCE_AFTER_FIELD_NUMBER: _ClassVar[int]
+    WAITING_SINCE_BEFORE_FIELD_NUMBER: _ClassVar[int]
     queue: str
     state: _containers.RepeatedScalarFieldContainer[str]
     priority: str
@@ -95,7 +99,11 @@ class SearchFilter(_message.Message):
     limit_key: str
     hold_kind: _containers.RepeatedScalarFieldContainer[str]
     suspended: bool
-    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Iterable[str]] = ..., priority: _Optional[str] = ..., tags: _Optional[_Mapping[str, str]] = ..., payload_contains: _Optional[str] = ..., payload_jq: _Optional[str] = ..., created_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt_min: _Optional[int] = ..., attempt_max: _Optional[int] = ..., unique_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., has_errors: _Optional[bool] = ..., error_contains: _Optional[str] = ..., job_id_prefix: _Optional[str] = ..., error_group: _Optional[str] = ..., queue_prefix: _Optional[str] = ..., agent: _Optional[bool] = ..., group: _Optional[str] = ..., sequence: _Optional[str] = ..., limit_name: _Optional[str] = ..., limit_key: _Optional[str] = ..., hold_kind: _Optional[_Iterable[str]] = ..., suspended: _Optional[bool] = ...) -> None: ...
+    waiting_step: str
+    waiting_for: _containers.RepeatedScalarFieldContainer[str]
+    waiting_since_after: _timestamp_pb2.Timestamp
+    waiting_since_before: _timestamp_pb2.Timestamp
+    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Iterable[str]] = ..., priority: _Optional[str] = ..., tags: _Optional[_Mapping[str, str]] = ..., payload_contains: _Optional[str] = ..., payload_jq: _Optional[str] = ..., created_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt_min: _Optional[int] = ..., attempt_max: _Optional[int] = ..., unique_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., has_errors: _Optional[bool] = ..., error_contains: _Optional[str] = ..., job_id_prefix: _Optional[str] = ..., error_group: _Optional[str] = ..., queue_prefix: _Optional[str] = ..., agent: _Optional[bool] = ..., group: _Optional[str] = ..., sequence: _Optional[str] = ..., limit_name: _Optional[str] = ..., limit_key: _Optional[str] = ..., hold_kind: _Optional[_Iterable[str]] = ..., suspended: _Optional[bool] = ..., waiting_step: _Optional[str] = ..., waiting_for: _Optional[_Iterable[str]] = ..., waiting_since_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., waiting_since_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class SearchJobsRequest(_message.Message):
     __slots__ = ()
@@ -141,6 +149,10 @@ class SearchJobsRequest(_message.Message):
     LIMIT_KEY_FIELD_NUMBER: _ClassVar[int]
     HOLD_KIND_FIELD_NUMBER: _ClassVar[int]
     SUSPENDED_FIELD_NUMBER: _ClassVar[int]
+    WAITING_STEP_FIELD_NUMBER: _ClassVar[int]
+    WAITING_FOR_FIELD_NUMBER: _ClassVar[int]
+    WAITING_SINCE_AFTER_FIELD_NUMBER: _ClassVar[int]
+    WAITING_SINCE_BEFORE_FIELD_NUMBER: _ClassVar[int]
     SORT_FIELD_NUMBER: _ClassVar[int]
     ORDER_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
@@ -183,6 +195,10 @@ class SearchJobsRequest(_message.Message):
     limit_key: str
     hold_kind: _containers.RepeatedScalarFieldContainer[str]
     suspended: bool
+    waiting_step: str
+    waiting_for: _containers.RepeatedScalarFieldContainer[str]
+    waiting_since_after: _timestamp_pb2.Timestamp
+    waiting_since_before: _timestamp_pb2.Timestamp
     sort: str
     order: str
     limit: int
@@ -190,7 +206,7 @@ class SearchJobsRequest(_message.Message):
     min_index: int
     why: bool
     allow_partial: bool
-    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Iterable[str]] = ..., priority: _Optional[str] = ..., tags: _Optional[_Mapping[str, str]] = ..., payload_contains: _Optional[str] = ..., payload_jq: _Optional[str] = ..., created_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt_min: _Optional[int] = ..., attempt_max: _Optional[int] = ..., unique_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., has_errors: _Optional[bool] = ..., error_contains: _Optional[str] = ..., job_id_prefix: _Optional[str] = ..., error_group: _Optional[str] = ..., queue_prefix: _Optional[str] = ..., agent: _Optional[bool] = ..., group: _Optional[str] = ..., sequence: _Optional[str] = ..., limit_name: _Optional[str] = ..., limit_key: _Optional[str] = ..., hold_kind: _Optional[_Iterable[str]] = ..., suspended: _Optional[bool] = ..., sort: _Optional[str] = ..., order: _Optional[str] = ..., limit: _Optional[int] = ..., cursor: _Optional[str] = ..., min_index: _Optional[int] = ..., why: _Optional[bool] = ..., allow_partial: _Optional[bool] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Iterable[str]] = ..., priority: _Optional[str] = ..., tags: _Optional[_Mapping[str, str]] = ..., payload_contains: _Optional[str] = ..., payload_jq: _Optional[str] = ..., created_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt_min: _Optional[int] = ..., attempt_max: _Optional[int] = ..., unique_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., has_errors: _Optional[bool] = ..., error_contains: _Optional[str] = ..., job_id_prefix: _Optional[str] = ..., error_group: _Optional[str] = ..., queue_prefix: _Optional[str] = ..., agent: _Optional[bool] = ..., group: _Optional[str] = ..., sequence: _Optional[str] = ..., limit_name: _Optional[str] = ..., limit_key: _Optional[str] = ..., hold_kind: _Optional[_Iterable[str]] = ..., suspended: _Optional[bool] = ..., waiting_step: _Optional[str] = ..., waiting_for: _Optional[_Iterable[str]] = ..., waiting_since_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., waiting_since_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., sort: _Optional[str] = ..., order: _Optional[str] = ..., limit: _Optional[int] = ..., cursor: _Optional[str] = ..., min_index: _Optional[int] = ..., why: _Optional[bool] = ..., allow_partial: _Optional[bool] = ...) -> None: ...
 
 class SearchJobsResponse(_message.Message):
     __slots__ = ()

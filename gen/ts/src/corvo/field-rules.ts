@@ -288,6 +288,8 @@ export const SearchJobsRequestRules = /*@__PURE__*/ (() => ({
   jobIdPrefix: { ...noRules, names: 1 },
   queuePrefix: { ...noRules, names: 2 },
   holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","repetition"] } },
+  waitingStep: { ...noRules, maxLength: 255 },
+  waitingFor: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["signal","sleep","question","child","race"] } },
 }))();
 
 export const CountJobsRequestRules = /*@__PURE__*/ (() => ({
@@ -394,6 +396,11 @@ export const WatchBulkTaskRequestRules = /*@__PURE__*/ (() => ({
 
 export const GetQueueRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
+}))();
+
+export const ListWaitingStepsRequestRules = /*@__PURE__*/ (() => ({
+  queue: { ...noRules, maxLength: 255, names: 2 },
+  limit: { ...noRules, min: 0, max: 1000 },
 }))();
 
 export const PauseQueueRequestRules = /*@__PURE__*/ (() => ({
@@ -869,6 +876,8 @@ export const SearchFilterRules = /*@__PURE__*/ (() => ({
   jobIdPrefix: { ...noRules, names: 1 },
   queuePrefix: { ...noRules, names: 2 },
   holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","repetition"] } },
+  waitingStep: { ...noRules, maxLength: 255 },
+  waitingFor: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["signal","sleep","question","child","race"] } },
 }))();
 
 export const JobOptionsRules = /*@__PURE__*/ (() => ({

@@ -76,6 +76,7 @@ export interface Responses {
   cancelBulkTask: CancelBulkTaskResponse;
   listQueues: Queue[];
   getQueue: Queue;
+  listWaitingSteps: ListWaitingStepsResponse;
   pauseQueue: PauseQueueResponse;
   resumeQueue: ResumeQueueResponse;
   drainQueue: DrainQueueResponse;
@@ -715,6 +716,15 @@ export interface Queue {
   text_index?: boolean;
   unfinished_bytes?: number;
   finished_bytes?: number;
+  suspended?: number;
+  delayed?: number;
+}
+
+export interface ListWaitingStepsResponse {
+  steps: WaitingStep[];
+  suspended: number;
+  omitted?: number;
+  log_index?: number;
 }
 
 export interface PauseQueueResponse {
@@ -1408,6 +1418,15 @@ export interface Retention {
   dead_ms?: number;
   cancelled_ms?: number;
   max_bytes?: number;
+}
+
+export interface WaitingStep {
+  queue: string;
+  step: string;
+  waiting_for: string;
+  jobs: number;
+  longest_wait_ms: number;
+  median_wait_ms: number;
 }
 
 export interface SnapshotInfo {

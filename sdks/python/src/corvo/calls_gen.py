@@ -25,6 +25,7 @@ from .types_gen import (
     JobState,
     SequenceMode,
     HoldKind,
+    WaitKind,
     LimitKeyState,
     Overlap,
     CatchUp,
@@ -76,6 +77,8 @@ from .types_gen import (
     BulkItemOutcome,
     QueueInfo,
     Retention,
+    WaitingSteps,
+    WaitingStep,
     ClearResult,
     ClusterStatus,
     SnapshotInfo,
@@ -159,6 +162,8 @@ from .types_gen import (
     decode_bulk_item_outcome,
     decode_queue_info,
     decode_retention,
+    decode_waiting_steps,
+    decode_waiting_step,
     decode_clear_result,
     decode_cluster_status,
     decode_snapshot_info,
@@ -652,8 +657,10 @@ class SearchBase(Calls):
         Args:
             filter: Selects the jobs to count. By default all jobs are counted.
             by: The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`,
-                `sequence`, `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted
-                separately. If you omit this list, you get only the total. The list can have at most 8 items.
+                `sequence`, `hold_kind`, `suspended`, `waiting_step`, `waiting_for`, `tags.KEY` or
+                `payload.PATH`. Each field is counted separately. `waiting_step` gives patterns such as
+                `translate/*`, and a job that is waiting at several of them counts once for each. If you omit
+                this list, you get only the total. The list can have at most 8 items.
             prefix: Counts only the field values that start with this text, which is useful for autocomplete.
             limit: The maximum number of values to return for each field, from 1 to 100. The default is 10.
         """
@@ -1746,6 +1753,23 @@ class ClientBase(Calls):
         result: QueueInfo = decode_queue_info(response.queue)
         return result
 
+    async def waiting_steps(self, *, queue: str | None = None, limit: int | None = None) -> WaitingSteps:
+        """Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have
+        waited. The steps with the most jobs come first. A job that is waiting at several steps counts once for
+        each of them. This method does not need the search index.
+
+        Args:
+            queue: Lists only the steps of this queue. By default, you get those of all queues.
+            limit: The maximum number of steps to return, from 1 to 1,000. The default is 100.
+        """
+        request = queue_pb2.ListWaitingStepsRequest(
+            queue=None if queue is None else convert.queue_name(queue),
+            limit=None if limit is None else convert.whole("limit", limit, 0, 1000),
+        )
+        response = await self._connection.call(request, queue_pb2.ListWaitingStepsResponse)
+        result: WaitingSteps = decode_waiting_steps(response)
+        return result
+
     async def pause_queue(self, queue: str, *, note: str | None = None, request_id: str | None = None) -> None:
         """Pauses a queue, so that workers receive no jobs from it. You can still enqueue jobs, and running jobs
         continue. Corvo creates the queue if it does not exist.
@@ -2519,8 +2543,10 @@ class SyncSearchBase(SyncCalls):
         Args:
             filter: Selects the jobs to count. By default all jobs are counted.
             by: The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`,
-                `sequence`, `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted
-                separately. If you omit this list, you get only the total. The list can have at most 8 items.
+                `sequence`, `hold_kind`, `suspended`, `waiting_step`, `waiting_for`, `tags.KEY` or
+                `payload.PATH`. Each field is counted separately. `waiting_step` gives patterns such as
+                `translate/*`, and a job that is waiting at several of them counts once for each. If you omit
+                this list, you get only the total. The list can have at most 8 items.
             prefix: Counts only the field values that start with this text, which is useful for autocomplete.
             limit: The maximum number of values to return for each field, from 1 to 100. The default is 10.
         """
@@ -3294,6 +3320,17 @@ class SyncClientBase(SyncCalls):
             The requested queue.
         """
         return run(self._calls.queue(queue))
+
+    def waiting_steps(self, *, queue: str | None = None, limit: int | None = None) -> WaitingSteps:
+        """Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have
+        waited. The steps with the most jobs come first. A job that is waiting at several steps counts once for
+        each of them. This method does not need the search index.
+
+        Args:
+            queue: Lists only the steps of this queue. By default, you get those of all queues.
+            limit: The maximum number of steps to return, from 1 to 1,000. The default is 100.
+        """
+        return run(self._calls.waiting_steps(queue=queue, limit=limit))
 
     def pause_queue(self, queue: str, *, note: str | None = None, request_id: str | None = None) -> None:
         """Pauses a queue, so that workers receive no jobs from it. You can still enqueue jobs, and running jobs

@@ -24,6 +24,7 @@ __all__ = [
     "JobState",
     "SequenceMode",
     "HoldKind",
+    "WaitKind",
     "LimitKeyState",
     "Overlap",
     "CatchUp",
@@ -75,6 +76,8 @@ __all__ = [
     "BulkItemOutcome",
     "QueueInfo",
     "Retention",
+    "WaitingSteps",
+    "WaitingStep",
     "ClearResult",
     "ClusterStatus",
     "SnapshotInfo",
@@ -131,6 +134,8 @@ with the same mode. Otherwise the new job is appended.
 """
 HoldKind = Literal["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition"]
 """What has put a job on hold."""
+WaitKind = Literal["signal", "sleep", "question", "child", "race"]
+"""What a suspended job is waiting for at one step."""
 LimitKeyState = Literal["open", "full", "rate_limited", "paused"]
 """Whether a key of a limit lets jobs start."""
 Overlap = Literal["skip", "allow", "buffer_one", "cancel_previous"]
@@ -849,6 +854,14 @@ class JobFilter:
             most 100 items.
         suspended: If true, matches only jobs that are suspended until a step finishes. If false, matches
             only the other jobs.
+        waiting_step: Matches suspended jobs that are waiting at this step. Give the step's name, such as
+            `translate/17`, or its pattern as `waiting_steps` returns it, such as `translate/*`. If you set
+            several conditions that start with `waiting`, one step must meet all of them.
+        waiting_for: Matches suspended jobs that are waiting for any of these: `signal`, `sleep`, `question`,
+            `child` or `race`. The list can have at most 100 items.
+        waiting_since_after: Matches suspended jobs that are waiting at a step that started after this time.
+        waiting_since_before: Matches suspended jobs that are waiting at a step that started before this
+            time.
     """
 
     queue: str | None = None
@@ -886,6 +899,10 @@ class JobFilter:
     limit_key: str | None = None
     hold_kind: Sequence[HoldKind] | None = None
     suspended: bool | None = None
+    waiting_step: str | None = None
+    waiting_for: Sequence[WaitKind] | None = None
+    waiting_since_after: datetime | None = None
+    waiting_since_before: datetime | None = None
 
 
 def encode_job_filter(value: JobFilter) -> search_pb2.SearchFilter:
@@ -925,6 +942,10 @@ def encode_job_filter(value: JobFilter) -> search_pb2.SearchFilter:
         limit_key=value.limit_key,
         hold_kind=None if value.hold_kind is None else [convert.one_of("hold_kind", item, ["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition"]) for item in convert.items("hold_kind", convert.not_empty("hold_kind", value.hold_kind))],
         suspended=value.suspended,
+        waiting_step=None if value.waiting_step is None else convert.not_empty("waiting_step", value.waiting_step),
+        waiting_for=None if value.waiting_for is None else [convert.one_of("waiting_for", item, ["signal", "sleep", "question", "child", "race"]) for item in convert.items("waiting_for", convert.not_empty("waiting_for", value.waiting_for))],
+        waiting_since_after=None if value.waiting_since_after is None else convert.moment("waiting_since_after", value.waiting_since_after),
+        waiting_since_before=None if value.waiting_since_before is None else convert.moment("waiting_since_before", value.waiting_since_before),
     )
 
 
@@ -1785,7 +1806,8 @@ class QueueInfo:
         held: The number of jobs that are held for approval.
         completed: The number of completed jobs that are still stored.
         dead: The number of dead jobs that are still stored.
-        scheduled: The number of jobs that are waiting for their scheduled time.
+        scheduled: The number of jobs in the state `scheduled`. They are either `delayed`, or suspended until
+            a step finishes.
         retrying: The number of jobs that are waiting to be retried.
         cancelled: The number of cancelled jobs that are still stored.
         enqueued: The total number of stored jobs in all states.
@@ -1807,6 +1829,10 @@ class QueueInfo:
         text_index: True if the words in the queue's payloads are indexed for search.
         unfinished_bytes: The disk space that the large values of unfinished jobs use on each node, in bytes.
         finished_bytes: The disk space that finished jobs use on each node, in bytes.
+        suspended: The number of jobs that are suspended until a step finishes. Each of them also counts as
+            `scheduled` or `held`.
+        delayed: The number of `scheduled` jobs that are waiting for their scheduled time, and are not
+            suspended.
     """
 
     name: str
@@ -1837,6 +1863,8 @@ class QueueInfo:
     text_index: bool
     unfinished_bytes: int
     finished_bytes: int
+    suspended: int
+    delayed: int
 
 
 def decode_queue_info(message: queue_pb2.Queue) -> QueueInfo:
@@ -1869,6 +1897,8 @@ def decode_queue_info(message: queue_pb2.Queue) -> QueueInfo:
         text_index=message.text_index,
         unfinished_bytes=message.unfinished_bytes,
         finished_bytes=message.finished_bytes,
+        suspended=message.suspended,
+        delayed=message.delayed,
     )
 
 
@@ -1895,6 +1925,64 @@ def decode_retention(message: queue_pb2.Retention) -> Retention:
         dead=message.dead_ms / 1000 if message.HasField("dead_ms") else None,
         cancelled=message.cancelled_ms / 1000 if message.HasField("cancelled_ms") else None,
         max_bytes=message.max_bytes or None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class WaitingSteps:
+    """The steps at which suspended jobs are waiting.
+
+    Attributes:
+        steps: The steps, starting with the one that has the most jobs.
+        suspended: The number of suspended jobs. Each job counts once, even if its steps are not listed.
+        omitted: The number of steps that were left out because of `limit`.
+    """
+
+    steps: list[WaitingStep]
+    suspended: int
+    omitted: int
+
+
+def decode_waiting_steps(message: queue_pb2.ListWaitingStepsResponse) -> WaitingSteps:
+    return WaitingSteps(
+        steps=[decode_waiting_step(item) for item in message.steps],
+        suspended=message.suspended,
+        omitted=message.omitted,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class WaitingStep:
+    """The jobs of one queue that are waiting at the same step.
+
+    Attributes:
+        queue: The name of the queue.
+        step: The step's pattern, which is its name with `*` in place of numbers, IDs and everything after a
+            slash. For example, `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search
+            for these jobs. If a queue has more than 1,000 patterns, the rest are combined in entries whose
+            `step` is empty.
+        waiting_for: What the step is waiting for.
+        jobs: The number of jobs that are waiting at the step.
+        longest_wait: The longest time that one of these jobs has waited since its step started in seconds.
+        median_wait: The median time that these jobs have waited so far in seconds.
+    """
+
+    queue: str
+    step: str
+    waiting_for: WaitKind
+    jobs: int
+    longest_wait: float
+    median_wait: float
+
+
+def decode_waiting_step(message: queue_pb2.WaitingStep) -> WaitingStep:
+    return WaitingStep(
+        queue=message.queue,
+        step=message.step,
+        waiting_for=convert.enum_word(queue_pb2.WaitKind, "WAIT_KIND_", message.waiting_for),
+        jobs=message.jobs,
+        longest_wait=message.longest_wait_ms / 1000,
+        median_wait=message.median_wait_ms / 1000,
     )
 
 

@@ -39,6 +39,9 @@ const (
 	QueueServiceListQueuesProcedure = "/corvo.v1.QueueService/ListQueues"
 	// QueueServiceGetQueueProcedure is the fully-qualified name of the QueueService's GetQueue RPC.
 	QueueServiceGetQueueProcedure = "/corvo.v1.QueueService/GetQueue"
+	// QueueServiceListWaitingStepsProcedure is the fully-qualified name of the QueueService's
+	// ListWaitingSteps RPC.
+	QueueServiceListWaitingStepsProcedure = "/corvo.v1.QueueService/ListWaitingSteps"
 	// QueueServicePauseQueueProcedure is the fully-qualified name of the QueueService's PauseQueue RPC.
 	QueueServicePauseQueueProcedure = "/corvo.v1.QueueService/PauseQueue"
 	// QueueServiceResumeQueueProcedure is the fully-qualified name of the QueueService's ResumeQueue
@@ -72,6 +75,10 @@ type QueueServiceClient interface {
 	// Returns a queue with its settings and job counts. The request fails with `NOT_FOUND` if the queue has never been
 	// used or has been deleted.
 	GetQueue(context.Context, *connect.Request[v1.GetQueueRequest]) (*connect.Response[v1.GetQueueResponse], error)
+	// Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
+	// with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
+	// does not need the search index.
+	ListWaitingSteps(context.Context, *connect.Request[v1.ListWaitingStepsRequest]) (*connect.Response[v1.ListWaitingStepsResponse], error)
 	// Pauses a queue, so that workers receive no jobs from it. You can still enqueue jobs, and running jobs continue.
 	// Corvo creates the queue if it does not exist.
 	PauseQueue(context.Context, *connect.Request[v1.PauseQueueRequest]) (*connect.Response[v1.PauseQueueResponse], error)
@@ -120,6 +127,13 @@ func NewQueueServiceClient(httpClient connect.HTTPClient, baseURL string, opts .
 			httpClient,
 			baseURL+QueueServiceGetQueueProcedure,
 			connect.WithSchema(queueServiceMethods.ByName("GetQueue")),
+			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+			connect.WithClientOptions(opts...),
+		),
+		listWaitingSteps: connect.NewClient[v1.ListWaitingStepsRequest, v1.ListWaitingStepsResponse](
+			httpClient,
+			baseURL+QueueServiceListWaitingStepsProcedure,
+			connect.WithSchema(queueServiceMethods.ByName("ListWaitingSteps")),
 			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
 			connect.WithClientOptions(opts...),
 		),
@@ -182,17 +196,18 @@ func NewQueueServiceClient(httpClient connect.HTTPClient, baseURL string, opts .
 
 // queueServiceClient implements QueueServiceClient.
 type queueServiceClient struct {
-	listQueues     *connect.Client[v1.ListQueuesRequest, v1.ListQueuesResponse]
-	getQueue       *connect.Client[v1.GetQueueRequest, v1.GetQueueResponse]
-	pauseQueue     *connect.Client[v1.PauseQueueRequest, v1.PauseQueueResponse]
-	resumeQueue    *connect.Client[v1.ResumeQueueRequest, v1.ResumeQueueResponse]
-	drainQueue     *connect.Client[v1.DrainQueueRequest, v1.DrainQueueResponse]
-	clearQueue     *connect.Client[v1.ClearQueueRequest, v1.ClearQueueResponse]
-	destroyQueue   *connect.Client[v1.DestroyQueueRequest, v1.DestroyQueueResponse]
-	setConcurrency *connect.Client[v1.SetConcurrencyRequest, v1.SetConcurrencyResponse]
-	setDepthLimit  *connect.Client[v1.SetDepthLimitRequest, v1.SetDepthLimitResponse]
-	setThrottle    *connect.Client[v1.SetThrottleRequest, v1.SetThrottleResponse]
-	removeThrottle *connect.Client[v1.RemoveThrottleRequest, v1.RemoveThrottleResponse]
+	listQueues       *connect.Client[v1.ListQueuesRequest, v1.ListQueuesResponse]
+	getQueue         *connect.Client[v1.GetQueueRequest, v1.GetQueueResponse]
+	listWaitingSteps *connect.Client[v1.ListWaitingStepsRequest, v1.ListWaitingStepsResponse]
+	pauseQueue       *connect.Client[v1.PauseQueueRequest, v1.PauseQueueResponse]
+	resumeQueue      *connect.Client[v1.ResumeQueueRequest, v1.ResumeQueueResponse]
+	drainQueue       *connect.Client[v1.DrainQueueRequest, v1.DrainQueueResponse]
+	clearQueue       *connect.Client[v1.ClearQueueRequest, v1.ClearQueueResponse]
+	destroyQueue     *connect.Client[v1.DestroyQueueRequest, v1.DestroyQueueResponse]
+	setConcurrency   *connect.Client[v1.SetConcurrencyRequest, v1.SetConcurrencyResponse]
+	setDepthLimit    *connect.Client[v1.SetDepthLimitRequest, v1.SetDepthLimitResponse]
+	setThrottle      *connect.Client[v1.SetThrottleRequest, v1.SetThrottleResponse]
+	removeThrottle   *connect.Client[v1.RemoveThrottleRequest, v1.RemoveThrottleResponse]
 }
 
 // ListQueues calls corvo.v1.QueueService.ListQueues.
@@ -203,6 +218,11 @@ func (c *queueServiceClient) ListQueues(ctx context.Context, req *connect.Reques
 // GetQueue calls corvo.v1.QueueService.GetQueue.
 func (c *queueServiceClient) GetQueue(ctx context.Context, req *connect.Request[v1.GetQueueRequest]) (*connect.Response[v1.GetQueueResponse], error) {
 	return c.getQueue.CallUnary(ctx, req)
+}
+
+// ListWaitingSteps calls corvo.v1.QueueService.ListWaitingSteps.
+func (c *queueServiceClient) ListWaitingSteps(ctx context.Context, req *connect.Request[v1.ListWaitingStepsRequest]) (*connect.Response[v1.ListWaitingStepsResponse], error) {
+	return c.listWaitingSteps.CallUnary(ctx, req)
 }
 
 // PauseQueue calls corvo.v1.QueueService.PauseQueue.
@@ -257,6 +277,10 @@ type QueueServiceHandler interface {
 	// Returns a queue with its settings and job counts. The request fails with `NOT_FOUND` if the queue has never been
 	// used or has been deleted.
 	GetQueue(context.Context, *connect.Request[v1.GetQueueRequest]) (*connect.Response[v1.GetQueueResponse], error)
+	// Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
+	// with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
+	// does not need the search index.
+	ListWaitingSteps(context.Context, *connect.Request[v1.ListWaitingStepsRequest]) (*connect.Response[v1.ListWaitingStepsResponse], error)
 	// Pauses a queue, so that workers receive no jobs from it. You can still enqueue jobs, and running jobs continue.
 	// Corvo creates the queue if it does not exist.
 	PauseQueue(context.Context, *connect.Request[v1.PauseQueueRequest]) (*connect.Response[v1.PauseQueueResponse], error)
@@ -301,6 +325,13 @@ func NewQueueServiceHandler(svc QueueServiceHandler, opts ...connect.HandlerOpti
 		QueueServiceGetQueueProcedure,
 		svc.GetQueue,
 		connect.WithSchema(queueServiceMethods.ByName("GetQueue")),
+		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+		connect.WithHandlerOptions(opts...),
+	)
+	queueServiceListWaitingStepsHandler := connect.NewUnaryHandler(
+		QueueServiceListWaitingStepsProcedure,
+		svc.ListWaitingSteps,
+		connect.WithSchema(queueServiceMethods.ByName("ListWaitingSteps")),
 		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
 		connect.WithHandlerOptions(opts...),
 	)
@@ -364,6 +395,8 @@ func NewQueueServiceHandler(svc QueueServiceHandler, opts ...connect.HandlerOpti
 			queueServiceListQueuesHandler.ServeHTTP(w, r)
 		case QueueServiceGetQueueProcedure:
 			queueServiceGetQueueHandler.ServeHTTP(w, r)
+		case QueueServiceListWaitingStepsProcedure:
+			queueServiceListWaitingStepsHandler.ServeHTTP(w, r)
 		case QueueServicePauseQueueProcedure:
 			queueServicePauseQueueHandler.ServeHTTP(w, r)
 		case QueueServiceResumeQueueProcedure:
@@ -397,6 +430,10 @@ func (UnimplementedQueueServiceHandler) ListQueues(context.Context, *connect.Req
 
 func (UnimplementedQueueServiceHandler) GetQueue(context.Context, *connect.Request[v1.GetQueueRequest]) (*connect.Response[v1.GetQueueResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.QueueService.GetQueue is not implemented"))
+}
+
+func (UnimplementedQueueServiceHandler) ListWaitingSteps(context.Context, *connect.Request[v1.ListWaitingStepsRequest]) (*connect.Response[v1.ListWaitingStepsResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.QueueService.ListWaitingSteps is not implemented"))
 }
 
 func (UnimplementedQueueServiceHandler) PauseQueue(context.Context, *connect.Request[v1.PauseQueueRequest]) (*connect.Response[v1.PauseQueueResponse], error) {

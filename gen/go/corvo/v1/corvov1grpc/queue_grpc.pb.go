@@ -23,17 +23,18 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	QueueService_ListQueues_FullMethodName     = "/corvo.v1.QueueService/ListQueues"
-	QueueService_GetQueue_FullMethodName       = "/corvo.v1.QueueService/GetQueue"
-	QueueService_PauseQueue_FullMethodName     = "/corvo.v1.QueueService/PauseQueue"
-	QueueService_ResumeQueue_FullMethodName    = "/corvo.v1.QueueService/ResumeQueue"
-	QueueService_DrainQueue_FullMethodName     = "/corvo.v1.QueueService/DrainQueue"
-	QueueService_ClearQueue_FullMethodName     = "/corvo.v1.QueueService/ClearQueue"
-	QueueService_DestroyQueue_FullMethodName   = "/corvo.v1.QueueService/DestroyQueue"
-	QueueService_SetConcurrency_FullMethodName = "/corvo.v1.QueueService/SetConcurrency"
-	QueueService_SetDepthLimit_FullMethodName  = "/corvo.v1.QueueService/SetDepthLimit"
-	QueueService_SetThrottle_FullMethodName    = "/corvo.v1.QueueService/SetThrottle"
-	QueueService_RemoveThrottle_FullMethodName = "/corvo.v1.QueueService/RemoveThrottle"
+	QueueService_ListQueues_FullMethodName       = "/corvo.v1.QueueService/ListQueues"
+	QueueService_GetQueue_FullMethodName         = "/corvo.v1.QueueService/GetQueue"
+	QueueService_ListWaitingSteps_FullMethodName = "/corvo.v1.QueueService/ListWaitingSteps"
+	QueueService_PauseQueue_FullMethodName       = "/corvo.v1.QueueService/PauseQueue"
+	QueueService_ResumeQueue_FullMethodName      = "/corvo.v1.QueueService/ResumeQueue"
+	QueueService_DrainQueue_FullMethodName       = "/corvo.v1.QueueService/DrainQueue"
+	QueueService_ClearQueue_FullMethodName       = "/corvo.v1.QueueService/ClearQueue"
+	QueueService_DestroyQueue_FullMethodName     = "/corvo.v1.QueueService/DestroyQueue"
+	QueueService_SetConcurrency_FullMethodName   = "/corvo.v1.QueueService/SetConcurrency"
+	QueueService_SetDepthLimit_FullMethodName    = "/corvo.v1.QueueService/SetDepthLimit"
+	QueueService_SetThrottle_FullMethodName      = "/corvo.v1.QueueService/SetThrottle"
+	QueueService_RemoveThrottle_FullMethodName   = "/corvo.v1.QueueService/RemoveThrottle"
 )
 
 // QueueServiceClient is the client API for QueueService service.
@@ -48,6 +49,10 @@ type QueueServiceClient interface {
 	// Returns a queue with its settings and job counts. The request fails with `NOT_FOUND` if the queue has never been
 	// used or has been deleted.
 	GetQueue(ctx context.Context, in *GetQueueRequest, opts ...grpc.CallOption) (*GetQueueResponse, error)
+	// Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
+	// with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
+	// does not need the search index.
+	ListWaitingSteps(ctx context.Context, in *ListWaitingStepsRequest, opts ...grpc.CallOption) (*ListWaitingStepsResponse, error)
 	// Pauses a queue, so that workers receive no jobs from it. You can still enqueue jobs, and running jobs continue.
 	// Corvo creates the queue if it does not exist.
 	PauseQueue(ctx context.Context, in *PauseQueueRequest, opts ...grpc.CallOption) (*PauseQueueResponse, error)
@@ -96,6 +101,16 @@ func (c *queueServiceClient) GetQueue(ctx context.Context, in *GetQueueRequest, 
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(GetQueueResponse)
 	err := c.cc.Invoke(ctx, QueueService_GetQueue_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *queueServiceClient) ListWaitingSteps(ctx context.Context, in *ListWaitingStepsRequest, opts ...grpc.CallOption) (*ListWaitingStepsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListWaitingStepsResponse)
+	err := c.cc.Invoke(ctx, QueueService_ListWaitingSteps_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -204,6 +219,10 @@ type QueueServiceServer interface {
 	// Returns a queue with its settings and job counts. The request fails with `NOT_FOUND` if the queue has never been
 	// used or has been deleted.
 	GetQueue(context.Context, *GetQueueRequest) (*GetQueueResponse, error)
+	// Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
+	// with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
+	// does not need the search index.
+	ListWaitingSteps(context.Context, *ListWaitingStepsRequest) (*ListWaitingStepsResponse, error)
 	// Pauses a queue, so that workers receive no jobs from it. You can still enqueue jobs, and running jobs continue.
 	// Corvo creates the queue if it does not exist.
 	PauseQueue(context.Context, *PauseQueueRequest) (*PauseQueueResponse, error)
@@ -243,6 +262,9 @@ func (UnimplementedQueueServiceServer) ListQueues(context.Context, *ListQueuesRe
 }
 func (UnimplementedQueueServiceServer) GetQueue(context.Context, *GetQueueRequest) (*GetQueueResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetQueue not implemented")
+}
+func (UnimplementedQueueServiceServer) ListWaitingSteps(context.Context, *ListWaitingStepsRequest) (*ListWaitingStepsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListWaitingSteps not implemented")
 }
 func (UnimplementedQueueServiceServer) PauseQueue(context.Context, *PauseQueueRequest) (*PauseQueueResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method PauseQueue not implemented")
@@ -324,6 +346,24 @@ func _QueueService_GetQueue_Handler(srv interface{}, ctx context.Context, dec fu
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(QueueServiceServer).GetQueue(ctx, req.(*GetQueueRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _QueueService_ListWaitingSteps_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListWaitingStepsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(QueueServiceServer).ListWaitingSteps(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: QueueService_ListWaitingSteps_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(QueueServiceServer).ListWaitingSteps(ctx, req.(*ListWaitingStepsRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -504,6 +544,10 @@ var QueueService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetQueue",
 			Handler:    _QueueService_GetQueue_Handler,
+		},
+		{
+			MethodName: "ListWaitingSteps",
+			Handler:    _QueueService_ListWaitingSteps_Handler,
 		},
 		{
 			MethodName: "PauseQueue",

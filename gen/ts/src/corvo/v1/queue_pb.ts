@@ -4,8 +4,8 @@
 // @generated from file corvo/v1/queue.proto (package corvo.v1, syntax proto3)
 /* eslint-disable */
 
-import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
-import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
+import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import { file_corvo_options_v1_options } from "../options/v1/options_pb.js";
 import type { ExplainReason } from "./explain_pb.js";
 import { file_corvo_v1_explain } from "./explain_pb.js";
@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/queue.proto.
  */
 export const file_corvo_v1_queue: GenFile = /*@__PURE__*/
-  fileDesc("ChRjb3J2by92MS9xdWV1ZS5wcm90bxIIY29ydm8udjEipwYKBVF1ZXVlEhYKBG5hbWUYASABKAlCCIq1GAQYAUACEhYKBnBhdXNlZBgCIAEoCEIGirUYAhgBEhcKD21heF9jb25jdXJyZW5jeRgDIAEoBRISCgpyYXRlX2xpbWl0GAQgASgFEiAKDnJhdGVfd2luZG93X21zGAUgASgFQgiKtRgEMgJtcxI2CgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEIGirUYAhgBEhcKB3BlbmRpbmcYByABKANCBoq1GAIYARIWCgZhY3RpdmUYCCABKANCBoq1GAIYARIUCgRoZWxkGAkgASgDQgaKtRgCGAESGQoJY29tcGxldGVkGAogASgDQgaKtRgCGAESFAoEZGVhZBgLIAEoA0IGirUYAhgBEhkKCXNjaGVkdWxlZBgMIAEoA0IGirUYAhgBEhgKCHJldHJ5aW5nGA0gASgDQgaKtRgCGAESGQoJY2FuY2VsbGVkGA4gASgDQgaKtRgCGAESGAoIZW5xdWV1ZWQYDyABKANCBoq1GAIYARIWCgZmYWlsZWQYECABKANCBoq1GAIYARI1ChFvbGRlc3RfcGVuZGluZ19hdBgRIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEgoJbWF4X2RlcHRoGJYBIAEoBRIWCg1pbl9wZXJfc2Vjb25kGJcBIAEoARIXCg5vdXRfcGVyX3NlY29uZBiYASABKAESEAoHd29ya2VycxiZASABKAUSJQoDd2h5GJoBIAEoCzIXLmNvcnZvLnYxLkV4cGxhaW5SZWFzb24SDgoFdHJlbmQYmwEgAygDEhgKD21heF9ncm91cF9kZXB0aBicASABKAUSHAoJYWdlaW5nX21zGJ0BIAEoA0IIirUYBDICbXMSJwoJcmV0ZW50aW9uGJ4BIAEoCzITLmNvcnZvLnYxLlJldGVudGlvbhITCgp0ZXh0X2luZGV4GJ8BIAEoCBIZChB1bmZpbmlzaGVkX2J5dGVzGKABIAEoAxIXCg5maW5pc2hlZF9ieXRlcxihASABKAMitgEKCVJldGVudGlvbhIjCgxjb21wbGV0ZWRfbXMYASABKANCCIq1GAQyAm1zSACIAQESHgoHZGVhZF9tcxgCIAEoA0IIirUYBDICbXNIAYgBARIjCgxjYW5jZWxsZWRfbXMYAyABKANCCIq1GAQyAm1zSAKIAQESEQoJbWF4X2J5dGVzGAQgASgDQg8KDV9jb21wbGV0ZWRfbXNCCgoIX2RlYWRfbXNCDwoNX2NhbmNlbGxlZF9tcyI2ChFMaXN0UXVldWVzUmVxdWVzdBINCgV0cmVuZBhkIAEoCBISCgltaW5faW5kZXgYvwEgASgEIlkKEkxpc3RRdWV1ZXNSZXNwb25zZRInCgZxdWV1ZXMYASADKAsyDy5jb3J2by52MS5RdWV1ZUIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASJPCg9HZXRRdWV1ZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESDQoFdHJlbmQYZCABKAgSEgoJbWluX2luZGV4GL8BIAEoBCJOChBHZXRRdWV1ZVJlc3BvbnNlEh4KBXF1ZXVlGAEgASgLMg8uY29ydm8udjEuUXVldWUSGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIoQBChFQYXVzZVF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEhcKBG5vdGUYeyABKAlCCYq1GAVAAWCAIDoGmrUYAggBIiwKElBhdXNlUXVldWVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJkChJSZXN1bWVRdWV1ZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCItChNSZXN1bWVRdWV1ZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBImMKEURyYWluUXVldWVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiLAoSRHJhaW5RdWV1ZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIn4KEUNsZWFyUXVldWVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSGQoRaW5jbHVkZV93b3JrZmxvd3MYeCABKAgiOgoSQ2xlYXJRdWV1ZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEgwKBGtlcHQYZCABKAUiZQoTRGVzdHJveVF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIi4KFERlc3Ryb3lRdWV1ZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIosBChVTZXRDb25jdXJyZW5jeVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGgoDbWF4GAIgASgFQg2KtRgJeQAAAACAhC5BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIwChZTZXRDb25jdXJyZW5jeVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIoIBChRTZXREZXB0aExpbWl0UmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIaCgNtYXgYAiABKAVCDYq1GAl5AAAAAGXNzUESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCIvChVTZXREZXB0aExpbWl0UmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEijQIKElNldFRocm90dGxlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARJKCgRyYXRlGAIgASgFQjyKtRg4cQAAAAAAAPA/eQAAAACAhC5BqgEjcmF0ZSBhbmQgd2luZG93X21zIG11c3QgYmUgcG9zaXRpdmUSUwoJd2luZG93X21zGAMgASgFQkCKtRg8MgJtc3EAAAAAAADwP3kAAAAAcJmUQaoBI3JhdGUgYW5kIHdpbmRvd19tcyBtdXN0IGJlIHBvc2l0aXZlEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASItChNTZXRUaHJvdHRsZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBImcKFVJlbW92ZVRocm90dGxlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIjAKFlJlbW92ZVRocm90dGxlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEy+Q0KDFF1ZXVlU2VydmljZRKCAQoKTGlzdFF1ZXVlcxIbLmNvcnZvLnYxLkxpc3RRdWV1ZXNSZXF1ZXN0GhwuY29ydm8udjEuTGlzdFF1ZXVlc1Jlc3BvbnNlIjmQAgGitRgUCgZxdWV1ZXMSBHJlYWQYAyAEQAGC0+STAhhiBnF1ZXVlcxIOL2FwaS92MS9xdWV1ZXMSggEKCEdldFF1ZXVlEhkuY29ydm8udjEuR2V0UXVldWVSZXF1ZXN0GhouY29ydm8udjEuR2V0UXVldWVSZXNwb25zZSI/kAIBorUYFAoGcXVldWVzEgRyZWFkGAMgAkABgtPkkwIeYgVxdWV1ZRIVL2FwaS92MS9xdWV1ZXMve25hbWV9Ep8BCgpQYXVzZVF1ZXVlEhsuY29ydm8udjEuUGF1c2VRdWV1ZVJlcXVlc3QaHC5jb3J2by52MS5QYXVzZVF1ZXVlUmVzcG9uc2UiVpK1GA8yC1FVRVVFX0VSUk9SQAGitRgTCgZxdWV1ZXMSBXBhdXNlGAYgAqq1GAIIEYLT5JMCIDoBKiIbL2FwaS92MS9xdWV1ZXMve25hbWV9L3BhdXNlEqIBCgtSZXN1bWVRdWV1ZRIcLmNvcnZvLnYxLlJlc3VtZVF1ZXVlUmVxdWVzdBodLmNvcnZvLnYxLlJlc3VtZVF1ZXVlUmVzcG9uc2UiVpK1GA0yC1FVRVVFX0VSUk9SorUYFAoGcXVldWVzEgZyZXN1bWUYBiACqrUYAggSgtPkkwIhOgEqIhwvYXBpL3YxL3F1ZXVlcy97bmFtZX0vcmVzdW1lEp0BCgpEcmFpblF1ZXVlEhsuY29ydm8udjEuRHJhaW5RdWV1ZVJlcXVlc3QaHC5jb3J2by52MS5EcmFpblF1ZXVlUmVzcG9uc2UiVJK1GA0yC1FVRVVFX0VSUk9SorUYEwoGcXVldWVzEgVkcmFpbhgGIAKqtRgCCBOC0+STAiA6ASoiGy9hcGkvdjEvcXVldWVzL3tuYW1lfS9kcmFpbhKfAQoKQ2xlYXJRdWV1ZRIbLmNvcnZvLnYxLkNsZWFyUXVldWVSZXF1ZXN0GhwuY29ydm8udjEuQ2xlYXJRdWV1ZVJlc3BvbnNlIlaStRgPMgtRVUVVRV9FUlJPUkABorUYEwoGcXVldWVzEgVjbGVhchgGIAKqtRgCCBSC0+STAiA6ASoiGy9hcGkvdjEvcXVldWVzL3tuYW1lfS9jbGVhchKbAQoMRGVzdHJveVF1ZXVlEh0uY29ydm8udjEuRGVzdHJveVF1ZXVlUmVxdWVzdBoeLmNvcnZvLnYxLkRlc3Ryb3lRdWV1ZVJlc3BvbnNlIkyStRgNMgtRVUVVRV9FUlJPUqK1GBQKBnF1ZXVlcxIGZGVsZXRlGAYgAqq1GAIIFYLT5JMCFyoVL2FwaS92MS9xdWV1ZXMve25hbWV9ErMBCg5TZXRDb25jdXJyZW5jeRIfLmNvcnZvLnYxLlNldENvbmN1cnJlbmN5UmVxdWVzdBogLmNvcnZvLnYxLlNldENvbmN1cnJlbmN5UmVzcG9uc2UiXpK1GA0yC1FVRVVFX0VSUk9SorUYFwoGcXVldWVzEgljb25maWd1cmUYBiACqrUYAggWgtPkkwImOgEqIiEvYXBpL3YxL3F1ZXVlcy97bmFtZX0vY29uY3VycmVuY3kSqgEKDVNldERlcHRoTGltaXQSHi5jb3J2by52MS5TZXREZXB0aExpbWl0UmVxdWVzdBofLmNvcnZvLnYxLlNldERlcHRoTGltaXRSZXNwb25zZSJYkrUYDTILUVVFVUVfRVJST1KitRgXCgZxdWV1ZXMSCWNvbmZpZ3VyZRgGIAKqtRgCCCeC0+STAiA6ASoiGy9hcGkvdjEvcXVldWVzL3tuYW1lfS9kZXB0aBKnAQoLU2V0VGhyb3R0bGUSHC5jb3J2by52MS5TZXRUaHJvdHRsZVJlcXVlc3QaHS5jb3J2by52MS5TZXRUaHJvdHRsZVJlc3BvbnNlIluStRgNMgtRVUVVRV9FUlJPUqK1GBcKBnF1ZXVlcxIJY29uZmlndXJlGAYgAqq1GAIIF4LT5JMCIzoBKiIeL2FwaS92MS9xdWV1ZXMve25hbWV9L3Rocm90dGxlEqoBCg5SZW1vdmVUaHJvdHRsZRIfLmNvcnZvLnYxLlJlbW92ZVRocm90dGxlUmVxdWVzdBogLmNvcnZvLnYxLlJlbW92ZVRocm90dGxlUmVzcG9uc2UiVZK1GA0yC1FVRVVFX0VSUk9SorUYFAoGcXVldWVzEgZkZWxldGUYBiACqrUYAggYgtPkkwIgKh4vYXBpL3YxL3F1ZXVlcy97bmFtZX0vdGhyb3R0bGVCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_explain, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChRjb3J2by92MS9xdWV1ZS5wcm90bxIIY29ydm8udjEizQYKBVF1ZXVlEhYKBG5hbWUYASABKAlCCIq1GAQYAUACEhYKBnBhdXNlZBgCIAEoCEIGirUYAhgBEhcKD21heF9jb25jdXJyZW5jeRgDIAEoBRISCgpyYXRlX2xpbWl0GAQgASgFEiAKDnJhdGVfd2luZG93X21zGAUgASgFQgiKtRgEMgJtcxI2CgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEIGirUYAhgBEhcKB3BlbmRpbmcYByABKANCBoq1GAIYARIWCgZhY3RpdmUYCCABKANCBoq1GAIYARIUCgRoZWxkGAkgASgDQgaKtRgCGAESGQoJY29tcGxldGVkGAogASgDQgaKtRgCGAESFAoEZGVhZBgLIAEoA0IGirUYAhgBEhkKCXNjaGVkdWxlZBgMIAEoA0IGirUYAhgBEhgKCHJldHJ5aW5nGA0gASgDQgaKtRgCGAESGQoJY2FuY2VsbGVkGA4gASgDQgaKtRgCGAESGAoIZW5xdWV1ZWQYDyABKANCBoq1GAIYARIWCgZmYWlsZWQYECABKANCBoq1GAIYARI1ChFvbGRlc3RfcGVuZGluZ19hdBgRIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEgoJbWF4X2RlcHRoGJYBIAEoBRIWCg1pbl9wZXJfc2Vjb25kGJcBIAEoARIXCg5vdXRfcGVyX3NlY29uZBiYASABKAESEAoHd29ya2VycxiZASABKAUSJQoDd2h5GJoBIAEoCzIXLmNvcnZvLnYxLkV4cGxhaW5SZWFzb24SDgoFdHJlbmQYmwEgAygDEhgKD21heF9ncm91cF9kZXB0aBicASABKAUSHAoJYWdlaW5nX21zGJ0BIAEoA0IIirUYBDICbXMSJwoJcmV0ZW50aW9uGJ4BIAEoCzITLmNvcnZvLnYxLlJldGVudGlvbhITCgp0ZXh0X2luZGV4GJ8BIAEoCBIZChB1bmZpbmlzaGVkX2J5dGVzGKABIAEoAxIXCg5maW5pc2hlZF9ieXRlcxihASABKAMSEgoJc3VzcGVuZGVkGLQBIAEoAxIQCgdkZWxheWVkGLUBIAEoAyLMAQoLV2FpdGluZ1N0ZXASFwoFcXVldWUYASABKAlCCIq1GAQYAUACEhQKBHN0ZXAYAiABKAlCBoq1GAIYARIvCgt3YWl0aW5nX2ZvchgDIAEoDjISLmNvcnZvLnYxLldhaXRLaW5kQgaKtRgCGAESFAoEam9icxgEIAEoA0IGirUYAhgBEiMKD2xvbmdlc3Rfd2FpdF9tcxgFIAEoA0IKirUYBhgBMgJtcxIiCg5tZWRpYW5fd2FpdF9tcxgGIAEoA0IKirUYBhgBMgJtcyJuChdMaXN0V2FpdGluZ1N0ZXBzUmVxdWVzdBIYCgVxdWV1ZRgBIAEoCUIJirUYBUACYP8BEiUKBWxpbWl0GAIgASgFQhaKtRgScQAAAAAAAAAAeQAAAAAAQI9AEhIKCW1pbl9pbmRleBi/ASABKAQiiAEKGExpc3RXYWl0aW5nU3RlcHNSZXNwb25zZRIsCgVzdGVwcxgBIAMoCzIVLmNvcnZvLnYxLldhaXRpbmdTdGVwQgaKtRgCGAESGQoJc3VzcGVuZGVkGAIgASgDQgaKtRgCGAESDwoHb21pdHRlZBgDIAEoBRISCglsb2dfaW5kZXgYwAEgASgEIrYBCglSZXRlbnRpb24SIwoMY29tcGxldGVkX21zGAEgASgDQgiKtRgEMgJtc0gAiAEBEh4KB2RlYWRfbXMYAiABKANCCIq1GAQyAm1zSAGIAQESIwoMY2FuY2VsbGVkX21zGAMgASgDQgiKtRgEMgJtc0gCiAEBEhEKCW1heF9ieXRlcxgEIAEoA0IPCg1fY29tcGxldGVkX21zQgoKCF9kZWFkX21zQg8KDV9jYW5jZWxsZWRfbXMiNgoRTGlzdFF1ZXVlc1JlcXVlc3QSDQoFdHJlbmQYZCABKAgSEgoJbWluX2luZGV4GL8BIAEoBCJZChJMaXN0UXVldWVzUmVzcG9uc2USJwoGcXVldWVzGAEgAygLMg8uY29ydm8udjEuUXVldWVCBoq1GAIYARIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiTwoPR2V0UXVldWVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEg0KBXRyZW5kGGQgASgIEhIKCW1pbl9pbmRleBi/ASABKAQiTgoQR2V0UXVldWVSZXNwb25zZRIeCgVxdWV1ZRgBIAEoCzIPLmNvcnZvLnYxLlF1ZXVlEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASKEAQoRUGF1c2VRdWV1ZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIXCgRub3RlGHsgASgJQgmKtRgFQAFggCA6Bpq1GAIIASIsChJQYXVzZVF1ZXVlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiZAoSUmVzdW1lUXVldWVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiLQoTUmVzdW1lUXVldWVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJjChFEcmFpblF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIiwKEkRyYWluUXVldWVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJ+ChFDbGVhclF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEhkKEWluY2x1ZGVfd29ya2Zsb3dzGHggASgIIjoKEkNsZWFyUXVldWVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIMCgRrZXB0GGQgASgFImUKE0Rlc3Ryb3lRdWV1ZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCIuChREZXN0cm95UXVldWVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASKLAQoVU2V0Q29uY3VycmVuY3lSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhoKA21heBgCIAEoBUINirUYCXkAAAAAgIQuQRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiMAoWU2V0Q29uY3VycmVuY3lSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASKCAQoUU2V0RGVwdGhMaW1pdFJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGgoDbWF4GAIgASgFQg2KtRgJeQAAAABlzc1BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiLwoVU2V0RGVwdGhMaW1pdFJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIo0CChJTZXRUaHJvdHRsZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESSgoEcmF0ZRgCIAEoBUI8irUYOHEAAAAAAADwP3kAAAAAgIQuQaoBI3JhdGUgYW5kIHdpbmRvd19tcyBtdXN0IGJlIHBvc2l0aXZlElMKCXdpbmRvd19tcxgDIAEoBUJAirUYPDICbXNxAAAAAAAA8D95AAAAAHCZlEGqASNyYXRlIGFuZCB3aW5kb3dfbXMgbXVzdCBiZSBwb3NpdGl2ZRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiLQoTU2V0VGhyb3R0bGVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJnChVSZW1vdmVUaHJvdHRsZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCIwChZSZW1vdmVUaHJvdHRsZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBKpEBCghXYWl0S2luZBIZChVXQUlUX0tJTkRfVU5TUEVDSUZJRUQQABIUChBXQUlUX0tJTkRfU0lHTkFMEAESEwoPV0FJVF9LSU5EX1NMRUVQEAISFgoSV0FJVF9LSU5EX1FVRVNUSU9OEAMSEwoPV0FJVF9LSU5EX0NISUxEEAQSEgoOV0FJVF9LSU5EX1JBQ0UQBTKjDwoMUXVldWVTZXJ2aWNlEoIBCgpMaXN0UXVldWVzEhsuY29ydm8udjEuTGlzdFF1ZXVlc1JlcXVlc3QaHC5jb3J2by52MS5MaXN0UXVldWVzUmVzcG9uc2UiOZACAaK1GBQKBnF1ZXVlcxIEcmVhZBgDIARAAYLT5JMCGGIGcXVldWVzEg4vYXBpL3YxL3F1ZXVlcxKCAQoIR2V0UXVldWUSGS5jb3J2by52MS5HZXRRdWV1ZVJlcXVlc3QaGi5jb3J2by52MS5HZXRRdWV1ZVJlc3BvbnNlIj+QAgGitRgUCgZxdWV1ZXMSBHJlYWQYAyACQAGC0+STAh5iBXF1ZXVlEhUvYXBpL3YxL3F1ZXVlcy97bmFtZX0SpwEKEExpc3RXYWl0aW5nU3RlcHMSIS5jb3J2by52MS5MaXN0V2FpdGluZ1N0ZXBzUmVxdWVzdBoiLmNvcnZvLnYxLkxpc3RXYWl0aW5nU3RlcHNSZXNwb25zZSJMkAIBkrUYDTILUVVFVUVfRVJST1KitRgSCgRqb2JzEgRyZWFkGAMgBEABgtPkkwIcEhovYXBpL3YxL2pvYnMvd2FpdGluZy1zdGVwcxKfAQoKUGF1c2VRdWV1ZRIbLmNvcnZvLnYxLlBhdXNlUXVldWVSZXF1ZXN0GhwuY29ydm8udjEuUGF1c2VRdWV1ZVJlc3BvbnNlIlaStRgPMgtRVUVVRV9FUlJPUkABorUYEwoGcXVldWVzEgVwYXVzZRgGIAKqtRgCCBGC0+STAiA6ASoiGy9hcGkvdjEvcXVldWVzL3tuYW1lfS9wYXVzZRKiAQoLUmVzdW1lUXVldWUSHC5jb3J2by52MS5SZXN1bWVRdWV1ZVJlcXVlc3QaHS5jb3J2by52MS5SZXN1bWVRdWV1ZVJlc3BvbnNlIlaStRgNMgtRVUVVRV9FUlJPUqK1GBQKBnF1ZXVlcxIGcmVzdW1lGAYgAqq1GAIIEoLT5JMCIToBKiIcL2FwaS92MS9xdWV1ZXMve25hbWV9L3Jlc3VtZRKdAQoKRHJhaW5RdWV1ZRIbLmNvcnZvLnYxLkRyYWluUXVldWVSZXF1ZXN0GhwuY29ydm8udjEuRHJhaW5RdWV1ZVJlc3BvbnNlIlSStRgNMgtRVUVVRV9FUlJPUqK1GBMKBnF1ZXVlcxIFZHJhaW4YBiACqrUYAggTgtPkkwIgOgEqIhsvYXBpL3YxL3F1ZXVlcy97bmFtZX0vZHJhaW4SnwEKCkNsZWFyUXVldWUSGy5jb3J2by52MS5DbGVhclF1ZXVlUmVxdWVzdBocLmNvcnZvLnYxLkNsZWFyUXVldWVSZXNwb25zZSJWkrUYDzILUVVFVUVfRVJST1JAAaK1GBMKBnF1ZXVlcxIFY2xlYXIYBiACqrUYAggUgtPkkwIgOgEqIhsvYXBpL3YxL3F1ZXVlcy97bmFtZX0vY2xlYXISmwEKDERlc3Ryb3lRdWV1ZRIdLmNvcnZvLnYxLkRlc3Ryb3lRdWV1ZVJlcXVlc3QaHi5jb3J2by52MS5EZXN0cm95UXVldWVSZXNwb25zZSJMkrUYDTILUVVFVUVfRVJST1KitRgUCgZxdWV1ZXMSBmRlbGV0ZRgGIAKqtRgCCBWC0+STAhcqFS9hcGkvdjEvcXVldWVzL3tuYW1lfRKzAQoOU2V0Q29uY3VycmVuY3kSHy5jb3J2by52MS5TZXRDb25jdXJyZW5jeVJlcXVlc3QaIC5jb3J2by52MS5TZXRDb25jdXJyZW5jeVJlc3BvbnNlIl6StRgNMgtRVUVVRV9FUlJPUqK1GBcKBnF1ZXVlcxIJY29uZmlndXJlGAYgAqq1GAIIFoLT5JMCJjoBKiIhL2FwaS92MS9xdWV1ZXMve25hbWV9L2NvbmN1cnJlbmN5EqoBCg1TZXREZXB0aExpbWl0Eh4uY29ydm8udjEuU2V0RGVwdGhMaW1pdFJlcXVlc3QaHy5jb3J2by52MS5TZXREZXB0aExpbWl0UmVzcG9uc2UiWJK1GA0yC1FVRVVFX0VSUk9SorUYFwoGcXVldWVzEgljb25maWd1cmUYBiACqrUYAggngtPkkwIgOgEqIhsvYXBpL3YxL3F1ZXVlcy97bmFtZX0vZGVwdGgSpwEKC1NldFRocm90dGxlEhwuY29ydm8udjEuU2V0VGhyb3R0bGVSZXF1ZXN0Gh0uY29ydm8udjEuU2V0VGhyb3R0bGVSZXNwb25zZSJbkrUYDTILUVVFVUVfRVJST1KitRgXCgZxdWV1ZXMSCWNvbmZpZ3VyZRgGIAKqtRgCCBeC0+STAiM6ASoiHi9hcGkvdjEvcXVldWVzL3tuYW1lfS90aHJvdHRsZRKqAQoOUmVtb3ZlVGhyb3R0bGUSHy5jb3J2by52MS5SZW1vdmVUaHJvdHRsZVJlcXVlc3QaIC5jb3J2by52MS5SZW1vdmVUaHJvdHRsZVJlc3BvbnNlIlWStRgNMgtRVUVVRV9FUlJPUqK1GBQKBnF1ZXVlcxIGZGVsZXRlGAYgAqq1GAIIGILT5JMCICoeL2FwaS92MS9xdWV1ZXMve25hbWV9L3Rocm90dGxlQilaJ2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vdjE7Y29ydm92MWIGcHJvdG8z", [file_corvo_options_v1_options, file_corvo_v1_explain, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * A queue with its settings and job counts.
@@ -106,7 +106,7 @@ export type Queue = Message<"corvo.v1.Queue"> & {
   dead: bigint;
 
   /**
-   * The number of jobs that are waiting for their scheduled time.
+   * The number of jobs in the state `scheduled`. They are either `delayed`, or suspended until a step finishes.
    *
    * @generated from field: int64 scheduled = 12;
    */
@@ -233,6 +233,20 @@ export type Queue = Message<"corvo.v1.Queue"> & {
    * @generated from field: int64 finished_bytes = 161;
    */
   finishedBytes: bigint;
+
+  /**
+   * The number of jobs that are suspended until a step finishes. Each of them also counts as `scheduled` or `held`.
+   *
+   * @generated from field: int64 suspended = 180;
+   */
+  suspended: bigint;
+
+  /**
+   * The number of `scheduled` jobs that are waiting for their scheduled time, and are not suspended.
+   *
+   * @generated from field: int64 delayed = 181;
+   */
+  delayed: bigint;
 };
 
 /**
@@ -241,6 +255,142 @@ export type Queue = Message<"corvo.v1.Queue"> & {
  */
 export const QueueSchema: GenMessage<Queue> = /*@__PURE__*/
   messageDesc(file_corvo_v1_queue, 0);
+
+/**
+ * The jobs of one queue that are waiting at the same step.
+ *
+ * @generated from message corvo.v1.WaitingStep
+ */
+export type WaitingStep = Message<"corvo.v1.WaitingStep"> & {
+  /**
+   * The name of the queue.
+   *
+   * @generated from field: string queue = 1;
+   */
+  queue: string;
+
+  /**
+   * The step's pattern, which is its name with `*` in place of numbers, IDs and everything after a slash. For example,
+   * `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search for these jobs. If a queue has more
+   * than 1,000 patterns, the rest are combined in entries whose `step` is empty.
+   *
+   * @generated from field: string step = 2;
+   */
+  step: string;
+
+  /**
+   * What the step is waiting for.
+   *
+   * @generated from field: corvo.v1.WaitKind waiting_for = 3;
+   */
+  waitingFor: WaitKind;
+
+  /**
+   * The number of jobs that are waiting at the step.
+   *
+   * @generated from field: int64 jobs = 4;
+   */
+  jobs: bigint;
+
+  /**
+   * The longest time that one of these jobs has waited since its step started, in milliseconds.
+   *
+   * @generated from field: int64 longest_wait_ms = 5;
+   */
+  longestWaitMs: bigint;
+
+  /**
+   * The median time that these jobs have waited so far, in milliseconds.
+   *
+   * @generated from field: int64 median_wait_ms = 6;
+   */
+  medianWaitMs: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.WaitingStep.
+ * Use `create(WaitingStepSchema)` to create a new message.
+ */
+export const WaitingStepSchema: GenMessage<WaitingStep> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_queue, 1);
+
+/**
+ * The parameters of `ListWaitingSteps`.
+ *
+ * @generated from message corvo.v1.ListWaitingStepsRequest
+ */
+export type ListWaitingStepsRequest = Message<"corvo.v1.ListWaitingStepsRequest"> & {
+  /**
+   * Lists only the steps of this queue. By default, you get those of all queues.
+   *
+   * @generated from field: string queue = 1;
+   */
+  queue: string;
+
+  /**
+   * The maximum number of steps to return, from 1 to 1,000. The default is 100.
+   *
+   * @generated from field: int32 limit = 2;
+   */
+  limit: number;
+
+  /**
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
+   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   *
+   * @generated from field: uint64 min_index = 191;
+   */
+  minIndex: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.ListWaitingStepsRequest.
+ * Use `create(ListWaitingStepsRequestSchema)` to create a new message.
+ */
+export const ListWaitingStepsRequestSchema: GenMessage<ListWaitingStepsRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_queue, 2);
+
+/**
+ * The steps at which suspended jobs are waiting.
+ *
+ * @generated from message corvo.v1.ListWaitingStepsResponse
+ */
+export type ListWaitingStepsResponse = Message<"corvo.v1.ListWaitingStepsResponse"> & {
+  /**
+   * The steps, starting with the one that has the most jobs.
+   *
+   * @generated from field: repeated corvo.v1.WaitingStep steps = 1;
+   */
+  steps: WaitingStep[];
+
+  /**
+   * The number of suspended jobs. Each job counts once, even if its steps are not listed.
+   *
+   * @generated from field: int64 suspended = 2;
+   */
+  suspended: bigint;
+
+  /**
+   * The number of steps that were left out because of `limit`.
+   *
+   * @generated from field: int32 omitted = 3;
+   */
+  omitted: number;
+
+  /**
+   * The position in the replicated log that this response reflects.
+   *
+   * @generated from field: uint64 log_index = 192;
+   */
+  logIndex: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.ListWaitingStepsResponse.
+ * Use `create(ListWaitingStepsResponseSchema)` to create a new message.
+ */
+export const ListWaitingStepsResponseSchema: GenMessage<ListWaitingStepsResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_queue, 3);
 
 /**
  * How long finished jobs are kept. The server's default applies to each duration that is not set.
@@ -282,7 +432,7 @@ export type Retention = Message<"corvo.v1.Retention"> & {
  * Use `create(RetentionSchema)` to create a new message.
  */
 export const RetentionSchema: GenMessage<Retention> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 1);
+  messageDesc(file_corvo_v1_queue, 4);
 
 /**
  * The parameters of `ListQueues`.
@@ -311,7 +461,7 @@ export type ListQueuesRequest = Message<"corvo.v1.ListQueuesRequest"> & {
  * Use `create(ListQueuesRequestSchema)` to create a new message.
  */
 export const ListQueuesRequestSchema: GenMessage<ListQueuesRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 2);
+  messageDesc(file_corvo_v1_queue, 5);
 
 /**
  * The result of `ListQueues`.
@@ -339,7 +489,7 @@ export type ListQueuesResponse = Message<"corvo.v1.ListQueuesResponse"> & {
  * Use `create(ListQueuesResponseSchema)` to create a new message.
  */
 export const ListQueuesResponseSchema: GenMessage<ListQueuesResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 3);
+  messageDesc(file_corvo_v1_queue, 6);
 
 /**
  * The parameters of `GetQueue`.
@@ -375,7 +525,7 @@ export type GetQueueRequest = Message<"corvo.v1.GetQueueRequest"> & {
  * Use `create(GetQueueRequestSchema)` to create a new message.
  */
 export const GetQueueRequestSchema: GenMessage<GetQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 4);
+  messageDesc(file_corvo_v1_queue, 7);
 
 /**
  * The result of `GetQueue`.
@@ -403,7 +553,7 @@ export type GetQueueResponse = Message<"corvo.v1.GetQueueResponse"> & {
  * Use `create(GetQueueResponseSchema)` to create a new message.
  */
 export const GetQueueResponseSchema: GenMessage<GetQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 5);
+  messageDesc(file_corvo_v1_queue, 8);
 
 /**
  * The parameters of `PauseQueue`.
@@ -448,7 +598,7 @@ export type PauseQueueRequest = Message<"corvo.v1.PauseQueueRequest"> & {
  * Use `create(PauseQueueRequestSchema)` to create a new message.
  */
 export const PauseQueueRequestSchema: GenMessage<PauseQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 6);
+  messageDesc(file_corvo_v1_queue, 9);
 
 /**
  * The result of `PauseQueue`.
@@ -469,7 +619,7 @@ export type PauseQueueResponse = Message<"corvo.v1.PauseQueueResponse"> & {
  * Use `create(PauseQueueResponseSchema)` to create a new message.
  */
 export const PauseQueueResponseSchema: GenMessage<PauseQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 7);
+  messageDesc(file_corvo_v1_queue, 10);
 
 /**
  * The parameters of `ResumeQueue`.
@@ -506,7 +656,7 @@ export type ResumeQueueRequest = Message<"corvo.v1.ResumeQueueRequest"> & {
  * Use `create(ResumeQueueRequestSchema)` to create a new message.
  */
 export const ResumeQueueRequestSchema: GenMessage<ResumeQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 8);
+  messageDesc(file_corvo_v1_queue, 11);
 
 /**
  * The result of `ResumeQueue`.
@@ -527,7 +677,7 @@ export type ResumeQueueResponse = Message<"corvo.v1.ResumeQueueResponse"> & {
  * Use `create(ResumeQueueResponseSchema)` to create a new message.
  */
 export const ResumeQueueResponseSchema: GenMessage<ResumeQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 9);
+  messageDesc(file_corvo_v1_queue, 12);
 
 /**
  * The parameters of `DrainQueue`.
@@ -564,7 +714,7 @@ export type DrainQueueRequest = Message<"corvo.v1.DrainQueueRequest"> & {
  * Use `create(DrainQueueRequestSchema)` to create a new message.
  */
 export const DrainQueueRequestSchema: GenMessage<DrainQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 10);
+  messageDesc(file_corvo_v1_queue, 13);
 
 /**
  * The result of `DrainQueue`.
@@ -585,7 +735,7 @@ export type DrainQueueResponse = Message<"corvo.v1.DrainQueueResponse"> & {
  * Use `create(DrainQueueResponseSchema)` to create a new message.
  */
 export const DrainQueueResponseSchema: GenMessage<DrainQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 11);
+  messageDesc(file_corvo_v1_queue, 14);
 
 /**
  * The parameters of `ClearQueue`.
@@ -629,7 +779,7 @@ export type ClearQueueRequest = Message<"corvo.v1.ClearQueueRequest"> & {
  * Use `create(ClearQueueRequestSchema)` to create a new message.
  */
 export const ClearQueueRequestSchema: GenMessage<ClearQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 12);
+  messageDesc(file_corvo_v1_queue, 15);
 
 /**
  * The result of `ClearQueue`.
@@ -657,7 +807,7 @@ export type ClearQueueResponse = Message<"corvo.v1.ClearQueueResponse"> & {
  * Use `create(ClearQueueResponseSchema)` to create a new message.
  */
 export const ClearQueueResponseSchema: GenMessage<ClearQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 13);
+  messageDesc(file_corvo_v1_queue, 16);
 
 /**
  * The parameters of `DestroyQueue`.
@@ -694,7 +844,7 @@ export type DestroyQueueRequest = Message<"corvo.v1.DestroyQueueRequest"> & {
  * Use `create(DestroyQueueRequestSchema)` to create a new message.
  */
 export const DestroyQueueRequestSchema: GenMessage<DestroyQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 14);
+  messageDesc(file_corvo_v1_queue, 17);
 
 /**
  * The result of `DestroyQueue`.
@@ -715,7 +865,7 @@ export type DestroyQueueResponse = Message<"corvo.v1.DestroyQueueResponse"> & {
  * Use `create(DestroyQueueResponseSchema)` to create a new message.
  */
 export const DestroyQueueResponseSchema: GenMessage<DestroyQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 15);
+  messageDesc(file_corvo_v1_queue, 18);
 
 /**
  * The parameters of `SetConcurrency`.
@@ -759,7 +909,7 @@ export type SetConcurrencyRequest = Message<"corvo.v1.SetConcurrencyRequest"> & 
  * Use `create(SetConcurrencyRequestSchema)` to create a new message.
  */
 export const SetConcurrencyRequestSchema: GenMessage<SetConcurrencyRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 16);
+  messageDesc(file_corvo_v1_queue, 19);
 
 /**
  * The result of `SetConcurrency`.
@@ -780,7 +930,7 @@ export type SetConcurrencyResponse = Message<"corvo.v1.SetConcurrencyResponse"> 
  * Use `create(SetConcurrencyResponseSchema)` to create a new message.
  */
 export const SetConcurrencyResponseSchema: GenMessage<SetConcurrencyResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 17);
+  messageDesc(file_corvo_v1_queue, 20);
 
 /**
  * The parameters of `SetDepthLimit`.
@@ -824,7 +974,7 @@ export type SetDepthLimitRequest = Message<"corvo.v1.SetDepthLimitRequest"> & {
  * Use `create(SetDepthLimitRequestSchema)` to create a new message.
  */
 export const SetDepthLimitRequestSchema: GenMessage<SetDepthLimitRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 18);
+  messageDesc(file_corvo_v1_queue, 21);
 
 /**
  * The result of `SetDepthLimit`.
@@ -845,7 +995,7 @@ export type SetDepthLimitResponse = Message<"corvo.v1.SetDepthLimitResponse"> & 
  * Use `create(SetDepthLimitResponseSchema)` to create a new message.
  */
 export const SetDepthLimitResponseSchema: GenMessage<SetDepthLimitResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 19);
+  messageDesc(file_corvo_v1_queue, 22);
 
 /**
  * The parameters of `SetThrottle`.
@@ -896,7 +1046,7 @@ export type SetThrottleRequest = Message<"corvo.v1.SetThrottleRequest"> & {
  * Use `create(SetThrottleRequestSchema)` to create a new message.
  */
 export const SetThrottleRequestSchema: GenMessage<SetThrottleRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 20);
+  messageDesc(file_corvo_v1_queue, 23);
 
 /**
  * The result of `SetThrottle`.
@@ -917,7 +1067,7 @@ export type SetThrottleResponse = Message<"corvo.v1.SetThrottleResponse"> & {
  * Use `create(SetThrottleResponseSchema)` to create a new message.
  */
 export const SetThrottleResponseSchema: GenMessage<SetThrottleResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 21);
+  messageDesc(file_corvo_v1_queue, 24);
 
 /**
  * The parameters of `RemoveThrottle`.
@@ -954,7 +1104,7 @@ export type RemoveThrottleRequest = Message<"corvo.v1.RemoveThrottleRequest"> & 
  * Use `create(RemoveThrottleRequestSchema)` to create a new message.
  */
 export const RemoveThrottleRequestSchema: GenMessage<RemoveThrottleRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 22);
+  messageDesc(file_corvo_v1_queue, 25);
 
 /**
  * The result of `RemoveThrottle`.
@@ -975,7 +1125,62 @@ export type RemoveThrottleResponse = Message<"corvo.v1.RemoveThrottleResponse"> 
  * Use `create(RemoveThrottleResponseSchema)` to create a new message.
  */
 export const RemoveThrottleResponseSchema: GenMessage<RemoveThrottleResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 23);
+  messageDesc(file_corvo_v1_queue, 26);
+
+/**
+ * What a suspended job is waiting for at one step.
+ *
+ * @generated from enum corvo.v1.WaitKind
+ */
+export enum WaitKind {
+  /**
+   * The default value, which the server never returns.
+   *
+   * @generated from enum value: WAIT_KIND_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED = 0,
+
+  /**
+   * The step is waiting for a signal.
+   *
+   * @generated from enum value: WAIT_KIND_SIGNAL = 1;
+   */
+  SIGNAL = 1,
+
+  /**
+   * The step is waiting only for time to pass.
+   *
+   * @generated from enum value: WAIT_KIND_SLEEP = 2;
+   */
+  SLEEP = 2,
+
+  /**
+   * The step is waiting for a person to answer its question.
+   *
+   * @generated from enum value: WAIT_KIND_QUESTION = 3;
+   */
+  QUESTION = 3,
+
+  /**
+   * The step is waiting for its child job.
+   *
+   * @generated from enum value: WAIT_KIND_CHILD = 4;
+   */
+  CHILD = 4,
+
+  /**
+   * The step is waiting for the first of several other steps and signals.
+   *
+   * @generated from enum value: WAIT_KIND_RACE = 5;
+   */
+  RACE = 5,
+}
+
+/**
+ * Describes the enum corvo.v1.WaitKind.
+ */
+export const WaitKindSchema: GenEnum<WaitKind> = /*@__PURE__*/
+  enumDesc(file_corvo_v1_queue, 0);
 
 /**
  * Inspects, pauses, limits and deletes queues. You do not need to create a queue, because Corvo creates it when you
@@ -1004,6 +1209,18 @@ export const QueueService: GenService<{
     methodKind: "unary";
     input: typeof GetQueueRequestSchema;
     output: typeof GetQueueResponseSchema;
+  },
+  /**
+   * Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
+   * with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
+   * does not need the search index.
+   *
+   * @generated from rpc corvo.v1.QueueService.ListWaitingSteps
+   */
+  listWaitingSteps: {
+    methodKind: "unary";
+    input: typeof ListWaitingStepsRequestSchema;
+    output: typeof ListWaitingStepsResponseSchema;
   },
   /**
    * Pauses a queue, so that workers receive no jobs from it. You can still enqueue jobs, and running jobs continue.
