@@ -46,6 +46,19 @@ export const stepRows: Row[] = [
   },
   {
     method: "GET",
+    path: "/jobs/waiting-steps",
+    cases: [
+      {
+        what: "a queue without suspended jobs",
+        given: aDeadJob,
+        at: "/jobs/waiting-steps?queue={queue}",
+        status: 200,
+        answers: { steps: [], suspended: 0 },
+      },
+    ],
+  },
+  {
+    method: "GET",
     path: "/jobs/{id}/steps",
     cases: [
       {

@@ -105,6 +105,9 @@ test.each<[string, unknown]>([
   ["limit_key", null],
   ["hold_kind", []],
   ["suspended", null],
+  ["waiting_step", ""],
+  ["waiting_for", []],
+  ["waiting_since_before", null],
   ["has_errors", false],
 ])("a bulk filter rejects %s: %j, but a search ignores it", async (name, value) => {
   const id = await rest.add("kept");

@@ -29,6 +29,7 @@ export {
   QueueTotals,
 } from "./core/tables/queue-metrics.js";
 export { isReference, parseReference, type ValueReference } from "./core/tables/value-reference.js";
+export { type SearchableStep, type StepGroup, waitKindName } from "./core/tables/waiting-steps.js";
 export { isOther, mayKnow, queuesOf } from "./core/tenant.js";
 export type { ViewFeed } from "./core/view-feed.js";
 export { FeedKind, finishedFixedBytes, liveFixedBytes, queueFixedBytes } from "./core/view-format.js";

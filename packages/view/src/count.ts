@@ -6,6 +6,7 @@ import { CountJobsResponseSchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import type { JobFilter, Plan } from "./filter.js";
 import type { Condition } from "./jq.js";
 import { priorityName } from "./priorities.js";
+import { waitingValues } from "./waiting.js";
 
 /** A field to count by. */
 export interface CountedField {
@@ -38,7 +39,9 @@ function columnsOf(name: string): { sql: string; values: string[] } {
     group: "j.flow ->> '$.group'",
     sequence: "j.flow ->> '$.sequence.key'",
     hold_kind: "j.hold_kind",
-    suspended: "iif(j.suspended, 'true', 'false')",
+    suspended: "iif(j.awaited IS NULL, 'false', 'true')",
+    waiting_step: "j.awaited",
+    waiting_for: "j.awaited",
   };
   if (Object.hasOwn(simple, name)) return { sql: simple[name as keyof typeof simple], values: [] };
   // SQLite ends a key at NUL, and would return the value of another one.
@@ -107,11 +110,15 @@ export class Counts {
   add(row: readonly unknown[], jobs = 1): void {
     this.total += jobs;
     for (const [i, { name, prefix }] of this.query.by.entries()) {
-      const value = textOf(name, row[i + 1], this.queues);
+      const values = name.startsWith("waiting_")
+        ? waitingValues(name, row[i + 1] as string | null)
+        : [textOf(name, row[i + 1], this.queues)];
       const counts = this.found[i];
-      if (value === undefined || value.length > valueCharsMax || !value.startsWith(prefix)) continue;
-      const known = counts.get(value);
-      if (known !== undefined || counts.size < valuesMax) counts.set(value, (known ?? 0) + jobs);
+      for (const value of values) {
+        if (value === undefined || value.length > valueCharsMax || !value.startsWith(prefix)) continue;
+        const known = counts.get(value);
+        if (known !== undefined || counts.size < valuesMax) counts.set(value, (known ?? 0) + jobs);
+      }
     }
   }
 

@@ -8,13 +8,14 @@ import { jsonContains, textContains } from "./json-text.js";
 import { priorityNumber } from "./priorities.js";
 import { indexedStateCondition, indexedStates } from "./schema.js";
 import { flowPair, pairCondition, rarePair, tagCondition, tagPair } from "./tags.js";
+import { type WaitingFilter, waitingCondition } from "./waiting.js";
 import { termsOfPart } from "./words.js";
 
 /**
  * Conditions that all matching jobs meet. Undefined and empty values are ignored. Times are Unix milliseconds and
  * exclusive.
  */
-export interface JobFilter extends FlowFilter {
+export interface JobFilter extends FlowFilter, WaitingFilter {
   queue?: string;
   queuePrefix?: string;
   /** Restricts the search to these queues, whatever the other conditions say. */
@@ -151,7 +152,9 @@ export function planFilter(
 }
 
 /** Returns the states in which a job can match. Holds and suspension imply states that have an index. */
-function chosenStates({ states, holdKinds, suspended }: JobFilter): number[] {
+function chosenStates(filter: JobFilter): number[] {
+  const { states, holdKinds } = filter;
+  const suspended = filter.suspended || waitingCondition(filter) !== undefined;
   const possible = holdKinds?.length ? ["held"] : suspended ? ["held", "scheduled"] : [...stateNumbers.keys()];
   return possible.filter((name) => !states?.length || states.includes(name)).map((name) => stateNumbers.get(name)!);
 }
@@ -302,7 +305,9 @@ function conditions(f: JobFilter): Condition[] {
   for (const value of wantedFlowValues(f)) found.push(pairCondition(flowPair(value)));
   if (f.holdKinds?.length)
     found.push({ sql: `j.hold_kind IN (${f.holdKinds.map(() => "?")})`, values: [...f.holdKinds] });
-  if (f.suspended !== undefined) add(f.suspended ? "j.suspended IS NOT NULL" : "j.suspended IS NULL");
+  if (f.suspended !== undefined) add(f.suspended ? "j.awaited IS NOT NULL" : "j.awaited IS NULL");
+  const waiting = waitingCondition(f);
+  if (waiting !== undefined) found.push(waiting);
   if (f.agent) add("j.agent IS NOT NULL");
   if (f.hasErrors) add("j.errors IS NOT NULL");
   if (f.errorContains) found.push(textContains("j.errors", f.errorContains));

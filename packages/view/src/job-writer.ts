@@ -33,7 +33,7 @@ const columns = [
   "errors",
   "hold",
   "hold_kind",
-  "suspended",
+  "awaited",
   "cost",
 ] as const;
 /** Columns that most jobs leave empty. Rows without them use a shorter statement, which saves a third of the time. */
@@ -54,7 +54,7 @@ const optionalColumns = new Set([
   "errors",
   "hold",
   "hold_kind",
-  "suspended",
+  "awaited",
   "cost",
 ]);
 const plainColumns = columns.filter((name) => !optionalColumns.has(name));

@@ -5,7 +5,7 @@ import type BetterSqlite3 from "better-sqlite3";
 export type Db = BetterSqlite3.Database;
 
 /** Incremented with each change of the tables. A file of another version is rebuilt. */
-export const schemaVersion = 15;
+export const schemaVersion = 16;
 
 /**
  * The table `jobs` has one row per job in any state. `seq` is also the order of creation, and times are Unix
@@ -48,7 +48,7 @@ CREATE TABLE jobs(
   errors TEXT,
   hold BLOB,
   hold_kind TEXT,
-  suspended INTEGER,
+  awaited TEXT,
   cost REAL
 );
 CREATE TABLE tags(pair TEXT NOT NULL, seq INTEGER NOT NULL, PRIMARY KEY(pair, seq)) WITHOUT ROWID;

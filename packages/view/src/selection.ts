@@ -17,7 +17,7 @@ export interface Selection {
 }
 
 /** The columns of a `SelectedRow`. */
-export const selectedColumns = "j.seq, j.created, j.queue, j.state, j.hold_kind, j.suspended";
+export const selectedColumns = "j.seq, j.created, j.queue, j.state, j.hold_kind, j.awaited IS NOT NULL";
 
 export type SelectedRow = [
   seq: number,
@@ -25,7 +25,7 @@ export type SelectedRow = [
   queue: number,
   state: number,
   holdKind: string | null,
-  suspended: 1 | null,
+  suspended: 0 | 1,
 ];
 
 /** Makes a selection from up to `max` rows in any order. */

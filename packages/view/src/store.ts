@@ -234,6 +234,7 @@ export class ViewStore {
     const requestBytes = i32[w++];
     const documentBytes = i32[w++];
     const idBytes = i32[w++];
+    const nameBytes = i32[w++];
     const requestAt = at + liveFixedBytes;
     const documentAt = requestAt + requestBytes;
     const nameAt = documentAt + documentBytes;
@@ -252,7 +253,7 @@ export class ViewStore {
       failed,
       expires,
       epoch,
-      suspended,
+      awaited: suspended ? bytes.toString("utf8", nameAt + nameBytes, at + i32[(at >> 2) + 1]).trimEnd() : null,
       segment: null,
       position: null,
       worker,
@@ -277,7 +278,7 @@ export class ViewStore {
       failed: r.failedMs,
       expires: r.expireMs,
       epoch: null,
-      suspended: false,
+      awaited: null,
       segment: i32[w],
       position: i32[w + 1],
       worker: r.workerIdEnd > r.workerIdStart ? bytes.toString("utf8", r.workerIdStart, r.workerIdEnd) : null,
@@ -310,7 +311,7 @@ export class ViewStore {
       this.text.jobWritten(seq, serial, flow !== null || wasRevised(bytes, documentStart, documentEnd));
     const plain =
       !entered &&
-      !row.suspended &&
+      row.awaited === null &&
       row.scheduled + row.failed + row.expires === 0 &&
       worker === null &&
       d === noDocument &&
@@ -321,7 +322,7 @@ export class ViewStore {
     const times = [scheduled || null, started, completed, failed || null, expires || null];
     const rare = [worker, unique_key, parent, chain, chainStep, batch, agent, flow, tags];
     const holdKind = state === JobState.held ? d.hold && firstHoldKind(d.hold) : null;
-    const outcome = [d.cause, d.errors, d.hold, holdKind, row.suspended ? 1 : null, d.cost];
+    const outcome = [d.cause, d.errors, d.hold, holdKind, row.awaited, d.cost];
     this.jobs.put([...head, ...times, epoch, segment, position, q.reference, ...rare, ...outcome]);
     if (entered)
       for (const pair of pairsOfJob({ unique_key, parent, chain, batch, agent, flow, tags }))
@@ -400,7 +401,8 @@ interface RowFacts {
   failed: number;
   expires: number;
   epoch: number | null;
-  suspended: boolean;
+  /** The JSON of the steps that a suspended job is waiting for. */
+  awaited: string | null;
   segment: number | null;
   position: number | null;
   worker: string | null;

@@ -11,7 +11,7 @@ import { flowMessage } from "./flow.js";
 
 /** The columns of a `SummaryRow`. */
 export const summaryColumns =
-  "seq, queue, state, priority, attempt, max_retries, created, scheduled, started, completed, failed, worker, unique_key, parent, chain, chain_step, batch, agent, flow, tags, cause, substr(errors, 1, 256) AS error, hold, suspended, cost";
+  "seq, queue, state, priority, attempt, max_retries, created, scheduled, started, completed, failed, worker, unique_key, parent, chain, chain_step, batch, agent, flow, tags, cause, substr(errors, 1, 256) AS error, hold, awaited IS NOT NULL AS suspended, cost";
 
 export interface SummaryRow {
   seq: number;
@@ -38,7 +38,7 @@ export interface SummaryRow {
   /** The start of the last error. */
   error: string | null;
   hold: Uint8Array | null;
-  suspended: number | null;
+  suspended: number;
   cost: number | null;
 }
 
@@ -67,7 +67,7 @@ export function summaryOf(row: SummaryRow, queue: string, payloadJson: string) {
     errorGroup: row.cause ?? "",
     lastError: firstLine((row.error ?? "").split(errorSeparator, 1)[0]),
     ...holdFacts(row),
-    suspended: row.suspended !== null,
+    suspended: row.suspended === 1,
     costUsd: row.cost ?? 0,
     agent: row.agent === null ? undefined : agentFacts(row.agent),
     flow: row.flow === null ? undefined : flowMessage(row.flow),

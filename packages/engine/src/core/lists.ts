@@ -8,7 +8,7 @@ import type { State } from "./state.js";
 import { EventType } from "./tables/event-types.js";
 import { ensure } from "./tables/invariant.js";
 import { JobState, Suspicion } from "./tables/job-table.js";
-import { listOf, priorities, type Queue, schedulerFlag } from "./tables/queues.js";
+import { List, listOf, priorities, type Queue, schedulerFlag } from "./tables/queues.js";
 import { Hashed } from "./tables/rolling-hash.js";
 
 /**
@@ -42,6 +42,7 @@ export function link(s: State, row: number, queue: Queue, list: number): void {
   queue.tail[list] = row;
   queue.count[list]++;
   if (list < priorities) s.queuePositions.set(row, queue.order(list).draw());
+  else if (list === List.scheduled && jobs.dueMs(row) === 0) queue.scheduledSuspended++;
 }
 
 /** Undoes `link`. */
@@ -61,6 +62,7 @@ export function unlink(s: State, row: number, queue: Queue, list: number): void 
   }
   queue.count[list]--;
   if (list < priorities) queue.order(list).giveBack(s.queuePositions.of(row));
+  else if (list === List.scheduled && jobs.dueMs(row) === 0) queue.scheduledSuspended--;
 }
 
 /** Makes a job pending and puts it ahead of all other jobs of its priority. The job must not be in a list. */

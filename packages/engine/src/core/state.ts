@@ -30,6 +30,7 @@ import { RequestIdTable } from "./tables/request-id-table.js";
 import { RollingHash } from "./tables/rolling-hash.js";
 import { SequenceIndex } from "./tables/sequence-index.js";
 import { TimerHeap } from "./tables/timer-heap.js";
+import { WaitingSteps } from "./tables/waiting-steps.js";
 import { type Worker, Workers } from "./tables/workers.js";
 import { serverTenant, type Tenant } from "./tenant.js";
 import { ViewFeed } from "./view-feed.js";
@@ -91,6 +92,7 @@ export class State implements TextOwners {
   readonly workers: Workers;
   /** The ticket of each pending job, from which its position in the queue is computed. */
   readonly queuePositions = new RowPositions();
+  readonly waitingSteps = new WaitingSteps();
 
   /** Active jobs, ordered by when their lease expires in serving time, and then by fencing token. */
   readonly leases = new LeaseTimers(this.jobs, timerField);

@@ -2,6 +2,7 @@
 
 import type { State } from "./state.js";
 import type { ArchivePlace } from "./tables/archive.js";
+import { encodeUtf8, noBytes } from "./tables/bytes.js";
 import { JobState } from "./tables/job-table.js";
 import type { Queue } from "./tables/queues.js";
 
@@ -93,7 +94,10 @@ export const queueFixedBytes = feedHeaderBytes + 9 * 8 + 8;
 /** The fixed part of a finished job's record has the header, 2 doubles and 4 integers. */
 export const finishedFixedBytes = feedHeaderBytes + 2 * 8 + 4 * 4;
 
-/** Appends the record of an unfinished job, and returns the record's size. */
+/**
+ * Appends the record of an unfinished job, and returns the record's size. The record of a suspended job ends with the JSON
+ * of the steps that it is waiting for, padded with spaces.
+ */
 export function putLive(s: State, chunks: FeedChunks, into: FeedChunk[], row: number): number {
   const { jobs, arena } = s;
   const seq = jobs.seq(row);
@@ -103,7 +107,9 @@ export function putLive(s: State, chunks: FeedChunks, into: FeedChunk[], row: nu
   const requestBytes = arena.length(request);
   const documentBytes = document === 0 ? 0 : arena.length(document);
   const nameBytes = worker === undefined ? 0 : worker.name.length;
-  const size = (liveFixedBytes + requestBytes + documentBytes + nameBytes + 7) & ~7;
+  const awaitedJson = jobs.flags(row) === 0 ? undefined : s.waitingSteps.searchableJson(row);
+  const awaited = awaitedJson === undefined ? noBytes : encodeUtf8(awaitedJson);
+  const size = (liveFixedBytes + requestBytes + documentBytes + nameBytes + awaited.length + 7) & ~7;
   const chunk = chunks.room(into, size);
   const at = chunk.begin(FeedKind.live, size);
   const { f64, i32, u8 } = chunk;
@@ -138,6 +144,7 @@ export function putLive(s: State, chunks: FeedChunks, into: FeedChunk[], row: nu
     to += documentBytes;
   }
   if (worker !== undefined) u8.set(worker.name, to);
+  if (awaited !== noBytes) u8.fill(0x20, to + nameBytes, at + size).set(awaited, to + nameBytes);
   return size;
 }
 

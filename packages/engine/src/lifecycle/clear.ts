@@ -50,6 +50,8 @@ export function clear(s: State, queue: Queue, includeWorkflows: boolean): number
     s.garbage.unhook(queue, list);
   }
   queue.epoch++;
+  queue.scheduledSuspended = 0;
+  if (includeWorkflows) s.waitingSteps.removeWhere(queue, (row) => !isVisible(s, row));
   for (const row of kept) link(s, row, queue, listOf(s.jobs, row, s.jobs.state(row)));
   queue.scheduler?.cleared(kept);
   s.emitQueueEvent(EventType.queueCleared, queue);

@@ -9,6 +9,7 @@ import type { State } from "../core/state.js";
 import { textOf } from "../core/tables/bytes.js";
 import { type Activity, measuredQueuesMax, otherQueues, QueueTotals } from "../core/tables/queue-metrics.js";
 import { List, priorities, type Queue, schedulerList } from "../core/tables/queues.js";
+import type { StepGroup } from "../core/tables/waiting-steps.js";
 import type { Worker } from "../core/tables/workers.js";
 import { nameFor, serverTenant, type Tenant, writtenNameFor } from "../core/tenant.js";
 import { explainQueue } from "./explain.js";
@@ -26,6 +27,9 @@ export interface QueueRecord extends QueueSettings {
   completed: number;
   dead: number;
   scheduled: number;
+  /** Suspended jobs also count as scheduled or held. The scheduled jobs that are not suspended are delayed. */
+  suspended: number;
+  delayed: number;
   retrying: number;
   cancelled: number;
   /** The number of stored jobs in all states. */
@@ -63,6 +67,8 @@ function queueRecord(s: State, tenant: Tenant, q: Queue): QueueRecord {
     completed: q.completed,
     dead: q.dead,
     scheduled: q.scheduled,
+    suspended: s.waitingSteps.jobsIn(q),
+    delayed: q.scheduled - q.scheduledSuspended,
     retrying: q.retrying,
     cancelled: q.cancelled,
     enqueued: live + q.completed + q.dead + q.cancelled,
@@ -193,6 +199,8 @@ export interface MeasuredQueue {
   readySinceMs: number;
   /** When a worker last fetched from the queue, or 0 if none has since this node started. */
   askedMs: number;
+  /** The steps at which the queue's jobs are waiting. Read them before the next log entry is applied. */
+  waitingSteps: Iterable<StepGroup>;
 }
 
 /** Yields the queues of all namespaces, the oldest first. */
@@ -210,7 +218,8 @@ export function* measuredQueues(s: State): Generator<MeasuredQueue> {
     // The due time of a pending job is when it became pending.
     const readySinceMs = Math.min(...firstOf(listsByState.pending).map((row) => s.jobs.dueMs(row)));
     const { totals, askedMs } = queue;
-    yield { record: queueRecord(s, serverTenant, queue), totals, oldestMs, readySinceMs, askedMs };
+    const waitingSteps = s.waitingSteps.groupsOf(queue);
+    yield { record: queueRecord(s, serverTenant, queue), totals, oldestMs, readySinceMs, askedMs, waitingSteps };
   }
 }
 

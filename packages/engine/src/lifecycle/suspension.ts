@@ -48,4 +48,5 @@ export function endSuspension(s: State, row: number): void {
   for (const question of holdsOf(s, row).filter(isQuestion)) removeHold(s, row, question);
   s.jobs.touch(row); // The search index must learn of this even if the job stays held.
   s.jobs.clearFlag(row, suspendedFlag);
+  s.waitingSteps.remove(row);
 }

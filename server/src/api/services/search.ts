@@ -72,7 +72,7 @@ export const searchService = (deps: ServiceDeps) =>
   }) satisfies Handlers<typeof SearchService>;
 
 const countedFields =
-  /^(state|queue|priority|error_group|worker_id|group|sequence|hold_kind|suspended|(tags|payload)\..+)$/s;
+  /^(state|queue|priority|error_group|worker_id|group|sequence|hold_kind|suspended|waiting_step|waiting_for|(tags|payload)\..+)$/s;
 /** The response repeats the name of a field for each of its values. */
 const countedFieldCharsMax = 1024;
 
@@ -89,7 +89,7 @@ async function countJobs(deps: ServiceDeps, call: Call, request: CountJobsReques
   if (wrong !== undefined)
     throw rejected(
       "INVALID_VALUE",
-      `Jobs cannot be counted by ${quoted(wrong)}. Use state, queue, priority, error_group, worker_id, group, sequence, hold_kind, suspended, tags.NAME or payload.PATH.`,
+      `Jobs cannot be counted by ${quoted(wrong)}. Use state, queue, priority, error_group, worker_id, group, sequence, hold_kind, suspended, waiting_step, waiting_for, tags.NAME or payload.PATH.`,
       {
         field: "by",
       },

@@ -33,6 +33,7 @@ test("100,000 queues leave turns of the event loop to others, and all jobs are c
     oldestMs: [],
     readySinceMs: nowMs - i,
     askedMs: 0,
+    waitingSteps: [],
   }));
   const { text, turns } = await scrape(queues, []);
   expect(text).toContain("corvo_queues_total 100000\n");

@@ -15,6 +15,7 @@ import {
 import { Turn } from "@corvo/transport";
 import { defaultNamespace } from "../../auth/principal.js";
 import { type WorkerRegistry, workerKey } from "../../features/workers/worker-registry.js";
+import { otherSteps, stepLabelsMax, stepSeries } from "./step-labels.js";
 
 /** What the metrics need of one shard. */
 export interface MeasuredShard {
@@ -43,6 +44,10 @@ const families = {
     "gauge",
     `Number of jobs, by queue and state. The ${measuredQueuesMax} oldest queues of each shard are reported by name, and the rest are summed as ${otherQueues}.`,
   ],
+  corvo_queue_suspended_jobs: [
+    "gauge",
+    "Number of the queue's jobs that are suspended until a step finishes. They also count as scheduled or held.",
+  ],
   corvo_queue_disk_bytes: [
     "gauge",
     "Disk space used by the queue's finished jobs, and by the large payloads, checkpoints and results of its unfinished jobs, in bytes.",
@@ -65,6 +70,14 @@ const families = {
     "gauge",
     "Number of jobs that the queue's workers can run at the same time. Only the leader reports this.",
   ],
+  corvo_step_waiting_jobs: [
+    "gauge",
+    `Number of suspended jobs, by queue, step and what the step is waiting for. Numbers and IDs in a step's name are replaced with an asterisk. Up to ${stepLabelsMax} steps of each queue are reported by name, and the rest are summed as ${otherSteps}. Only the leader reports this.`,
+  ],
+  corvo_step_longest_wait_seconds: [
+    "gauge",
+    "How long the longest-waiting job has been at the step, in seconds. Only the leader reports this.",
+  ],
   corvo_queue_enqueued_total: ["counter", "Jobs enqueued while this node was the leader."],
   corvo_queue_completed_total: ["counter", "Jobs completed while this node was the leader."],
   corvo_queue_failed_total: ["counter", "Job attempts that failed while this node was the leader."],
@@ -79,7 +92,7 @@ const families = {
 type Family = keyof typeof families;
 
 const states = ["pending", "active", "held", "completed", "dead", "scheduled", "retrying", "cancelled"] as const;
-const summed = [...states, "unfinishedBytes", "finishedBytes"] as const;
+const summed = [...states, "suspended", "unfinishedBytes", "finishedBytes"] as const;
 type JobCounts = Record<(typeof summed)[number], number>;
 const noJobs = (): JobCounts => Object.fromEntries(summed.map((field) => [field, 0])) as JobCounts;
 
@@ -108,6 +121,7 @@ class Page {
 
   addQueue(queue: string, jobs: JobCounts, totals: QueueTotals): void {
     for (const state of states) this.add("corvo_queue_jobs", `${queue},state="${state}"`, jobs[state]);
+    this.add("corvo_queue_suspended_jobs", queue, jobs.suspended);
     for (const kind of ["unfinished", "finished"] as const)
       this.add("corvo_queue_disk_bytes", `${queue},jobs="${kind}"`, jobs[`${kind}Bytes`]);
     for (const event of ["enqueued", "completed", "failed", "dead"] as const)
@@ -125,7 +139,8 @@ class Page {
   }
 }
 
-const labelOf = (queue: string): string => `queue="${queue.replace(/["\\]/g, "\\$&").replaceAll("\n", "\\n")}"`;
+const escaped = (value: string): string => value.replace(/["\\]/g, "\\$&").replaceAll("\n", "\\n");
+const labelOf = (queue: string): string => `queue="${escaped(queue)}"`;
 
 /** Returns the series of all queues and workers in the text format of Prometheus. */
 export async function queueMetrics(shards: readonly MeasuredShard[], clockMs: number): Promise<string> {
@@ -142,7 +157,8 @@ export async function queueMetrics(shards: readonly MeasuredShard[], clockMs: nu
     all.workers += workers.known;
     all.activeWorkers += workers.active;
 
-    const addLeadersGauges = (queue: string, { record, readySinceMs, askedMs }: MeasuredQueue): void => {
+    const addLeadersGauges = (queue: string, measured: MeasuredQueue): void => {
+      const { record, readySinceMs, askedMs } = measured;
       const { count = 0, slots = 0 } = workers.byQueue.get(record.name) ?? {};
       // Workers need not send an ID. All that do not count as one.
       const isServed = record.active > 0 || waiters.has(record.name) || askedMs > nowMs - presentMs;
@@ -154,6 +170,11 @@ export async function queueMetrics(shards: readonly MeasuredShard[], clockMs: nu
       page.add("corvo_queue_demand", queue, demand.active + demand.runnable);
       page.add("corvo_queue_workers", queue, count || Number(isServed));
       page.add("corvo_queue_worker_slots", queue, slots);
+      for (const { step, waitingFor, jobs, sinceMs } of stepSeries(measured.totals!, measured.waitingSteps)) {
+        const labels = `${queue},step="${escaped(step)}",waiting_for="${waitingFor}"`;
+        page.add("corvo_step_waiting_jobs", labels, jobs);
+        page.add("corvo_step_longest_wait_seconds", labels, secondsSince(sinceMs));
+      }
     };
 
     for (const measured of engine.measuredQueues()) {

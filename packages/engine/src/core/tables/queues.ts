@@ -123,6 +123,8 @@ export class Queue {
   readonly head = new Int32Array(listsPerQueue).fill(-1);
   readonly tail = new Int32Array(listsPerQueue).fill(-1);
   readonly count = new Int32Array(listsPerQueue);
+  /** How many of the scheduled jobs are suspended. It is counted again after a restore. */
+  scheduledSuspended = 0;
   /** Counts how often the queue has been cleared. */
   epoch = 0;
   destroyed = false;

@@ -38,6 +38,7 @@ import {
   startEpoch,
   stepsOf,
 } from "./tables.js";
+import { indexAwaitedSteps } from "./waiting.js";
 
 const request = new EnqueueRequestReader();
 const document = new JobDocumentReader();
@@ -221,7 +222,10 @@ export function reattachChild(s: State, row: number, job: ArchivedJobReader, que
   if (!call.isOpen) {
     if (!canReopen(run, call)) return;
     reopenCall(run, call);
-    if (isAwaited(run, call)) run.journal.needed++;
+    if (isAwaited(run, call)) {
+      run.journal.needed++;
+      indexAwaitedSteps(run);
+    }
     startEpoch(s, run.journal); // Workers may have cached the failure.
   }
   endDormancy(run, call);

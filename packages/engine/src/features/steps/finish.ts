@@ -42,7 +42,11 @@ export function resumeOrWait(run: Run): void {
 
 /** Writes a step's outcome, and returns its name. */
 function close(run: Run, step: Step, outcome: StepRecordInit): string {
-  if (isAwaited(run, step)) run.journal.needed--;
+  if (isAwaited(run, step)) {
+    run.journal.needed--;
+    run.s.waitingSteps.finish(run.row, nameOf(readStep(step)));
+    run.s.feed?.changed(run.row);
+  }
   stopListening(run, step);
   changeStep(run, step, outcome);
   return nameOf(readStep(step));

@@ -46,6 +46,7 @@ import {
   stepTable,
   usesSteps,
 } from "./tables.js";
+import { checkWaitingSteps, listWaitingSteps, restoreWaitingSteps } from "./waiting.js";
 import { signalJob, timeOut } from "./waits.js";
 import { writeSteps } from "./write.js";
 
@@ -58,6 +59,7 @@ export const steps = defineFeature({
     command(StepService.method.signalJob, signalJob),
     internalCommand(Verb.CONTINUE_CALL, ContinueCallCommandSchema, continueCall),
   ],
+  rpcQueries: [listWaitingSteps],
   queries: { liveSteps, archivedSteps, previewRetry, callsToContinue, valuesToContinue },
   properties: { hasCallsToContinue: (s): boolean => continuationTable.count(s) > 0 },
   timers: [
@@ -82,6 +84,7 @@ export const steps = defineFeature({
     moving: uncountReservation,
     moved(s, row, from) {
       countReservation(s, row);
+      s.waitingSteps.set(row, s.queueOfJob(row), s.waitingSteps.stepsOf(row));
       if (from !== s.queueOfJob(row)) noteIntervention(s, row);
     },
     leased: requestContinuation,
@@ -97,7 +100,10 @@ export const steps = defineFeature({
       const run = findRun(s, row);
       if (run !== undefined) cancelOpenSteps(run);
     },
-    jobRemoved: (s, row) => findJournal(s, row)?.remove(),
+    jobRemoved(s, row) {
+      s.waitingSteps.remove(row);
+      findJournal(s, row)?.remove();
+    },
     failedJobReleased: removeUnhandledFailures,
     admitRetry(s, job, _request, _action, queue) {
       const options = retryOptions(s.command);
@@ -112,7 +118,11 @@ export const steps = defineFeature({
       for (const journal of journalTable.rows(s)) startEpoch(s, journal);
     },
     explainJob: explainSteps,
-    check: checkSteps,
+    restored: restoreWaitingSteps,
+    check(s) {
+      checkSteps(s);
+      checkWaitingSteps(s);
+    },
   },
 });
 

@@ -56,6 +56,7 @@ import {
   toTimestamp,
 } from "./records.js";
 import { findOrAddRun, findRun, type Run, type Step } from "./tables.js";
+import { indexAwaitedSteps } from "./waiting.js";
 import { startWait, type Wait } from "./waits.js";
 
 /** A `StepWrite`. `size` is about what it will count towards `limits.stepsBytesMax`. */
@@ -359,6 +360,7 @@ function suspendRun(run: Run, { names, count }: Suspension): void {
   journal.needed = count - steps.filter(({ isOpen }) => !isOpen).length;
   for (const step of steps) step.suspension = journal.suspension;
   suspendActive(s, row);
+  indexAwaitedSteps(run, steps);
   resumeOrWait(run);
 }
 
