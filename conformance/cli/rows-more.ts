@@ -334,6 +334,10 @@ export const more: readonly CliRow[] = [
     ],
   },
   {
+    command: "workflows",
+    cases: [{ line: "workflows --queue {queue}", given: aLimit, out: /No jobs are waiting at a step/ }],
+  },
+  {
     command: "groups, weight, group-depth, ageing, demand",
     cases: [
       { line: "groups {queue}", given: aLimit, out: /^acme +1 +1 +0 +1$/m },

@@ -52,6 +52,9 @@ Conditions:
   state:dead,held      The job is in one of these states.
   hold:question,policy The job's first hold has one of these kinds.
   suspended:true       The job is waiting for a step. Use false for other jobs.
+  step:translate/*     The job is waiting at this step (see corvo workflows).
+  waiting_for:signal   It waits for a signal, sleep, question, child or race.
+  waiting>1h           It has been waiting at a step for more than an hour.
   priority:high        The job has this priority.
   tag.tenant:acme      The job has the tag tenant=acme.
   payload.user.id:42   The payload has this value. You can also use > >= < <=.

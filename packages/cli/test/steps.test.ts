@@ -155,3 +155,16 @@ test("logs joins streamed text, removes control characters, and follows a job un
   ]);
   expect(await corvo(`logs -f ${lease.job_id} --after 5`)).toMatchObject({ code: 0, out: "" });
 });
+
+test("workflows and queues show the jobs that are waiting at a step", async () => {
+  const steps = [{ name: "remind-7", wait: { timeout_ms: 3_600_000 } }];
+  const update = { ...(await runningJob("trials")), steps, suspend: { steps: ["remind-7"] } };
+  await server.rest.post("steps", { updates: [update] });
+  await server.advance(90_000);
+  expect((await corvo("workflows --queue trials")).out).toBe(
+    "QUEUE   STEP      WAITING FOR  JOBS  LONGEST  TYPICAL\ntrials  remind-*  sleep           1      90s      90s\n",
+  );
+  const lines = (await corvo("queues")).out.split("\n");
+  const cell = (title: string) => lines.find((line) => line.startsWith("trials"))![lines[0].indexOf(title) + 8];
+  expect([cell("SCHEDULED"), cell("SUSPENDED")]).toEqual(["0", "1"]);
+});

@@ -51,6 +51,7 @@ import { cacheGroup, usage } from "./usage.js";
 import { verify } from "./verify.js";
 import { version } from "./version.js";
 import { wait } from "./wait.js";
+import { waitingSteps } from "./waiting-steps.js";
 import { webhookGroup } from "./webhooks.js";
 import { authGroup, whoami } from "./whoami.js";
 import { workerGroup, workers } from "./workers.js";
@@ -86,7 +87,7 @@ const layout: Readonly<Record<string, readonly AnyCommand[]>> = {
   "Flow control": [limits, limitGroup, groups, declared("weight"), declared("group-depth"), ageing, demand],
   "Agents and budgets": [replay, iterations, held, usage, cacheGroup, budgetGroup, approvalPolicyGroup, mcp],
   Schedules: [schedules, scheduleGroup],
-  Monitoring: [events, tail, top],
+  Monitoring: [events, tail, top, waitingSteps],
   Operations: [webhookGroup, subscriptionGroup, backup, restore, purge, outboxGroup, importGroup],
   Access: [keysGroup, rolesGroup, namespacesGroup, authGroup, whoami, login, logout, auditLog],
   Server: [server, dev, status, workers, doctor, clusterGroup, debugGroup, seedGroup, bench, verify, version],

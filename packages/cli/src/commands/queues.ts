@@ -39,6 +39,7 @@ export const queues = rpcCommand("listQueues", {
   summary: "list queues and their job counts",
   examples: ["corvo queues"],
   notes: [
+    "SCHEDULED counts the jobs that are waiting for their time, and SUSPENDED those that are waiting at a step (see corvo workflows). A job that is waiting for an answer is both suspended and held.",
     "The LIMITS column shows each queue's concurrency limit, rate limit, maximum size, maximum size per group and priority ageing. The OLDEST column shows how long the next pending job has been waiting.",
     "The DISK column shows the space that the queue's finished jobs and large payloads use on each node. With -o wide, you also see the queue's own retention settings.",
     "Admins see the queues of all namespaces. On a sharded server, they see one namespace at a time, selected with --namespace.",
@@ -49,7 +50,8 @@ export const queues = rpcCommand("listQueues", {
     columns: [
       ...queueColumns(session),
       { title: "PAUSED", value: (queue) => (queue.paused ? "yes" : ""), paint: session.colors.yellow },
-      { title: "SCHEDULED", value: (queue) => queue.scheduled, spare: true },
+      { title: "SCHEDULED", value: (queue) => (queue.suspended ? (queue.delayed ?? 0) : queue.scheduled), spare: true },
+      { title: "SUSPENDED", value: (queue) => queue.suspended ?? 0, spare: true },
       { title: "RETRYING", value: (queue) => queue.retrying, spare: true },
       { title: "CANCELLED", value: (queue) => queue.cancelled ?? 0, wide: true },
       { title: "CREATED", value: (queue) => session.time(queue.created_at), wide: true },

@@ -14,6 +14,7 @@ const fields: readonly Field[] = methods.previewBulk.fields.find((field) => fiel
 const fieldNames = fields.map(({ name }) => name);
 
 const holdKinds = fields.find(({ name }) => name === "hold_kind")!.words!;
+const waitKinds = fields.find(({ name }) => name === "waiting_for")!.words!;
 
 const timeOverrides = fields
   .filter(({ kind }) => kind === "time")
@@ -42,6 +43,16 @@ const conditionFlags = new RequestFlags(fields, {
       description: `matches jobs whose first hold has one of these kinds, separated by commas: ${holdKinds.join(", ")}`,
       repeated: false,
       parse: (given, _session, label) => given.split(",").map((kind) => parseChoice(label, kind, holdKinds)),
+    },
+    waiting_step: {
+      flag: "waiting-step <step>",
+      description: "matches jobs that are waiting at the step with this name or pattern (see corvo workflows)",
+    },
+    waiting_for: {
+      flag: "waiting-for <kinds>",
+      description: `matches jobs that are waiting for any of these, separated by commas: ${waitKinds.join(", ")}`,
+      repeated: false,
+      parse: (given, _session, label) => given.split(",").map((kind) => parseChoice(label, kind, waitKinds)),
     },
     priority: {
       flag: "priority <name>",

@@ -68,6 +68,9 @@ const tools: Record<string, Tool> = {
         "state",
         "hold_kind",
         "suspended",
+        "waiting_step",
+        "waiting_for",
+        "waiting_since_before",
         "tags",
         "payload_contains",
         "error_contains",
@@ -83,7 +86,7 @@ const tools: Record<string, Tool> = {
   },
   count_jobs: apiTool(
     "countJobs",
-    "Counts jobs by fields such as hold_kind. The filter takes the conditions of search_jobs.",
+    "Counts jobs by fields such as hold_kind or waiting_step. The filter takes the conditions of search_jobs.",
     ["filter", "by", "limit"],
   ),
   get_job: {
@@ -134,6 +137,7 @@ async function overview(client: Client): Promise<string> {
   return JSON.stringify({
     queues: queues.length,
     jobs: Object.fromEntries(states.map((state) => [state, queues.reduce((sum, queue) => sum + queue[state], 0)])),
+    suspended: queues.reduce((sum, queue) => sum + (queue.suspended ?? 0), 0),
     needs_attention: queues
       .filter(({ paused, dead, held, why }) => paused || dead > 0 || held > 0 || why)
       .map(({ name, paused, pending, held, dead, why }) => ({ name, paused, pending, held, dead, why: why?.message })),

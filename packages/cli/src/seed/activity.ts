@@ -5,6 +5,7 @@ import { Failure, ServerError } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { Seeder } from "./seeder.js";
 import { summaryJob, summaryQueue } from "./steps.js";
+import { startWorkflows, workflowQueues } from "./workflows.js";
 
 /** The simulated load of one queue. */
 interface Work {
@@ -62,7 +63,7 @@ const works: readonly Work[] = [
 const otherQueues = [
   ...["agents.outreach", "agents.research", "agents.seed", "tools.fetch", "health.check", "maintenance"],
   ...["pipeline.transform", "pipeline.load", "pipeline.cleanup", "thumbnails", "thumbnails.done", "webhooks.out"],
-  ...["orders.process", "documents.reindex"],
+  ...["orders.process", "documents.reindex", ...workflowQueues],
 ];
 
 /** The server's clock while it is still in the past. */
@@ -102,6 +103,7 @@ export async function seedHistory(session: Session, past: PastClock | undefined)
       past.moveTo(startMs);
       const dead = outage.deadPerMinute[minute - (60 - outage.minutesAgo)];
       if (dead !== undefined) jobs += await failInvoices(seeder, jobs, dead);
+      jobs += await startWorkflows(seeder, minute);
       jobs += await runMinute(seeder, past, minute, jobs, Math.min(1, (seeder.nowMs - startMs) / minuteMs));
     }
     return jobs;
