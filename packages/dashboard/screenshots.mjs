@@ -21,13 +21,15 @@ async function allPages(url) {
   const job = async (filter, test = () => true) =>
     `jobs/${(await api("jobs/search", { ...filter, limit: 500 })).jobs.find(test).id}`;
   const [chain] = (await api("chains")).chains;
-  const plain = `queues limits jobs failures schedules batches chains workers tail inbox runs cost cluster operations
-    webhooks api-keys roles namespaces audit-logs settings`.split(/\s+/);
+  const plain = `queues limits jobs workflows failures schedules batches chains workers tail inbox runs cost cluster
+    operations webhooks api-keys roles namespaces audit-logs settings`.split(/\s+/);
   return {
     overview: "",
     ...Object.fromEntries(plain.map((name) => [name, name])),
     queue: "queues/emails.send",
     "queue-with-groups": "queues/documents.summarize",
+    "queue-with-workflows": "queues/orders.return",
+    "waiting-jobs": "jobs?q=suspended:true",
     limit: "limits/tenant",
     "limited-job": await job({ limit_name: "tenant", limit_key: "acme", state: ["pending"] }),
     job: await job({ queue: "emails.send", state: ["completed"] }, ({ attempt }) => attempt > 1),
@@ -55,8 +57,11 @@ await withDemo(async (url, browser) => {
     await page.screenshot({ path });
   };
   if (folder === undefined) {
-    for (const name of ["overview", "jobs", "job", "run"]) {
-      await page.setViewportSize({ width: 1440, height: { overview: 820, jobs: 820, job: 680, run: 820 }[name] });
+    for (const name of ["overview", "jobs", "job", "run", "workflows"]) {
+      await page.setViewportSize({
+        width: 1440,
+        height: { overview: 820, jobs: 820, job: 680, run: 820, workflows: 440 }[name],
+      });
       await page.emulateMedia({ colorScheme: name === "jobs" ? "dark" : "light" });
       await take(page, name, `${root}docs/images/${name}.png`);
     }

@@ -23,6 +23,7 @@ export const routes: readonly (readonly [pattern: string, page: Page])[] = [
   ["limits/:name", page(() => import("./features/limits/limit.js"))],
   ["jobs", page(() => import("./features/jobs/jobs.js"))],
   ["jobs/:id", page(() => import("./features/job/job.js"))],
+  ["workflows", page(() => import("./features/workflows/workflows.js"))],
   ["failures", page(() => import("./features/failures/failures.js"))],
   ["schedules", page(() => import("./features/schedules/schedules.js"))],
   ["batches", page(() => import("./features/batches/batches.js"))],

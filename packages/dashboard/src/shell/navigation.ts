@@ -26,6 +26,7 @@ export const navigation: readonly { title: string; pages: readonly Destination[]
       { to: "queues", label: "Queues", icon: "queues", key: "q", method: "QueueService/ListQueues" },
       { to: "limits", label: "Limits", icon: "limits", method: "LimitService/ListLimits" },
       { to: "jobs", label: "Jobs", icon: "jobs", key: "j", method: "SearchService/SearchJobs" },
+      { to: "workflows", label: "Workflows", icon: "workflows", method: "QueueService/ListWaitingSteps" },
       { to: "failures", label: "Failures", icon: "failures", key: "f", method: "StatsService/ListErrorGroups" },
       {
         to: "schedules",

@@ -69,6 +69,12 @@ export function Facets({ query, sample, onChange }: FacetProps & Sample) {
       {offers("suspended", "held", "scheduled") && (
         <Values name="suspended" title="Suspended" query={query} onChange={onChange} />
       )}
+      {["step", "waiting_for", "waiting"].some((name) => offers(name)) || termValue(query, "suspended") === "true" ? (
+        <>
+          <Values name="step" title="Waiting at step" query={query} onChange={onChange} />
+          <Values name="waiting_for" title="Waiting for" query={query} onChange={onChange} />
+        </>
+      ) : null}
       <Values name="queue" title="Queue" query={query} onChange={onChange} />
       {tags.current.map((name) => (
         <Values key={name} name={name} title={name} query={query} onChange={onChange} />

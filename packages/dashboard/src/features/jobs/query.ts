@@ -60,6 +60,7 @@ export function removeTerm(query: Query, gone: Term): string {
 /** Returns the name that `CountJobs` uses for a condition's field. */
 export function countedField(name: string): string {
   if (name === "hold") return "hold_kind";
+  if (name === "step") return "waiting_step";
   return name === "worker" ? "worker_id" : name.replace(/^tag\./, "tags.");
 }
 

@@ -24,7 +24,7 @@ import { useWatched } from "../../live/client.js";
 import { useLive } from "../../live/use-live.js";
 import { useStats } from "../../live/use-stats.js";
 import { Link } from "../../router/link.js";
-import { navigate } from "../../router/location.js";
+import { navigate, withQuery } from "../../router/location.js";
 import type { PageProps } from "../../router/match.js";
 import { jobsWhere } from "../../words/addresses.js";
 import { inQuotes } from "../../words/conditions.js";
@@ -104,7 +104,12 @@ function Summary({ queue, now }: { queue: Queue; now: number }) {
   return (
     <>
       <b>{first}.</b>{" "}
-      {queue.pending === 0n ? "No jobs are pending." : `${count(queue.pending, "job is", "jobs are")} pending.`}
+      {queue.pending === 0n ? "No jobs are pending." : `${count(queue.pending, "job is", "jobs are")} pending.`}{" "}
+      {queue.suspended > 0n && (
+        <Link className="link" to={withQuery("workflows", { queue: queue.name })}>
+          {count(queue.suspended, "job is", "jobs are")} waiting at a step.
+        </Link>
+      )}
     </>
   );
 }
@@ -136,15 +141,16 @@ function Content({ queue, workers }: { queue: Queue; workers: readonly Worker[] 
             tabs={[
               { title: "Running and pending", note: amount(queue.active + queue.pending), states: "active,pending" },
               { title: "Retrying", note: amount(queue.retrying), states: "retrying" },
-              { title: "Scheduled", note: amount(queue.scheduled), states: "scheduled" },
+              { title: "Scheduled", note: amount(queue.delayed), states: "scheduled", suspended: false },
+              { title: "Suspended", note: amount(queue.suspended), states: "scheduled,held", suspended: true },
               { title: "Held", note: amount(queue.held), states: "held" },
               { title: "Dead", note: amount(queue.dead), states: "dead" },
               { title: "Completed", note: amount(queue.completed), states: "completed" },
             ]
               .map(
-                ({ states, ...tab }): Tab => ({
+                ({ states, suspended, ...tab }): Tab => ({
                   ...tab,
-                  content: () => <JobsIn key={states} queue={queue.name} states={states} />,
+                  content: () => <JobsIn key={states} queue={queue.name} states={states} suspended={suspended} />,
                 }),
               )
               .concat(
@@ -249,9 +255,9 @@ function Charts({ stats, now, range }: { stats?: GetStatsResponse; now: number; 
   );
 }
 
-function JobsIn({ queue, states }: { queue: string; states: string }) {
-  const query = `queue:${inQuotes(queue)} state:${states}`;
-  const found = useJobs({ queue, state: states.split(",") }, query);
+function JobsIn({ queue, states, suspended }: { queue: string; states: string; suspended?: boolean }) {
+  const query = `queue:${inQuotes(queue)} state:${states}${suspended === undefined ? "" : ` suspended:${suspended}`}`;
+  const found = useJobs({ queue, state: states.split(","), suspended }, query);
   const { list, jobs } = found;
   return (
     <div className="job-list">
