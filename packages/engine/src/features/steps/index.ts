@@ -48,6 +48,7 @@ import {
   stepTable,
   usesSteps,
 } from "./tables.js";
+import { checkWaitingSteps, listWaitingSteps, restoreWaitingSteps } from "./waiting.js";
 import { signalJob, timeOut } from "./waits.js";
 import { writeSteps } from "./write.js";
 
@@ -60,6 +61,7 @@ export const steps = defineFeature({
     command(StepService.method.signalJob, signalJob),
     internalCommand(Verb.CONTINUE_CALL, ContinueCallCommandSchema, continueCall),
   ],
+  rpcQueries: [listWaitingSteps],
   queries: { liveSteps, archivedSteps, previewRetry, callsToContinue, valuesToContinue },
   properties: { hasCallsToContinue: (s): boolean => continuationTable.count(s) > 0 },
   timers: [
@@ -88,6 +90,7 @@ export const steps = defineFeature({
     moving: uncountReservation,
     moved(s, row, from) {
       countReservation(s, row);
+      s.waitingSteps.set(row, s.queueOfJob(row), s.waitingSteps.stepsOf(row));
       if (from !== s.queueOfJob(row)) noteIntervention(s, row);
     },
     leased: requestContinuation,
@@ -104,7 +107,10 @@ export const steps = defineFeature({
       const run = findRun(s, row);
       if (run !== undefined) cancelOpenSteps(run);
     },
-    jobRemoved: (s, row) => findJournal(s, row)?.remove(),
+    jobRemoved(s, row) {
+      s.waitingSteps.remove(row);
+      findJournal(s, row)?.remove();
+    },
     failedJobReleased: removeUnhandledFailures,
     admitRetry(s, job, _request, _action, queue) {
       const options = retryOptions(s.command);
@@ -119,7 +125,11 @@ export const steps = defineFeature({
       for (const journal of journalTable.rows(s)) startEpoch(s, journal);
     },
     explainJob: explainSteps,
-    check: checkSteps,
+    restored: restoreWaitingSteps,
+    check(s) {
+      checkSteps(s);
+      checkWaitingSteps(s);
+    },
   },
 });
 

@@ -37,6 +37,7 @@ import { allowForLateBranch } from "./late-branches.js";
 import { putChanges } from "./read.js";
 import { changeStep, countedSize, findStep, hasRoom, listenerSize, readStep, timestampMs } from "./records.js";
 import { findOrAddRun, findRun, type Run, type Step } from "./tables.js";
+import { indexAwaitedSteps } from "./waiting.js";
 import { startWait, type Wait } from "./waits.js";
 import { cancelStep, skipRefusal, skipSignal } from "./withdrawal.js";
 
@@ -396,6 +397,7 @@ function suspendRun(run: Run, { names, count }: Suspension): void {
   journal.needed = count - steps.filter(({ isOpen }) => !isOpen).length;
   for (const step of steps) step.suspension = journal.suspension;
   suspendActive(s, row);
+  indexAwaitedSteps(run, steps);
   resumeOrWait(run);
 }
 
