@@ -2522,6 +2522,11 @@ type Explanation struct {
 	// EstimatedStartAt is when the job should start if the queue keeps its current pace and nothing else blocks the
 	// job. It is not set if no estimate is possible.
 	EstimatedStartAt time.Time
+
+	// Where the waiting ends, if the job waits for a child, a dependency or an earlier job of its sequence. Of
+	// several such jobs, it names one that needs someone to act. It is not set in a deadlock, or if you cannot
+	// access that job's queue.
+	RootCause *RootCause
 }
 
 func decodeExplanation(message *corvov1.ExplainJobResponse) (value Explanation) {
@@ -2537,6 +2542,7 @@ func decodeExplanation(message *corvov1.ExplainJobResponse) (value Explanation) 
 	value.Pending = message.GetPending()
 	value.RatePerSecond = message.GetRatePerSecond()
 	value.EstimatedStartAt = timeOf(message.GetEstimatedStartAt())
+	value.RootCause = decodeIfSet(message.GetRootCause(), decodeRootCause)
 	return value
 }
 
@@ -2578,7 +2584,7 @@ type WaitReason struct {
 	// Remedy is a CLI command that would unblock the job, if there is one.
 	Remedy string
 
-	// Key is the key of the limit or sequence, or the group, that is involved.
+	// Key is the key of the limit or sequence, the group, or the signal that is involved.
 	Key string
 }
 
@@ -2599,6 +2605,33 @@ func decodeWaitReason(message *corvov1.ExplainReason) (value WaitReason) {
 	value.Detail = message.GetDetail()
 	value.Remedy = message.GetRemedy()
 	value.Key = message.GetKey()
+	return value
+}
+
+// RootCause is the job at the end of a chain of waits, and why that job has not finished.
+type RootCause struct {
+	// JobID is the ID of that job.
+	JobID string
+
+	// Queue is the queue that it belongs to.
+	Queue string
+
+	// Reason its most important reason, with a remedy if there is one.
+	Reason *WaitReason
+
+	// ViaJobIDs is the IDs of the first 10 jobs between the explained job and that job, each of which waits for the
+	// next.
+	ViaJobIDs []string
+}
+
+func decodeRootCause(message *corvov1.RootCause) (value RootCause) {
+	if message == nil {
+		return value
+	}
+	value.JobID = message.GetJobId()
+	value.Queue = message.GetQueue()
+	value.Reason = decodeIfSet(message.GetReason(), decodeWaitReason)
+	value.ViaJobIDs = message.GetViaJobIds()
 	return value
 }
 
@@ -5899,12 +5932,20 @@ const (
 	WaitCodeLimit WaitCode = "limit"
 
 	// The job is waiting for an earlier job of its sequence. `key` is the sequence's key, `job_ids` has the first
-	// job, and `name` is that job's state.
+	// job, and `name` is that job's state, or `suspended` if it is waiting for a step.
 	WaitCodeSequence WaitCode = "sequence"
 
 	// The job is suspended until a step finishes. `name` is the step, `detail` says what the step is waiting for,
 	// `until` is its deadline, and `job_ids` lists unfinished child jobs.
 	WaitCodeWaitsForStep WaitCode = "waits_for_step"
+
+	// The job is waiting for jobs that wait for each other, so none of them can finish. `job_ids` lists the first
+	// jobs of the cycle. Corvo prevents such cycles, except among thousands of linked jobs.
+	WaitCodeDeadlock WaitCode = "deadlock"
+
+	// The job is waiting for the signal given in `key`, but the step given in `name` has taken such a signal, or
+	// will take the next one. `at` says when it took the signal.
+	WaitCodeSignalTaken WaitCode = "signal_taken"
 )
 
 // JobState is the state of a job.

@@ -155,8 +155,12 @@ export function explainLine(
   bench: Bench,
   named: (text: string) => string,
 ): string | undefined {
-  if (verb !== "explain") return undefined;
+  if (verb !== "explain" && verb !== "roots") return undefined;
   const parsed = parseJobId(id);
+  if (verb === "roots") {
+    const { deadlock, roots } = bench.engine.explainWaiting(parsed!);
+    return named(deadlock?.message ?? roots.map(({ id, viaIds }) => [...viaIds, id].join(" > ")).join(", ")) || "none";
+  }
   const found = parsed && bench.engine.explain(parsed, bench.nowMs, () => false);
   if (found === undefined) return "not live";
   const parts = [found.state];

@@ -5,11 +5,13 @@
 //
 //   run:NAME:RESULT:USD   failed:NAME   sleep:NAME:MS   wait:NAME:SIGNALS:MS   first:NAME:STEPS:SIGNALS   ask:NAME:QUESTION:MS
 //   call:NAME:QUEUE:SEQUENCE   detach:NAME:QUEUE   later:NAME:QUEUE:MS   reserve:NAME:USD   settle:NAME:USD   handled:NAME
+//   replace:NAME:QUEUE:SEQUENCE
 //
 // `continue-calls` does what the leader does by itself after a retried job has got its lease.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { encodeContinueCallCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
+import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
 import { encodeWriteStepsRequest, type StepWriteInit } from "@corvo/gen/corvo/v1/step_fast.js";
 import {
   type StepRecord,
@@ -99,6 +101,7 @@ export function parseWrite(word: string): StepWriteInit {
     first: { wait: { steps: list(first), signals: list(second) } },
     ask: { wait: { question: first, timeoutMs } },
     call: { call: { job } },
+    replace: { call: { job: { queue: first, flow: { sequence: { key: second, mode: SequenceMode.CANCEL } } } } },
     later: { call: { job: { queue: first, delayMs: timeoutMs } } },
     detach: { call: { job, detached: true } },
   };

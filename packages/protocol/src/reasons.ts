@@ -97,6 +97,11 @@ const table = {
    */
   STALE_HOLD: { code: "failed_precondition", status: 409, restCode: "STALE_HOLD" },
   /**
+   * After this retry or move, jobs would wait for each other for ever through their sequences, dependencies and calls.
+   * The message names the jobs, and says what to do first.
+   */
+  DEADLOCK: { code: "failed_precondition", status: 409, restCode: "DEADLOCK" },
+  /**
    * The jobs selected for a bulk action are not the jobs that you expected, or the preview has expired. Preview the
    * action again.
    */

@@ -7,6 +7,7 @@ import { type Coverage, checkProgram, checkSeed, Disagreement, noCoverage } from
 import { randomProgram } from "./program.js";
 import { randomFlowProgram } from "./program-flow.js";
 import { randomStepProgram } from "./program-steps.js";
+import { randomWaitProgram } from "./program-waits.js";
 
 const steps = 120;
 /** A small set of programs that together have all the outcomes below. */
@@ -128,6 +129,18 @@ test("engine and model agree on steps, signals and reservations", async () => {
   if (requestedSeed !== undefined) return;
   if (proving) console.log(`Engine and model agreed on ${coverage.programs} programs with steps.`);
   expect(stepOutcomes.filter((kind) => !coverage.outcomes.has(kind))).toEqual([]);
+});
+
+/** A small set of programs with linked jobs that together have all the outcomes below. */
+const waitSeeds = [1, 2, 3];
+const waitOutcomes = ["call DEADLOCK", "deadlock retry", "deadlock move"];
+
+test("engine and model agree on deadlocks, and leave none", async () => {
+  const coverage = noCoverage();
+  await forEachSeed(waitSeeds, 0.2, (seed) => checkSeed(seed, steps, coverage, randomWaitProgram));
+  if (requestedSeed !== undefined) return;
+  if (proving) console.log(`Engine and model agreed on ${coverage.programs} programs with linked jobs.`);
+  expect(waitOutcomes.filter((kind) => !coverage.outcomes.has(kind))).toEqual([]);
 });
 
 test.each([

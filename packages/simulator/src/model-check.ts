@@ -6,6 +6,7 @@ import { flowFacts } from "./flow-check.js";
 import { Invariants } from "./invariants.js";
 import type { AckStatus, Command, Entry, Outcome } from "./model/command.js";
 import { callsToContinue } from "./model/continuation.js";
+import { findDeadlockedJob } from "./model/deadlocks.js";
 import { allKeys, isRecovering, stateOf } from "./model/limits.js";
 import { Model } from "./model/model.js";
 import type { Job } from "./model/state.js";
@@ -116,6 +117,8 @@ export async function checkProgram(
         if (response.kind === "acked" && response.agent) count(coverage.outcomes, `iteration ${response.agent.state}`);
         if (response.kind === "refused" && response.reason === "BUDGET_EXCEEDED")
           count(coverage.outcomes, `over budget ${command.verb}`);
+        if (response.kind === "refused" && response.reason === "DEADLOCK")
+          count(coverage.outcomes, `deadlock ${command.verb}`);
         if (response.kind === "refused" && response.reason === "QUEUE_FULL")
           count(coverage.outcomes, `full ${command.verb}`);
         if (response.kind === "frame" && response.error.includes(" is full: ")) count(coverage.outcomes, "full frame");
@@ -239,6 +242,7 @@ function compare(subject: Subject, { model, seen }: ProgramRunner, entry: Entry)
     );
   }
   same(`log time ${at}`, subject.logTimeMs, model.state.nowMs);
+  same(`job in a deadlock ${at}`, findDeadlockedJob(model.state)?.id, undefined);
   subject.checkInvariants();
 }
 

@@ -3,7 +3,7 @@
 import type { CallOptions, ChangeOptions } from "./client-options.js";
 
 /** A reason why a job is not running. Each value describes the fields of `ExplainReason` that give the details. */
-export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence" | "waits_for_step";
+export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence" | "waits_for_step" | "deadlock" | "signal_taken";
 
 /** The state of a job. */
 export type JobState = "pending" | "active" | "held" | "completed" | "retrying" | "dead" | "cancelled" | "scheduled";
@@ -411,6 +411,12 @@ export interface Explanation {
    * if no estimate is possible.
    */
   estimatedStartAt: Date | undefined;
+  /**
+   * Where the waiting ends, if the job waits for a child, a dependency or an earlier job of its sequence. Of
+   * several such jobs, it names one that needs someone to act. It is not set in a deadlock, or if you cannot
+   * access that job's queue.
+   */
+  rootCause: RootCause | undefined;
 }
 
 /** One reason why a job is not running. Which fields are set depends on `code`. */
@@ -439,8 +445,20 @@ export interface WaitReason {
   detail: string;
   /** A CLI command that would unblock the job, if there is one. */
   remedy: string;
-  /** The key of the limit or sequence, or the group, that is involved. */
+  /** The key of the limit or sequence, the group, or the signal that is involved. */
   key: string;
+}
+
+/** The job at the end of a chain of waits, and why that job has not finished. */
+export interface RootCause {
+  /** The ID of that job. */
+  jobId: string;
+  /** The queue that it belongs to. */
+  queue: string;
+  /** Its most important reason, with a remedy if there is one. */
+  reason: WaitReason | undefined;
+  /** The IDs of the first 10 jobs between the explained job and that job, each of which waits for the next. */
+  viaJobIds: string[];
 }
 
 /**

@@ -85,11 +85,17 @@ const (
 	// that are using it, and `until` says when the key opens, if that is known.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_LIMIT ExplainReasonCode = 22
 	// The job is waiting for an earlier job of its sequence. `key` is the sequence's key, `job_ids` has the first job,
-	// and `name` is that job's state.
+	// and `name` is that job's state, or `suspended` if it is waiting for a step.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_SEQUENCE ExplainReasonCode = 23
 	// The job is suspended until a step finishes. `name` is the step, `detail` says what the step is waiting for, `until`
 	// is its deadline, and `job_ids` lists unfinished child jobs.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_WAITS_FOR_STEP ExplainReasonCode = 24
+	// The job is waiting for jobs that wait for each other, so none of them can finish. `job_ids` lists the first jobs of
+	// the cycle. Corvo prevents such cycles, except among thousands of linked jobs.
+	ExplainReasonCode_EXPLAIN_REASON_CODE_DEADLOCK ExplainReasonCode = 25
+	// The job is waiting for the signal given in `key`, but the step given in `name` has taken such a signal, or will take
+	// the next one. `at` says when it took the signal.
+	ExplainReasonCode_EXPLAIN_REASON_CODE_SIGNAL_TAKEN ExplainReasonCode = 26
 )
 
 // Enum value maps for ExplainReasonCode.
@@ -120,6 +126,8 @@ var (
 		22: "EXPLAIN_REASON_CODE_LIMIT",
 		23: "EXPLAIN_REASON_CODE_SEQUENCE",
 		24: "EXPLAIN_REASON_CODE_WAITS_FOR_STEP",
+		25: "EXPLAIN_REASON_CODE_DEADLOCK",
+		26: "EXPLAIN_REASON_CODE_SIGNAL_TAKEN",
 	}
 	ExplainReasonCode_value = map[string]int32{
 		"EXPLAIN_REASON_CODE_UNSPECIFIED":            0,
@@ -147,6 +155,8 @@ var (
 		"EXPLAIN_REASON_CODE_LIMIT":                  22,
 		"EXPLAIN_REASON_CODE_SEQUENCE":               23,
 		"EXPLAIN_REASON_CODE_WAITS_FOR_STEP":         24,
+		"EXPLAIN_REASON_CODE_DEADLOCK":               25,
+		"EXPLAIN_REASON_CODE_SIGNAL_TAKEN":           26,
 	}
 )
 
@@ -204,7 +214,7 @@ type ExplainReason struct {
 	Detail string `protobuf:"bytes,11,opt,name=detail,proto3" json:"detail,omitempty"`
 	// A CLI command that would unblock the job, if there is one.
 	Remedy string `protobuf:"bytes,12,opt,name=remedy,proto3" json:"remedy,omitempty"`
-	// The key of the limit or sequence, or the group, that is involved.
+	// The key of the limit or sequence, the group, or the signal that is involved.
 	Key           string `protobuf:"bytes,13,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -331,6 +341,79 @@ func (x *ExplainReason) GetKey() string {
 	return ""
 }
 
+// The job at the end of a chain of waits, and why that job has not finished.
+type RootCause struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The ID of that job.
+	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	// The queue that it belongs to.
+	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
+	// Its most important reason, with a remedy if there is one.
+	Reason *ExplainReason `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The IDs of the first 10 jobs between the explained job and that job, each of which waits for the next.
+	ViaJobIds     []string `protobuf:"bytes,4,rep,name=via_job_ids,json=viaJobIds,proto3" json:"via_job_ids,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RootCause) Reset() {
+	*x = RootCause{}
+	mi := &file_corvo_v1_explain_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RootCause) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RootCause) ProtoMessage() {}
+
+func (x *RootCause) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_explain_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RootCause.ProtoReflect.Descriptor instead.
+func (*RootCause) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_explain_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *RootCause) GetJobId() string {
+	if x != nil {
+		return x.JobId
+	}
+	return ""
+}
+
+func (x *RootCause) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *RootCause) GetReason() *ExplainReason {
+	if x != nil {
+		return x.Reason
+	}
+	return nil
+}
+
+func (x *RootCause) GetViaJobIds() []string {
+	if x != nil {
+		return x.ViaJobIds
+	}
+	return nil
+}
+
 // The parameters of `ExplainJob`.
 type ExplainJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -345,7 +428,7 @@ type ExplainJobRequest struct {
 
 func (x *ExplainJobRequest) Reset() {
 	*x = ExplainJobRequest{}
-	mi := &file_corvo_v1_explain_proto_msgTypes[1]
+	mi := &file_corvo_v1_explain_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -357,7 +440,7 @@ func (x *ExplainJobRequest) String() string {
 func (*ExplainJobRequest) ProtoMessage() {}
 
 func (x *ExplainJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_explain_proto_msgTypes[1]
+	mi := &file_corvo_v1_explain_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -370,7 +453,7 @@ func (x *ExplainJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainJobRequest.ProtoReflect.Descriptor instead.
 func (*ExplainJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_explain_proto_rawDescGZIP(), []int{1}
+	return file_corvo_v1_explain_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *ExplainJobRequest) GetJobId() string {
@@ -410,6 +493,9 @@ type ExplainJobResponse struct {
 	// When the job should start if the queue keeps its current pace and nothing else blocks the job. It is not set if no
 	// estimate is possible.
 	EstimatedStartAt *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=estimated_start_at,json=estimatedStartAt,proto3" json:"estimated_start_at,omitempty"`
+	// Where the waiting ends, if the job waits for a child, a dependency or an earlier job of its sequence. Of several such
+	// jobs, it names one that needs someone to act. It is not set in a deadlock, or if you cannot access that job's queue.
+	RootCause *RootCause `protobuf:"bytes,170,opt,name=root_cause,json=rootCause,proto3" json:"root_cause,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -418,7 +504,7 @@ type ExplainJobResponse struct {
 
 func (x *ExplainJobResponse) Reset() {
 	*x = ExplainJobResponse{}
-	mi := &file_corvo_v1_explain_proto_msgTypes[2]
+	mi := &file_corvo_v1_explain_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -430,7 +516,7 @@ func (x *ExplainJobResponse) String() string {
 func (*ExplainJobResponse) ProtoMessage() {}
 
 func (x *ExplainJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_explain_proto_msgTypes[2]
+	mi := &file_corvo_v1_explain_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -443,7 +529,7 @@ func (x *ExplainJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainJobResponse.ProtoReflect.Descriptor instead.
 func (*ExplainJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_explain_proto_rawDescGZIP(), []int{2}
+	return file_corvo_v1_explain_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ExplainJobResponse) GetJobId() string {
@@ -509,6 +595,13 @@ func (x *ExplainJobResponse) GetEstimatedStartAt() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *ExplainJobResponse) GetRootCause() *RootCause {
+	if x != nil {
+		return x.RootCause
+	}
+	return nil
+}
+
 func (x *ExplainJobResponse) GetLogIndex() uint64 {
 	if x != nil {
 		return x.LogIndex
@@ -535,10 +628,15 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x16\n" +
 	"\x06detail\x18\v \x01(\tR\x06detail\x12\x16\n" +
 	"\x06remedy\x18\f \x01(\tR\x06remedy\x12\x10\n" +
-	"\x03key\x18\r \x01(\tR\x03key\"H\n" +
+	"\x03key\x18\r \x01(\tR\x03key\"\x99\x01\n" +
+	"\tRootCause\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
+	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12/\n" +
+	"\x06reason\x18\x03 \x01(\v2\x17.corvo.v1.ExplainReasonR\x06reason\x12\x1e\n" +
+	"\vvia_job_ids\x18\x04 \x03(\tR\tviaJobIds\"H\n" +
 	"\x11ExplainJobRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x8c\x03\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xc1\x03\n" +
 	"\x12ExplainJobResponse\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12\x1c\n" +
@@ -548,8 +646,10 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	"\x05place\x18\x06 \x01(\x03R\x05place\x12\x18\n" +
 	"\apending\x18\a \x01(\x03R\apending\x12&\n" +
 	"\x0frate_per_second\x18\b \x01(\x01R\rratePerSecond\x12H\n" +
-	"\x12estimated_start_at\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\x10estimatedStartAt\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex*\xa4\a\n" +
+	"\x12estimated_start_at\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\x10estimatedStartAt\x123\n" +
+	"\n" +
+	"root_cause\x18\xaa\x01 \x01(\v2\x13.corvo.v1.RootCauseR\trootCause\x12\x1c\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex*\xec\a\n" +
 	"\x11ExplainReasonCode\x12#\n" +
 	"\x1fEXPLAIN_REASON_CODE_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19EXPLAIN_REASON_CODE_READY\x10\x01\x12\x1f\n" +
@@ -576,7 +676,9 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	" EXPLAIN_REASON_CODE_WORKERS_BUSY\x10\x15\x12\x1d\n" +
 	"\x19EXPLAIN_REASON_CODE_LIMIT\x10\x16\x12 \n" +
 	"\x1cEXPLAIN_REASON_CODE_SEQUENCE\x10\x17\x12&\n" +
-	"\"EXPLAIN_REASON_CODE_WAITS_FOR_STEP\x10\x182\x98\x01\n" +
+	"\"EXPLAIN_REASON_CODE_WAITS_FOR_STEP\x10\x18\x12 \n" +
+	"\x1cEXPLAIN_REASON_CODE_DEADLOCK\x10\x19\x12$\n" +
+	" EXPLAIN_REASON_CODE_SIGNAL_TAKEN\x10\x1a2\x98\x01\n" +
 	"\x0eExplainService\x12\x85\x01\n" +
 	"\n" +
 	"ExplainJob\x12\x1b.corvo.v1.ExplainJobRequest\x1a\x1c.corvo.v1.ExplainJobResponse\"<\xa2\xb5\x18\x10\n" +
@@ -595,27 +697,30 @@ func file_corvo_v1_explain_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_explain_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_corvo_v1_explain_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_corvo_v1_explain_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
 var file_corvo_v1_explain_proto_goTypes = []any{
 	(ExplainReasonCode)(0),        // 0: corvo.v1.ExplainReasonCode
 	(*ExplainReason)(nil),         // 1: corvo.v1.ExplainReason
-	(*ExplainJobRequest)(nil),     // 2: corvo.v1.ExplainJobRequest
-	(*ExplainJobResponse)(nil),    // 3: corvo.v1.ExplainJobResponse
-	(*timestamppb.Timestamp)(nil), // 4: google.protobuf.Timestamp
+	(*RootCause)(nil),             // 2: corvo.v1.RootCause
+	(*ExplainJobRequest)(nil),     // 3: corvo.v1.ExplainJobRequest
+	(*ExplainJobResponse)(nil),    // 4: corvo.v1.ExplainJobResponse
+	(*timestamppb.Timestamp)(nil), // 5: google.protobuf.Timestamp
 }
 var file_corvo_v1_explain_proto_depIdxs = []int32{
 	0, // 0: corvo.v1.ExplainReason.code:type_name -> corvo.v1.ExplainReasonCode
-	4, // 1: corvo.v1.ExplainReason.until:type_name -> google.protobuf.Timestamp
-	4, // 2: corvo.v1.ExplainReason.at:type_name -> google.protobuf.Timestamp
-	1, // 3: corvo.v1.ExplainJobResponse.reasons:type_name -> corvo.v1.ExplainReason
-	4, // 4: corvo.v1.ExplainJobResponse.estimated_start_at:type_name -> google.protobuf.Timestamp
-	2, // 5: corvo.v1.ExplainService.ExplainJob:input_type -> corvo.v1.ExplainJobRequest
-	3, // 6: corvo.v1.ExplainService.ExplainJob:output_type -> corvo.v1.ExplainJobResponse
-	6, // [6:7] is the sub-list for method output_type
-	5, // [5:6] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	5, // 1: corvo.v1.ExplainReason.until:type_name -> google.protobuf.Timestamp
+	5, // 2: corvo.v1.ExplainReason.at:type_name -> google.protobuf.Timestamp
+	1, // 3: corvo.v1.RootCause.reason:type_name -> corvo.v1.ExplainReason
+	1, // 4: corvo.v1.ExplainJobResponse.reasons:type_name -> corvo.v1.ExplainReason
+	5, // 5: corvo.v1.ExplainJobResponse.estimated_start_at:type_name -> google.protobuf.Timestamp
+	2, // 6: corvo.v1.ExplainJobResponse.root_cause:type_name -> corvo.v1.RootCause
+	3, // 7: corvo.v1.ExplainService.ExplainJob:input_type -> corvo.v1.ExplainJobRequest
+	4, // 8: corvo.v1.ExplainService.ExplainJob:output_type -> corvo.v1.ExplainJobResponse
+	8, // [8:9] is the sub-list for method output_type
+	7, // [7:8] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_explain_proto_init() }
@@ -629,7 +734,7 @@ func file_corvo_v1_explain_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_explain_proto_rawDesc), len(file_corvo_v1_explain_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   3,
+			NumMessages:   4,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

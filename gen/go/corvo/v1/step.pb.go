@@ -218,7 +218,7 @@ type StepRecord struct {
 	ResultJson string `protobuf:"bytes,4,opt,name=result_json,json=resultJson,proto3" json:"result_json,omitempty"`
 	// The error message of a failed step.
 	Error string `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
-	// Why the server failed the step: `CHILD_DEAD`, `CHILD_CANCELLED`, `CHILD_DELETED`, `TOO_LARGE` or
+	// Why the server failed the step: `CHILD_DEAD`, `CHILD_CANCELLED`, `CHILD_DELETED`, `DEADLOCK`, `TOO_LARGE` or
 	// `BUDGET_EXCEEDED`. It is empty if the step's function failed.
 	ErrorReason string `protobuf:"bytes,6,opt,name=error_reason,json=errorReason,proto3" json:"error_reason,omitempty"`
 	// The version of the job's steps that the worker knew when it started this step. This step follows every completed step

@@ -39,6 +39,8 @@ class ExplainReasonCode(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     EXPLAIN_REASON_CODE_LIMIT: _ClassVar[ExplainReasonCode]
     EXPLAIN_REASON_CODE_SEQUENCE: _ClassVar[ExplainReasonCode]
     EXPLAIN_REASON_CODE_WAITS_FOR_STEP: _ClassVar[ExplainReasonCode]
+    EXPLAIN_REASON_CODE_DEADLOCK: _ClassVar[ExplainReasonCode]
+    EXPLAIN_REASON_CODE_SIGNAL_TAKEN: _ClassVar[ExplainReasonCode]
 EXPLAIN_REASON_CODE_UNSPECIFIED: ExplainReasonCode
 EXPLAIN_REASON_CODE_READY: ExplainReasonCode
 EXPLAIN_REASON_CODE_IN_LINE: ExplainReasonCode
@@ -64,6 +66,8 @@ EXPLAIN_REASON_CODE_WORKERS_BUSY: ExplainReasonCode
 EXPLAIN_REASON_CODE_LIMIT: ExplainReasonCode
 EXPLAIN_REASON_CODE_SEQUENCE: ExplainReasonCode
 EXPLAIN_REASON_CODE_WAITS_FOR_STEP: ExplainReasonCode
+EXPLAIN_REASON_CODE_DEADLOCK: ExplainReasonCode
+EXPLAIN_REASON_CODE_SIGNAL_TAKEN: ExplainReasonCode
 
 class ExplainReason(_message.Message):
     __slots__ = ()
@@ -95,6 +99,18 @@ class ExplainReason(_message.Message):
     key: str
     def __init__(self, code: _Optional[_Union[ExplainReasonCode, str]] = ..., message: _Optional[str] = ..., until: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., job_ids: _Optional[_Iterable[str]] = ..., workers: _Optional[_Iterable[str]] = ..., name: _Optional[str] = ..., limit: _Optional[int] = ..., current: _Optional[int] = ..., actor: _Optional[str] = ..., at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., detail: _Optional[str] = ..., remedy: _Optional[str] = ..., key: _Optional[str] = ...) -> None: ...
 
+class RootCause(_message.Message):
+    __slots__ = ()
+    JOB_ID_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    VIA_JOB_IDS_FIELD_NUMBER: _ClassVar[int]
+    job_id: str
+    queue: str
+    reason: ExplainReason
+    via_job_ids: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., reason: _Optional[_Union[ExplainReason, _Mapping]] = ..., via_job_ids: _Optional[_Iterable[str]] = ...) -> None: ...
+
 class ExplainJobRequest(_message.Message):
     __slots__ = ()
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
@@ -114,6 +130,7 @@ class ExplainJobResponse(_message.Message):
     PENDING_FIELD_NUMBER: _ClassVar[int]
     RATE_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     ESTIMATED_START_AT_FIELD_NUMBER: _ClassVar[int]
+    ROOT_CAUSE_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     queue: str
@@ -124,5 +141,6 @@ class ExplainJobResponse(_message.Message):
     pending: int
     rate_per_second: float
     estimated_start_at: _timestamp_pb2.Timestamp
+    root_cause: RootCause
     log_index: int
-    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[str] = ..., summary: _Optional[str] = ..., reasons: _Optional[_Iterable[_Union[ExplainReason, _Mapping]]] = ..., place: _Optional[int] = ..., pending: _Optional[int] = ..., rate_per_second: _Optional[float] = ..., estimated_start_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[str] = ..., summary: _Optional[str] = ..., reasons: _Optional[_Iterable[_Union[ExplainReason, _Mapping]]] = ..., place: _Optional[int] = ..., pending: _Optional[int] = ..., rate_per_second: _Optional[float] = ..., estimated_start_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., root_cause: _Optional[_Union[RootCause, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...

@@ -503,6 +503,7 @@ export interface ExplainJobResponse {
   pending?: number;
   rate_per_second?: number;
   estimated_start_at?: string;
+  root_cause?: RootCause;
   log_index?: number;
 }
 
@@ -1302,6 +1303,13 @@ export interface ExplainReason {
   detail?: string;
   remedy?: string;
   key?: string;
+}
+
+export interface RootCause {
+  job_id: string;
+  queue: string;
+  reason?: ExplainReason;
+  via_job_ids?: string[];
 }
 
 export interface JobSummary {

@@ -90,16 +90,24 @@ export const explain = rpcCommand("explainJob", {
   examples: [`corvo explain ${exampleId}`, `corvo why ${exampleId}`],
   notes: [
     "The reasons and the position in the queue are exact. The start time is an estimate based on the queue's throughput over the last minute.",
+    "If the job waits for a child, a dependency or an earlier job of its sequence, the command follows those waits to their root cause.",
   ],
   print(response, session) {
     const c = session.colors;
     session.line(`${response.job_id}  ${response.queue}  ${c.bold(response.state)}`);
-    for (const reason of response.reasons) {
-      session.line(`  ${oneLine(reason.message)}`);
+    const printReason = (reason: (typeof response.reasons)[number], indent: string): void => {
+      session.line(`${indent}${oneLine(reason.message)}`);
       if (reason.detail && !reason.message.includes(reason.detail))
-        session.line(c.dim(`    ${reason.detail.split("\n")[0]}`));
-      if (reason.job_ids?.length) session.line(c.dim(`    ${reason.job_ids.join(" ")}`));
-      if (reason.remedy) session.line(`    ${c.cyan(reason.remedy)}`);
+        session.line(c.dim(`${indent}  ${reason.detail.split("\n")[0]}`));
+      if (reason.job_ids?.length) session.line(c.dim(`${indent}  ${reason.job_ids.join(" ")}`));
+      if (reason.remedy) session.line(`${indent}  ${c.cyan(reason.remedy)}`);
+    };
+    for (const reason of response.reasons) printReason(reason, "  ");
+    const root = response.root_cause;
+    if (root?.reason) {
+      session.line(`  ${c.bold("root cause:")} ${root.job_id}  ${root.queue}`);
+      if (root.via_job_ids?.length) session.line(c.dim(`    through ${root.via_job_ids.join(" ")}`));
+      printReason(root.reason, "    ");
     }
     if (response.place) session.line(`  position ${response.place} of ${response.pending ?? response.place}`);
     if (response.estimated_start_at) {

@@ -40,6 +40,8 @@ export interface Feature {
   readonly jobOptions?: readonly DescField[];
   /** Values of `jobFlag`. The feature's `JobHooks` run only for jobs that have one of them. */
   readonly jobFlags?: readonly number[];
+  /** The flags of other features for which this feature's `JobHooks` run too. */
+  readonly watchedFlags?: readonly number[];
   /** Values of `parkingCounter`, with which the feature parks jobs. */
   readonly parkingCounters?: readonly ParkingCounter[];
   /** Whether a job with one of the `jobFlags` is linked to other jobs, so that it cannot move to another namespace. */
@@ -237,6 +239,7 @@ export class Registry {
         this.holdRules.set(rules.kind, rules);
       }
       if (feature.linksJobs) this.linkFlags |= flags;
+      for (const flag of feature.watchedFlags ?? []) flags |= flag;
       addHooks(this.hooks, feature.hooks ?? {}, { option: 1 << position, job: flags, engine: always });
     }
   }

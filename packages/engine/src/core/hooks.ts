@@ -18,6 +18,7 @@ import type { ArchivePlace } from "./tables/archive.js";
 import { ensure } from "./tables/invariant.js";
 import type { FinishedState } from "./tables/job-table.js";
 import type { Queue, QueueGate } from "./tables/queues.js";
+import type { WaitLink } from "./wait-links.js";
 
 /** A job's identity. `formatJobId` turns it into the public ID. */
 export interface JobRef {
@@ -150,6 +151,8 @@ export interface JobHooks {
   failedJobReleased(s: State, row: number): void;
   /** An operator has sent the job back for revision. The job is still held. */
   revised(s: State, row: number, revision: Revision): void;
+  /** Adds the jobs that must finish before this job can. */
+  listWaits(s: State, row: number, links: WaitLink[]): void;
   /** Returns why the job cannot move to the queue with this name. */
   admitMove(s: State, row: number, targetName: Uint8Array): Refusal | undefined;
   /** The job has left its list and is about to enter `target`. Its row still names the old queue. */
@@ -305,6 +308,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   holdFailedJob: "job",
   failedJobReleased: "job",
   revised: "job",
+  listWaits: "job",
   admitMove: "job",
   moving: "job",
   moved: "job",

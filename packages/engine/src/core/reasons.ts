@@ -31,6 +31,8 @@ export const ReasonCode = {
   limit: 22,
   sequence: 23,
   waitsForStep: 24,
+  deadlock: 25,
+  signalTaken: 26,
 } as const;
 
 /** One reason why a job is not running. Times are Unix milliseconds. The proto says which fields each code sets. */

@@ -11,6 +11,7 @@ import { bulk } from "./bulk/index.js";
 import { chains } from "./chains/index.js";
 import { children } from "./children/index.js";
 import { clusterNodes } from "./cluster-nodes/index.js";
+import { deadlocks } from "./deadlocks/index.js";
 import { dependencies } from "./dependencies/index.js";
 import { documents } from "./documents/index.js";
 import { errorGroups } from "./error-groups/index.js";
@@ -41,6 +42,7 @@ export const features = [
   budgets,
   flowControl,
   steps,
+  deadlocks,
   schedules,
   webhooks,
   bulk,

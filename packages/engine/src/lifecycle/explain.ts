@@ -188,7 +188,8 @@ function scheduled({ s, row, id, state }: ExplainSubject, found: Reason[]): void
     code: ReasonCode.scheduled,
     message: `The job is scheduled to run at ${formatTime(untilMs)}.`,
     untilMs,
-    remedy: `corvo retry ${id}`,
+    // A retry only brings the time forward, which does not start a job that waits for other jobs too.
+    remedy: s.jobs.waits(row) === 0 ? `corvo retry ${id}` : undefined,
   });
 }
 

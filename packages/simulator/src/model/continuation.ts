@@ -1,6 +1,7 @@
 // How a call keeps its child in the model, when either the parent or the child is retried.
 
 import type { CommandOf, Outcome } from "./command.js";
+import { deadlock, failIfDeadlocked } from "./deadlocks.js";
 import { retryFinishedJob } from "./operator-verbs.js";
 import type { Job, State } from "./state.js";
 import { changeStep, findStep, finishStep, isOpen, isUnhandledFailure, type Step } from "./steps.js";
@@ -18,6 +19,7 @@ export function reopenCall(state: State, job: Job, call: Step): void {
     finishedAtMs: undefined,
     dormant,
   });
+  if (!dormant) state.endings.push(() => failIfDeadlocked(state, job, call));
 }
 
 /** Returns the calls that the leader has to continue. */
@@ -36,9 +38,12 @@ export function continueCall(state: State, { jobId, parentId, step }: CommandOf<
   const child = state.jobs.get(jobId);
   if (!child) finishStep(state, parent, call, { state: "failed", errorReason: "CHILD_DELETED" });
   else if (child.state === "completed") finishStep(state, parent, call, { result: child.result });
-  else if (retryFinishedJob(state, child, { verb: "retry", jobId }).kind === "refused")
-    finishStep(state, parent, call, { state: "failed", errorReason: "CHILD_DEAD" });
-  else keepDelay(state, child);
+  else {
+    const outcome = retryFinishedJob(state, child, { verb: "retry", jobId });
+    const errorReason = outcome === deadlock ? "DEADLOCK" : "CHILD_DEAD";
+    if (outcome.kind === "refused") finishStep(state, parent, call, { state: "failed", errorReason });
+    else keepDelay(state, child);
+  }
   return { kind: "silent" };
 }
 
@@ -57,7 +62,7 @@ function originOf(state: State, child: Job): [Job, Step] | undefined {
   return parent && call && !ended(parent) ? [parent, call] : undefined;
 }
 
-function takesOutcome(parent: Job, call: Step): boolean {
+export function takesOutcome(parent: Job, call: Step): boolean {
   if (isOpen(call)) return true;
   const hasWonRace = parent.steps.some((step) => step.trigger === "step" && step.triggerName === call.name);
   return isUnhandledFailure(parent, call) && parent.suspension !== undefined && !hasWonRace;

@@ -5,6 +5,7 @@ import { releaseSoon } from "./budgets.js";
 import type { CommandOf, JobState, JobVerb, Outcome, QueueVerb } from "./command.js";
 import { jobVerbs, queueVerbs } from "./command.js";
 import { mayRetryAlone, reattachChild } from "./continuation.js";
+import { deadlock, firstWaiter, goAhead, retryWouldDeadlock } from "./deadlocks.js";
 import { groupOf, groupRecords, joinGroup } from "./groups.js";
 import {
   type Hold,
@@ -87,6 +88,7 @@ export function retryFinishedJob(state: State, job: Job, command: CommandOf<Plai
     return { kind: "refused", code: "not_found", reason: "NOT_FOUND" };
   if (!command.fromStep && !command.fromStart && !command.keepSteps && needsFromStep(job))
     return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
+  if (retryWouldDeadlock(state, job)) return deadlock;
   joinLimits(state, job);
   joinFamily(state, job, job.endedMs);
   const before = { state: job.state, steps: job.steps };
@@ -155,9 +157,11 @@ export function cancelJob(state: State, job: Job): void {
 }
 
 function runAgain(state: State, job: Job): void {
+  const waiter = firstWaiter(state, job);
   revived(state, job);
   joinGroup(state, job);
   joinSequence(state, job);
+  if (waiter) goAhead(state, job, waiter);
   // The keys of a queue are removed with it, so a job that was moved to another queue has none any more.
   if (job.lock && state.queues.has(JSON.parse(job.lock)[0] as string)) state.locks.set(job.lock, { jobId: job.id });
   job.failedMs = job.completedMs = job.cancelledMs = undefined;
@@ -190,6 +194,7 @@ function move(state: State, command: CommandOf<"move">): Outcome {
     return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
   const unknown = !ended(job) && unknownLimit(state, { queue: command.queue, flow: job.flow });
   if (unknown) return unknown;
+  if (leavesQueue && firstWaiter(state, job, command.queue)) return deadlock;
   state.leaveLine(job);
   job.takesMerges = false;
   if (leavesQueue) {

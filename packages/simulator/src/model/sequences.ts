@@ -12,7 +12,7 @@ function isSameSequence(a: Sequenced, b: Sequenced): boolean {
 }
 
 /** Returns the unfinished jobs of a sequence in their order. */
-function sequenceOf(state: State, given: Sequenced): Job[] {
+export function sequenceOf(state: State, given: Sequenced): Job[] {
   return state.sequenced.filter((job) => isSameSequence(job, given));
 }
 
@@ -83,7 +83,7 @@ export function startInSequence(state: State, job: Job): void {
   const last = modeOf(previous) === modeOf(job) ? previous : undefined;
   if (last && modeOf(job) === "cancel")
     state.endings.push(() => {
-      if (!state.sequenced.includes(last)) return;
+      if (!state.sequenced.includes(last) || !state.sequenced.includes(job)) return;
       last.releaseReason = `replaced by ${job.id}`;
       cancelJob(state, last);
     });

@@ -4,8 +4,10 @@ import { refusalOfAll } from "./admit.js";
 import { chargeStep, enforcePerJobBudget, exceededBy, holdForBudget, isReport, nanos, reserve } from "./budgets.js";
 import type { CommandOf, Outcome, StepUpdate, StepUpdateOutcome, StepWrite } from "./command.js";
 import { continueCall } from "./continuation.js";
+import { failIfDeadlocked } from "./deadlocks.js";
 import { newHoldId } from "./holds.js";
 import { addChild, hasBadTags, withInheritance } from "./inheritance.js";
+import { cancelJob } from "./operator-verbs.js";
 import { addOutput } from "./output.js";
 import { type Handlers, type Job, lockName, type State } from "./state.js";
 import {
@@ -101,6 +103,7 @@ function suspend(state: State, job: Job, { steps, count }: NonNullable<StepUpdat
   job.suspicion = undefined;
   job.suspension = { steps: steps.map((name) => findStep(job, name)!), count: count || 1 };
   updateSuspension(state, job);
+  for (const name of steps) failIfDeadlocked(state, job, findStep(job, name)!);
 }
 
 /** Adds an open step. The caller must pass it to `changeStep` or `finishStep`. */
@@ -186,13 +189,18 @@ function startWait(state: State, job: Job, write: StepWrite): void {
   else if (unread >= 0) receiveSignal(state, job, step, job.signals.splice(unread, 1)[0]);
   else if (isLate(state, step)) finishStep(state, job, step, { trigger: "timeout" });
   else if (step.question) addOutput(job, "question", step.question);
+  for (const name of step.steps) failIfDeadlocked(state, job, findStep(job, name)!);
 }
 
 function startCall(state: State, job: Job, write: StepWrite): void {
   const childJobId = addChild(state, job, write.call!.job, { detached: write.call!.detached ?? false }).jobId;
   const child = state.jobs.get(childJobId)!;
   child.inStartedWorkflow = child.usesSteps = true;
-  changeStep(state, job, addStep(state, job, write), { childJobId });
+  const call = addStep(state, job, write);
+  changeStep(state, job, call, { childJobId });
+  if (!failIfDeadlocked(state, job, call)) return;
+  child.releaseReason = "it would have waited for its own parent";
+  cancelJob(state, child);
 }
 
 function signal(state: State, { jobId, queue = "", uniqueKey = "", name, value }: CommandOf<"signal">): Outcome {

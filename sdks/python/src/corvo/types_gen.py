@@ -51,6 +51,7 @@ __all__ = [
     "ServerInfo",
     "Explanation",
     "WaitReason",
+    "RootCause",
     "JobFilter",
     "JobCounts",
     "JobCount",
@@ -121,7 +122,7 @@ __all__ = [
 
 Result = TypeVar("Result", default=Any)
 
-WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "throttled", "scheduled", "retry_backoff", "held", "running", "lease_waits_for_worker", "finished", "no_worker", "waits_for_jobs", "dependency_failed", "budget_spent", "held_by_policy", "guardrail", "expires", "no_leader", "held_back", "workers_busy", "limit", "sequence", "waits_for_step"]
+WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "throttled", "scheduled", "retry_backoff", "held", "running", "lease_waits_for_worker", "finished", "no_worker", "waits_for_jobs", "dependency_failed", "budget_spent", "held_by_policy", "guardrail", "expires", "no_leader", "held_back", "workers_busy", "limit", "sequence", "waits_for_step", "deadlock", "signal_taken"]
 """A reason why a job is not running. Each value describes the fields of `ExplainReason` that give the details."""
 JobState = Literal["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"]
 """The state of a job."""
@@ -712,6 +713,9 @@ class Explanation:
             minute. It is 0 if none started or if there is not enough data yet.
         estimated_start_at: When the job should start if the queue keeps its current pace and nothing else
             blocks the job. It is not set if no estimate is possible.
+        root_cause: Where the waiting ends, if the job waits for a child, a dependency or an earlier job of
+            its sequence. Of several such jobs, it names one that needs someone to act. It is not set in a
+            deadlock, or if you cannot access that job's queue.
     """
 
     job_id: str
@@ -723,6 +727,7 @@ class Explanation:
     pending: int
     rate_per_second: float
     estimated_start_at: datetime | None
+    root_cause: RootCause | None
 
     def __str__(self) -> str:
         return f"job {self.job_id} of {self.queue!r} is {self.state}: {self.summary}"
@@ -739,6 +744,7 @@ def decode_explanation(message: explain_pb2.ExplainJobResponse) -> Explanation:
         pending=message.pending,
         rate_per_second=message.rate_per_second,
         estimated_start_at=message.estimated_start_at.ToDatetime(UTC) if message.HasField("estimated_start_at") else None,
+        root_cause=decode_root_cause(message.root_cause) if message.HasField("root_cause") else None,
     )
 
 
@@ -759,7 +765,7 @@ class WaitReason:
         at: When the situation began, for example when the queue was paused.
         detail: Further details, such as the last error or why the job was held.
         remedy: A CLI command that would unblock the job, if there is one.
-        key: The key of the limit or sequence, or the group, that is involved.
+        key: The key of the limit or sequence, the group, or the signal that is involved.
     """
 
     code: WaitCode
@@ -792,6 +798,33 @@ def decode_wait_reason(message: explain_pb2.ExplainReason) -> WaitReason:
         detail=message.detail or None,
         remedy=message.remedy or None,
         key=message.key or None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class RootCause:
+    """The job at the end of a chain of waits, and why that job has not finished.
+
+    Attributes:
+        job_id: The ID of that job.
+        queue: The queue that it belongs to.
+        reason: Its most important reason, with a remedy if there is one.
+        via_job_ids: The IDs of the first 10 jobs between the explained job and that job, each of which waits
+            for the next.
+    """
+
+    job_id: str
+    queue: str
+    reason: WaitReason | None
+    via_job_ids: list[str]
+
+
+def decode_root_cause(message: explain_pb2.RootCause) -> RootCause:
+    return RootCause(
+        job_id=message.job_id,
+        queue=message.queue,
+        reason=decode_wait_reason(message.reason) if message.HasField("reason") else None,
+        via_job_ids=[item for item in message.via_job_ids],
     )
 
 

@@ -18,6 +18,7 @@ export const explainService = (deps: ServiceDeps): Handlers<typeof ExplainServic
     const explanation =
       explainLive(deps, call, jobId) ?? (await explainFinished(deps, call, jobId)) ?? explainLive(deps, call, jobId);
     if (explanation === undefined) throw jobNotFound(jobId);
+    const rootCause = await followWaits(deps, call, explanation);
     await nameMissingDependency(deps, call, explanation);
     if (!deps.replica.serving)
       explanation.reasons.unshift({
@@ -35,9 +36,41 @@ export const explainService = (deps: ServiceDeps): Handlers<typeof ExplainServic
       pending: BigInt(pending),
       ratePerSecond: Math.round(ratePerSecond * 1000) / 1000,
       estimatedStartAt: timestamp(estimatedStartMs),
+      rootCause,
     };
   },
 });
+
+/** The reasons that last until someone acts. A root cause with one of them is preferred to a job that is merely running. */
+const lasting: ReadonlySet<number> = new Set([
+  ReasonCode.held,
+  ReasonCode.heldByPolicy,
+  ReasonCode.guardrail,
+  ReasonCode.budgetSpent,
+  ReasonCode.queuePaused,
+  ReasonCode.noWorker,
+  ReasonCode.dependencyFailed,
+  ReasonCode.leaseWaitsForWorker,
+]);
+
+/** A wait has a remedy if it is for a signal or an answer. */
+function needsAction({ code, remedy, detail }: Reason): boolean {
+  if (code === ReasonCode.limit) return detail === "paused";
+  return code === ReasonCode.waitsForStep ? remedy !== undefined : lasting.has(code);
+}
+
+/** Returns the root cause of a job that waits for other jobs. If that is a deadlock, it becomes the first reason instead. */
+async function followWaits(deps: ServiceDeps, call: Call, { id, reasons }: Explanation) {
+  const { deadlock, roots } = readsOf(deps, call).explainWaiting(parseJobId(id)!);
+  if (deadlock !== undefined) reasons.unshift(deadlock);
+  const candidates = roots.map((root) => ({ ...root, found: explainLive(deps, call, root.id)! }));
+  const explained = candidates.filter(({ found }) => found.reasons.length > 0);
+  const root = explained.find(({ found }) => needsAction(found.reasons[0])) ?? explained.at(0);
+  if (root === undefined) return undefined;
+  await nameMissingDependency(deps, call, root.found);
+  const reason = reasonMessage(root.found.reasons[0]);
+  return { jobId: root.id, queue: root.found.queue, reason, viaJobIds: root.viaIds };
+}
 
 /** The engine knows only that a dependency is not live. If the archive does not have it either, no retry can help. */
 async function nameMissingDependency(deps: ServiceDeps, call: Call, { id, reasons }: Explanation): Promise<void> {
@@ -68,6 +101,7 @@ async function recommendRetry(deps: ServiceDeps, call: Call, jobId: string, reas
     reason.message += ` A plain retry is not possible. ${refusal.message}`;
   }
   reason.remedy = `corvo ${refusal ? "steps" : "retry"} ${jobId}`;
+  if (refusal?.reason === "DEADLOCK") reason.remedy = "remedy" in refusal ? (refusal.remedy as string) : undefined;
   const child = refusal?.field === "job_id" ? await findJob(deps, call, jobId) : undefined;
   const parent = child && (await findJob(deps, call, child.parentId));
   if (child === undefined || parent === undefined) return;
@@ -103,6 +137,8 @@ async function explainFinished(deps: ServiceDeps, call: Call, jobId: string): Pr
     detail: detail.slice(0, 1024),
   };
   await recommendRetry(deps, call, jobId, reason);
+  // A completed job needs no remedy, and a retry would repeat its work.
+  if (state === "completed" && reason.remedy?.startsWith("corvo retry")) reason.remedy = undefined;
   return {
     id: jobId,
     queue: job.queue,

@@ -20,7 +20,10 @@ export function previewRetry(
 ) {
   return queryJob(deps, () => callerOf(call), jobId, {
     live: (engine, id) => (engine.findLive(id)?.id === jobId ? { repeatedSteps: [], keptSteps: [] } : undefined),
-    archived: (engine, bytes) => engine.previewRetry(bytes, { fromStep, fromStart, keepSteps }),
+    archived(engine, bytes) {
+      const preview = engine.previewRetry(bytes, { fromStep, fromStart, keepSteps });
+      return (isRefusal(preview) ? undefined : engine.retryDeadlock(bytes)) ?? preview;
+    },
   });
 }
 

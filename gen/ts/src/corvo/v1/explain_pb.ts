@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/explain.proto.
  */
 export const file_corvo_v1_explain: GenFile = /*@__PURE__*/
-  fileDesc("ChZjb3J2by92MS9leHBsYWluLnByb3RvEghjb3J2by52MSKyAgoNRXhwbGFpblJlYXNvbhIpCgRjb2RlGAEgASgOMhsuY29ydm8udjEuRXhwbGFpblJlYXNvbkNvZGUSFwoHbWVzc2FnZRgCIAEoCUIGirUYAhgBEikKBXVudGlsGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdqb2JfaWRzGAQgAygJEg8KB3dvcmtlcnMYBSADKAkSDAoEbmFtZRgGIAEoCRINCgVsaW1pdBgHIAEoAxIPCgdjdXJyZW50GAggASgDEg0KBWFjdG9yGAkgASgJEiYKAmF0GAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZkZXRhaWwYCyABKAkSDgoGcmVtZWR5GAwgASgJEgsKA2tleRgNIAEoCSI3ChFFeHBsYWluSm9iUmVxdWVzdBIOCgZqb2JfaWQYASABKAkSEgoJbWluX2luZGV4GL8BIAEoBCKqAgoSRXhwbGFpbkpvYlJlc3BvbnNlEhYKBmpvYl9pZBgBIAEoCUIGirUYAhgBEhUKBXF1ZXVlGAIgASgJQgaKtRgCGAESFQoFc3RhdGUYAyABKAlCBoq1GAIYARIXCgdzdW1tYXJ5GAQgASgJQgaKtRgCGAESMAoHcmVhc29ucxgFIAMoCzIXLmNvcnZvLnYxLkV4cGxhaW5SZWFzb25CBoq1GAIYARINCgVwbGFjZRgGIAEoAxIPCgdwZW5kaW5nGAcgASgDEhcKD3JhdGVfcGVyX3NlY29uZBgIIAEoARI2ChJlc3RpbWF0ZWRfc3RhcnRfYXQYCSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhIKCWxvZ19pbmRleBjAASABKAQqpAcKEUV4cGxhaW5SZWFzb25Db2RlEiMKH0VYUExBSU5fUkVBU09OX0NPREVfVU5TUEVDSUZJRUQQABIdChlFWFBMQUlOX1JFQVNPTl9DT0RFX1JFQURZEAESHwobRVhQTEFJTl9SRUFTT05fQ09ERV9JTl9MSU5FEAISJAogRVhQTEFJTl9SRUFTT05fQ09ERV9RVUVVRV9QQVVTRUQQAxIpCiVFWFBMQUlOX1JFQVNPTl9DT0RFX0NPTkNVUlJFTkNZX0xJTUlUEAQSIQodRVhQTEFJTl9SRUFTT05fQ09ERV9USFJPVFRMRUQQBRIhCh1FWFBMQUlOX1JFQVNPTl9DT0RFX1NDSEVEVUxFRBAGEiUKIUVYUExBSU5fUkVBU09OX0NPREVfUkVUUllfQkFDS09GRhAHEhwKGEVYUExBSU5fUkVBU09OX0NPREVfSEVMRBAIEh8KG0VYUExBSU5fUkVBU09OX0NPREVfUlVOTklORxAJEi4KKkVYUExBSU5fUkVBU09OX0NPREVfTEVBU0VfV0FJVFNfRk9SX1dPUktFUhAKEiAKHEVYUExBSU5fUkVBU09OX0NPREVfRklOSVNIRUQQCxIhCh1FWFBMQUlOX1JFQVNPTl9DT0RFX05PX1dPUktFUhAMEiYKIkVYUExBSU5fUkVBU09OX0NPREVfV0FJVFNfRk9SX0pPQlMQDRIpCiVFWFBMQUlOX1JFQVNPTl9DT0RFX0RFUEVOREVOQ1lfRkFJTEVEEA4SJAogRVhQTEFJTl9SRUFTT05fQ09ERV9CVURHRVRfU1BFTlQQDxImCiJFWFBMQUlOX1JFQVNPTl9DT0RFX0hFTERfQllfUE9MSUNZEBASIQodRVhQTEFJTl9SRUFTT05fQ09ERV9HVUFSRFJBSUwQERIfChtFWFBMQUlOX1JFQVNPTl9DT0RFX0VYUElSRVMQEhIhCh1FWFBMQUlOX1JFQVNPTl9DT0RFX05PX0xFQURFUhATEiEKHUVYUExBSU5fUkVBU09OX0NPREVfSEVMRF9CQUNLEBQSJAogRVhQTEFJTl9SRUFTT05fQ09ERV9XT1JLRVJTX0JVU1kQFRIdChlFWFBMQUlOX1JFQVNPTl9DT0RFX0xJTUlUEBYSIAocRVhQTEFJTl9SRUFTT05fQ09ERV9TRVFVRU5DRRAXEiYKIkVYUExBSU5fUkVBU09OX0NPREVfV0FJVFNfRk9SX1NURVAQGDKYAQoORXhwbGFpblNlcnZpY2UShQEKCkV4cGxhaW5Kb2ISGy5jb3J2by52MS5FeHBsYWluSm9iUmVxdWVzdBocLmNvcnZvLnYxLkV4cGxhaW5Kb2JSZXNwb25zZSI8kAIBorUYEAoEam9icxIEcmVhZBgEIAOC0+STAh8SHS9hcGkvdjEvam9icy97am9iX2lkfS9leHBsYWluQilaJ2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vdjE7Y29ydm92MWIGcHJvdG8z", [file_corvo_options_v1_options, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChZjb3J2by92MS9leHBsYWluLnByb3RvEghjb3J2by52MSKyAgoNRXhwbGFpblJlYXNvbhIpCgRjb2RlGAEgASgOMhsuY29ydm8udjEuRXhwbGFpblJlYXNvbkNvZGUSFwoHbWVzc2FnZRgCIAEoCUIGirUYAhgBEikKBXVudGlsGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdqb2JfaWRzGAQgAygJEg8KB3dvcmtlcnMYBSADKAkSDAoEbmFtZRgGIAEoCRINCgVsaW1pdBgHIAEoAxIPCgdjdXJyZW50GAggASgDEg0KBWFjdG9yGAkgASgJEiYKAmF0GAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZkZXRhaWwYCyABKAkSDgoGcmVtZWR5GAwgASgJEgsKA2tleRgNIAEoCSJ4CglSb290Q2F1c2USFgoGam9iX2lkGAEgASgJQgaKtRgCGAESFQoFcXVldWUYAiABKAlCBoq1GAIYARInCgZyZWFzb24YAyABKAsyFy5jb3J2by52MS5FeHBsYWluUmVhc29uEhMKC3ZpYV9qb2JfaWRzGAQgAygJIjcKEUV4cGxhaW5Kb2JSZXF1ZXN0Eg4KBmpvYl9pZBgBIAEoCRISCgltaW5faW5kZXgYvwEgASgEItQCChJFeHBsYWluSm9iUmVzcG9uc2USFgoGam9iX2lkGAEgASgJQgaKtRgCGAESFQoFcXVldWUYAiABKAlCBoq1GAIYARIVCgVzdGF0ZRgDIAEoCUIGirUYAhgBEhcKB3N1bW1hcnkYBCABKAlCBoq1GAIYARIwCgdyZWFzb25zGAUgAygLMhcuY29ydm8udjEuRXhwbGFpblJlYXNvbkIGirUYAhgBEg0KBXBsYWNlGAYgASgDEg8KB3BlbmRpbmcYByABKAMSFwoPcmF0ZV9wZXJfc2Vjb25kGAggASgBEjYKEmVzdGltYXRlZF9zdGFydF9hdBgJIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASKAoKcm9vdF9jYXVzZRiqASABKAsyEy5jb3J2by52MS5Sb290Q2F1c2USEgoJbG9nX2luZGV4GMABIAEoBCrsBwoRRXhwbGFpblJlYXNvbkNvZGUSIwofRVhQTEFJTl9SRUFTT05fQ09ERV9VTlNQRUNJRklFRBAAEh0KGUVYUExBSU5fUkVBU09OX0NPREVfUkVBRFkQARIfChtFWFBMQUlOX1JFQVNPTl9DT0RFX0lOX0xJTkUQAhIkCiBFWFBMQUlOX1JFQVNPTl9DT0RFX1FVRVVFX1BBVVNFRBADEikKJUVYUExBSU5fUkVBU09OX0NPREVfQ09OQ1VSUkVOQ1lfTElNSVQQBBIhCh1FWFBMQUlOX1JFQVNPTl9DT0RFX1RIUk9UVExFRBAFEiEKHUVYUExBSU5fUkVBU09OX0NPREVfU0NIRURVTEVEEAYSJQohRVhQTEFJTl9SRUFTT05fQ09ERV9SRVRSWV9CQUNLT0ZGEAcSHAoYRVhQTEFJTl9SRUFTT05fQ09ERV9IRUxEEAgSHwobRVhQTEFJTl9SRUFTT05fQ09ERV9SVU5OSU5HEAkSLgoqRVhQTEFJTl9SRUFTT05fQ09ERV9MRUFTRV9XQUlUU19GT1JfV09SS0VSEAoSIAocRVhQTEFJTl9SRUFTT05fQ09ERV9GSU5JU0hFRBALEiEKHUVYUExBSU5fUkVBU09OX0NPREVfTk9fV09SS0VSEAwSJgoiRVhQTEFJTl9SRUFTT05fQ09ERV9XQUlUU19GT1JfSk9CUxANEikKJUVYUExBSU5fUkVBU09OX0NPREVfREVQRU5ERU5DWV9GQUlMRUQQDhIkCiBFWFBMQUlOX1JFQVNPTl9DT0RFX0JVREdFVF9TUEVOVBAPEiYKIkVYUExBSU5fUkVBU09OX0NPREVfSEVMRF9CWV9QT0xJQ1kQEBIhCh1FWFBMQUlOX1JFQVNPTl9DT0RFX0dVQVJEUkFJTBAREh8KG0VYUExBSU5fUkVBU09OX0NPREVfRVhQSVJFUxASEiEKHUVYUExBSU5fUkVBU09OX0NPREVfTk9fTEVBREVSEBMSIQodRVhQTEFJTl9SRUFTT05fQ09ERV9IRUxEX0JBQ0sQFBIkCiBFWFBMQUlOX1JFQVNPTl9DT0RFX1dPUktFUlNfQlVTWRAVEh0KGUVYUExBSU5fUkVBU09OX0NPREVfTElNSVQQFhIgChxFWFBMQUlOX1JFQVNPTl9DT0RFX1NFUVVFTkNFEBcSJgoiRVhQTEFJTl9SRUFTT05fQ09ERV9XQUlUU19GT1JfU1RFUBAYEiAKHEVYUExBSU5fUkVBU09OX0NPREVfREVBRExPQ0sQGRIkCiBFWFBMQUlOX1JFQVNPTl9DT0RFX1NJR05BTF9UQUtFThAaMpgBCg5FeHBsYWluU2VydmljZRKFAQoKRXhwbGFpbkpvYhIbLmNvcnZvLnYxLkV4cGxhaW5Kb2JSZXF1ZXN0GhwuY29ydm8udjEuRXhwbGFpbkpvYlJlc3BvbnNlIjyQAgGitRgQCgRqb2JzEgRyZWFkGAQgA4LT5JMCHxIdL2FwaS92MS9qb2JzL3tqb2JfaWR9L2V4cGxhaW5CKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * One reason why a job is not running. Which fields are set depends on `code`.
@@ -109,7 +109,7 @@ export type ExplainReason = Message<"corvo.v1.ExplainReason"> & {
   remedy: string;
 
   /**
-   * The key of the limit or sequence, or the group, that is involved.
+   * The key of the limit or sequence, the group, or the signal that is involved.
    *
    * @generated from field: string key = 13;
    */
@@ -122,6 +122,48 @@ export type ExplainReason = Message<"corvo.v1.ExplainReason"> & {
  */
 export const ExplainReasonSchema: GenMessage<ExplainReason> = /*@__PURE__*/
   messageDesc(file_corvo_v1_explain, 0);
+
+/**
+ * The job at the end of a chain of waits, and why that job has not finished.
+ *
+ * @generated from message corvo.v1.RootCause
+ */
+export type RootCause = Message<"corvo.v1.RootCause"> & {
+  /**
+   * The ID of that job.
+   *
+   * @generated from field: string job_id = 1;
+   */
+  jobId: string;
+
+  /**
+   * The queue that it belongs to.
+   *
+   * @generated from field: string queue = 2;
+   */
+  queue: string;
+
+  /**
+   * Its most important reason, with a remedy if there is one.
+   *
+   * @generated from field: corvo.v1.ExplainReason reason = 3;
+   */
+  reason?: ExplainReason | undefined;
+
+  /**
+   * The IDs of the first 10 jobs between the explained job and that job, each of which waits for the next.
+   *
+   * @generated from field: repeated string via_job_ids = 4;
+   */
+  viaJobIds: string[];
+};
+
+/**
+ * Describes the message corvo.v1.RootCause.
+ * Use `create(RootCauseSchema)` to create a new message.
+ */
+export const RootCauseSchema: GenMessage<RootCause> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_explain, 1);
 
 /**
  * The parameters of `ExplainJob`.
@@ -150,7 +192,7 @@ export type ExplainJobRequest = Message<"corvo.v1.ExplainJobRequest"> & {
  * Use `create(ExplainJobRequestSchema)` to create a new message.
  */
 export const ExplainJobRequestSchema: GenMessage<ExplainJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_explain, 1);
+  messageDesc(file_corvo_v1_explain, 2);
 
 /**
  * Why a job is not running, and when it is likely to start.
@@ -224,6 +266,14 @@ export type ExplainJobResponse = Message<"corvo.v1.ExplainJobResponse"> & {
   estimatedStartAt?: Timestamp | undefined;
 
   /**
+   * Where the waiting ends, if the job waits for a child, a dependency or an earlier job of its sequence. Of several such
+   * jobs, it names one that needs someone to act. It is not set in a deadlock, or if you cannot access that job's queue.
+   *
+   * @generated from field: corvo.v1.RootCause root_cause = 170;
+   */
+  rootCause?: RootCause | undefined;
+
+  /**
    * The position in the replicated log that this response reflects.
    *
    * @generated from field: uint64 log_index = 192;
@@ -236,7 +286,7 @@ export type ExplainJobResponse = Message<"corvo.v1.ExplainJobResponse"> & {
  * Use `create(ExplainJobResponseSchema)` to create a new message.
  */
 export const ExplainJobResponseSchema: GenMessage<ExplainJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_explain, 2);
+  messageDesc(file_corvo_v1_explain, 3);
 
 /**
  * A reason why a job is not running. Each value describes the fields of `ExplainReason` that give the details. REST
@@ -415,7 +465,7 @@ export enum ExplainReasonCode {
 
   /**
    * The job is waiting for an earlier job of its sequence. `key` is the sequence's key, `job_ids` has the first job,
-   * and `name` is that job's state.
+   * and `name` is that job's state, or `suspended` if it is waiting for a step.
    *
    * @generated from enum value: EXPLAIN_REASON_CODE_SEQUENCE = 23;
    */
@@ -428,6 +478,22 @@ export enum ExplainReasonCode {
    * @generated from enum value: EXPLAIN_REASON_CODE_WAITS_FOR_STEP = 24;
    */
   WAITS_FOR_STEP = 24,
+
+  /**
+   * The job is waiting for jobs that wait for each other, so none of them can finish. `job_ids` lists the first jobs of
+   * the cycle. Corvo prevents such cycles, except among thousands of linked jobs.
+   *
+   * @generated from enum value: EXPLAIN_REASON_CODE_DEADLOCK = 25;
+   */
+  DEADLOCK = 25,
+
+  /**
+   * The job is waiting for the signal given in `key`, but the step given in `name` has taken such a signal, or will take
+   * the next one. `at` says when it took the signal.
+   *
+   * @generated from enum value: EXPLAIN_REASON_CODE_SIGNAL_TAKEN = 26;
+   */
+  SIGNAL_TAKEN = 26,
 }
 
 /**

@@ -64,7 +64,7 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   error: string;
 
   /**
-   * Why the server failed the step: `CHILD_DEAD`, `CHILD_CANCELLED`, `CHILD_DELETED`, `TOO_LARGE` or
+   * Why the server failed the step: `CHILD_DEAD`, `CHILD_CANCELLED`, `CHILD_DELETED`, `DEADLOCK`, `TOO_LARGE` or
    * `BUDGET_EXCEEDED`. It is empty if the step's function failed.
    *
    * @generated from field: string error_reason = 6;

@@ -3,6 +3,7 @@ import {
   ExplainReasonCode as Code,
   type ExplainJobResponse,
   type ExplainReason,
+  type RootCause,
 } from "@corvo/gen/corvo/v1/explain_pb.js";
 import type { Job } from "@corvo/gen/corvo/v1/job_pb.js";
 import { inNamespace } from "../../api/call.js";
@@ -11,6 +12,7 @@ import { useAct } from "../../components/act.js";
 import { ActionButton, Button } from "../../components/button.js";
 import { copyText } from "../../components/copy.js";
 import { Icon } from "../../components/icon.js";
+import { JobLink } from "../../components/job-link.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
 import { limitAt } from "../../words/addresses.js";
@@ -35,13 +37,14 @@ interface WhyProps extends Omit<JobSteps, "cursor"> {
 /** Explains why a job is in its current state, and what would change that. */
 export function Why({ job, explained, steps, unreadSignals }: WhyProps) {
   const now = useNow();
-  const { reasons, place, pending, ratePerSecond, estimatedStartAt, queue } = explained;
+  const { reasons, place, pending, ratePerSecond, estimatedStartAt, queue, rootCause } = explained;
   const start = msOf(estimatedStartAt);
   const failed = reasons.find(({ code }) => code === Code.DEPENDENCY_FAILED);
   const open = steps.filter((step) => isOpen(step) && kindOf(step) !== "function");
   // These come from the job instead of its explanation, so that they are the holds that the page's buttons decide on.
   const holds = job.holds.filter((hold) => !isQuestion(hold));
-  const isSuspended = open.length > 0 && holds.length === 0 && reasons.some(({ code }) => code === Code.WAITS_FOR_STEP);
+  const has = (code: Code): boolean => reasons.some((reason) => reason.code === code);
+  const isSuspended = open.length > 0 && holds.length === 0 && has(Code.WAITS_FOR_STEP) && !has(Code.DEADLOCK);
   // The place is said once: by the heading, or else by the last row.
   const showsPlace = place > 0n && !isPlace(reasons[0]?.code);
   return (
@@ -84,6 +87,7 @@ export function Why({ job, explained, steps, unreadSignals }: WhyProps) {
               )}
             </li>
           ))}
+        {rootCause && <RootCauseRow root={rootCause} />}
         {showsPlace && (
           <li>
             <span>Position in the queue</span>
@@ -95,6 +99,30 @@ export function Why({ job, explained, steps, unreadSignals }: WhyProps) {
         )}
       </ol>
     </div>
+  );
+}
+
+/** The job at the end of this job's waits. A held job is decided on its own page, where the reviewer sees its payload. */
+function RootCauseRow({ root: { jobId, queue, reason } }: { root: RootCause }) {
+  const now = useNow();
+  if (reason === undefined) return null;
+  const needsReview = reason.remedy.startsWith("corvo approve");
+  const isHeld = needsReview && reason.code !== Code.WAITS_FOR_STEP;
+  return (
+    <li>
+      <span title={reason.message}>
+        <b>Root cause:</b> <JobLink id={jobId} /> in <Link to={at("queues", queue)}>{queue}</Link>:{" "}
+        {isHeld ? `held${reason.detail && ` (${reason.detail})`}` : reasonText(reason, now)}
+      </span>
+      <span className="n" />
+      {needsReview ? (
+        <Link className="btn" to={at("jobs", jobId)}>
+          Review job
+        </Link>
+      ) : (
+        <Remedy reason={reason} queue={queue} command={inNamespace(reason.remedy)} />
+      )}
+    </li>
   );
 }
 
@@ -145,6 +173,7 @@ const sentence = (text: string): string => `${capital(text)}${/[.!?]$/.test(text
 const endings: Readonly<Record<string, string>> = { dead: "died", completed: "completed", cancelled: "was cancelled" };
 
 function headline({ summary, state, reasons: [first] }: ExplainJobResponse, nowMs: number): string {
+  if (first?.code === Code.DEADLOCK) return "This job is blocked by jobs that wait for each other";
   if (first?.code === Code.WAITS_FOR_JOBS) return "This job is blocked until its dependencies complete";
   if (first?.code === Code.DEPENDENCY_FAILED) return "This job is blocked by a dependency that did not complete";
   if (first?.code !== Code.FINISHED) return withLocalTimes(summary, nowMs);

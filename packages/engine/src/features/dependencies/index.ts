@@ -1,5 +1,6 @@
 // `depends_on` keeps a job from starting until other jobs have completed. A dependency must exist when the job is added,
-// which also rules out cycles. A dependency that has already finished is only in the archive: see `lookups.ts`.
+// which rules out cycles of dependencies alone. A dependency that has already finished is only in the archive: see
+// `lookups.ts`.
 
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
@@ -15,6 +16,8 @@ import type { State } from "../../core/state.js";
 import type { Key } from "../../core/table.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
+import type { Tenant } from "../../core/tenant.js";
+import { type WaitLink, workOfSkippedRow } from "../../core/wait-links.js";
 import { stateOfFinished } from "../../lifecycle/finished-jobs.js";
 import { addEdge, checkGraph, edges, edgesTo, findEdge, removeEdge, targets, unmetDependencies } from "./graph.js";
 import {
@@ -81,6 +84,7 @@ export const dependencies = defineFeature({
       if (job.startedMs === 0) addDependencies(s, row, r);
       if (targets.find(s, s.tenant.namespace, s.jobId(row)) !== undefined) s.jobs.setFlag(row, isAwaited);
     },
+    listWaits: listDependencies,
     explainJob: explainDependencies,
     check: checkGraph,
   },
@@ -88,6 +92,26 @@ export const dependencies = defineFeature({
 
 function edgeOfJob(s: State, row: number, targetId: Key) {
   return findEdge(s, s.jobs.seq(row), targets.find(s, s.queueOfJob(row).namespace, targetId));
+}
+
+/** Reports whether any job depends on the job with this ID. */
+export function hasDependents(s: State, namespace: number, id: string): boolean {
+  return targets.find(s, namespace, id) !== undefined;
+}
+
+function listDependencies(s: State, row: number, links: WaitLink[]): void {
+  if (!s.jobs.hasFlag(row, isWaiting)) return;
+  const all = dependencyLinks(s, s.readRequest(row, request), tenantOfJob(s, row));
+  s.work.archivedBytes += all.length * workOfSkippedRow;
+  links.push(...all.filter(({ id }) => edgeOfJob(s, row, id) !== undefined));
+}
+
+/** Returns a link to each of a request's dependencies, including those that have completed. */
+export function dependencyLinks(s: State, r: EnqueueRequestReader, tenant: Tenant): WaitLink[] {
+  return dependencyIds(r).map((id) => {
+    const row = Math.max(-1, findJob(s, id, 0, id.length, tenant));
+    return { kind: "dependency", id: textOf(id), row, isBlocking: true };
+  });
 }
 
 function dependencyRefusal(s: State, r: EnqueueRequestReader): Refusal | undefined {

@@ -3,7 +3,7 @@
 //
 // The mode of a new job can act on the last job of the sequence, if that job has the same mode: `cancel` cancels it, and
 // `replace` and `collect` change its payload instead of adding a job (see `merging.ts`). Jobs that are imported, retried
-// or moved are only appended.
+// or moved are only appended, though `deadlocks` can move a retried job ahead of the jobs that depend on it.
 
 import { FlowReader, SequenceReader } from "@corvo/gen/corvo/v1/flow_fast.js";
 import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
@@ -16,20 +16,25 @@ import { updateFacts } from "../../core/document.js";
 import { defineFeature } from "../../core/feature.js";
 import type { Decision } from "../../core/hold-rules.js";
 import { resetParking, timesParked } from "../../core/lists.js";
+import { hasRecordsFlag } from "../../core/owned-records.js";
 import { type ExplainSubject, type Reason, ReasonCode } from "../../core/reasons.js";
-import { findQueue, isVisible, liveJobRow } from "../../core/resolve.js";
+import { isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState, jobStateNames } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
+import type { WaitLink } from "../../core/wait-links.js";
 import { textBytes } from "../../lifecycle/fetch.js";
 import { cancelJob } from "../../lifecycle/finish.js";
+import { suspendedFlag } from "../../lifecycle/suspension.js";
 import {
   append,
   behindEarlierJob,
   checkSequences,
   firstMember,
   inSequence,
+  lastMember,
+  linksAhead,
   type Member,
   memberOf,
   memberTable,
@@ -53,7 +58,7 @@ export const sequences = defineFeature({
     /** Returns a number that is higher for later jobs of a sequence, or undefined if the job is not waiting in one. */
     sequencePosition(s, _tenant, job: { seq: number }): number | undefined {
       const row = liveJobRow(s, job.seq);
-      return row !== -1 && s.jobs.hasFlag(row, inSequence) ? memberOf(s, row).serial : undefined;
+      return row !== -1 && s.jobs.hasFlag(row, inSequence) ? memberOf(s, row).position : undefined;
     },
   },
   hooks: {
@@ -73,9 +78,9 @@ export const sequences = defineFeature({
       return row === -1 ? undefined : { seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) };
     },
     created: addJob,
-    revived(s, row, r, _job, queue) {
+    revived(s, row, r, job, queue) {
       const options = optionsOf(r);
-      if (options !== undefined) append(s, row, queue, keyOf(options), options.mode);
+      if (options !== undefined) append(s, row, queue, keyOf(options), options.mode, job.recordsCount > 0);
     },
     needsPayload: (s, row) => isCollecting(memberOf(s, row)) || undefined,
     leased: (s, row) => close(s, memberOf(s, row)),
@@ -94,9 +99,10 @@ export const sequences = defineFeature({
       const { mode } = memberOf(s, row);
       remove(s, row);
       resetParking(s, row, behindEarlierJob);
-      append(s, row, target, keyOf(storedOptions(s, row)), mode);
+      append(s, row, target, keyOf(storedOptions(s, row)), mode, s.jobs.hasFlag(row, hasRecordsFlag));
     },
     jobEnded: remove,
+    listWaits: (s, row, links) => void links.push(...linksAhead(s, memberOf(s, row))),
     explainJob: explainSequence,
     clockStepped(s, ms) {
       for (const member of memberTable.rows(s))
@@ -125,15 +131,11 @@ function storedOptions(s: State, row: number): SequenceReader {
   return optionsOf(s.readRequest(row, request))!;
 }
 
-/**
- * Reports whether a job would join the sequence of an unfinished job, and so start only after that job. Pass the job's
- * `queue` if it may differ from the one in its request.
- */
-export function joinsSequenceOf(s: State, row: number, r: EnqueueRequestReader, queue?: Queue): boolean {
-  const options = s.jobs.hasFlag(row, inSequence) ? optionsOf(r) : undefined;
-  if (options === undefined) return false;
-  if ((queue ?? findQueue(s, r.buf, r.queueStart, r.queueEnd)) !== s.queueOfJob(row)) return false;
-  return textOf(keyOf(options)) === textOf(keyOf(storedOptions(s, row)));
+/** Returns the links that a job would have to the jobs of its sequence, if it joined that sequence in this queue. */
+export function linksAtEndOfSequence(s: State, r: EnqueueRequestReader, queue: Queue): WaitLink[] {
+  const options = optionsOf(r);
+  const last = options && lastMember(s, queue, keyOf(options));
+  return last === undefined ? [] : linksAhead(s, last, true);
 }
 
 function isImport(s: State): boolean {
@@ -147,17 +149,19 @@ function addJob(s: State, row: number, r: EnqueueRequestReader, queue: Queue): v
   if (member.mode === SequenceMode.APPEND || isImport(s)) return;
   const previous = member.prev === 0 ? undefined : memberTable.bySerial(s, member.prev);
   if (member.mode !== SequenceMode.CANCEL) open(s, row, r, options, member, previous);
-  else if (previous?.mode === SequenceMode.CANCEL) cancelReplacedJob(s, previous, s.jobId(row));
+  else if (previous?.mode === SequenceMode.CANCEL) cancelReplacedJob(s, previous, row);
 }
 
 /**
  * Cancels a job at the end of the command. Until then the command may still need the job: a later item of a list can
- * depend on it, and a step that adds its own successor still has to complete it.
+ * depend on it, and a step that adds its own successor still has to complete it. A child that would have deadlocked is
+ * cancelled by then, and replaces nothing.
  */
-function cancelReplacedJob(s: State, { seq, namespace }: Member, newId: string): void {
+function cancelReplacedJob(s: State, { seq, namespace }: Member, newRow: number): void {
+  const [newId, newSeq] = [s.jobId(newRow), s.jobs.seq(newRow)];
   const run = (): void => {
     const row = liveJobRow(s, seq);
-    if (row !== -1 && isVisible(s, row)) cancelJob(s, row, `replaced by ${newId}`);
+    if (row !== -1 && isVisible(s, row) && liveJobRow(s, newSeq) !== -1) cancelJob(s, row, `replaced by ${newId}`);
   };
   defer(s, { namespace, bytes: textBytes(s, liveJobRow(s, seq)), run });
 }
@@ -173,12 +177,14 @@ function explainSequence({ s, row }: ExplainSubject, reasons: Reason[]): void {
   }
   const id = s.jobId(first);
   const state = s.jobs.state(first);
+  const name =
+    state === JobState.scheduled && s.jobs.hasFlag(first, suspendedFlag) ? "suspended" : jobStateNames[state];
   reasons.push({
     code,
     key,
-    message: `The job is waiting for the earlier jobs of the sequence ${quoted(key)}. The first is job ${id}, which is ${jobStateNames[state]}.`,
+    message: `The job is waiting for the earlier jobs of the sequence ${quoted(key)}. The first is job ${id}, which is ${name}.`,
     jobIds: [id],
-    name: jobStateNames[state],
+    name,
     // Nobody should approve the first job without seeing why it is held.
     remedy: state === JobState.held ? `corvo explain ${id}` : undefined,
   });

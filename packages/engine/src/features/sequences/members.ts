@@ -11,12 +11,13 @@ import { defineTable, type RowIn } from "../../core/table.js";
 import { numericKey } from "../../core/tables/bytes.js";
 import { ensure } from "../../core/tables/invariant.js";
 import type { Queue } from "../../core/tables/queues.js";
+import { type WaitLink, workOfSkippedRow } from "../../core/wait-links.js";
 
 export const inSequence = jobFlag(13);
 export const behindEarlierJob = parkingCounter(14, 1);
 
-/** The key is the queue's serial followed by the sequence's key. `first` and `last` are the serials of members. */
-export const sequenceTable = defineTable({ kind: 45, owner: "namespace", numbers: ["first", "last"] });
+/** The key is the queue's serial followed by the sequence's key. The numbers are the serials of members. */
+export const sequenceTable = defineTable({ kind: 45, owner: "namespace", numbers: ["first", "last", "lastLinked"] });
 
 /**
  * A job's place in its sequence. The key is `seq`, the number in the job's ID. `sequence`, `prev` and `next` are serials.
@@ -24,13 +25,16 @@ export const sequenceTable = defineTable({ kind: 45, owner: "namespace", numbers
  * - `isOpen` says that later requests may be merged into the job.
  * - `dueByMs` is the latest time to which the mode `replace` can postpone the job, or 0 if there is no such time.
  * - `room` is the number of items that the mode `collect` can still add.
+ * - `position` is higher for later members. It is the member's serial, unless the job has gone ahead of others.
+ * - `isLinked` says that the job may also wait for a dependency or a child, although it need not be first. Such members are
+ *   in a second list, of `prevLinked` and `nextLinked`, so that a search for a deadlock can skip all the others.
  */
 export const memberTable = defineTable({
   kind: 46,
   owner: "namespace",
-  numbers: ["seq", "sequence", "prev", "next", "dueByMs"],
+  numbers: ["seq", "sequence", "prev", "next", "dueByMs", "position", "prevLinked", "nextLinked"],
   integers: ["mode", "room"],
-  flags: ["isOpen"],
+  flags: ["isOpen", "isLinked"],
 });
 export type Member = RowIn<typeof memberTable>;
 
@@ -56,14 +60,31 @@ export function lastMember(s: State, queue: Queue, key: Uint8Array): Member | un
   return sequence && memberTable.bySerial(s, sequence.last);
 }
 
-/** Adds a job to the end of a sequence, and parks it unless it is the first. The job must not be in a list. */
-export function append(s: State, row: number, queue: Queue, key: Uint8Array, mode: SequenceMode): Member {
+/**
+ * Adds a job to the end of a sequence, and parks it unless it is the first. The job must not be in a list. Set `mayHaveCalls`
+ * for a job that has already run.
+ */
+export function append(
+  s: State,
+  row: number,
+  queue: Queue,
+  key: Uint8Array,
+  mode: SequenceMode,
+  mayHaveCalls = false,
+): Member {
   if (s.garbage.rows > 0) dropClearedJobs(s, queue, key);
   const sequence = sequenceTable.findOrAdd(s, queue.namespace, tableKey(queue, key));
   const member = memberTable.add(s, queue.namespace, numericKey(s.jobs.seq(row)));
   member.seq = s.jobs.seq(row);
   member.sequence = sequence.serial;
+  member.position = member.serial;
   member.mode = mode || SequenceMode.APPEND;
+  if (mayHaveCalls || s.jobs.waits(row) > 0) {
+    member.isLinked = true;
+    member.prevLinked = sequence.lastLinked;
+    if (sequence.lastLinked !== 0) memberTable.bySerial(s, sequence.lastLinked)!.nextLinked = member.serial;
+    sequence.lastLinked = member.serial;
+  }
   if (sequence.last === 0) sequence.first = member.serial;
   else {
     member.prev = sequence.last;
@@ -73,6 +94,38 @@ export function append(s: State, row: number, queue: Queue, key: Uint8Array, mod
   sequence.last = member.serial;
   s.jobs.setFlag(row, inSequence);
   return member;
+}
+
+/**
+ * Moves a job that has just been appended, and is not yet in a list, directly ahead of a job that is waiting for a dependency.
+ * That job is parked already, and linked.
+ */
+export function moveAhead(s: State, row: number, otherRow: number): void {
+  const [member, next] = [memberOf(s, row), memberOf(s, otherRow)];
+  const sequence = sequenceTable.bySerial(s, member.sequence)!;
+  const at = (serial: number): Member | undefined => memberTable.bySerial(s, serial);
+  at(member.prev)!.next = 0;
+  sequence.last = member.prev;
+  leaveLinked(s, member);
+  const prev = at(next.prev);
+  // Most of the gap is left for the other jobs that may come before the same job.
+  const position = (prev?.position ?? 0) + (next.position - (prev?.position ?? 0)) / 64;
+  Object.assign(member, { prev: next.prev, next: next.serial, position });
+  Object.assign(member, { isLinked: true, prevLinked: next.prevLinked, nextLinked: next.serial });
+  if (next.prevLinked !== 0) at(next.prevLinked)!.nextLinked = member.serial;
+  next.prev = next.prevLinked = member.serial;
+  if (prev !== undefined) return void (prev.next = member.serial);
+  sequence.first = member.serial;
+  resetParking(s, row, behindEarlierJob);
+  s.jobs.touch(otherRow);
+  if (timesParked(s, otherRow, behindEarlierJob) === 0) park(s, otherRow, behindEarlierJob);
+}
+
+function leaveLinked(s: State, { isLinked, prevLinked, nextLinked, sequence }: Member): void {
+  if (!isLinked) return;
+  if (prevLinked !== 0) memberTable.bySerial(s, prevLinked)!.nextLinked = nextLinked;
+  if (nextLinked === 0) sequenceTable.bySerial(s, sequence)!.lastLinked = prevLinked;
+  else memberTable.bySerial(s, nextLinked)!.prevLinked = prevLinked;
 }
 
 /** One command takes at most this many cleared jobs out of their sequences. */
@@ -94,6 +147,7 @@ export function remove(s: State, row: number): void {
   const member = memberOf(s, row);
   const { prev, next, namespace, sequence: serial } = member;
   const sequence = sequenceTable.bySerial(s, serial)!;
+  leaveLinked(s, member);
   member.remove();
   s.jobs.clearFlag(row, inSequence);
   if (prev === 0 && next === 0) return sequence.remove();
@@ -113,12 +167,41 @@ function unparkFirst(s: State, serial: number): void {
   if (timesParked(s, row, behindEarlierJob) > 0) unpark(s, row, behindEarlierJob);
 }
 
+/** A search for a deadlock passes at most this many linked members to find the one that is ahead of a job. */
+const skippedMax = 100_000;
+
+/**
+ * Returns the links from a member to the earlier jobs of its sequence that matter: the first job, and the nearest linked
+ * job, which leads on to the others. With `includesSelf`, they are the links of a job that would come after the member.
+ */
+export function linksAhead(s: State, member: Member, includesSelf = false): WaitLink[] {
+  if (member.prev === 0 && !includesSelf) return [];
+  const first = firstMember(s, member);
+  const isAhead = ({ serial, seq, position }: Member): boolean =>
+    (serial === member.serial ? includesSelf : member.isLinked || position < member.position) &&
+    isVisible(s, liveJobRow(s, seq));
+  let linked = member.isLinked
+    ? member
+    : memberTable.bySerial(s, sequenceTable.bySerial(s, member.sequence)!.lastLinked);
+  for (let left = skippedMax; linked !== undefined && !isAhead(linked); left--) {
+    linked = left === 0 ? undefined : memberTable.bySerial(s, linked.prevLinked);
+    s.work.archivedBytes += workOfSkippedRow;
+  }
+  const ahead = isVisible(s, liveJobRow(s, first.seq)) ? [first] : [];
+  if (linked !== undefined && linked.serial !== first.serial) ahead.push(linked);
+  return ahead.map(({ seq, serial }) => {
+    const row = liveJobRow(s, seq);
+    return { kind: "sequence", id: s.jobId(row), row, isBlocking: serial === first.serial };
+  });
+}
+
 /** Checks that only the first job of a sequence can start, that no leased job is open, and that no row is left over. */
 export function checkSequences(s: State): void {
   const { jobs } = s;
   let listed = 0;
   for (const sequence of sequenceTable.rows(s)) {
     let prev = 0;
+    let prevLinked = 0;
     for (let serial = sequence.first; serial !== 0; listed++) {
       const member = memberTable.bySerial(s, serial);
       ensure(member?.sequence === sequence.serial && member.prev === prev, `member ${serial} is in the wrong place`);
@@ -128,10 +211,16 @@ export function checkSequences(s: State): void {
       const isParked = timesParked(s, row, behindEarlierJob) > 0;
       ensure(isParked === (prev !== 0), `row ${row} must be parked if and only if it is not first in its sequence`);
       ensure(!member.isOpen || jobs.fence(row) === 0, `row ${row} was leased, but its payload can still change`);
+      if (member.isLinked) {
+        const isNext = prevLinked === 0 || memberTable.bySerial(s, prevLinked)!.nextLinked === serial;
+        ensure(isNext && member.prevLinked === prevLinked, `the linked member ${serial} is in the wrong place`);
+        prevLinked = serial;
+      }
       prev = serial;
       serial = member.next;
     }
     ensure(prev !== 0 && sequence.last === prev, `sequence ${sequence.serial} is empty or has the wrong end`);
+    ensure(sequence.lastLinked === prevLinked, `sequence ${sequence.serial} has the wrong linked members`);
   }
   ensure(listed === memberTable.count(s), "a member is in no sequence");
   for (let row = 0; row < jobs.rows; row++) {

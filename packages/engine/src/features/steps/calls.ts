@@ -8,7 +8,6 @@ import {
   EnqueueBatchRequestReader,
   EnqueueBatchRequestTag,
   EnqueueRequestReader,
-  EnqueueRequestTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId, isRefusal, limits, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
@@ -17,7 +16,7 @@ import { perEntry } from "../../core/feature.js";
 import { writtenBytesMax } from "../../core/limits.js";
 import { canAccess, findJob, findQueue, isVisible, liveJobRow, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { cutText, encodeUtf8, noBytes, replaceField, textOf } from "../../core/tables/bytes.js";
+import { cutText, encodeUtf8, noBytes, textOf } from "../../core/tables/bytes.js";
 import { type FinishedState, JobState } from "../../core/tables/job-table.js";
 import type { Tenant } from "../../core/tenant.js";
 import { storeValue } from "../../core/values.js";
@@ -27,7 +26,7 @@ import { checkJobs } from "../../lifecycle/enqueue-list.js";
 import { textBytes } from "../../lifecycle/fetch.js";
 import { cancelJob } from "../../lifecycle/finish.js";
 import { Inheritance } from "../../lifecycle/inheritance.js";
-import { joinsSequenceOf } from "../sequences/index.js";
+import { failIfDeadlocked } from "./deadlocks.js";
 import { finishStep } from "./finish.js";
 import { stopListening } from "./listeners.js";
 import { addStep, changeStep, countedSize, findStep, hasRoom, readStep, workOfRow } from "./records.js";
@@ -49,14 +48,8 @@ export function callsRefusal(s: State, row: number, calls: ReadonlyMap<string, C
   const inheritance = new Inheritance(s, row);
   const tooLarge = inheritance.sizeRefusal(calls.size, "steps");
   if (tooLarge !== undefined) return tooLarge;
-  const waiting = withAncestors(s, row);
   w.reset();
   for (const [name, call] of calls) {
-    const child = request.read(call.job);
-    if (child.hasFlow && !call.detached && waiting.some((one) => joinsSequenceOf(s, one, child))) {
-      const message = `Step ${quoted(name)}: the child would never start, because its sequence begins with a job that waits for it. Use another queue or sequence key, or detach the child and do not wait for it.`;
-      return refuse("INVALID_VALUE", message, { field: "call.job.flow.sequence" });
-    }
     const at = beginMessage(w, EnqueueBatchRequestTag.jobs, call.job.length);
     const problem = inheritance.putChild(w, call.job);
     if (problem !== undefined)
@@ -91,16 +84,9 @@ export function startCall(run: Run, name: string, afterVersion: number, call: Ca
   markStartedWorkflow(s, childRow);
   updateFacts(s, childRow, { parentStep: encodeUtf8(name), detached: Number(call.detached) });
   inheritance.adopt(childRow);
-}
-
-/** Returns an error if a child would end up in a sequence behind a job that waits for it. */
-export function moveRefusal(s: State, row: number, target: Uint8Array): Refusal | undefined {
-  if (findQueue(s, target, 0, target.length) === s.queueOfJob(row)) return undefined;
-  const waiting = withAncestors(s, row).slice(1);
-  const moved = request.read(replaceField(s.arena.view(s.jobs.request(row)), EnqueueRequestTag.queue, target));
-  if (!waiting.some((one) => joinsSequenceOf(s, one, moved))) return undefined;
-  const message = `Job "${s.jobId(row)}" would never start in that queue, because its sequence there has a job that waits for it. Choose another queue.`;
-  return refuse("INVALID_VALUE", message, { field: "queue" });
+  // A new child can only wait for its sequence. It stays the call's child, so a retry of the parent continues it.
+  if (s.jobs.waits(childRow) > 0 && failIfDeadlocked(run, step))
+    cancelJob(s, childRow, "it would have waited for its own parent");
 }
 
 export function failed(errorReason: string, error: string | Uint8Array): StepRecordInit {
@@ -108,7 +94,7 @@ export function failed(errorReason: string, error: string | Uint8Array): StepRec
 }
 
 /** Returns the open step that will get a job's outcome, if there is one. */
-function findCall(s: State, child: number): Step | undefined {
+export function findCall(s: State, child: number): Step | undefined {
   const d = readDocument(s, child);
   if (d.parentStepEnd === 0) return undefined;
   const { buf, parentIdStart, parentIdEnd } = s.readRequest(child, request);
@@ -116,18 +102,6 @@ function findCall(s: State, child: number): Step | undefined {
   const step = parent < 0 ? undefined : findStep(findRun(s, parent), textOf(d.buf, d.parentStepStart, d.parentStepEnd));
   // After a retry of the parent from a step, a step with the same name can have another child.
   return step?.isOpen && step.childSeq === s.jobs.seq(child) ? step : undefined;
-}
-
-const ancestorsMax = 16;
-
-/** Returns the rows of a job and of its nearest ancestors, up to the first one that is detached. */
-export function withAncestors(s: State, row: number): number[] {
-  const rows = [row];
-  for (const child of rows) {
-    const call = rows.length > ancestorsMax ? undefined : findCall(s, child);
-    if (call !== undefined && !readStep(call).detached) rows.push(liveJobRow(s, call.jobSeq));
-  }
-  return rows;
 }
 
 /** Passes the outcome of a job that is finishing, or being deleted, to the step that enqueued it, if there is one. */

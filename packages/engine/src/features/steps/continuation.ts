@@ -24,8 +24,8 @@ import { archivedJob, revivalRefusal, revive } from "../../lifecycle/finished-jo
 import { isHeldForReview } from "../../lifecycle/holds.js";
 import { findTargetJob } from "../../lifecycle/job-commands.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
-import { joinsSequenceOf } from "../sequences/index.js";
-import { failed, outcomeOfChild, withAncestors } from "./calls.js";
+import { failed, outcomeOfChild } from "./calls.js";
+import { failLaterIfDeadlocked, needsChild } from "./deadlocks.js";
 import { finishStep, isAwaited } from "./finish.js";
 import { changeStep, findStep, nameOf, readStep, workOfRow } from "./records.js";
 import {
@@ -62,6 +62,7 @@ export function reopenCall(run: Run, call: Step): void {
   call.isDormant = findJob(s, buf, childJobIdStart, childJobIdEnd, tenantOfJob(s, row)) < 0;
   call.childSeq = s.foundSeq;
   if (call.isDormant) journal.dormant++;
+  else failLaterIfDeadlocked(run, call);
 }
 
 /** Asks the leader to continue the dormant calls of a job that has just been leased. */
@@ -123,6 +124,7 @@ export function continueCall(s: State, { jobId, parentId, step }: ContinueCallCo
     // The child's own error would recommend a retry of the child, which its parent could not use.
     const cause = refusal?.field === "from_step" ? "It has compensated for a failure." : refusal?.message;
     if (cause === undefined) keepDelay(s, revive(s, s.command, EventType.retried));
+    else if (refusal?.reason === "DEADLOCK") finishStep(run, call, failed("DEADLOCK", cause));
     else finishStep(run, call, failed("CHILD_DEAD", `The child job cannot continue. ${cause} ${remedy}`));
   }
   return undefined;
@@ -202,16 +204,11 @@ export function childRetryRefusal(s: State, job: ArchivedJobReader, queue: Queue
   return because("which has already been given its failure. If that job fails too, retry that job instead.");
 }
 
-/** Returns an error if a move has put a finished child into the sequence of a job that would wait for it. */
-export function deadlockRefusal(s: State, job: ArchivedJobReader, queue: Queue): Refusal | undefined {
-  const origin = originOf(s, job, queue);
-  if (origin?.run === undefined || origin.isDetached) return undefined;
-  const waiting = withAncestors(s, origin.run.row);
-  const child = request.read(job.buf, job.requestStart, job.requestEnd);
-  const ahead = waiting.find((one) => joinsSequenceOf(s, one, child, queue));
-  if (ahead === undefined) return undefined;
-  const message = `Job "${formatJobId(job.createdMs, job.seq)}" would never start, because it is in the queue and sequence of job "${s.jobId(ahead)}", which waits for it. Move one of them to another queue, and retry again.`;
-  return refuse("WRONG_STATE", message);
+/** Returns the row of the parent that would wait for a finished child if that ran again, or -1. */
+export function parentThatWouldWait(s: State, job: ArchivedJobReader, queue: Queue): number {
+  const { run, call } = originOf(s, job, queue) ?? {};
+  if (run === undefined || call === undefined) return -1;
+  return (call.isOpen || canReopen(run, call)) && needsChild(run, call) ? run.row : -1;
 }
 
 /** Makes the parent wait for a child that runs again, if it still can. */

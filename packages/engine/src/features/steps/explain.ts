@@ -1,6 +1,6 @@
 // Tells users which steps a suspended job is waiting for, and what would finish them.
 
-import { StepKind } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepKind, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { quoted } from "@corvo/protocol";
 import {
   type ExplainSubject,
@@ -10,12 +10,14 @@ import {
   type Reason,
   ReasonCode,
 } from "../../core/reasons.js";
+import { textOf } from "../../core/tables/bytes.js";
 import { approveCommand } from "../../lifecycle/holds.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
 import { childIdOf } from "./continuation.js";
 import { isAwaited } from "./finish.js";
+import { oldestWait } from "./listeners.js";
 import { awaitedQuestion } from "./questions.js";
-import { findStep, nameOf, readStep } from "./records.js";
+import { findStep, nameOf, readStep, timestampMs } from "./records.js";
 import { findRun, type Run, type Step, stepsOf } from "./tables.js";
 
 const code = ReasonCode.waitsForStep;
@@ -24,13 +26,41 @@ const code = ReasonCode.waitsForStep;
 export function explainSteps({ s, row }: ExplainSubject, reasons: Reason[]): void {
   if (!s.jobs.hasFlag(row, suspendedFlag)) return;
   const run = findRun(s, row)!;
-  const awaited = stepsOf(s, run.journal).filter((step) => isAwaited(run, step));
+  const steps = stepsOf(s, run.journal);
+  const awaited = steps.filter((step) => isAwaited(run, step));
   const question = awaitedQuestion(run);
   const waits = awaited.filter(({ kind, serial }) => kind === StepKind.WAIT && serial !== question?.serial);
   if (question !== undefined) waits.unshift(question);
   reasons.push(...waits.slice(0, listedMax).map((wait) => explainWait(run, wait)));
   const calls = awaited.filter(({ kind }) => kind === StepKind.CALL);
   if (calls.length > 0) reasons.push(explainCalls(calls));
+  const taken = waits.slice(0, listedMax).flatMap((wait) => explainTakenSignal(run, wait, steps));
+  reasons.push(...new Map(taken.map((reason) => [reason.message, reason])).values());
+}
+
+/** Names another step that has taken a signal that a wait listens for, or that is ahead of it in line for that signal. */
+function explainTakenSignal(run: Run, wait: Step, steps: Step[]): Reason[] {
+  const { signals } = wait.load();
+  const code = ReasonCode.signalTaken;
+  for (const key of signals) {
+    const oldest = oldestWait(run, `signal:${key}`)!;
+    if (oldest.serial === wait.serial || isAwaited(run, oldest)) continue;
+    const name = nameOf(readStep(oldest));
+    const message = `The earlier step ${quoted(name)} is still waiting for the signal ${quoted(key)}, and will take the next one.`;
+    return [{ code, message, name, key }];
+  }
+  const taker = steps.findLast((step) => signals.includes(signalTakenBy(step)));
+  if (taker === undefined) return [];
+  const r = readStep(taker);
+  const [name, atMs] = [nameOf(r), timestampMs(r.buf, r.finishedAtStart, r.finishedAtEnd)];
+  const key = signalTakenBy(taker);
+  const message = `Step ${quoted(name)} took the last signal ${quoted(key)} at ${formatTime(atMs)}. A signal completes only one wait, so the job needs another.`;
+  return [{ code, message, name, key, atMs }];
+}
+
+function signalTakenBy(step: Step): string {
+  const { buf, trigger, triggerNameStart, triggerNameEnd } = readStep(step);
+  return trigger === WaitTrigger.SIGNAL ? textOf(buf, triggerNameStart, triggerNameEnd) : "";
 }
 
 function explainWait(run: Run, wait: Step): Reason {

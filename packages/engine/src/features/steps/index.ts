@@ -15,18 +15,18 @@ import type { State } from "../../core/state.js";
 import { noteIntervention } from "../../lifecycle/ancestors.js";
 import { retryOptions } from "../../lifecycle/job-commands.js";
 import { countReservation, uncountReservation } from "../budgets/reservations.js";
-import { cancelOpenSteps, cancelOrphan, moveRefusal, reportToParent } from "./calls.js";
+import { cancelOpenSteps, cancelOrphan, reportToParent } from "./calls.js";
 import { carryOverRefusal } from "./carry-over.js";
 import {
   callsToContinue,
   childRetryRefusal,
   continueCall,
-  deadlockRefusal,
   reattachChild,
   requestContinuation,
   valuesToContinue,
 } from "./continuation.js";
 import { forfeitReservations } from "./costs.js";
+import { listCalls } from "./deadlocks.js";
 import { explainSteps } from "./explain.js";
 import { checkSteps } from "./invariants.js";
 import { questionRules } from "./questions.js";
@@ -75,7 +75,7 @@ export const steps = defineFeature({
     admitRevision: revisionRefusal,
     revised: reviseSteps,
     admitMove(s, row, target) {
-      if (tenantOfQueue(s, target, 0, target.length) === tenantOfJob(s, row)) return moveRefusal(s, row, target);
+      if (tenantOfQueue(s, target, 0, target.length) === tenantOfJob(s, row)) return undefined;
       const message = `Job "${s.jobId(row)}" cannot move to another namespace, because it has steps or signals. Choose a queue in the same namespace.`;
       return refuse("WRONG_STATE", message);
     },
@@ -102,7 +102,7 @@ export const steps = defineFeature({
     admitRetry(s, job, _request, _action, queue) {
       const options = retryOptions(s.command);
       const asChild = s.command.verb === Verb.CONTINUE_CALL ? undefined : childRetryRefusal(s, job, queue);
-      return asChild ?? deadlockRefusal(s, job, queue) ?? retryRefusal(job, options) ?? carryOverRefusal(job, options);
+      return asChild ?? retryRefusal(job, options) ?? carryOverRefusal(job, options);
     },
     revived(s, row, _request, job, queue) {
       reviveSteps(s, row, job);
@@ -111,6 +111,7 @@ export const steps = defineFeature({
     restoredFromBackup(s) {
       for (const journal of journalTable.rows(s)) startEpoch(s, journal);
     },
+    listWaits: listCalls,
     explainJob: explainSteps,
     check: checkSteps,
   },

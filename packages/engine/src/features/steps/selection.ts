@@ -12,7 +12,7 @@ import { textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Tenant } from "../../core/tenant.js";
 import type { RetryOptions } from "../../lifecycle/job-commands.js";
-import { childRetryRefusal, deadlockRefusal } from "./continuation.js";
+import { childRetryRefusal } from "./continuation.js";
 import { nameOf } from "./records.js";
 import { stepTable } from "./tables.js";
 
@@ -149,7 +149,7 @@ export function previewRetry(
 ): { repeatedSteps: Previewed[]; keptSteps: Previewed[] } | Refusal {
   const job = new ArchivedJobReader().read(archived);
   const queue = findQueueByFullName(s, job.buf, job.queueStart, job.queueEnd);
-  const asChild = queue && (childRetryRefusal(s, job, queue) ?? deadlockRefusal(s, job, queue));
+  const asChild = queue && childRetryRefusal(s, job, queue);
   const refusal = asChild ?? retryRefusal(job, options);
   if (refusal !== undefined) return refusal;
   const steps = archivedOwnedRecords(stepTable, job);

@@ -16,6 +16,7 @@ import { findTargetJob, jobNotFound } from "../../lifecycle/job-commands.js";
 import { appendQuestion } from "../output/entries.js";
 import { holderOfKey } from "../unique-keys/index.js";
 import { takeDeadlineMs } from "./carry-over.js";
+import { checkAwaitedCalls } from "./deadlocks.js";
 import { finishStep, timedOut, triggeredByStep } from "./finish.js";
 import { isInTime, listen, oldestWait } from "./listeners.js";
 import {
@@ -53,6 +54,8 @@ export function startWait(run: Run, name: string, afterVersion: number, wait: Wa
   step.dueMs = deadlineMs;
   for (const signal of signals) listen(run, step, `signal:${signal}`);
   for (const other of steps) listen(run, step, `step:${other}`);
+  const awaited = steps.map((other) => findStep(run, other)!);
+  checkAwaitedCalls(run, awaited);
   if (question === "") return;
   listen(run, step, "answer");
   appendQuestion(run.s, run.row, name, question, holdId);

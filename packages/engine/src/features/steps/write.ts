@@ -41,6 +41,7 @@ import {
   type Spending,
   settleStep,
 } from "./costs.js";
+import { checkAwaitedCalls } from "./deadlocks.js";
 import { finishStep, resetAttempts, resumeOrWait } from "./finish.js";
 import { questionOf } from "./questions.js";
 import { putChanges } from "./read.js";
@@ -360,6 +361,7 @@ function suspendRun(run: Run, { names, count }: Suspension): void {
   for (const step of steps) step.suspension = journal.suspension;
   suspendActive(s, row);
   resumeOrWait(run);
+  checkAwaitedCalls(run, steps);
 }
 
 function putResult(s: State, update: Update | Refusal): void {
