@@ -191,3 +191,17 @@ it("lets a reviewer choose which steps of a job run again", async () => {
   await page.getByRole("dialog").waitFor({ state: "detached" });
   expect(await stepsOf(job.id)).toMatchObject([{ name: "research" }]);
 });
+
+it("shows the root cause of a wait, and lets the user fix it", async () => {
+  const job = await start("trip");
+  await job.record([{ name: "hotel", call: { job: { queue: "hotels" } } }], { steps: ["hotel"] });
+  const child = await work("hotels");
+  await child.record([{ name: "pay", call: { job: { queue: "cards" } } }], { steps: ["pay"] });
+  await server.rest.post("queues/cards/pause");
+  const { page, faults } = await open(`${server.url}/ui/jobs/${job.id}`);
+  const root = page.getByRole("listitem").filter({ hasText: "Root cause" });
+  await root.getByText("queue paused").waitFor();
+  await root.getByRole("button", { name: "Resume queue" }).click();
+  await root.getByText("no workers").waitFor();
+  expect(faults).toEqual([]);
+});

@@ -36,12 +36,6 @@ export function linksOf(s: State, row: number): WaitLink[] {
 /** Decides whether a search has arrived. `isOnPath` says that the link leads back to a job that the search came from. */
 type Goal = (link: WaitLink, isOnPath: boolean) => boolean;
 
-interface SearchOptions {
-  linksMax?: number;
-  /** The row of a job that is about to leave its sequence, so that the later jobs will wait only for those before it. */
-  leaving?: number;
-}
-
 /** A depth-first search with a limit on its work. It visits each job once, even if it is started several times. */
 export class WaitSearch {
   /** For each visited job, the link that leads on to the goal, or undefined if none does. */
@@ -52,9 +46,9 @@ export class WaitSearch {
   constructor(
     private readonly s: State,
     private readonly isGoal: Goal,
-    private readonly options: SearchOptions = {},
+    linksMax = checkedLinksMax,
   ) {
-    this.#workLeft = (options.linksMax ?? checkedLinksMax) * workOfLink;
+    this.#workLeft = linksMax * workOfLink;
   }
 
   /** Returns the links from one of `starts` to the goal, or undefined if there is no such path or the work is spent. */
@@ -85,10 +79,7 @@ export class WaitSearch {
       this.#next.set(link.id, undefined);
       path.push(link);
       onPath.add(link.id);
-      const links = linksOf(s, link.row);
-      untried.push(
-        (link.row === this.options.leaving ? links.filter(({ kind }) => kind === "sequence") : links).values(),
-      );
+      untried.push(linksOf(s, link.row).values());
     }
     return undefined;
   }

@@ -28,7 +28,7 @@ export function explainWaiting(s: State, tenant: Tenant, id: ParsedId): { deadlo
   const row = findSeq40(s, tenant, id.createdMs, id.seq40);
   if (row < 0) return { roots: [] };
   const start: WaitLink = { kind: "call", id: s.jobId(row), row, isBlocking: true };
-  const path = new WaitSearch(s, (_link, isOnPath) => isOnPath, { linksMax: cycleLinksMax }).find([start]);
+  const path = new WaitSearch(s, (_link, isOnPath) => isOnPath, cycleLinksMax).find([start]);
   return path === undefined ? { roots: findRoots(s, start) } : { deadlock: explainDeadlock(s, path), roots: [] };
 }
 

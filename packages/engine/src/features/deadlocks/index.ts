@@ -104,7 +104,8 @@ function moveRefusal(s: State, row: number, targetName: Uint8Array): Refusal | u
   if (target === undefined || target === s.queueOfJob(row) || !isAwaited(s, row)) return undefined;
   const id = s.jobId(row);
   const starts = linksAtEndOfSequence(s, s.readRequest(row, request), target);
-  const cycle = new WaitSearch(s, (link) => link.row === row && link.kind !== "sequence", { leaving: row }).find(
+  // The jobs behind it in its old sequence stop waiting for it.
+  const cycle = new WaitSearch(s, (link) => link.row === row && link.kind !== "sequence").find(
     starts,
   );
   if (cycle === undefined) return undefined;
