@@ -105,9 +105,7 @@ function moveRefusal(s: State, row: number, targetName: Uint8Array): Refusal | u
   const id = s.jobId(row);
   const starts = linksAtEndOfSequence(s, s.readRequest(row, request), target);
   // The jobs behind it in its old sequence stop waiting for it.
-  const cycle = new WaitSearch(s, (link) => link.row === row && link.kind !== "sequence").find(
-    starts,
-  );
+  const cycle = new WaitSearch(s, (link) => link.row === row && link.kind !== "sequence").find(starts);
   if (cycle === undefined) return undefined;
   const message = `Job "${id}" cannot move to that queue, because the jobs would wait for each other for ever: ${describeCycle(s, id, cycle)}. Choose another queue.`;
   return refuse("DEADLOCK", message, { field: "queue" });
