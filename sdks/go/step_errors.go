@@ -33,7 +33,8 @@ type StepError struct {
 	Step string
 	// Message is the error text of the function or the child job.
 	Message string
-	// Reason is CHILD_DEAD, CHILD_CANCELLED, CHILD_DELETED, DEADLOCK, [TooLarge] or [BudgetExceeded]. It is empty if the function failed.
+	// Reason is CHILD_DEAD, CHILD_CANCELLED, CHILD_DELETED, DEADLOCK, [TooLarge] or [BudgetExceeded]. It is empty if the
+	// function failed.
 	Reason Reason
 }
 

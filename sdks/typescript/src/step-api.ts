@@ -182,8 +182,8 @@ export type AfterJson<T> = T extends Json
 /**
  * The error of a step that has failed for good. Catch it to compensate. If you do not catch it, the job is dead.
  *
- * `reason` is `STEP_FAILED` if the step's function threw, and otherwise `DEADLOCK`, `CHILD_DEAD`, `CHILD_CANCELLED`, `CHILD_DELETED`,
- * `TOO_LARGE` or `BUDGET_EXCEEDED`. For a child, `job` is its ID.
+ * `reason` is `STEP_FAILED` if the step's function threw, and otherwise `DEADLOCK`, `CHILD_DEAD`, `CHILD_CANCELLED`,
+ * `CHILD_DELETED`, `TOO_LARGE` or `BUDGET_EXCEEDED`. For a child, `job` is its ID.
  */
 export class StepFailed extends CorvoError {
   /** The name of the step. */

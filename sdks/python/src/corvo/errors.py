@@ -156,8 +156,8 @@ class StepFailed(CorvoError):
     Attributes:
         step: The step's name.
         error: The stored error message. The original exception is not available, because a replay would not have it.
-        reason: `STEP_FAILED` if the step's function failed. Otherwise it is `DEADLOCK`, `CHILD_DEAD`, `CHILD_CANCELLED`,
-            `CHILD_DELETED`, `TOO_LARGE` or `BUDGET_EXCEEDED`.
+        reason: `STEP_FAILED` if the step's function failed. Otherwise it is `DEADLOCK`, `CHILD_DEAD`,
+            `CHILD_CANCELLED`, `CHILD_DELETED`, `TOO_LARGE` or `BUDGET_EXCEEDED`.
         child_job_id: The ID of the step's child job, or None.
     """
 
