@@ -5,6 +5,7 @@
 //
 //   run:NAME:RESULT:USD   failed:NAME   sleep:NAME:MS   wait:NAME:SIGNALS:MS   first:NAME:STEPS:SIGNALS   ask:NAME:QUESTION:MS
 //   call:NAME:QUEUE:SEQUENCE   detach:NAME:QUEUE   later:NAME:QUEUE:MS   reserve:NAME:USD   settle:NAME:USD   handled:NAME
+//   replace:NAME:QUEUE:SEQUENCE
 //   begin:NAME:ATTEMPTS   throw:NAME:ATTEMPTS   cancel:NAME   skip:NAME:VERSION   payload:NAME:QUEUE:FINGERPRINT
 //
 // `inserted=1`, `running=1`, `further=COUNT` and `late=MS` set the fields with similar names.
@@ -13,6 +14,7 @@
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { encodeContinueCallCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
+import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
 import { encodeWriteStepsRequest, type StepWriteInit } from "@corvo/gen/corvo/v1/step_fast.js";
 import {
   StepAction,
@@ -114,6 +116,7 @@ export function parseWrite(word: string): StepWriteInit {
     first: { wait: { steps: list(first), signals: list(second) } },
     ask: { wait: { question: first, timeoutMs } },
     call: { call: { job } },
+    replace: { call: { job: { queue: first, flow: { sequence: { key: second, mode: SequenceMode.CANCEL } } } } },
     later: { call: { job: { queue: first, delayMs: timeoutMs } } },
     detach: { call: { job, detached: true } },
   };

@@ -31,6 +31,7 @@ import { reservedByJob } from "../budgets/reservations.js";
 import { emptyUsage, readUsage } from "../budgets/usage.js";
 import { type Call, callsRefusal, startCall } from "./calls.js";
 import { type CostWrite, enforceBudgets, reserveStep, type Spending, settleStep } from "./costs.js";
+import { checkAwaitedCalls } from "./deadlocks.js";
 import { resumeOrWait } from "./finish.js";
 import { beginFunction, type Outcome, recordOutcome } from "./functions.js";
 import { allowForLateBranch } from "./late-branches.js";
@@ -399,6 +400,7 @@ function suspendRun(run: Run, { names, count }: Suspension): void {
   suspendActive(s, row);
   indexAwaitedSteps(run, steps);
   resumeOrWait(run);
+  checkAwaitedCalls(run, steps);
 }
 
 function putResult(s: State, update: Update | Refusal): void {
