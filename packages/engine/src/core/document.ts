@@ -60,6 +60,7 @@ export function factsIn(d: JobDocumentReader) {
     coveredByApproval: d.coveredByApproval,
     failedFence: d.failedFence,
     lingerMs: d.lingerMs,
+    lateMs: d.lateMs,
     lineage: copy(d.lineageStart, d.lineageEnd),
     exceededLimits: copy(d.exceededLimitsStart, d.exceededLimitsEnd),
     parentStep: copy(d.parentStepStart, d.parentStepEnd),

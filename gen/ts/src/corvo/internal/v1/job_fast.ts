@@ -70,6 +70,7 @@ export class JobDocumentReader extends Reader {
   totalsStart = 0;
   totalsEnd = 0;
   lingerMs = -0;
+  lateMs = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -132,6 +133,7 @@ export class JobDocumentReader extends Reader {
     this.totalsStart = 0;
     this.totalsEnd = 0;
     this.lingerMs = 0;
+    this.lateMs = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -720,6 +722,21 @@ export class JobDocumentReader extends Reader {
           }
           break;
         }
+        case 76: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1048576) !== 0) this.hasUnknown = true;
+          seen |= 1048576;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.lateMs = b;
+          } else {
+            this.pos = pos;
+            this.lateMs = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -764,6 +781,7 @@ export const JobDocumentTag = {
   failedFence: 528,
   totals: 538,
   lingerMs: 600,
+  lateMs: 608,
 } as const;
 
 /** What `encodeJobDocument` writes. What is absent or zero is not written. */
@@ -801,6 +819,7 @@ export interface JobDocumentInit {
   failedFence?: number | bigint;
   totals?: string | Uint8Array;
   lingerMs?: number;
+  lateMs?: number;
 }
 
 let failuresOfJobDocument = 0;
@@ -845,6 +864,7 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.failedFence !== undefined && init.failedFence != 0) putInt64OrBigInt(w, 528, init.failedFence);
   if (init.totals !== undefined && init.totals.length > 0) putStringOrBytes(w, 538, init.totals);
   if (init.lingerMs !== undefined && init.lingerMs !== 0) putUint32(w, 600, init.lingerMs);
+  if (init.lateMs !== undefined && init.lateMs !== 0) putUint32(w, 608, init.lateMs);
 }
 
 /** Reads corvo.internal.v1.IterationRecord. */
