@@ -51,6 +51,8 @@ export interface BulkOptions extends ChangeOptions {
   expectedCount?: number;
   /** Runs the action in the background even if only a few jobs match. */
   async?: boolean;
+  /** Makes `cancel` stop jobs with steps at once. By default their handlers can undo their steps first. */
+  force?: boolean;
 }
 
 /** The jobs of a bulk action: a filter, a list of IDs, or the result of `preview`. */
@@ -71,6 +73,7 @@ const bulkNames: OptionNames<BulkOptions> = {
   priority: true,
   expectedCount: true,
   async: true,
+  force: true,
 };
 
 /** Searches for jobs, changes many jobs at once, and reports on errors and queue activity. Use it as `client.search`. */
@@ -123,13 +126,14 @@ export class Search extends SearchBase {
   async bulk(action: BulkAction, which: Selection, options: BulkOptions = {}): Promise<BulkResult> {
     checkOptions("bulk", options, bulkNames);
     if (!Array.isArray(which)) checkedObject("filter", which);
-    const { moveToQueue, priority, expectedCount, async = false } = options;
+    const { moveToQueue, priority, expectedCount, async = false, force = false } = options;
     const request = {
       action,
       moveToQueue,
       priority: priority && checkedPriority(priority),
       expectedCount: BigInt(expectedCount === undefined ? 0 : checkedInteger("expectedCount", expectedCount, 0)),
       async: checkedType("async", async, "boolean"),
+      force: checkedType("force", force, "boolean"),
       ...selection(expectedCount === 0 ? await this.expectNoJobs(action, which, options) : which),
     };
     const response = await this.caller.change(options, (call, requestId) =>

@@ -292,12 +292,13 @@ type StepRecord struct {
 	// The error message of a failed step. An open function has the error of its latest attempt here, and a wait has the
 	// reason why it skipped a signal.
 	Error string `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
-	// Why the step failed: `CHILD_DEAD`, `CHILD_CANCELLED`, `CHILD_DELETED`, `TOO_LARGE`, `INVALID_JSON`, `TIMED_OUT`,
-	// `INTERRUPTED` or `BUDGET_EXCEEDED`. It is empty if the step's function threw an error. A cancelled step has
-	// `JOB_CANCELLED` if its job was asked to cancel, and `STEP_CANCELLED` if the handler no longer wanted it.
+	// Why the step failed: `CHILD_DEAD`, `CHILD_CANCELLED`, `CHILD_DELETED`, `DEADLOCK`, `TOO_LARGE`, `INVALID_JSON`,
+	// `TIMED_OUT`, `INTERRUPTED` or `BUDGET_EXCEEDED`. It is empty if the step's function threw an error. A cancelled step
+	// has `JOB_CANCELLED` if its job was asked to cancel, and `STEP_CANCELLED` if the handler no longer wanted it.
 	ErrorReason string `protobuf:"bytes,6,opt,name=error_reason,json=errorReason,proto3" json:"error_reason,omitempty"`
-	// The highest version among the results that the handler had received when it started this step. This step follows every completed step
-	// whose `finished_version`, and every failed step whose `handled_version`, is between 1 and this value.
+	// The highest version among the results that the handler had received when it started this step. This step
+	// follows every completed step whose `finished_version`, and every failed step whose `handled_version`, is between 1
+	// and this value.
 	AfterVersion uint32 `protobuf:"varint,7,opt,name=after_version,json=afterVersion,proto3" json:"after_version,omitempty"`
 	// The version at which the record was created. Sort by this field to list steps in the order of their creation.
 	CreatedVersion uint32 `protobuf:"varint,8,opt,name=created_version,json=createdVersion,proto3" json:"created_version,omitempty"`

@@ -76,6 +76,7 @@ export interface Responses {
   cancelBulkTask: CancelBulkTaskResponse;
   listQueues: Queue[];
   getQueue: Queue;
+  listWaitingSteps: ListWaitingStepsResponse;
   pauseQueue: PauseQueueResponse;
   resumeQueue: ResumeQueueResponse;
   drainQueue: DrainQueueResponse;
@@ -505,6 +506,7 @@ export interface ExplainJobResponse {
   pending?: number;
   rate_per_second?: number;
   estimated_start_at?: string;
+  root_cause?: RootCause;
   log_index?: number;
 }
 
@@ -718,6 +720,15 @@ export interface Queue {
   text_index?: boolean;
   unfinished_bytes?: number;
   finished_bytes?: number;
+  suspended?: number;
+  delayed?: number;
+}
+
+export interface ListWaitingStepsResponse {
+  steps: WaitingStep[];
+  suspended: number;
+  omitted?: number;
+  log_index?: number;
 }
 
 export interface PauseQueueResponse {
@@ -1308,6 +1319,13 @@ export interface ExplainReason {
   key?: string;
 }
 
+export interface RootCause {
+  job_id: string;
+  queue: string;
+  reason?: ExplainReason;
+  via_job_ids?: string[];
+}
+
 export interface JobSummary {
   id: string;
   queue: string;
@@ -1412,6 +1430,15 @@ export interface Retention {
   dead_ms?: number;
   cancelled_ms?: number;
   max_bytes?: number;
+}
+
+export interface WaitingStep {
+  queue: string;
+  step: string;
+  waiting_for: string;
+  jobs: number;
+  longest_wait_ms: number;
+  median_wait_ms: number;
 }
 
 export interface SnapshotInfo {

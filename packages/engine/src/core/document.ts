@@ -61,6 +61,7 @@ export function factsIn(d: JobDocumentReader) {
     failedFence: d.failedFence,
     uncertainBefore: d.uncertainBefore,
     lingerMs: d.lingerMs,
+    lateMs: d.lateMs,
     lineage: copy(d.lineageStart, d.lineageEnd),
     exceededLimits: copy(d.exceededLimitsStart, d.exceededLimitsEnd),
     parentStep: copy(d.parentStepStart, d.parentStepEnd),

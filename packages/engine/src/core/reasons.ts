@@ -31,6 +31,8 @@ export const ReasonCode = {
   limit: 22,
   sequence: 23,
   waitsForStep: 24,
+  deadlock: 25,
+  signalTaken: 26,
   cancelling: 27,
 } as const;
 

@@ -2,6 +2,7 @@
 
 import { cancelWithJob } from "./cancellation.js";
 import type { CommandOf, Outcome } from "./command.js";
+import { deadlock, failIfDeadlocked } from "./deadlocks.js";
 import { retryFinishedJob } from "./operator-verbs.js";
 import type { Job, State } from "./state.js";
 import { alignChild, changeStep, findStep, finishStep, isOpen, isUnhandledFailure, type Step } from "./steps.js";
@@ -19,6 +20,7 @@ export function reopenCall(state: State, job: Job, call: Step): void {
     finishedAtMs: undefined,
     dormant,
   });
+  if (!dormant) state.endings.push(() => failIfDeadlocked(state, job, call));
 }
 
 /** Returns the calls that the leader has to continue. */
@@ -37,9 +39,14 @@ export function continueCall(state: State, { jobId, parentId, step }: CommandOf<
   const child = state.jobs.get(jobId);
   if (!child) finishStep(state, parent, call, { state: "failed", errorReason: "CHILD_DELETED" });
   else if (child.state === "completed") finishStep(state, parent, call, { result: child.result });
-  else if (retryFinishedJob(state, child, { verb: "retry", jobId }).kind !== "refused") keepDelay(state, child);
-  else if (child.state === "cancelled" && parent.cancellation?.calls.includes(call)) cancelWithJob(state, parent, call);
-  else finishStep(state, parent, call, { state: "failed", errorReason: "CHILD_DEAD" });
+  else {
+    const outcome = retryFinishedJob(state, child, { verb: "retry", jobId });
+    const errorReason = outcome === deadlock ? "DEADLOCK" : "CHILD_DEAD";
+    if (outcome.kind !== "refused") keepDelay(state, child);
+    else if (child.state === "cancelled" && parent.cancellation?.calls.includes(call))
+      cancelWithJob(state, parent, call);
+    else finishStep(state, parent, call, { state: "failed", errorReason });
+  }
   return { kind: "silent" };
 }
 
@@ -58,7 +65,7 @@ function originOf(state: State, child: Job): [Job, Step] | undefined {
   return parent && call && !ended(parent) ? [parent, call] : undefined;
 }
 
-function takesOutcome(parent: Job, call: Step): boolean {
+export function takesOutcome(parent: Job, call: Step): boolean {
   if (isOpen(call)) return true;
   const hasWonRace = parent.steps.some((step) => step.trigger === "step" && step.triggerName === call.name);
   return isUnhandledFailure(parent, call) && parent.suspension !== undefined && !parent.cancellation && !hasWonRace;

@@ -73,6 +73,7 @@ class Search(SearchBase):
         priority: Priority | None = None,
         expected_count: int | None = None,
         background: bool = False,
+        force: bool = False,
         request_id: str | None = None,
     ) -> BulkResult:
         """Applies an action to many jobs. More than 10,000 are processed in the background; see `task`.
@@ -87,6 +88,8 @@ class Search(SearchBase):
             expected_count: A safety check. The call fails with `SCOPE_CHANGED` if a different number of jobs matches.
                 With 0, it fails if any job matches. By default the number is not checked.
             background: True runs the action in the background even if only a few jobs match.
+            force: True makes the action `cancel` stop jobs with steps at once. By default their handlers can undo
+                their steps first.
         """
         if isinstance(which, Mapping):
             raise TypeError('which must not be a dict; write a filter as corvo.JobFilter(queue="emails")')
@@ -99,6 +102,7 @@ class Search(SearchBase):
         request = bulk_pb2.BulkRequest(
             action=action,
             move_to_queue=move_to,
+            force=force,
             priority=None if priority is None else one_of("priority", priority, get_args(Priority)),
             expected_count=expected_count,
             filter=encode_job_filter(which) if isinstance(which, JobFilter) else None,

@@ -95,7 +95,9 @@ type JobDocument struct {
 	// A function whose `after_version` is below this value may have run without a record, because a lease was interrupted.
 	UncertainBefore uint32 `protobuf:"varint,165,opt,name=uncertain_before,json=uncertainBefore,proto3" json:"uncertain_before,omitempty"`
 	// How many milliseconds a worker waits for slow branches of the handler before it suspends the job.
-	LingerMs      uint32 `protobuf:"varint,75,opt,name=linger_ms,json=lingerMs,proto3" json:"linger_ms,omitempty"`
+	LingerMs uint32 `protobuf:"varint,75,opt,name=linger_ms,json=lingerMs,proto3" json:"linger_ms,omitempty"`
+	// How late the step call came that has last raised `linger_ms`.
+	LateMs        uint32 `protobuf:"varint,76,opt,name=late_ms,json=lateMs,proto3" json:"late_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -364,6 +366,13 @@ func (x *JobDocument) GetUncertainBefore() uint32 {
 func (x *JobDocument) GetLingerMs() uint32 {
 	if x != nil {
 		return x.LingerMs
+	}
+	return 0
+}
+
+func (x *JobDocument) GetLateMs() uint32 {
+	if x != nil {
+		return x.LateMs
 	}
 	return 0
 }
@@ -1228,7 +1237,7 @@ var File_corvo_internal_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\xe6\t\n" +
+	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\xff\t\n" +
 	"\vJobDocument\x12'\n" +
 	"\x0fcheckpoint_json\x18\x01 \x01(\fR\x0echeckpointJson\x12#\n" +
 	"\rprogress_json\x18\x02 \x01(\fR\fprogressJson\x12\x1f\n" +
@@ -1269,7 +1278,8 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\ffailed_fence\x18B \x01(\x04R\vfailedFence\x12\x16\n" +
 	"\x06totals\x18C \x01(\fR\x06totals\x12*\n" +
 	"\x10uncertain_before\x18\xa5\x01 \x01(\rR\x0funcertainBefore\x12\x1b\n" +
-	"\tlinger_ms\x18K \x01(\rR\blingerMs:\x06\x9a\xb5\x18\x02\b\x01\"d\n" +
+	"\tlinger_ms\x18K \x01(\rR\blingerMs\x12\x17\n" +
+	"\alate_ms\x18L \x01(\rR\x06lateMs:\x06\x9a\xb5\x18\x02\b\x01\"d\n" +
 	"\rStepCarryOver\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +

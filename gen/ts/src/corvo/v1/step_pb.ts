@@ -65,17 +65,18 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   error: string;
 
   /**
-   * Why the step failed: `CHILD_DEAD`, `CHILD_CANCELLED`, `CHILD_DELETED`, `TOO_LARGE`, `INVALID_JSON`, `TIMED_OUT`,
-   * `INTERRUPTED` or `BUDGET_EXCEEDED`. It is empty if the step's function threw an error. A cancelled step has
-   * `JOB_CANCELLED` if its job was asked to cancel, and `STEP_CANCELLED` if the handler no longer wanted it.
+   * Why the step failed: `CHILD_DEAD`, `CHILD_CANCELLED`, `CHILD_DELETED`, `DEADLOCK`, `TOO_LARGE`, `INVALID_JSON`,
+   * `TIMED_OUT`, `INTERRUPTED` or `BUDGET_EXCEEDED`. It is empty if the step's function threw an error. A cancelled step
+   * has `JOB_CANCELLED` if its job was asked to cancel, and `STEP_CANCELLED` if the handler no longer wanted it.
    *
    * @generated from field: string error_reason = 6;
    */
   errorReason: string;
 
   /**
-   * The highest version among the results that the handler had received when it started this step. This step follows every completed step
-   * whose `finished_version`, and every failed step whose `handled_version`, is between 1 and this value.
+   * The highest version among the results that the handler had received when it started this step. This step
+   * follows every completed step whose `finished_version`, and every failed step whose `handled_version`, is between 1
+   * and this value.
    *
    * @generated from field: uint32 after_version = 7;
    */

@@ -16,7 +16,7 @@ import { noteIntervention } from "../../lifecycle/ancestors.js";
 import { retryOptions } from "../../lifecycle/job-commands.js";
 import { countReservation, uncountReservation } from "../budgets/reservations.js";
 import { outputPosition } from "../output/entries.js";
-import { alignChild, cancelOpenSteps, moveRefusal, reportToParent } from "./calls.js";
+import { alignChild, cancelOpenSteps, reportToParent } from "./calls.js";
 import {
   cancelAfterIteration,
   deferCancellation,
@@ -29,12 +29,12 @@ import {
   callsToContinue,
   childRetryRefusal,
   continueCall,
-  deadlockRefusal,
   reattachChild,
   requestContinuation,
   valuesToContinue,
 } from "./continuation.js";
 import { forfeitReservations } from "./costs.js";
+import { listCalls } from "./deadlocks.js";
 import { explainSteps } from "./explain.js";
 import { interruptFunctions } from "./functions.js";
 import { checkSteps } from "./invariants.js";
@@ -56,6 +56,7 @@ import {
   stepTable,
   usesSteps,
 } from "./tables.js";
+import { checkWaitingSteps, listWaitingSteps, restoreWaitingSteps } from "./waiting.js";
 import { signalJob, timeOut } from "./waits.js";
 import { writeSteps } from "./write.js";
 
@@ -77,6 +78,7 @@ export const steps = defineFeature({
     command(StepService.method.signalJob, signalJob),
     internalCommand(Verb.CONTINUE_CALL, ContinueCallCommandSchema, continueCall),
   ],
+  rpcQueries: [listWaitingSteps],
   queries: { liveSteps, archivedSteps, previewRetry, callsToContinue, valuesToContinue },
   properties: { hasCallsToContinue: (s): boolean => continuationTable.count(s) > 0 },
   timers: [
@@ -98,13 +100,14 @@ export const steps = defineFeature({
     admitRevision: revisionRefusal,
     revised: reviseSteps,
     admitMove(s, row, target) {
-      if (tenantOfQueue(s, target, 0, target.length) === tenantOfJob(s, row)) return moveRefusal(s, row, target);
+      if (tenantOfQueue(s, target, 0, target.length) === tenantOfJob(s, row)) return undefined;
       const message = `Job "${s.jobId(row)}" cannot move to another namespace, because it has steps or signals. Choose a queue in the same namespace.`;
       return refuse("WRONG_STATE", message);
     },
     moving: uncountReservation,
     moved(s, row, from) {
       countReservation(s, row);
+      s.waitingSteps.set(row, s.queueOfJob(row), s.waitingSteps.stepsOf(row));
       if (from !== s.queueOfJob(row)) noteIntervention(s, row);
     },
     leased: requestContinuation,
@@ -126,6 +129,7 @@ export const steps = defineFeature({
       if (run !== undefined) cancelOpenSteps(run);
     },
     jobRemoved(s, row) {
+      s.waitingSteps.remove(row);
       const run = findRun(s, row);
       if (run !== undefined) findCancellation(run)?.remove();
       run?.journal.remove();
@@ -134,7 +138,7 @@ export const steps = defineFeature({
     admitRetry(s, job, _request, _action, queue) {
       const options = retryOptions(s.command);
       const asChild = s.command.verb === Verb.CONTINUE_CALL ? undefined : childRetryRefusal(s, job, queue);
-      return asChild ?? deadlockRefusal(s, job, queue) ?? retryRefusal(job, options) ?? carryOverRefusal(job, options);
+      return asChild ?? retryRefusal(job, options) ?? carryOverRefusal(job, options);
     },
     revived(s, row, _request, job, queue) {
       reviveSteps(s, row, job);
@@ -143,8 +147,13 @@ export const steps = defineFeature({
     restoredFromBackup(s) {
       for (const journal of journalTable.rows(s)) startEpoch(s, journal);
     },
+    listWaits: listCalls,
     explainJob: explainSteps,
-    check: checkSteps,
+    restored: restoreWaitingSteps,
+    check(s) {
+      checkSteps(s);
+      checkWaitingSteps(s);
+    },
   },
 });
 

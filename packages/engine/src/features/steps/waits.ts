@@ -16,6 +16,7 @@ import { findTargetJob, jobNotFound } from "../../lifecycle/job-commands.js";
 import { appendQuestion } from "../output/entries.js";
 import { holderOfKey } from "../unique-keys/index.js";
 import { takeDeadlineMs } from "./carry-over.js";
+import { checkAwaitedCalls } from "./deadlocks.js";
 import { finishStep, timedOut, triggeredByStep } from "./finish.js";
 import { listen, waitForSignal } from "./listeners.js";
 import {
@@ -62,6 +63,10 @@ export function awaitOutcome(run: Run, step: Step, wait: Wait): void {
   for (const signal of signals) listen(run, step, `signal:${signal}`);
   for (const other of steps) listen(run, step, `step:${other}`);
   if (question !== "") listen(run, step, "answer");
+  checkAwaitedCalls(
+    run,
+    steps.map((other) => findStep(run, other)!),
+  );
 }
 
 /** Gives the oldest unread signal of this name to a step that is waiting for it, if there is one. */

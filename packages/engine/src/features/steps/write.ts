@@ -39,12 +39,14 @@ import {
   writeUnlessCancelled,
 } from "./cancellation.js";
 import { type CostWrite, enforceBudgets, reserveStep, type Spending, settleStep } from "./costs.js";
+import { checkAwaitedCalls } from "./deadlocks.js";
 import { resumeOrWait } from "./finish.js";
 import { beginFunction, type Outcome, recordOutcome } from "./functions.js";
 import { allowForLateBranch } from "./late-branches.js";
 import { putChanges } from "./read.js";
 import { changeStep, countedSize, findStep, hasRoom, listenerSize, readStep, timestampMs } from "./records.js";
 import { findOrAddRun, findRun, type Run, type Step } from "./tables.js";
+import { indexAwaitedSteps } from "./waiting.js";
 import { startWait, type Wait } from "./waits.js";
 import { cancelStep, skipRefusal, skipSignal } from "./withdrawal.js";
 
@@ -410,7 +412,9 @@ function suspendRun(run: Run, { names, count }: Suspension): void {
   for (const step of steps) step.suspension = journal.suspension;
   forgetInterruption(run);
   suspendActive(s, row);
+  indexAwaitedSteps(run, steps);
   resumeOrWait(run);
+  checkAwaitedCalls(run, steps);
   shortenSuspension(run, steps);
 }
 

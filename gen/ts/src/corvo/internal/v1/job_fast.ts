@@ -71,6 +71,7 @@ export class JobDocumentReader extends Reader {
   totalsEnd = 0;
   uncertainBefore = -0;
   lingerMs = -0;
+  lateMs = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -134,6 +135,7 @@ export class JobDocumentReader extends Reader {
     this.totalsEnd = 0;
     this.uncertainBefore = 0;
     this.lingerMs = 0;
+    this.lateMs = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -722,6 +724,21 @@ export class JobDocumentReader extends Reader {
           }
           break;
         }
+        case 76: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2097152) !== 0) this.hasUnknown = true;
+          seen |= 2097152;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.lateMs = b;
+          } else {
+            this.pos = pos;
+            this.lateMs = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         case 165: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 524288) !== 0) this.hasUnknown = true;
@@ -782,6 +799,7 @@ export const JobDocumentTag = {
   totals: 538,
   uncertainBefore: 1320,
   lingerMs: 600,
+  lateMs: 608,
 } as const;
 
 /** What `encodeJobDocument` writes. What is absent or zero is not written. */
@@ -820,6 +838,7 @@ export interface JobDocumentInit {
   totals?: string | Uint8Array;
   uncertainBefore?: number;
   lingerMs?: number;
+  lateMs?: number;
 }
 
 let failuresOfJobDocument = 0;
@@ -864,6 +883,7 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.failedFence !== undefined && init.failedFence != 0) putInt64OrBigInt(w, 528, init.failedFence);
   if (init.totals !== undefined && init.totals.length > 0) putStringOrBytes(w, 538, init.totals);
   if (init.lingerMs !== undefined && init.lingerMs !== 0) putUint32(w, 600, init.lingerMs);
+  if (init.lateMs !== undefined && init.lateMs !== 0) putUint32(w, 608, init.lateMs);
   if (init.uncertainBefore !== undefined && init.uncertainBefore !== 0) putUint32(w, 1320, init.uncertainBefore);
 }
 
