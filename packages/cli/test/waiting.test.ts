@@ -84,7 +84,7 @@ test("a deadlock among more links than a command follows is named, and its remed
   for (const line of [`cancel ${first}`, `retry ${first}`]) await corvo(line);
 
   const [reason] = (await explain(first)).reasons;
-  expect(reason).toMatchObject({ code: "deadlock", job_ids: [first, second], remedy: `corvo cancel ${second}` });
+  expect(reason).toMatchObject({ code: "deadlock", job_ids: [first, second], remedy: `corvo cancel ${second} --force` });
   expect((await explain(third)).summary).toMatch(/^The job is waiting for jobs that are in a deadlock: job /);
   for (const line of [reason.remedy, `retry ${second}`]) await corvo(line);
   expect((await admin().take("large")).job_id).toBe(third);

@@ -124,7 +124,7 @@ function retry(s: State, c: Command): Refusal | undefined {
     const message = `Job "${job.id}" is being cancelled. Retry it when it has finished, or stop it now with "force" (corvo cancel --force).`;
     return wrongState(message);
   } else if (fromStep !== "" || fromStart) {
-    const message = `Job "${job.id}" is ${jobStateNames[state]}. Only a finished job can repeat its steps, so cancel it first. If it is a child job, that also fails its parent's step.`;
+    const message = `Job "${job.id}" is ${jobStateNames[state]}. Only a finished job can repeat its steps, so cancel it first, with --force to keep its handler from undoing them. If it is a child job, that also fails its parent's step.`;
     return refuse("WRONG_STATE", message, { field: fromStart ? "from_start" : "from_step" });
   } else if (
     state === JobState.scheduled ||

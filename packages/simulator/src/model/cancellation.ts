@@ -34,7 +34,7 @@ const endsWithChild = (step: Step): boolean => step.kind === "call" && !step.det
 const jobCancelled = { state: "cancelled", errorReason: "JOB_CANCELLED" };
 
 /** Returns the version at which the handler went on from its cancellation, or Infinity. */
-const handledAt = (job: Job): number =>
+export const handledAt = (job: Job): number =>
   Math.min(...job.steps.filter(isJobCancelled).map(({ handledVersion }) => handledVersion || Infinity));
 const undoingSteps = (job: Job): Step[] => job.steps.filter((step) => step.createdVersion > handledAt(job));
 const unhandled = (job: Job): Cancellation | undefined => (handledAt(job) === Infinity ? job.cancellation : undefined);

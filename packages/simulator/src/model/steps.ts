@@ -4,6 +4,7 @@
 import { charge, chargeStep, reservedBy } from "./budgets.js";
 import {
   cancelWithJob,
+  handledAt,
   hasUndoneSteps,
   isJobCancelled,
   requestCancellation,
@@ -166,7 +167,11 @@ export function follows(later: Step, earlier: Step): boolean {
 
 /** Reports whether a step started after the job had handled all the failures that it ever handled. */
 const followsAllHandled = (job: Job, step: Step): boolean =>
-  job.steps.every((other) => other.handledVersion === 0 || follows(step, other));
+  handledSteps(job).every((other) => follows(step, other));
+
+/** Of the steps that a cancellation has ended, only the first to be handled counts. */
+const handledSteps = (job: Job): Step[] =>
+  job.steps.filter((one) => one.handledVersion > 0 && (!isJobCancelled(one) || one.handledVersion === handledAt(job)));
 
 export const isUnhandledFailure = (job: Job, step: Step): boolean =>
   step.state === "failed" && followsAllHandled(job, step);
@@ -174,10 +179,11 @@ export const isUnhandledFailure = (job: Job, step: Step): boolean =>
 /** Reports whether a finished job has completed or compensated, so that a plain retry is rejected. */
 export function needsFromStep(job: Job): boolean {
   if (job.state === "completed") return job.steps.length > 0;
-  if (job.cancellation) return job.state === "cancelled" && hasUndoneSteps(job);
+  if (job.state === "cancelled") return hasUndoneSteps(job);
   if (job.state !== "dead" || job.failedFence !== job.fence) return false;
   const later = job.steps.filter((step) => followsAllHandled(job, step));
-  const hasHandled = job.steps.some((step) => step.handledVersion > 0);
+  const last = inOrderOfChange(handledSteps(job)).at(-1);
+  const hasHandled = last !== undefined && !isJobCancelled(last);
   return hasHandled && later.length > 0 && later.every((step) => step.state !== "failed" && !wasLeftOpen(step));
 }
 

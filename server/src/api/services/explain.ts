@@ -41,6 +41,11 @@ export const explainService = (deps: ServiceDeps): Handlers<typeof ExplainServic
   },
 });
 
+/** Returns what keeps a job from finishing. That it is cancelling only introduces its other reasons. */
+function causeIn({ reasons }: Explanation): Reason {
+  return reasons.find(({ code }) => code !== ReasonCode.cancelling) ?? reasons[0];
+}
+
 /** The reasons that last until someone acts. A root cause with one of them is preferred to a job that is merely running. */
 const lasting: ReadonlySet<number> = new Set([
   ReasonCode.held,
@@ -65,10 +70,10 @@ async function followWaits(deps: ServiceDeps, call: Call, { id, reasons }: Expla
   if (deadlock !== undefined) reasons.unshift(deadlock);
   const candidates = roots.map((root) => ({ ...root, found: explainLive(deps, call, root.id)! }));
   const explained = candidates.filter(({ found }) => found.reasons.length > 0);
-  const root = explained.find(({ found }) => needsAction(found.reasons[0])) ?? explained.at(0);
+  const root = explained.find(({ found }) => needsAction(causeIn(found))) ?? explained.at(0);
   if (root === undefined) return undefined;
   await nameMissingDependency(deps, call, root.found);
-  const reason = reasonMessage(root.found.reasons[0]);
+  const reason = reasonMessage(causeIn(root.found));
   return { jobId: root.id, queue: root.found.queue, reason, viaJobIds: root.viaIds };
 }
 

@@ -40,14 +40,15 @@ function explainDeadlock(s: State, path: WaitLink[]): Reason {
   const ahead = jobToRequeue(s, cycle);
   const child = cycle.find((link) => link.kind === "call" && isAccessible(s, link))?.id;
   const advice = ahead
-    ? ` Cancel job ${ahead} and retry it, which puts it at the end of its sequence.`
+    ? ` Cancel job ${ahead} with --force and retry it, which puts it at the end of its sequence.`
     : child && ` Cancel job ${child}, which fails its parent's step.`;
   const jobs = [first, ...cycle.slice(0, -1)].filter((link) => isAccessible(s, link));
   return {
     code: ReasonCode.deadlock,
     message: `The job is ${at === 0 ? "in" : "waiting for jobs that are in"} a deadlock${description}.${advice ?? ""}`,
     jobIds: jobs.slice(0, listedMax).map(({ id }) => id),
-    remedy: (ahead ?? child) && `corvo cancel ${ahead ?? child}`,
+    // A job in a deadlock could not run to undo its steps.
+    remedy: (ahead ?? child) && `corvo cancel ${ahead ?? child} --force`,
   };
 }
 

@@ -94,9 +94,9 @@ function retryRefusal(s: State, job: ArchivedJobReader, r: EnqueueRequestReader,
   const advice =
     ahead === undefined
       ? "Move one of the jobs that share a sequence to another queue, and retry again."
-      : `Cancel job ${ahead}, retry this job, and then retry job ${ahead}.`;
+      : `Cancel job ${ahead} with --force, retry this job, and then retry job ${ahead}.`;
   const message = `Job "${id}" cannot run again, because the jobs would wait for each other for ever: ${describeCycle(s, id, cycle)}. ${advice}`;
-  return { ...refuse("DEADLOCK", message), remedy: ahead && `corvo cancel ${ahead}` };
+  return { ...refuse("DEADLOCK", message), remedy: ahead && `corvo cancel ${ahead} --force` };
 }
 
 function moveRefusal(s: State, row: number, targetName: Uint8Array): Refusal | undefined {

@@ -39,8 +39,7 @@ export function retryRefusal(job: ArchivedJobReader, options: RetryOptions): Ref
     const message = `Job "${id}" ran more steps after it had received its cancellation, so it may have undone its earlier work. ${choices} To let it finish undoing its steps instead, use "keep_steps" (--keep-steps).`;
     return refuse("WRONG_STATE", message, { field: "from_step" });
   }
-  // A job that died while it was cancelling goes on with its cancellation, so a retry cannot rely on undone work.
-  const failure = job.jobFlags & cancellingFlag ? undefined : compensatedFailure(job, steps);
+  const failure = compensatedFailure(job, steps);
   if (failure === undefined) return undefined;
   const message = `Job "${id}" ran more steps after step ${quoted(failure)} had failed, so it may have undone its earlier work. ${choices} If nothing was undone, add "keep_steps" (--keep-steps) to "from_step" to run only the failed step, or use it alone to continue after the recorded steps.`;
   return refuse("WRONG_STATE", message, { field: "from_step" });
@@ -51,6 +50,8 @@ function compensatedFailure(job: ArchivedJobReader, steps: Uint8Array[]): string
   const handled = lastHandledVersion(steps);
   const { failedFence } = document.read(job.buf, job.documentStart, job.documentEnd);
   if (job.state !== JobState.dead || handled === 0 || failedFence !== job.fence) return undefined;
+  // A retry goes on with a cancellation, so it does not rely on the work that was undone.
+  if (handled === cancellationHandledVersion(steps)) return undefined;
   const later = steps.filter((bytes) => record.read(bytes).afterVersion >= handled);
   // A failure is marked as handled just before the next step starts. If no later step has a record, that one was interrupted.
   const isUnfinished = (r: StepRecordReader): boolean => r.state === StepState.FAILED || wasLeftOpen(r);
@@ -58,8 +59,13 @@ function compensatedFailure(job: ArchivedJobReader, steps: Uint8Array[]): string
   return nameOf(record.read(steps.find((bytes) => record.read(bytes).handledVersion === handled)!));
 }
 
+/** All steps that a cancellation has ended are one event, so only the first of them to be handled counts. */
 function lastHandledVersion(steps: Uint8Array[]): number {
-  return steps.reduce((max, bytes) => Math.max(max, record.read(bytes).handledVersion), 0);
+  const cancellation = cancellationHandledVersion(steps);
+  return steps.reduce((max, bytes) => {
+    const r = record.read(bytes);
+    return isJobCancelled(r) && r.handledVersion !== cancellation ? max : Math.max(max, r.handledVersion);
+  }, 0);
 }
 
 export function noSuchStep(id: string, fromStep: string): Refusal {
