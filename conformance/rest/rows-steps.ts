@@ -12,6 +12,7 @@ const aWaitingJob = async (world: World) => {
 };
 
 const update = { job_id: "{id}", fence: "{fence}", steps };
+const unread = { job_id: "{id}", name: "paid" };
 const signal = { job_id: "{id}", name: "paid", value: { cents: 500 } };
 
 export const stepRows: Row[] = [
@@ -70,6 +71,14 @@ export const stepRows: Row[] = [
       },
       { what: "a finished job", given: aDeadJob, body: signal, status: 409, error: /has finished/ },
       { what: "no job", body: { name: "paid" }, status: 400, error: /Identify the job/ },
+    ],
+  },
+  {
+    method: "POST",
+    path: "/signals/delete",
+    cases: [
+      { what: "a job without unread signals", given: aWaitingJob, body: unread, status: 200, answers: { deleted: 0 } },
+      { what: "a finished job", given: aDeadJob, body: unread, status: 409, error: /has finished/ },
     ],
   },
 ];

@@ -15,13 +15,15 @@ import (
 
 // stubs holds the Connect client of each service.
 type stubs struct {
+	worker corvov1connect.WorkerServiceClient
+
+	step corvov1connect.StepServiceClient
+
 	admin corvov1connect.AdminServiceClient
 
 	agent corvov1connect.AgentServiceClient
 
 	auth corvov1connect.AuthServiceClient
-
-	worker corvov1connect.WorkerServiceClient
 
 	job corvov1connect.JobServiceClient
 
@@ -57,8 +59,6 @@ type stubs struct {
 
 	scheduling corvov1connect.SchedulingServiceClient
 
-	step corvov1connect.StepServiceClient
-
 	storage corvov1connect.StorageServiceClient
 
 	subscription corvov1connect.SubscriptionServiceClient
@@ -67,10 +67,11 @@ type stubs struct {
 }
 
 func newStubs(client connect.HTTPClient, url string, options ...connect.ClientOption) (s stubs) {
+	s.worker = corvov1connect.NewWorkerServiceClient(client, url, options...)
+	s.step = corvov1connect.NewStepServiceClient(client, url, options...)
 	s.admin = corvov1connect.NewAdminServiceClient(client, url, options...)
 	s.agent = corvov1connect.NewAgentServiceClient(client, url, options...)
 	s.auth = corvov1connect.NewAuthServiceClient(client, url, options...)
-	s.worker = corvov1connect.NewWorkerServiceClient(client, url, options...)
 	s.job = corvov1connect.NewJobServiceClient(client, url, options...)
 	s.explain = corvov1connect.NewExplainServiceClient(client, url, options...)
 	s.search = corvov1connect.NewSearchServiceClient(client, url, options...)
@@ -88,7 +89,6 @@ func newStubs(client connect.HTTPClient, url string, options ...connect.ClientOp
 	s.output = corvov1connect.NewOutputServiceClient(client, url, options...)
 	s.schedule = corvov1connect.NewScheduleServiceClient(client, url, options...)
 	s.scheduling = corvov1connect.NewSchedulingServiceClient(client, url, options...)
-	s.step = corvov1connect.NewStepServiceClient(client, url, options...)
 	s.storage = corvov1connect.NewStorageServiceClient(client, url, options...)
 	s.subscription = corvov1connect.NewSubscriptionServiceClient(client, url, options...)
 	s.webhook = corvov1connect.NewWebhookServiceClient(client, url, options...)
@@ -155,6 +155,50 @@ func (c *Client) ServerInfo(ctx context.Context) (ServerInfo, error) {
 	check, request := new(argumentCheck), new(corvov1.GetServerInfoRequest)
 	response, err := checkedCall(ctx, c, check, c.rpc.worker.GetServerInfo, request)
 	return decodeServerInfo(response), err
+}
+
+// PreviewRetryOptions holds the options of [Client.PreviewRetry].
+type PreviewRetryOptions struct {
+	// FromStep previews a retry from this step.
+	FromStep string
+
+	// FromStart previews a retry from the beginning.
+	FromStart bool
+
+	// KeepSteps previews a retry that keeps the records of all other steps.
+	KeepSteps bool
+}
+
+// PreviewRetry lists the steps that `Retry` would run again with the same options, and those that it would keep.
+// It changes nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has
+// not finished, the response is empty.
+//
+// jobID: The ID of the job.
+func (c *Client) PreviewRetry(ctx context.Context, jobID string, o PreviewRetryOptions) (PreviewRetryResult, error) {
+	check, request := new(argumentCheck), new(corvov1.PreviewRetryRequest)
+	request.JobId = jobID
+	request.FromStep = o.FromStep
+	request.FromStart = o.FromStart
+	request.KeepSteps = o.KeepSteps
+	response, err := checkedCall(ctx, c, check, c.rpc.step.PreviewRetry, request)
+	return decodePreviewRetryResult(response), err
+}
+
+// DeleteSignals deletes a job's unread signals of one name. Signals that a step has already received stay in
+// that step's record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if
+// the job has finished.
+//
+// jobID: The ID of the job.
+//
+// name: The name of the signals to delete.
+//
+// Result: The number of signals that were deleted.
+func (c *Client) DeleteSignals(ctx context.Context, jobID string, name string, options ...CallOption) (int, error) {
+	check, request := new(argumentCheck), new(corvov1.DeleteSignalsRequest)
+	request.JobId = jobID
+	request.Name = name
+	response, err := checkedCall(ctx, c, check, c.rpc.step.DeleteSignals, request, options...)
+	return int(response.GetDeleted()), err
 }
 
 // Retry makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
@@ -384,7 +428,7 @@ func (c *Client) SetConcurrency(ctx context.Context, queue string, max int, opti
 
 // SetDepthLimit sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue
 // is full, enqueuing fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries,
-// chain steps or jobs created by schedules.
+// chain steps, the children of steps or jobs created by schedules.
 //
 // queue: The name of the queue.
 //
@@ -399,6 +443,7 @@ func (c *Client) SetDepthLimit(ctx context.Context, queue string, max int, optio
 }
 
 // SetThrottle sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window.
+// A suspended job that wakes up does not count as another start.
 //
 // queue: The name of the queue.
 //
@@ -565,7 +610,7 @@ func (c *Client) SetGroupWeight(ctx context.Context, name string, group string, 
 
 // SetGroupDepthLimit limits the unfinished jobs of each group in a queue, so that one group cannot fill the
 // queue. When a group is full, enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries,
-// chain steps or jobs created by schedules.
+// chain steps, the children of steps or jobs created by schedules.
 //
 // name: The name of the queue.
 //
@@ -633,33 +678,6 @@ func (c *Client) Demand(ctx context.Context, queues []string, o DemandOptions) (
 	request.Max = check.int32("max", o.Max)
 	response, err := checkedCall(ctx, c, check, c.rpc.scheduling.GetDemand, request)
 	return decodeDemand(response), err
-}
-
-// PreviewRetryOptions holds the options of [Client.PreviewRetry].
-type PreviewRetryOptions struct {
-	// FromStep previews a retry from this step.
-	FromStep string
-
-	// FromStart previews a retry from the beginning.
-	FromStart bool
-
-	// KeepSteps previews a retry that keeps the records of all other steps.
-	KeepSteps bool
-}
-
-// PreviewRetry lists the steps that `Retry` would run again with the same options, and those that it would keep.
-// It changes nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has
-// not finished, the response is empty.
-//
-// jobID: The ID of the job.
-func (c *Client) PreviewRetry(ctx context.Context, jobID string, o PreviewRetryOptions) (PreviewRetryResult, error) {
-	check, request := new(argumentCheck), new(corvov1.PreviewRetryRequest)
-	request.JobId = jobID
-	request.FromStep = o.FromStep
-	request.FromStart = o.FromStart
-	request.KeepSteps = o.KeepSteps
-	response, err := checkedCall(ctx, c, check, c.rpc.step.PreviewRetry, request)
-	return decodePreviewRetryResult(response), err
 }
 
 // SetRetentionOptions holds the options of [Client.SetRetention].
@@ -1956,6 +1974,80 @@ func (g *Webhooks) SetCallbackSecret(ctx context.Context, secret string, options
 	return err
 }
 
+// ServerInfo is a server's version and limits.
+type ServerInfo struct {
+	// ServerVersion is the server's version, for example `0.4.0`.
+	ServerVersion string
+
+	// APIVersion is the version of the API that the server implements.
+	APIVersion string
+
+	// PayloadBytesMax is the maximum size of a job's payload in bytes, as set by `--max-payload-size`. If it is 0,
+	// only the 16 MiB limit on requests applies.
+	PayloadBytesMax int64
+
+	// Features is the optional features that the server supports, such as `flow`, `time_limit` and `watch_leases`.
+	// An older server would ignore the options of a feature that it does not list.
+	Features []string
+}
+
+func decodeServerInfo(message *corvov1.GetServerInfoResponse) (value ServerInfo) {
+	if message == nil {
+		return value
+	}
+	value.ServerVersion = message.GetServerVersion()
+	value.APIVersion = message.GetApiVersion()
+	value.PayloadBytesMax = message.GetPayloadBytesMax()
+	value.Features = message.GetFeatures()
+	return value
+}
+
+// PreviewRetryResult is the result of `PreviewRetry`. Both lists are in the order in which the steps were
+// created.
+type PreviewRetryResult struct {
+	// RepeatedSteps is the steps that run again or continue when the handler reaches them.
+	RepeatedSteps []PreviewedStep
+
+	// KeptSteps is the steps that return their recorded result or error.
+	KeptSteps []PreviewedStep
+}
+
+func decodePreviewRetryResult(message *corvov1.PreviewRetryResponse) (value PreviewRetryResult) {
+	if message == nil {
+		return value
+	}
+	value.RepeatedSteps = mapList(message.GetRepeatedSteps(), func(item *corvov1.PreviewedStep) PreviewedStep { return decodePreviewedStep(item) })
+	value.KeptSteps = mapList(message.GetKeptSteps(), func(item *corvov1.PreviewedStep) PreviewedStep { return decodePreviewedStep(item) })
+	return value
+}
+
+// PreviewedStep is what a retry does with one step.
+type PreviewedStep struct {
+	// Name is the step's name.
+	Name string
+
+	// Kind is what the step does.
+	Kind StepKind
+
+	// State is the step's state before the retry.
+	State StepState
+
+	// NewKey is true if the step's function gets a new idempotency key, so that other services perform its action a
+	// second time. For a call, it is true if a new child starts, and false if the call continues its child.
+	NewKey bool
+}
+
+func decodePreviewedStep(message *corvov1.PreviewedStep) (value PreviewedStep) {
+	if message == nil {
+		return value
+	}
+	value.Name = message.GetName()
+	value.Kind = StepKind(enumWord("STEP_KIND_", message.GetKind()))
+	value.State = StepState(enumWord("STEP_STATE_", message.GetState()))
+	value.NewKey = message.GetNewKey()
+	return value
+}
+
 // IterationInfo is the record of one iteration of an agent job.
 type IterationInfo struct {
 	// ID is the position of this record in the job's list of iterations, starting at 1.
@@ -2460,34 +2552,6 @@ func decodeAuditMetadata(message *corvov1.AuditMetadata) (value AuditMetadata) {
 	}
 	value.Duration = time.Duration(message.GetDurationMs()) * time.Millisecond
 	value.Query = message.GetQuery()
-	return value
-}
-
-// ServerInfo is a server's version and limits.
-type ServerInfo struct {
-	// ServerVersion is the server's version, for example `0.4.0`.
-	ServerVersion string
-
-	// APIVersion is the version of the API that the server implements.
-	APIVersion string
-
-	// PayloadBytesMax is the maximum size of a job's payload in bytes, as set by `--max-payload-size`. If it is 0,
-	// only the 16 MiB limit on requests applies.
-	PayloadBytesMax int64
-
-	// Features is the optional features that the server supports, such as `flow`, `time_limit` and `watch_leases`.
-	// An older server would ignore the options of a feature that it does not list.
-	Features []string
-}
-
-func decodeServerInfo(message *corvov1.GetServerInfoResponse) (value ServerInfo) {
-	if message == nil {
-		return value
-	}
-	value.ServerVersion = message.GetServerVersion()
-	value.APIVersion = message.GetApiVersion()
-	value.PayloadBytesMax = message.GetPayloadBytesMax()
-	value.Features = message.GetFeatures()
 	return value
 }
 
@@ -5224,52 +5288,6 @@ func decodeDemand(message *corvov1.GetDemandResponse) (value Demand) {
 	return value
 }
 
-// PreviewRetryResult is the result of `PreviewRetry`. Both lists are in the order in which the steps were
-// created.
-type PreviewRetryResult struct {
-	// RepeatedSteps is the steps that run again or continue when the handler reaches them.
-	RepeatedSteps []PreviewedStep
-
-	// KeptSteps is the steps that return their recorded result or error.
-	KeptSteps []PreviewedStep
-}
-
-func decodePreviewRetryResult(message *corvov1.PreviewRetryResponse) (value PreviewRetryResult) {
-	if message == nil {
-		return value
-	}
-	value.RepeatedSteps = mapList(message.GetRepeatedSteps(), func(item *corvov1.PreviewedStep) PreviewedStep { return decodePreviewedStep(item) })
-	value.KeptSteps = mapList(message.GetKeptSteps(), func(item *corvov1.PreviewedStep) PreviewedStep { return decodePreviewedStep(item) })
-	return value
-}
-
-// PreviewedStep is what a retry does with one step.
-type PreviewedStep struct {
-	// Name is the step's name.
-	Name string
-
-	// Kind is what the step does.
-	Kind StepKind
-
-	// State is the step's state before the retry.
-	State StepState
-
-	// NewKey is true if the step's function gets a new idempotency key, so that other services perform its action a
-	// second time. For a call, it is true if a new child starts, and false if the call continues its child.
-	NewKey bool
-}
-
-func decodePreviewedStep(message *corvov1.PreviewedStep) (value PreviewedStep) {
-	if message == nil {
-		return value
-	}
-	value.Name = message.GetName()
-	value.Kind = StepKind(enumWord("STEP_KIND_", message.GetKind()))
-	value.State = StepState(enumWord("STEP_STATE_", message.GetState()))
-	value.NewKey = message.GetNewKey()
-	return value
-}
-
 // WebhookInfo is a webhook with its settings and delivery statistics.
 type WebhookInfo struct {
 	// ID is the webhook's ID. It starts with `wh_`, unless you chose the ID yourself.
@@ -5427,6 +5445,25 @@ func decodeWebhookDelivery(message *corvov1.WebhookDelivery) (value WebhookDeliv
 	return value
 }
 
+// Artifact is a link to a file that a job produced.
+type Artifact struct {
+	// Name is the file's name, as chosen by the worker.
+	Name string
+
+	// URL is the URL of the file, or a `data:` URL that contains the file. Corvo stores the URL but never checks or
+	// downloads it.
+	URL string
+}
+
+func decodeArtifact(message *corvov1.JobArtifact) (value Artifact) {
+	if message == nil {
+		return value
+	}
+	value.Name = message.GetName()
+	value.URL = message.GetUrl()
+	return value
+}
+
 // Restored is a summary of the backup that was restored.
 type Restored struct {
 	// ContentDigest is a hash of the restored data. It equals the hash that the original node had when it created
@@ -5460,25 +5497,6 @@ func decodeRestored(message *corvov1.RestoreResponse) (value Restored) {
 	value.Queues = message.GetQueues()
 	value.ClusterID = message.GetClusterId()
 	value.Warnings = message.GetWarnings()
-	return value
-}
-
-// Artifact is a link to a file that a job produced.
-type Artifact struct {
-	// Name is the file's name, as chosen by the worker.
-	Name string
-
-	// URL is the URL of the file, or a `data:` URL that contains the file. Corvo stores the URL but never checks or
-	// downloads it.
-	URL string
-}
-
-func decodeArtifact(message *corvov1.JobArtifact) (value Artifact) {
-	if message == nil {
-		return value
-	}
-	value.Name = message.GetName()
-	value.URL = message.GetUrl()
 	return value
 }
 
@@ -5817,6 +5835,39 @@ func decodeBulkResult(message *corvov1.BulkResponse) (value BulkResult) {
 	return value
 }
 
+// StepKind is what a step does.
+type StepKind string
+
+// The values of [StepKind].
+const (
+	// The step runs a function on the worker.
+	StepKindRun StepKind = "run"
+
+	// The step waits for a signal, an answer, another step or a deadline.
+	StepKindWait StepKind = "wait"
+
+	// The step enqueues a child job and takes its result.
+	StepKindCall StepKind = "call"
+)
+
+// StepState is the state of a step.
+type StepState string
+
+// The values of [StepState].
+const (
+	// The step has started and has not finished.
+	StepStateOpen StepState = "open"
+
+	// The step has finished without an error. This includes a wait that timed out and a question that was rejected.
+	StepStateCompleted StepState = "completed"
+
+	// The step has failed, and is not run again unless you retry the job.
+	StepStateFailed StepState = "failed"
+
+	// The step was still open when its job finished.
+	StepStateCancelled StepState = "cancelled"
+)
+
 // WaitCode is a reason why a job is not running. Each value describes the fields of `ExplainReason` that give
 // the details.
 type WaitCode string
@@ -6064,39 +6115,6 @@ const (
 
 	// Enqueues a job for each of the last 100 missed runs, oldest first.
 	CatchUpAll CatchUp = "all"
-)
-
-// StepKind is what a step does.
-type StepKind string
-
-// The values of [StepKind].
-const (
-	// The step runs a function on the worker.
-	StepKindRun StepKind = "run"
-
-	// The step waits for a signal, an answer, another step or a deadline.
-	StepKindWait StepKind = "wait"
-
-	// The step enqueues a child job and takes its result.
-	StepKindCall StepKind = "call"
-)
-
-// StepState is the state of a step.
-type StepState string
-
-// The values of [StepState].
-const (
-	// The step has started and has not finished.
-	StepStateOpen StepState = "open"
-
-	// The step has finished without an error. This includes a wait that timed out and a question that was rejected.
-	StepStateCompleted StepState = "completed"
-
-	// The step has failed, and is not run again unless you retry the job.
-	StepStateFailed StepState = "failed"
-
-	// The step was still open when its job finished.
-	StepStateCancelled StepState = "cancelled"
 )
 
 // EventType is the types of events. Events, filters and webhooks name a type in lower case and without the

@@ -35,7 +35,7 @@ const jobsIn = async (rest: Rest, queue: string) =>
 const fates: Record<keyof JobRecord, "same" | "related" | "history"> = {
   values: "history",
   lineage: "related",
-  ...{ stepCount: "history", parentStep: "history", suspended: "history" },
+  ...{ stepCount: "same", parentStep: "same", suspended: "same" },
   ...{ queue: "same", state: "same", payload: "same", priority: "same", tags: "same", checkpoint: "same" },
   ...{ maxRetries: "same", retryBackoff: "same", retryBaseDelayMs: "same", retryMaxDelayMs: "same", agent: "same" },
   ...{ uniqueKey: "same", callbackUrl: "same", traceparent: "same", scheduledMs: "same", expireMs: "same" },
@@ -280,18 +280,16 @@ it("the header chooses the namespace of an import, also if it says default", asy
   await stop();
 });
 
-it("a job with recorded steps is skipped, unless its step_count is removed from the file", async () => {
+it("a finished job with recorded steps is skipped, unless its step_count is removed from the file", async () => {
   const { source, target } = await servers();
-  for (const isFinished of [false, true]) {
-    await source.add("orders");
-    const { job_id, fence } = await source.take("orders", 60);
-    await source.post("steps", { updates: [{ job_id, fence, steps: [{ name: "charge", run: {} }] }] });
-    if (isFinished) await source.post(`ack/${job_id}`, {});
-  }
+  await source.add("orders");
+  const { job_id, fence } = await source.take("orders", 60);
+  await source.post("steps", { updates: [{ job_id, fence, steps: [{ name: "charge", run: {} }] }] });
+  await source.post(`ack/${job_id}`, {});
   const { text } = await exported(source);
   expect((await target.post("admin/restore", text)).json).toMatchObject({
     restored_jobs: 0,
-    warnings: [expect.stringContaining("jobs[0] and 1 more: skipped because the job has recorded steps")],
+    warnings: [expect.stringContaining("jobs[0]: skipped because the job has steps")],
   });
-  expect((await target.post("admin/restore", text.replaceAll('"step_count":1,', ""))).json.restored_jobs).toBe(2);
+  expect((await target.post("admin/restore", text.replaceAll('"step_count":1,', ""))).json.restored_jobs).toBe(1);
 });

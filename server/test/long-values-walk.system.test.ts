@@ -77,6 +77,7 @@ const requests: Record<string, () => Init | Promise<Init>> = {
   Heartbeat: async () => ({ jobs: { [(await active()).jobId]: {} }, worker: { workerId: fresh() } }),
   AppendOutput: async () => ({ chunks: [{ ...(await lease()), entries: [{ kind: OutputKind.TEXT }] }] }),
   WriteSteps: async () => ({ updates: [{ ...(await lease()), steps: [{ name: "step", run: {} }] }] }),
+  DeleteSignals: async () => ({ ...(await active()), name: "paid" }),
   SignalJob: async () => ({ ...(await active()), name: "paid" }),
   Fetch: worker,
   FetchBatch: worker,

@@ -42,6 +42,8 @@ test("an operator sees what a job waits for, signals it, answers it, and retries
     err: "Unread signals: late\n",
   });
   expect((await corvo(`steps ${id} -o json`)).out).toContain("12345678901234567890");
+  expect((await corvo(`delete-signals ${id} late`)).out).toBe(`Unread signals deleted from ${id}: 1\n`);
+  expect((await corvo(`steps ${id}`)).err).toBe("");
 
   await corvo(`ack ${id}`);
   expect((await corvo(`signal ${id} late`)).code).toBe(exitCodes.wrongState);

@@ -191,3 +191,15 @@ it("lets a reviewer choose which steps of a job run again", async () => {
   await page.getByRole("dialog").waitFor({ state: "detached" });
   expect(await stepsOf(job.id)).toMatchObject([{ name: "research" }]);
 });
+
+it("deletes the unread signals of one name", async () => {
+  const job = await start("chatty");
+  await job.record([{ name: "payment", wait: { signals: ["paid"] } }], { steps: ["payment"] });
+  for (const name of ["payed", "chat", "chat"]) await server.rest.post("signals", { job_id: job.id, name });
+  const { page, faults } = await open(`${server.url}/ui/jobs/${job.id}`);
+  await page.getByRole("button", { name: "Delete signals" }).click();
+  await page.getByRole("dialog").getByLabel("Name").selectOption({ label: "chat (2)" });
+  await page.getByRole("dialog").getByRole("button", { name: "Delete", exact: true }).click();
+  await page.getByText("1 unread signal: payed").waitFor();
+  expect(faults).toEqual([]);
+});

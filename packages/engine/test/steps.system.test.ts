@@ -171,26 +171,26 @@ test("a continued call gets a result that its child has stored as a value", () =
   expect(bench.allSteps(job.jobId)[0].resultJson).toBe(json(2000));
 });
 
-test("steps, signals and the results of children share one size limit, and large ones stay on disk", () => {
+test("steps, received signals and the results of children share one size limit, and large ones stay on disk", () => {
   const bench = new StepBench();
   const [job] = bench.start();
   const large = json(limits.payloadBytesMax);
   const memory = bench.engine.stateBytes;
-  expect(bench.write(job, [...times(31, (i) => `run:r${i}:${large}`), "call:c:child"]).hasMore).toBe(true);
+  expect(bench.write(job, [...times(31, (i) => `run:r${i}:${large}`), "call:c:child", "wait:w:s"]).hasMore).toBe(true);
   expect(bench.engine.stateBytes - memory).toBeLessThan(limits.stepsBytesMax / 2);
   expect(bench.write(job, [`run:extra:${large}`]).error?.reason).toBe("TOO_LARGE");
   expect(bench.apply(signalCommand(job.jobId, "s", large)).refusal?.reason).toBe("QUOTA_EXCEEDED");
   bench.ack(bench.fetch("child"), large);
   bench.ack([job]);
   const outcomes = bench.allSteps(job.jobId).map(({ resultJson, errorReason }) => errorReason || resultJson === large);
-  expect(outcomes).toEqual([...times(31, () => true), "TOO_LARGE"]);
+  expect(outcomes).toEqual([...times(31, () => true), "TOO_LARGE", false]);
 });
 
 test("a signal that wakes a job is accepted even if the job or the memory has no room for unread ones", () => {
   const bench = new StepBench();
   const [job, other] = bench.start(2);
   bench.write(job, ["wait:w:go"]);
-  const answers = bench.applyAll(times(limits.unreadSignalsMax + 1, () => signalCommand(job.jobId, "noise")));
+  const answers = bench.applyAll(times(limits.unreadSignalsMax / 2 + 1, () => signalCommand(job.jobId, "noise")));
   expect(answers.flatMap(({ refusal }) => refusal?.reason ?? [])).toEqual(["QUOTA_EXCEEDED"]);
   bench.freeMemoryBytes = -1_000_000;
   expect(bench.apply(signalCommand(other.jobId, "noise")).refusal?.reason).toBe("MEMORY_FULL");

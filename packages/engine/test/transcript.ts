@@ -27,9 +27,12 @@ import { requestOf, workerLine } from "./transcript-worker.js";
  * following ones. A verb without a `case` here is sent by its descriptor: see `transcript-rpc.ts`.
  */
 export class Transcript {
-  readonly bench = new Bench({}, epochMs);
-  private readonly names = new TranscriptNames(this.bench);
+  private readonly names: TranscriptNames;
   private eventsSeen = 0;
+
+  constructor(readonly bench = new Bench({}, epochMs)) {
+    this.names = new TranscriptNames(bench);
+  }
 
   run(text: string): string {
     return text
@@ -185,6 +188,15 @@ export class Transcript {
         return Object.entries(this.bench.engine.flowMetrics.rows)
           .map(([table, rows]) => `${table}=${rows}`)
           .join(" ");
+      case "free-memory":
+        bench.freeMemoryBytes = Number(words[0]);
+        return "done";
+      case "export": {
+        const { workflow } = bench.engine.exportWorkflow(bench.job(id)!)!;
+        const { steps, unreadSignals, awaitedSteps, parentStep, isBetweenSteps } = workflow;
+        const namesOf = (all: { name: string }[]) => all.map(({ name }) => name);
+        return `steps=${namesOf(steps)} unread=${namesOf(unreadSignals)} awaits=${awaitedSteps} parent_step=${parentStep} between_steps=${isBetweenSteps}`;
+      }
       case "fetchable":
         return `${this.bench.engine.fetchable(words, this.bench.nowMs)}`;
       default:

@@ -97,13 +97,15 @@ export const limits = {
 
   /** The maximum number of durable steps that a job can record. */
   stepsMax: rules.StepUpdateRules.steps.maxItems,
-  /** The maximum number of signals that a job keeps until it waits for them. */
-  unreadSignalsMax: 1000,
+  /** The maximum number of signals that a job keeps until it waits for them. One name can use at most half of what the other names leave free. */
+  unreadSignalsMax: 2000,
+  /** The maximum total size of a job's unread signals, which names share in the same way. One signal counts as at most 256 KiB. */
+  unreadSignalsBytesMax: 8 * 1024 * 1024,
   /** A job token cannot send a signal while its job has this many unread signals of that name. */
   tokenSignalsOfNameMax: 20,
   /** A job token cannot send a signal while its job has this many unread signals in total. */
-  tokenSignalsMax: 400,
-  /** The maximum total size of a job's steps and unread signals. One result or signal counts as at most 256 KiB. */
+  tokenSignalsMax: 1600,
+  /** The maximum total size of a job's steps. One result or received signal counts as at most 256 KiB. */
   stepsBytesMax: 8 * 1024 * 1024,
   /** The longest time that one step can sleep or wait. */
   stepWaitMsMax: rules.StepWaitRules.timeoutMs.max,

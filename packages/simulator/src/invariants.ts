@@ -27,6 +27,8 @@ export class Invariants {
   #servingMs = 0;
   #lastFence = 0;
   readonly #jobs = new Map<string, JobHistory>();
+  /** The jobs that were suspended after their latest lease. Their next lease does not count towards a rate limit. */
+  readonly #suspended = new Set<string>();
   readonly #budgets = new BudgetInvariants();
   readonly #requests = new RequestInvariants();
   readonly #workflows = new WorkflowInvariants();
@@ -133,6 +135,8 @@ export class Invariants {
       case "writeSteps":
         if (outcome.kind !== "stepsWritten") break;
         for (const [i, { state }] of outcome.results.entries()) if (state) this.#wroteSteps(command.updates[i], state);
+        for (const [i, { jobId, suspend }] of command.updates.entries())
+          if (suspend && outcome.results[i].state) this.#suspended.add(jobId);
         break;
       case "continueCall": {
         // The response does not say whether the child runs again. If it does, it still needs any decision that it needed.
@@ -313,7 +317,7 @@ export class Invariants {
       queue.max === 0 || sure.length <= queue.max,
       `J10: ${sure.length} active jobs in ${grant.queue}, limit ${queue.max}`,
     );
-    if (queue.rate === 0) return;
+    if (this.#suspended.delete(jobId) || queue.rate === 0) return;
     queue.grantsMs.push(this.#nowMs);
     const recent = queue.grantsMs.filter((at) => at >= this.#nowMs - queue.windowMs).length;
     assert(

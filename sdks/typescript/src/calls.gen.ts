@@ -27,9 +27,9 @@ import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import type { CallOptions, ChangeOptions } from "./client-options.js";
 import { jsonText } from "./json.js";
 import { callOptionNames, changeOptionNames, checkOptions } from "./option-names.js";
-import type { Page, CancelStatus, Priority, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, ServerInfo, Explanation, JobFilter, JobCounts, TextMatch, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, QueueInfo, ClearResult, ClusterStatus, WorkerInfo, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, Demand, PreviewRetryResult, WebhookInfo, SavedWebhook, WebhookDelivery, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, PreviewRetryOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
+import type { Page, CancelStatus, Priority, BulkAction, ServerInfo, PreviewRetryResult, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, Explanation, JobFilter, JobCounts, TextMatch, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, QueueInfo, ClearResult, ClusterStatus, WorkerInfo, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, PreviewRetryOptions, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
 import type { Caller } from "./connection.js";
-import { decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, decodeServerInfo, decodeExplanation, encodeJobFilter, decodeJobCounts, decodeTextMatch, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeQueueInfo, decodeClearResult, decodeClusterStatus, decodeWorkerInfo, decodeEventPage, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeJobToken, decodeScheduleInfo, decodeScheduleRun, decodeQueueGroups, decodeDemand, decodePreviewRetryResult, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "./converters.gen.js";
+import { decodeServerInfo, decodePreviewRetryResult, decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, decodeExplanation, encodeJobFilter, decodeJobCounts, decodeTextMatch, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeQueueInfo, decodeClearResult, decodeClusterStatus, decodeWorkerInfo, decodeEventPage, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeJobToken, decodeScheduleInfo, decodeScheduleRun, decodeQueueGroups, decodeDemand, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "./converters.gen.js";
 import { WorkCalls } from "./work-calls.js";
 
 /** Reads the history of agent jobs, replays them, and manages approval policies. Use it as `client.agents`. */
@@ -1256,6 +1256,46 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
+   * Lists the steps that `retry` would run again with the same options, and those that it would keep. It changes
+   * nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not
+   * finished, the response is empty.
+   *
+   * @param jobId The ID of the job.
+   */
+  async previewRetry(jobId: string, options: PreviewRetryOptions = {}): Promise<PreviewRetryResult> {
+    checkOptions("previewRetry", options, { ...callOptionNames, fromStep: true, fromStart: true, keepSteps: true });
+    const request = {
+      jobId: convert.checkedType("jobId", jobId, "string"),
+      fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", options.fromStep, "string"),
+      fromStart: options.fromStart === undefined ? undefined : convert.checkedType("fromStart", options.fromStart, "boolean"),
+      keepSteps: options.keepSteps === undefined ? undefined : convert.checkedType("keepSteps", options.keepSteps, "boolean"),
+    };
+    const response = await this.caller.read(options, (call) => this.caller.stub(stepPb.StepService).previewRetry(request, call));
+    return decodePreviewRetryResult(response);
+  }
+
+  /**
+   * Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's
+   * record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has
+   * finished.
+   *
+   * @param jobId The ID of the job.
+   *
+   * @param name The name of the signals to delete.
+   *
+   * @returns The number of signals that were deleted.
+   */
+  async deleteSignals(jobId: string, name: string, options: ChangeOptions = {}): Promise<number> {
+    checkOptions("deleteSignals", options, { ...changeOptionNames });
+    const request = {
+      jobId: convert.checkedType("jobId", jobId, "string"),
+      name: convert.checkedType("name", name, "string"),
+    };
+    const response = await this.caller.change(options, (call, requestId) => this.caller.stub(stepPb.StepService).deleteSignals({ ...request, requestId }, call));
+    return response.deleted;
+  }
+
+  /**
    * Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, a
    * scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails
    * with `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if
@@ -1543,7 +1583,7 @@ export class ClientBase extends WorkCalls {
   /**
    * Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full,
    * enqueuing fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain
-   * steps or jobs created by schedules.
+   * steps, the children of steps or jobs created by schedules.
    *
    * @param queue The name of the queue.
    *
@@ -1560,7 +1600,8 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
-   * Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window.
+   * Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window. A
+   * suspended job that wakes up does not count as another start.
    *
    * @param queue The name of the queue.
    */
@@ -1710,8 +1751,8 @@ export class ClientBase extends WorkCalls {
 
   /**
    * Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group
-   * is full, enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps or
-   * jobs created by schedules.
+   * is full, enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the
+   * children of steps or jobs created by schedules.
    *
    * @param name The name of the queue.
    *
@@ -1777,25 +1818,6 @@ export class ClientBase extends WorkCalls {
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(schedulingPb.SchedulingService).getDemand(request, call));
     return decodeDemand(response);
-  }
-
-  /**
-   * Lists the steps that `retry` would run again with the same options, and those that it would keep. It changes
-   * nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not
-   * finished, the response is empty.
-   *
-   * @param jobId The ID of the job.
-   */
-  async previewRetry(jobId: string, options: PreviewRetryOptions = {}): Promise<PreviewRetryResult> {
-    checkOptions("previewRetry", options, { ...callOptionNames, fromStep: true, fromStart: true, keepSteps: true });
-    const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
-      fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", options.fromStep, "string"),
-      fromStart: options.fromStart === undefined ? undefined : convert.checkedType("fromStart", options.fromStart, "boolean"),
-      keepSteps: options.keepSteps === undefined ? undefined : convert.checkedType("keepSteps", options.keepSteps, "boolean"),
-    };
-    const response = await this.caller.read(options, (call) => this.caller.stub(stepPb.StepService).previewRetry(request, call));
-    return decodePreviewRetryResult(response);
   }
 
   /**

@@ -204,7 +204,8 @@ export class CorvoClient extends ClientBase {
    * Identify the job by its ID, or by its queue and unique key. `value` can be up to 256 KiB as JSON.
    *
    * Returns the job's ID and the name of the step that received the signal, which is empty if the signal was kept. Rejects
-   * with the reason `WRONG_STATE` if the job has finished, and with `QUOTA_EXCEEDED` if it has 1,000 unread signals.
+   * with the reason `WRONG_STATE` if the job has finished, and with `QUOTA_EXCEEDED` if it has no room for more
+   * unread signals of that name.
    */
   async signal(
     job: string | { queue: string; uniqueKey: string },

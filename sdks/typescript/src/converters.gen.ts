@@ -27,7 +27,32 @@ import * as convert from "./conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "./option-names.js";
-import type { WaitCode, JobState, SequenceMode, HoldKind, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, Explanation, WaitReason, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, QueueInfo, Retention, ClearResult, ClusterStatus, SnapshotInfo, NodeInfo, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, WorkerInfo, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
+import type { StepKind, StepState, WaitCode, JobState, SequenceMode, HoldKind, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, ServerInfo, PreviewRetryResult, PreviewedStep, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, Explanation, WaitReason, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, QueueInfo, Retention, ClearResult, ClusterStatus, SnapshotInfo, NodeInfo, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, WorkerInfo, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Artifact, Restored, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
+
+export function decodeServerInfo(message: workerPb.GetServerInfoResponse): ServerInfo {
+  return {
+    serverVersion: message.serverVersion,
+    apiVersion: message.apiVersion,
+    payloadBytesMax: Number(message.payloadBytesMax),
+    features: message.features.map((item) => item),
+  };
+}
+
+export function decodePreviewRetryResult(message: stepPb.PreviewRetryResponse): PreviewRetryResult {
+  return {
+    repeatedSteps: message.repeatedSteps.map((item) => decodePreviewedStep(item)),
+    keptSteps: message.keptSteps.map((item) => decodePreviewedStep(item)),
+  };
+}
+
+export function decodePreviewedStep(message: stepPb.PreviewedStep): PreviewedStep {
+  return {
+    name: message.name,
+    kind: convert.enumWord(stepPb.StepKindSchema, message.kind) as StepKind,
+    state: convert.enumWord(stepPb.StepStateSchema, message.state) as StepState,
+    newKey: message.newKey,
+  };
+}
 
 export function decodeIterationInfo(message: agentPb.Iteration): IterationInfo {
   return {
@@ -187,15 +212,6 @@ export function decodeAuditMetadata(message: authPb.AuditMetadata): AuditMetadat
   return {
     durationMs: Number(message.durationMs),
     query: message.query,
-  };
-}
-
-export function decodeServerInfo(message: workerPb.GetServerInfoResponse): ServerInfo {
-  return {
-    serverVersion: message.serverVersion,
-    apiVersion: message.apiVersion,
-    payloadBytesMax: Number(message.payloadBytesMax),
-    features: message.features.map((item) => item),
   };
 }
 
@@ -1004,22 +1020,6 @@ export function decodeDemand(message: schedulingPb.GetDemandResponse): Demand {
   };
 }
 
-export function decodePreviewRetryResult(message: stepPb.PreviewRetryResponse): PreviewRetryResult {
-  return {
-    repeatedSteps: message.repeatedSteps.map((item) => decodePreviewedStep(item)),
-    keptSteps: message.keptSteps.map((item) => decodePreviewedStep(item)),
-  };
-}
-
-export function decodePreviewedStep(message: stepPb.PreviewedStep): PreviewedStep {
-  return {
-    name: message.name,
-    kind: convert.enumWord(stepPb.StepKindSchema, message.kind) as StepKind,
-    state: convert.enumWord(stepPb.StepStateSchema, message.state) as StepState,
-    newKey: message.newKey,
-  };
-}
-
 export function decodeWebhookInfo(message: webhookPb.Webhook): WebhookInfo {
   return {
     id: message.id,
@@ -1064,6 +1064,13 @@ export function decodeWebhookDelivery(message: webhookPb.WebhookDelivery): Webho
   };
 }
 
+export function decodeArtifact(message: workerPb.JobArtifact): Artifact {
+  return {
+    name: message.name,
+    url: message.url,
+  };
+}
+
 export function decodeRestored(message: adminPb.RestoreResponse): Restored {
   return {
     contentDigest: message.contentDigest,
@@ -1072,13 +1079,6 @@ export function decodeRestored(message: adminPb.RestoreResponse): Restored {
     queues: Number(message.queues),
     clusterId: message.clusterId,
     warnings: message.warnings.map((item) => item),
-  };
-}
-
-export function decodeArtifact(message: workerPb.JobArtifact): Artifact {
-  return {
-    name: message.name,
-    url: message.url,
   };
 }
 
@@ -1200,6 +1200,7 @@ export function emptyEnqueueRequest(): workerPb.EnqueueRequest {
     scheduleSlotMs: 0n,
     importedHold: "",
     importedLineage: convert.noBytes,
+    importedWorkflow: convert.noBytes,
     validateOnly: false,
     checkpointJson: "",
     parentId: "",

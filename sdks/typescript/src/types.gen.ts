@@ -2,6 +2,12 @@
 
 import type { CallOptions, ChangeOptions } from "./client-options.js";
 
+/** What a step does. */
+export type StepKind = "run" | "wait" | "call";
+
+/** The state of a step. */
+export type StepState = "open" | "completed" | "failed" | "cancelled";
+
 /** A reason why a job is not running. Each value describes the fields of `ExplainReason` that give the details. */
 export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence" | "waits_for_step";
 
@@ -28,12 +34,6 @@ export type Overlap = "skip" | "allow" | "buffer_one" | "cancel_previous";
  * than a minute late, not counting jitter.
  */
 export type CatchUp = "last" | "none" | "all";
-
-/** What a step does. */
-export type StepKind = "run" | "wait" | "call";
-
-/** The state of a step. */
-export type StepState = "open" | "completed" | "failed" | "cancelled";
 
 /**
  * How the delay between attempts grows: `exponential`, `linear`, `fixed` or `none`. To keep jobs that failed
@@ -73,6 +73,47 @@ export type OnExceed = "hold" | "reject" | "alert_only";
  * selected or previewed. They never answer a question or grant a reservation.
  */
 export type BulkAction = "retry" | "delete" | "cancel" | "move" | "requeue" | "change_priority" | "hold" | "approve" | "reject";
+
+/** A server's version and limits. */
+export interface ServerInfo {
+  /** The server's version, for example `0.4.0`. */
+  serverVersion: string;
+  /** The version of the API that the server implements. */
+  apiVersion: string;
+  /**
+   * The maximum size of a job's payload in bytes, as set by `--max-payload-size`. If it is 0, only the 16 MiB
+   * limit on requests applies.
+   */
+  payloadBytesMax: number;
+  /**
+   * The optional features that the server supports, such as `flow`, `time_limit` and `watch_leases`. An older
+   * server would ignore the options of a feature that it does not list.
+   */
+  features: string[];
+}
+
+/** The result of `previewRetry`. Both lists are in the order in which the steps were created. */
+export interface PreviewRetryResult {
+  /** The steps that run again or continue when the handler reaches them. */
+  repeatedSteps: PreviewedStep[];
+  /** The steps that return their recorded result or error. */
+  keptSteps: PreviewedStep[];
+}
+
+/** What a retry does with one step. */
+export interface PreviewedStep {
+  /** The step's name. */
+  name: string;
+  /** What the step does. */
+  kind: StepKind;
+  /** The step's state before the retry. */
+  state: StepState;
+  /**
+   * True if the step's function gets a new idempotency key, so that other services perform its action a second
+   * time. For a call, it is true if a new child starts, and false if the call continues its child.
+   */
+  newKey: boolean;
+}
 
 /** The record of one iteration of an agent job. */
 export interface IterationInfo<Result = unknown> {
@@ -365,24 +406,6 @@ export interface AuditMetadata {
   durationMs: number;
   /** The query string of the request's URL. */
   query: string;
-}
-
-/** A server's version and limits. */
-export interface ServerInfo {
-  /** The server's version, for example `0.4.0`. */
-  serverVersion: string;
-  /** The version of the API that the server implements. */
-  apiVersion: string;
-  /**
-   * The maximum size of a job's payload in bytes, as set by `--max-payload-size`. If it is 0, only the 16 MiB
-   * limit on requests applies.
-   */
-  payloadBytesMax: number;
-  /**
-   * The optional features that the server supports, such as `flow`, `time_limit` and `watch_leases`. An older
-   * server would ignore the options of a feature that it does not list.
-   */
-  features: string[];
 }
 
 /** Why a job is not running, and when it is likely to start. */
@@ -1921,29 +1944,6 @@ export interface Demand {
   demand: number;
 }
 
-/** The result of `previewRetry`. Both lists are in the order in which the steps were created. */
-export interface PreviewRetryResult {
-  /** The steps that run again or continue when the handler reaches them. */
-  repeatedSteps: PreviewedStep[];
-  /** The steps that return their recorded result or error. */
-  keptSteps: PreviewedStep[];
-}
-
-/** What a retry does with one step. */
-export interface PreviewedStep {
-  /** The step's name. */
-  name: string;
-  /** What the step does. */
-  kind: StepKind;
-  /** The step's state before the retry. */
-  state: StepState;
-  /**
-   * True if the step's function gets a new idempotency key, so that other services perform its action a second
-   * time. For a call, it is true if a new child starts, and false if the call continues its child.
-   */
-  newKey: boolean;
-}
-
 /** A webhook with its settings and delivery statistics. */
 export interface WebhookInfo {
   /** The webhook's ID. It starts with `wh_`, unless you chose the ID yourself. */
@@ -2033,6 +2033,17 @@ export interface WebhookDelivery {
   deadAt: Date | undefined;
 }
 
+/** A link to a file that a job produced. */
+export interface Artifact {
+  /** The file's name, as chosen by the worker. */
+  name: string;
+  /**
+   * The URL of the file, or a `data:` URL that contains the file. Corvo stores the URL but never checks or
+   * downloads it.
+   */
+  url: string;
+}
+
 /** A summary of the backup that was restored. */
 export interface Restored {
   /** A hash of the restored data. It equals the hash that the original node had when it created the backup. */
@@ -2050,17 +2061,6 @@ export interface Restored {
    * created.
    */
   warnings: string[];
-}
-
-/** A link to a file that a job produced. */
-export interface Artifact {
-  /** The file's name, as chosen by the worker. */
-  name: string;
-  /**
-   * The URL of the file, or a `data:` URL that contains the file. Corvo stores the URL but never checks or
-   * downloads it.
-   */
-  url: string;
 }
 
 /** A job with all its details. */
@@ -2257,6 +2257,16 @@ export interface Page<Item> {
   cursor: string;
 }
 
+/** The options of `client.previewRetry`. */
+export interface PreviewRetryOptions extends CallOptions {
+  /** Previews a retry from this step. */
+  fromStep?: string;
+  /** Previews a retry from the beginning. */
+  fromStart?: boolean;
+  /** Previews a retry that keeps the records of all other steps. */
+  keepSteps?: boolean;
+}
+
 /** The options of `client.retry`. */
 export interface RetryJobOptions extends ChangeOptions {
   /**
@@ -2419,16 +2429,6 @@ export interface ListGroupsOptions extends CallOptions {
 export interface DemandOptions extends CallOptions {
   /** The most jobs with limits or a group that `runnable` counts, up to 10,000. The default is 1,000. */
   max?: number;
-}
-
-/** The options of `client.previewRetry`. */
-export interface PreviewRetryOptions extends CallOptions {
-  /** Previews a retry from this step. */
-  fromStep?: string;
-  /** Previews a retry from the beginning. */
-  fromStart?: boolean;
-  /** Previews a retry that keeps the records of all other steps. */
-  keepSteps?: boolean;
 }
 
 /** The options of `client.setRetention`. */

@@ -2,9 +2,11 @@
 import { toJson } from "@bufbuild/protobuf";
 import type { ArchivePlace, JobRecord, QueueRecord, Reads } from "@corvo/engine";
 import { copiedOptionsToJson, jobStateNames } from "@corvo/engine";
+import { ExportedWorkflowSchema } from "@corvo/gen/corvo/internal/v1/export_pb.js";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { ExportedLineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { decodeUtf8, formatJobId, jobIdSequences } from "@corvo/protocol";
 import { defaultNamespace, Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
@@ -75,7 +77,18 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
           () => reads.liveFrom(start, sliceJobs),
           ({ jobs }) => jobs.flatMap(({ values }) => values),
         );
-        for (const job of slice.jobs) if (seen.add(job.seq)) add(job);
+        const workflows = new Set(slice.jobs.filter((job) => reads.usesWorkflow(job)));
+        for (const job of slice.jobs) if (!workflows.has(job) && seen.add(job.seq)) add(job);
+        // The steps of one job can take many megabytes, so these jobs are read one at a time.
+        for (const { createdMs, seq } of workflows) {
+          const job = await withWarmValues(
+            shard,
+            () => reads.findLive({ createdMs, seq40: seq % jobIdSequences }),
+            (found) => (found ? [...found.values, ...(reads.exportWorkflow(found)?.values ?? [])] : []),
+          );
+          if (job !== undefined && seen.add(seq)) add(job);
+          if (bytes > pieceBytes) yield take();
+        }
         row = slice.next;
         if (bytes > pieceBytes) yield take();
         await pause();
@@ -140,10 +153,15 @@ async function* archivedJobs(
   } while (wanted !== undefined);
 }
 
-function jobText(job: JobRecord, reads: Pick<Reads, "stillWaits" | "sequencePosition" | "exportLineage">): string {
+type JobReads = Pick<Reads, "stillWaits" | "sequencePosition" | "exportLineage" | "exportWorkflow">;
+
+function jobText(job: JobRecord, reads: JobReads): string {
   const json = (bytes: Uint8Array | undefined): string =>
     bytes === undefined || bytes.length === 0 ? "null" : decodeUtf8(bytes).trim();
   const lineage = job.lineage && reads.exportLineage(job.lineage);
+  const workflow = reads.exportWorkflow(job)?.workflow;
+  // A question is part of the workflow, and holds the job again after the import.
+  const hold = job.holds.find(({ kind }) => kind !== HoldKind.QUESTION || workflow === undefined);
   const facts = {
     id: job.id === "" ? formatJobId(job.createdMs, job.seq) : job.id,
     queue: job.queue,
@@ -163,8 +181,10 @@ function jobText(job: JobRecord, reads: Pick<Reads, "stillWaits" | "sequencePosi
     chain_step: job.chainStep ?? (job.chainId === "" ? undefined : 0),
     unmet_dependencies: unmetDependencies(job, reads),
     sequence_position: reads.sequencePosition(job),
-    hold_reason: job.holds[0] && (job.holds[0].reason || "the job was held when it was exported"),
+    hold_reason: hold && (hold.reason || "the job was held when it was exported"),
     step_count: job.stepCount || undefined,
+    parent_step: job.parentStep || undefined,
+    workflow: workflow && toJson(ExportedWorkflowSchema, workflow, { useProtoFieldName: true }),
     ...copiedOptionsToJson(job.request),
     agent: job.agent && {
       max_iterations: job.agent.maxIterations,

@@ -164,7 +164,9 @@ class Import {
       const { jobIds, outcomes } = fromBinary(EnqueueBatchResponseSchema, response);
       for (const [i, field] of batch.fields.entries()) {
         this.plan.added(field, jobIds[i]);
-        if (outcomes[i] === EnqueueOutcome.DUPLICATE) warnings.add("duplicate", field);
+        if (outcomes[i] !== EnqueueOutcome.DUPLICATE) continue;
+        warnings.add("duplicate", field);
+        this.plan.wasNotAdded(field);
       }
       return outcomes.filter((outcome) => outcome !== EnqueueOutcome.DUPLICATE).length;
     }, true);
@@ -194,6 +196,10 @@ class Import {
       if (outcome !== "imported") continue;
       const isFull = batch.jobs.length === batchJobsMax || batch.bytes + bytes > batchBytesMax;
       if (isFull || batch.parts >= batchPartsMax || level !== batch.level) await flush(level);
+      if (plan.lostParent(job)) {
+        warnings.add("withoutParent", field);
+        continue;
+      }
       if (isLimited) await this.waitForRateLimit();
       const request = await requests.of(job);
       batch.jobs.push(request);

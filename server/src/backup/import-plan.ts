@@ -2,23 +2,27 @@
 // restored.
 import { fromJson, type JsonValue } from "@bufbuild/protobuf";
 import { copiedOptions } from "@corvo/engine";
+import { type ExportedWorkflow, ExportedWorkflowSchema } from "@corvo/gen/corvo/internal/v1/export_pb.js";
 import { type ExportedLineage, ExportedLineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { type Clock, limits } from "@corvo/protocol";
 import { type BudgetPart, outOfBudget, rejected, type Turn } from "@corvo/transport";
 import { type FileValue, invalid, type JsonFields } from "./import-file.js";
+import { childrenOf, findOmissions, type Omission, type Ties } from "./import-workflows.js";
 import { planBytesMax } from "./shared.js";
 
-/** Memory of a related job, of an ID that it names, of a chain and of a sequence. The last three without their text. */
-const bytesOf = { job: 320, name: 64, chain: 192, sequence: 176 };
+/** Memory of a related job, of an ID that it names, of a chain, of a sequence and of a job's `Ties`, without their texts. */
+const bytesOf = { job: 320, name: 64, chain: 192, sequence: 176, ties: 400 };
 const onExitStep = -1;
 /** This is enough for the longest lineage, even if every character is escaped. */
 const lineageBytesMax = 160 * 1024;
+/** A job with its workflow must fit into one command. */
+const workflowJobBytesMax = limits.messageBytesMax - 64 * 1024;
 
 const jobFields = new Set([
   ...["id", "state", "queue", "payload", "tags", "checkpoint", "priority", "unique_key", "idempotency_key"],
   ...["attempt", "max_retries", "retry_backoff", "retry_base_delay_ms", "retry_max_delay_ms", "agent"],
   ...copiedOptions.map(({ name }) => name),
-  ...["scheduled_at", "expire_at", "started_at", "step_count", "hold_reason", "lineage"],
+  ...["scheduled_at", "expire_at", "started_at", "step_count", "hold_reason", "lineage", "parent_step", "workflow"],
   ...["parent_id", "batch_id", "chain_id", "chain_step", "chain_config", "unmet_dependencies", "sequence_position"],
 ]);
 const configFields = new Set(["steps", "on_failure", "on_exit", "depends_on"]);
@@ -76,6 +80,23 @@ export class FileJob {
     }
   }
 
+  workflow(): ExportedWorkflow | undefined {
+    const value = this.fields.given("workflow");
+    if (value === undefined) return undefined;
+    const json = value.parsed(workflowJobBytesMax) as JsonValue;
+    try {
+      return fromJson(ExportedWorkflowSchema, json);
+    } catch {
+      throw value.wrong("is invalid, or comes from a newer server. Leave it as it was exported");
+    }
+  }
+
+  /** Whether the job is held only because it waits for an answer. */
+  get awaitsAnswer(): boolean {
+    const { fields } = this;
+    return this.state === "held" && fields.given("workflow") !== undefined && fields.given("hold_reason") === undefined;
+  }
+
   dependencies(): Promise<string[]> {
     return idsIn(this.config?.given("depends_on"));
   }
@@ -130,7 +151,12 @@ export class ImportPlan {
   /** By the old ID of a chain: its newest job, also if that is not imported. */
   private readonly newest = new Map<string, { step: number; field: string }>();
   private readonly sequences = new Map<string, Sequence>();
+  /** The jobs that are left out because of another job, by their place in the file. */
+  private omissions = new Map<string, Omission>();
+  /** The jobs that turned out to be duplicates, or that belong to the workflow of a duplicate. */
+  private readonly notAdded = new Set<Related>();
   private readonly nowMs: number;
+  private hasWorkflows = false;
   private bytes = 0;
 
   private constructor(
@@ -166,14 +192,81 @@ export class ImportPlan {
       jobs.sort(byPosition);
     }
     for (const one of plan.related.values()) while (one.level === -1) await plan.findLevel(nextToPlan(one), turn);
+    await plan.findOmissions();
     return plan;
   }
 
-  outcome(job: FileJob): "imported" | "skipped" | "expired" | "steps" {
-    if (this.states.length > 0 && !this.states.includes(job.state)) return "skipped";
-    // A file has no step records, so the new job would repeat steps that have already taken effect.
-    if (job.fields.int32("step_count")) return "steps";
-    return job.expiresMs <= this.nowMs ? "expired" : "imported";
+  outcome(job: FileJob): "imported" | "skipped" | "expired" | "steps" | "tooLarge" | Omission {
+    const { fields, value } = job;
+    const { states } = this;
+    // A job that waits for an answer is suspended like a scheduled one, and needs no decision to be imported.
+    if (states.length > 0 && !states.includes(job.state) && !(job.awaitsAnswer && states.includes("scheduled")))
+      return "skipped";
+    const isChild = fields.string("parent_step") !== "";
+    const hasWorkflow = fields.given("workflow") !== undefined;
+    // Without its records or its parent's call, the new job would repeat work that has already taken effect.
+    if ((isChild || fields.int32("step_count")) && !hasWorkflow) return "steps";
+    if (hasWorkflow && value.bytes > workflowJobBytesMax) return "tooLarge";
+    // A child that has expired dies after the import, so that its parent learns of that.
+    if (job.expiresMs <= this.nowMs && !isChild) return "expired";
+    return this.omissions.get(value.field) ?? "imported";
+  }
+
+  /** Leaves out the jobs that need another job which is not imported. */
+  private async findOmissions(): Promise<void> {
+    if (this.related.size === 0 && !this.hasWorkflows) return;
+    const jobs: Ties[] = [];
+    let isNeeded = this.hasWorkflows;
+    for await (const job of this.all()) isNeeded ||= !job.isFinished && this.outcome(job) !== "imported";
+    if (!isNeeded) return;
+    for await (const job of this.all()) {
+      const ties = await this.tiesOf(job);
+      if (ties !== undefined) jobs.push(ties);
+    }
+    const levelOf = ({ field }: Ties): number => this.related.get(field)?.level ?? 0;
+    this.omissions = findOmissions(jobs, (child, parent) => levelOf(child) > levelOf(parent));
+    for (const [id, one] of this.named)
+      if (typeof one !== "string" && this.omissions.has(one.value.field)) this.named.set(id, "absent");
+  }
+
+  private async tiesOf(job: FileJob): Promise<Ties | undefined> {
+    const { fields, value } = job;
+    const outcome = this.outcome(job);
+    if (job.isFinished || outcome === "expired") return undefined;
+    const id = fields.string("id");
+    const sequence = await job.sequence();
+    const workflow = value.bytes > workflowJobBytesMax ? undefined : job.workflow();
+    if (!sequence && !workflow && !this.related.has(value.field) && !this.named.has(id)) return undefined;
+    const children = childrenOf(workflow);
+    const dependencies = [...((await job.unmetDependencies()) ?? (await job.dependencies()))];
+    const texts = [sequence ?? "", ...dependencies, ...(children?.keys() ?? [])];
+    this.hold(bytesOf.ties + texts.reduce((sum, text) => sum + bytesOf.name + text.length, 0), value);
+    return {
+      field: value.field,
+      id,
+      parentId: fields.string("parent_id"),
+      parentStep: workflow?.parentStep ?? "",
+      isDetached: workflow?.detached ?? false,
+      children,
+      dependencies,
+      sequence,
+      position: fields.number("sequence_position") ?? 0,
+      fate: outcome === "imported" ? "imported" : outcome === "skipped" ? "filtered" : "unfit",
+    };
+  }
+
+  /** Reports whether a job is the child of a step whose job was not added after all, and remembers that for its own children. */
+  lostParent(job: FileJob): boolean {
+    const parent = this.named.get(job.fields.string("parent_id"));
+    if (typeof parent !== "object" || !this.notAdded.has(parent) || job.fields.string("parent_step") === "")
+      return false;
+    this.wasNotAdded(job.value.field);
+    return true;
+  }
+
+  wasNotAdded(field: string): void {
+    const one = this.related.get(field);
+    if (one !== undefined) this.notAdded.add(one);
   }
 
   /** Yields every job of the file by level, then by its position in its sequence, and then in the order of the file. */
@@ -215,6 +308,7 @@ export class ImportPlan {
   private async noteRelations(job: FileJob): Promise<void> {
     const { fields, value } = job;
     if (fields.string("queue") === "") throw invalid("queue is required for each job", `${value.field}.queue`);
+    this.hasWorkflows ||= fields.given("workflow") !== undefined;
     const ancestors = job.lineage()?.ancestors ?? [];
     const names = [fields.string("parent_id"), ...ancestors, ...(await job.dependencies())].filter((id) => id !== "");
     for (const id of names) {

@@ -3,11 +3,13 @@
 import { fromJson, type JsonValue, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { copiedOptions } from "@corvo/engine";
+import { ExportedWorkflowSchema } from "@corvo/gen/corvo/internal/v1/export_pb.js";
 import { ExportedLineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { formatJobId, isJobIdText, jobOptionsFromJson, limits, withProtoFlow } from "@corvo/protocol";
 import type { FileValue, JsonFields } from "./import-file.js";
 import type { FileJob, ImportPlan } from "./import-plan.js";
+import { mayRepeatStep } from "./import-workflows.js";
 
 export type JobRequest = Exclude<MessageInitShape<typeof EnqueueRequestSchema>, { $typeName: string }>;
 
@@ -17,6 +19,8 @@ const agentFields = new Set(["max_iterations", "max_cost_usd", "iteration_timeou
 const optionBytesMax = 6 * limits.webhookUrlBytesMax;
 /** This is enough for the longest question, even if every character is escaped. */
 const holdReasonBytesMax = 32 * 1024;
+const interruptedReason =
+  "a step may have been interrupted before the export, and would run again with a new key. Check that it has not taken effect";
 /** Stands for a new ID while the jobs are checked. */
 const idToCome = formatJobId(1, 1);
 
@@ -41,8 +45,13 @@ export class ImportRequests {
   async of(job: FileJob): Promise<JobRequest> {
     const { fields, value } = job;
     // A finished job has a reason if it still needs a decision. Exports of Corvo 0.3 can have the state without one.
-    const importedHold = fields.string("hold_reason", holdReasonBytesMax) || (job.state === "held" ? "held" : "");
-    if (importedHold !== "") this.warnings.add("held", value.field);
+    const isHeld = job.state === "held" && !job.awaitsAnswer;
+    const holdReason = fields.string("hold_reason", holdReasonBytesMax) || (isHeld ? "held" : "");
+    if (holdReason !== "") this.warnings.add("held", value.field);
+    const workflow = job.workflow();
+    const mayRepeat = mayRepeatStep(workflow);
+    if (mayRepeat) this.warnings.add("interrupted", value.field);
+    const importedHold = [mayRepeat ? interruptedReason : "", holdReason].filter(Boolean).join(". It was also held: ");
     if (!job.isFinished && (fields.number("attempt") ?? 0) > 0) this.warnings.add("attempts", value.field);
     if (fields.string("batch_id") !== "") this.warnings.add("batch", value.field);
     if (fields.string("idempotency_key") !== "") this.warnings.add("idempotency", value.field);
@@ -54,6 +63,7 @@ export class ImportRequests {
       checkpointJson: fields.given("checkpoint")?.document(limits.checkpointBytesMax),
       priority: priorityOf(fields),
       importedHold,
+      importedWorkflow: workflow && toBinary(ExportedWorkflowSchema, workflow),
       importedLineage: this.lineageOf(job),
       // A finished job has given its key up, and must not take it from the one that holds it now.
       uniqueKey: job.isFinished ? "" : fields.string("unique_key"),
@@ -203,7 +213,16 @@ function retriesOf(fields: JsonFields): JobRequest {
 const texts = {
   expired: "skipped because the job has expired",
   steps:
-    "skipped because the job has recorded steps, which would run again. Restore a full backup to keep the steps, or remove step_count from the job to run it from the start",
+    "skipped because the job has steps or belongs to one, and the file has workflows only for unfinished jobs. Restore a full backup to keep its steps, or remove step_count and parent_step from the job to run it from the start",
+  tooLarge: "skipped because the job's steps and signals exceed 16 MiB. Restore a full backup instead",
+  withoutChild:
+    "skipped because the job waits for a child that was not imported. Include the child's state, or stop the workers and export again",
+  withoutParent: "skipped because the job belongs to a step of a job that was not imported",
+  withoutEarlier:
+    "skipped because an earlier job of its sequence was not imported, so it would run out of order. Include that job's state, or remove it from the file",
+  withoutDependency: "skipped because the job depends on a job that was skipped",
+  interrupted:
+    "imported as held, because a step may have been interrupted and its key changes with the job's ID. Check that the step has not taken effect, and approve the job",
   duplicate: "skipped because another job has the same unique key",
   held: "was held or rejected, so it was imported as held and needs an approval",
   attempts: "earlier attempts and their errors were not imported, so the attempt count starts again",

@@ -1814,6 +1814,127 @@ func (x *SignalJobResponse) GetStep() string {
 	return ""
 }
 
+// The parameters of `DeleteSignals`.
+type DeleteSignalsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The ID of the job.
+	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	// The name of the signals to delete.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
+	// get the original response and the request is not executed again.
+	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// Checks the request without executing it. You get the error that the real request would return, or an empty response
+	// if it would succeed.
+	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteSignalsRequest) Reset() {
+	*x = DeleteSignalsRequest{}
+	mi := &file_corvo_v1_step_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteSignalsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteSignalsRequest) ProtoMessage() {}
+
+func (x *DeleteSignalsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_step_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteSignalsRequest.ProtoReflect.Descriptor instead.
+func (*DeleteSignalsRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_step_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *DeleteSignalsRequest) GetJobId() string {
+	if x != nil {
+		return x.JobId
+	}
+	return ""
+}
+
+func (x *DeleteSignalsRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *DeleteSignalsRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+func (x *DeleteSignalsRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+// The result of `DeleteSignals`.
+type DeleteSignalsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of signals that were deleted.
+	Deleted       uint32 `protobuf:"varint,1,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteSignalsResponse) Reset() {
+	*x = DeleteSignalsResponse{}
+	mi := &file_corvo_v1_step_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteSignalsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteSignalsResponse) ProtoMessage() {}
+
+func (x *DeleteSignalsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_step_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteSignalsResponse.ProtoReflect.Descriptor instead.
+func (*DeleteSignalsResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_step_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *DeleteSignalsResponse) GetDeleted() uint32 {
+	if x != nil {
+		return x.Deleted
+	}
+	return 0
+}
+
 var File_corvo_v1_step_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_step_proto_rawDesc = "" +
@@ -1965,7 +2086,15 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"F\n" +
 	"\x11SignalJobResponse\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x12\n" +
-	"\x04step\x18\x02 \x01(\tR\x04step*`\n" +
+	"\x04step\x18\x02 \x01(\tR\x04step\"\xa2\x01\n" +
+	"\x14DeleteSignalsRequest\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x1d\n" +
+	"\x04name\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12&\n" +
+	"\n" +
+	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"9\n" +
+	"\x15DeleteSignalsResponse\x12 \n" +
+	"\adeleted\x18\x01 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\adeleted*`\n" +
 	"\bStepKind\x12\x19\n" +
 	"\x15STEP_KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rSTEP_KIND_RUN\x10\x01\x12\x12\n" +
@@ -1982,7 +2111,7 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x13WAIT_TRIGGER_SIGNAL\x10\x01\x12\x15\n" +
 	"\x11WAIT_TRIGGER_STEP\x10\x02\x12\x17\n" +
 	"\x13WAIT_TRIGGER_ANSWER\x10\x03\x12\x18\n" +
-	"\x14WAIT_TRIGGER_TIMEOUT\x10\x042\xdc\x04\n" +
+	"\x14WAIT_TRIGGER_TIMEOUT\x10\x042\x85\x06\n" +
 	"\vStepService\x12\x96\x01\n" +
 	"\n" +
 	"WriteSteps\x12\x1b.corvo.v1.WriteStepsRequest\x1a\x1c.corvo.v1.WriteStepsResponse\"M\x92\xb5\x18\f2\n" +
@@ -1993,7 +2122,9 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\fPreviewRetry\x12\x1d.corvo.v1.PreviewRetryRequest\x1a\x1e.corvo.v1.PreviewRetryResponse\"B\xa2\xb5\x18\x10\n" +
 	"\x04jobs\x12\x04read\x18\x04 \x03\x82\xd3\xe4\x93\x02%\x12#/api/v1/jobs/{job_id}/retry-preview\x90\x02\x01\x12\x9c\x01\n" +
 	"\tSignalJob\x12\x1a.corvo.v1.SignalJobRequest\x1a\x1b.corvo.v1.SignalJobResponse\"V\x92\xb5\x18\x102\fSIGNAL_ERROR`\x01\xa2\xb5\x18\x14\n" +
-	"\asignals\x12\x05write\x18\x05 \x03\xaa\xb5\x18\f\bp\x12\x06signal \x01\x82\xd3\xe4\x93\x02\x14:\x01*\"\x0f/api/v1/signalsB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
+	"\asignals\x12\x05write\x18\x05 \x03\xaa\xb5\x18\f\bp\x12\x06signal \x01\x82\xd3\xe4\x93\x02\x14:\x01*\"\x0f/api/v1/signals\x12\xa6\x01\n" +
+	"\rDeleteSignals\x12\x1e.corvo.v1.DeleteSignalsRequest\x1a\x1f.corvo.v1.DeleteSignalsResponse\"T\x92\xb5\x18\x0e2\fSIGNAL_ERROR\xa2\xb5\x18\x15\n" +
+	"\asignals\x12\x06delete\x18\x06 \x03\xaa\xb5\x18\x04\bx \x01\x82\xd3\xe4\x93\x02\x1b:\x01*\"\x16/api/v1/signals/deleteB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
 var (
 	file_corvo_v1_step_proto_rawDescOnce sync.Once
@@ -2008,7 +2139,7 @@ func file_corvo_v1_step_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_step_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_corvo_v1_step_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_corvo_v1_step_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_corvo_v1_step_proto_goTypes = []any{
 	(StepKind)(0),                 // 0: corvo.v1.StepKind
 	(StepState)(0),                // 1: corvo.v1.StepState
@@ -2031,39 +2162,41 @@ var file_corvo_v1_step_proto_goTypes = []any{
 	(*PreviewRetryResponse)(nil),  // 18: corvo.v1.PreviewRetryResponse
 	(*SignalJobRequest)(nil),      // 19: corvo.v1.SignalJobRequest
 	(*SignalJobResponse)(nil),     // 20: corvo.v1.SignalJobResponse
-	nil,                           // 21: corvo.v1.ListStepsResponse.GenerationsEntry
-	(*timestamppb.Timestamp)(nil), // 22: google.protobuf.Timestamp
-	(*UsageReport)(nil),           // 23: corvo.v1.UsageReport
-	(*EnqueueRequest)(nil),        // 24: corvo.v1.EnqueueRequest
-	(*LimitReport)(nil),           // 25: corvo.v1.LimitReport
-	(*FrameError)(nil),            // 26: corvo.v1.FrameError
+	(*DeleteSignalsRequest)(nil),  // 21: corvo.v1.DeleteSignalsRequest
+	(*DeleteSignalsResponse)(nil), // 22: corvo.v1.DeleteSignalsResponse
+	nil,                           // 23: corvo.v1.ListStepsResponse.GenerationsEntry
+	(*timestamppb.Timestamp)(nil), // 24: google.protobuf.Timestamp
+	(*UsageReport)(nil),           // 25: corvo.v1.UsageReport
+	(*EnqueueRequest)(nil),        // 26: corvo.v1.EnqueueRequest
+	(*LimitReport)(nil),           // 27: corvo.v1.LimitReport
+	(*FrameError)(nil),            // 28: corvo.v1.FrameError
 }
 var file_corvo_v1_step_proto_depIdxs = []int32{
 	0,  // 0: corvo.v1.StepRecord.kind:type_name -> corvo.v1.StepKind
 	1,  // 1: corvo.v1.StepRecord.state:type_name -> corvo.v1.StepState
-	22, // 2: corvo.v1.StepRecord.started_at:type_name -> google.protobuf.Timestamp
-	22, // 3: corvo.v1.StepRecord.finished_at:type_name -> google.protobuf.Timestamp
-	22, // 4: corvo.v1.StepRecord.deadline:type_name -> google.protobuf.Timestamp
+	24, // 2: corvo.v1.StepRecord.started_at:type_name -> google.protobuf.Timestamp
+	24, // 3: corvo.v1.StepRecord.finished_at:type_name -> google.protobuf.Timestamp
+	24, // 4: corvo.v1.StepRecord.deadline:type_name -> google.protobuf.Timestamp
 	2,  // 5: corvo.v1.StepRecord.trigger:type_name -> corvo.v1.WaitTrigger
-	23, // 6: corvo.v1.StepRecord.usage:type_name -> corvo.v1.UsageReport
+	25, // 6: corvo.v1.StepRecord.usage:type_name -> corvo.v1.UsageReport
 	5,  // 7: corvo.v1.StepWrite.run:type_name -> corvo.v1.StepOutcome
 	6,  // 8: corvo.v1.StepWrite.wait:type_name -> corvo.v1.StepWait
 	7,  // 9: corvo.v1.StepWrite.call:type_name -> corvo.v1.StepCall
-	23, // 10: corvo.v1.StepWrite.settle:type_name -> corvo.v1.UsageReport
-	23, // 11: corvo.v1.StepOutcome.usage:type_name -> corvo.v1.UsageReport
-	22, // 12: corvo.v1.StepWait.deadline:type_name -> google.protobuf.Timestamp
-	24, // 13: corvo.v1.StepCall.job:type_name -> corvo.v1.EnqueueRequest
-	25, // 14: corvo.v1.Suspension.limits:type_name -> corvo.v1.LimitReport
+	25, // 10: corvo.v1.StepWrite.settle:type_name -> corvo.v1.UsageReport
+	25, // 11: corvo.v1.StepOutcome.usage:type_name -> corvo.v1.UsageReport
+	24, // 12: corvo.v1.StepWait.deadline:type_name -> google.protobuf.Timestamp
+	26, // 13: corvo.v1.StepCall.job:type_name -> corvo.v1.EnqueueRequest
+	27, // 14: corvo.v1.Suspension.limits:type_name -> corvo.v1.LimitReport
 	4,  // 15: corvo.v1.StepUpdate.steps:type_name -> corvo.v1.StepWrite
 	8,  // 16: corvo.v1.StepUpdate.suspend:type_name -> corvo.v1.Suspension
 	9,  // 17: corvo.v1.WriteStepsRequest.updates:type_name -> corvo.v1.StepUpdate
-	26, // 18: corvo.v1.StepUpdateResult.error:type_name -> corvo.v1.FrameError
+	28, // 18: corvo.v1.StepUpdateResult.error:type_name -> corvo.v1.FrameError
 	3,  // 19: corvo.v1.StepUpdateResult.steps:type_name -> corvo.v1.StepRecord
 	11, // 20: corvo.v1.WriteStepsResponse.results:type_name -> corvo.v1.StepUpdateResult
-	22, // 21: corvo.v1.UnreadSignal.sent_at:type_name -> google.protobuf.Timestamp
+	24, // 21: corvo.v1.UnreadSignal.sent_at:type_name -> google.protobuf.Timestamp
 	3,  // 22: corvo.v1.ListStepsResponse.steps:type_name -> corvo.v1.StepRecord
 	14, // 23: corvo.v1.ListStepsResponse.unread_signals:type_name -> corvo.v1.UnreadSignal
-	21, // 24: corvo.v1.ListStepsResponse.generations:type_name -> corvo.v1.ListStepsResponse.GenerationsEntry
+	23, // 24: corvo.v1.ListStepsResponse.generations:type_name -> corvo.v1.ListStepsResponse.GenerationsEntry
 	0,  // 25: corvo.v1.PreviewedStep.kind:type_name -> corvo.v1.StepKind
 	1,  // 26: corvo.v1.PreviewedStep.state:type_name -> corvo.v1.StepState
 	17, // 27: corvo.v1.PreviewRetryResponse.repeated_steps:type_name -> corvo.v1.PreviewedStep
@@ -2072,12 +2205,14 @@ var file_corvo_v1_step_proto_depIdxs = []int32{
 	13, // 30: corvo.v1.StepService.ListSteps:input_type -> corvo.v1.ListStepsRequest
 	16, // 31: corvo.v1.StepService.PreviewRetry:input_type -> corvo.v1.PreviewRetryRequest
 	19, // 32: corvo.v1.StepService.SignalJob:input_type -> corvo.v1.SignalJobRequest
-	12, // 33: corvo.v1.StepService.WriteSteps:output_type -> corvo.v1.WriteStepsResponse
-	15, // 34: corvo.v1.StepService.ListSteps:output_type -> corvo.v1.ListStepsResponse
-	18, // 35: corvo.v1.StepService.PreviewRetry:output_type -> corvo.v1.PreviewRetryResponse
-	20, // 36: corvo.v1.StepService.SignalJob:output_type -> corvo.v1.SignalJobResponse
-	33, // [33:37] is the sub-list for method output_type
-	29, // [29:33] is the sub-list for method input_type
+	21, // 33: corvo.v1.StepService.DeleteSignals:input_type -> corvo.v1.DeleteSignalsRequest
+	12, // 34: corvo.v1.StepService.WriteSteps:output_type -> corvo.v1.WriteStepsResponse
+	15, // 35: corvo.v1.StepService.ListSteps:output_type -> corvo.v1.ListStepsResponse
+	18, // 36: corvo.v1.StepService.PreviewRetry:output_type -> corvo.v1.PreviewRetryResponse
+	20, // 37: corvo.v1.StepService.SignalJob:output_type -> corvo.v1.SignalJobResponse
+	22, // 38: corvo.v1.StepService.DeleteSignals:output_type -> corvo.v1.DeleteSignalsResponse
+	34, // [34:39] is the sub-list for method output_type
+	29, // [29:34] is the sub-list for method input_type
 	29, // [29:29] is the sub-list for extension type_name
 	29, // [29:29] is the sub-list for extension extendee
 	0,  // [0:29] is the sub-list for field type_name
@@ -2097,7 +2232,7 @@ func file_corvo_v1_step_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_step_proto_rawDesc), len(file_corvo_v1_step_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   19,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

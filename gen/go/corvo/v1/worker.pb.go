@@ -704,6 +704,9 @@ type EnqueueRequest struct {
 	// Links an imported child job to its ancestors and their budgets. Only the server sets this field, and it rejects
 	// requests that contain it.
 	ImportedLineage []byte `protobuf:"bytes,139,opt,name=imported_lineage,json=importedLineage,proto3" json:"imported_lineage,omitempty"`
+	// Gives an imported job its steps and unread signals. Only the server sets this field, and it rejects requests that
+	// contain it.
+	ImportedWorkflow []byte `protobuf:"bytes,175,opt,name=imported_workflow,json=importedWorkflow,proto3" json:"imported_workflow,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
@@ -927,6 +930,13 @@ func (x *EnqueueRequest) GetImportedHold() string {
 func (x *EnqueueRequest) GetImportedLineage() []byte {
 	if x != nil {
 		return x.ImportedLineage
+	}
+	return nil
+}
+
+func (x *EnqueueRequest) GetImportedWorkflow() []byte {
+	if x != nil {
+		return x.ImportedWorkflow
 	}
 	return nil
 }
@@ -3341,6 +3351,9 @@ type LifecycleEnqueueItem struct {
 	// Links an imported child job to its ancestors and their budgets. Only the server sets this field, and it rejects
 	// requests that contain it.
 	ImportedLineage []byte `protobuf:"bytes,139,opt,name=imported_lineage,json=importedLineage,proto3" json:"imported_lineage,omitempty"`
+	// Gives an imported job its steps and unread signals. Only the server sets this field, and it rejects requests that
+	// contain it.
+	ImportedWorkflow []byte `protobuf:"bytes,175,opt,name=imported_workflow,json=importedWorkflow,proto3" json:"imported_workflow,omitempty"`
 	// Dry runs are not supported in a frame. The server rejects a job that sets this field.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// Makes this job the first step of a chain. Corvo enqueues each later step when the previous step has been completed.
@@ -3587,6 +3600,13 @@ func (x *LifecycleEnqueueItem) GetImportedHold() string {
 func (x *LifecycleEnqueueItem) GetImportedLineage() []byte {
 	if x != nil {
 		return x.ImportedLineage
+	}
+	return nil
+}
+
+func (x *LifecycleEnqueueItem) GetImportedWorkflow() []byte {
+	if x != nil {
+		return x.ImportedWorkflow
 	}
 	return nil
 }
@@ -5560,7 +5580,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x06\x8a\xb5\x18\x02P\x01R\x04flow\x12L\n" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B'\x8a\xb5\x18#2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\n" +
 	"time_limitR\vtimeLimitMsB\x0e\n" +
-	"\f_max_retries\"\x84\x10\n" +
+	"\f_max_retries\"\xba\x10\n" +
 	"\x0eEnqueueRequest\x12\x1f\n" +
 	"\x05queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12.\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\vpayloadJson\x12+\n" +
@@ -5585,7 +5605,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x10schedule_slot_ms\x18\x82\x01 \x01(\x04B\n" +
 	"\x8a\xb5\x18\x06 \x012\x02msR\x0escheduleSlotMs\x12,\n" +
 	"\rimported_hold\x18\x8a\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\fimportedHold\x122\n" +
-	"\x10imported_lineage\x18\x8b\x01 \x01(\fB\x06\x8a\xb5\x18\x02 \x01R\x0fimportedLineage\x12$\n" +
+	"\x10imported_lineage\x18\x8b\x01 \x01(\fB\x06\x8a\xb5\x18\x02 \x01R\x0fimportedLineage\x124\n" +
+	"\x11imported_workflow\x18\xaf\x01 \x01(\fB\x06\x8a\xb5\x18\x02 \x01R\x10importedWorkflow\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x124\n" +
 	"\x0fcheckpoint_json\x18o \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\x0echeckpointJson\x12%\n" +
 	"\tparent_id\x18p \x01(\tB\b\x8a\xb5\x18\x04@\b`@R\bparentId\x129\n" +
@@ -5812,7 +5833,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\fcancel_fetch\x18o \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\vcancelFetch\x12&\n" +
 	"\fwatch_leases\x18p \x01(\x04H\x01R\vwatchLeases\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
 	"\v_free_slotsB\x0f\n" +
-	"\r_watch_leases\"\xa6\r\n" +
+	"\r_watch_leases\"\xdc\r\n" +
 	"\x14LifecycleEnqueueItem\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson\x12+\n" +
@@ -5842,7 +5863,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x10schedule_slot_ms\x18\x82\x01 \x01(\x04B\n" +
 	"\x8a\xb5\x18\x06 \x012\x02msR\x0escheduleSlotMs\x12,\n" +
 	"\rimported_hold\x18\x8a\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\fimportedHold\x122\n" +
-	"\x10imported_lineage\x18\x8b\x01 \x01(\fB\x06\x8a\xb5\x18\x02 \x01R\x0fimportedLineage\x12$\n" +
+	"\x10imported_lineage\x18\x8b\x01 \x01(\fB\x06\x8a\xb5\x18\x02 \x01R\x0fimportedLineage\x124\n" +
+	"\x11imported_workflow\x18\xaf\x01 \x01(\fB\x06\x8a\xb5\x18\x02 \x01R\x10importedWorkflow\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12%\n" +
 	"\x05chain\x18t \x01(\v2\x0f.corvo.v1.ChainR\x05chain\x12!\n" +
 	"\bchain_id\x18u \x01(\tB\x06\x8a\xb5\x18\x02@\aR\achainId\x12\"\n" +

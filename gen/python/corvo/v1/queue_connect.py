@@ -98,14 +98,15 @@ class QueueService(Protocol):
     async def set_depth_limit(self, request: SetDepthLimitRequest, ctx: RequestContext[SetDepthLimitRequest, SetDepthLimitResponse], /) -> SetDepthLimitResponse:
         """
         Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full, enqueuing
-        fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps or jobs
-        created by schedules.
+        fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps, the children
+        of steps or jobs created by schedules.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     async def set_throttle(self, request: SetThrottleRequest, ctx: RequestContext[SetThrottleRequest, SetThrottleResponse], /) -> SetThrottleResponse:
         """
-        Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window.
+        Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window. A suspended job
+        that wakes up does not count as another start.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -494,8 +495,8 @@ class QueueServiceClient(ConnectClient):
     ) -> SetDepthLimitResponse:
         """
         Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full, enqueuing
-        fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps or jobs
-        created by schedules.
+        fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps, the children
+        of steps or jobs created by schedules.
         """
         return await self.execute_unary(
             request=request,
@@ -518,7 +519,8 @@ class QueueServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> SetThrottleResponse:
         """
-        Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window.
+        Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window. A suspended job
+        that wakes up does not count as another start.
         """
         return await self.execute_unary(
             request=request,
@@ -618,14 +620,15 @@ class QueueServiceSync(Protocol):
     def set_depth_limit(self, request: SetDepthLimitRequest, ctx: RequestContext[SetDepthLimitRequest, SetDepthLimitResponse], /) -> SetDepthLimitResponse:
         """
         Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full, enqueuing
-        fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps or jobs
-        created by schedules.
+        fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps, the children
+        of steps or jobs created by schedules.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     def set_throttle(self, request: SetThrottleRequest, ctx: RequestContext[SetThrottleRequest, SetThrottleResponse], /) -> SetThrottleResponse:
         """
-        Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window.
+        Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window. A suspended job
+        that wakes up does not count as another start.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -1012,8 +1015,8 @@ class QueueServiceClientSync(ConnectClientSync):
     ) -> SetDepthLimitResponse:
         """
         Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full, enqueuing
-        fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps or jobs
-        created by schedules.
+        fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps, the children
+        of steps or jobs created by schedules.
         """
         return self.execute_unary(
             request=request,
@@ -1036,7 +1039,8 @@ class QueueServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> SetThrottleResponse:
         """
-        Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window.
+        Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window. A suspended job
+        that wakes up does not count as another start.
         """
         return self.execute_unary(
             request=request,

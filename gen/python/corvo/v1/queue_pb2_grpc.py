@@ -161,15 +161,16 @@ class QueueServiceServicer:
 
     def SetDepthLimit(self, request, context):
         """Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full, enqueuing
-        fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps or jobs
-        created by schedules.
+        fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps, the children
+        of steps or jobs created by schedules.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SetThrottle(self, request, context):
-        """Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window.
+        """Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window. A suspended job
+        that wakes up does not count as another start.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -52,8 +52,8 @@ class SchedulingService(Protocol):
     async def set_group_depth_limit(self, request: SetGroupDepthLimitRequest, ctx: RequestContext[SetGroupDepthLimitRequest, SetGroupDepthLimitResponse], /) -> SetGroupDepthLimitResponse:
         """
         Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
-        enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps or jobs created by
-        schedules.
+        enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
+        or jobs created by schedules.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -223,8 +223,8 @@ class SchedulingServiceClient(ConnectClient):
     ) -> SetGroupDepthLimitResponse:
         """
         Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
-        enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps or jobs created by
-        schedules.
+        enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
+        or jobs created by schedules.
         """
         return await self.execute_unary(
             request=request,
@@ -332,8 +332,8 @@ class SchedulingServiceSync(Protocol):
     def set_group_depth_limit(self, request: SetGroupDepthLimitRequest, ctx: RequestContext[SetGroupDepthLimitRequest, SetGroupDepthLimitResponse], /) -> SetGroupDepthLimitResponse:
         """
         Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
-        enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps or jobs created by
-        schedules.
+        enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
+        or jobs created by schedules.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -501,8 +501,8 @@ class SchedulingServiceClientSync(ConnectClientSync):
     ) -> SetGroupDepthLimitResponse:
         """
         Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
-        enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps or jobs created by
-        schedules.
+        enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
+        or jobs created by schedules.
         """
         return self.execute_unary(
             request=request,

@@ -78,8 +78,8 @@ class SchedulingServiceServicer:
 
     def SetGroupDepthLimit(self, request, context):
         """Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
-        enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps or jobs created by
-        schedules.
+        enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
+        or jobs created by schedules.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

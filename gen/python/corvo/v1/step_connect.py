@@ -21,7 +21,7 @@ from connectrpc.protocol import ProtocolType
 from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DEFAULT_READ_MAX_BYTES, Endpoint, EndpointSync
 from pyqwest import Client, SyncClient
 
-from .step_pb2 import ListStepsRequest, ListStepsResponse, PreviewRetryRequest, PreviewRetryResponse, SignalJobRequest, SignalJobResponse, WriteStepsRequest, WriteStepsResponse
+from .step_pb2 import DeleteSignalsRequest, DeleteSignalsResponse, ListStepsRequest, ListStepsResponse, PreviewRetryRequest, PreviewRetryResponse, SignalJobRequest, SignalJobResponse, WriteStepsRequest, WriteStepsResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterable, Mapping
@@ -68,7 +68,15 @@ class StepService(Protocol):
         """
         Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
         is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-        `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
+        `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. One
+        name has room for up to 1,000 signals and 4 MiB.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def delete_signals(self, request: DeleteSignalsRequest, ctx: RequestContext[DeleteSignalsRequest, DeleteSignalsResponse], /) -> DeleteSignalsResponse:
+        """
+        Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record. The
+        request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -129,6 +137,17 @@ class StepServiceASGIApplication(ConnectASGIApplication[StepService]):
                         stream_type=StreamType.UNARY,
                     ),
                     function=svc.signal_job,
+                ),
+                "/corvo.v1.StepService/DeleteSignals": Endpoint.unary(
+                    method=MethodInfo(
+                        name="DeleteSignals",
+                        service_name="corvo.v1.StepService",
+                        input=DeleteSignalsRequest,
+                        output=DeleteSignalsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.delete_signals,
                 ),
             },
             interceptors=interceptors,
@@ -259,7 +278,8 @@ class StepServiceClient(ConnectClient):
         """
         Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
         is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-        `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
+        `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. One
+        name has room for up to 1,000 signals and 4 MiB.
         """
         return await self.execute_unary(
             request=request,
@@ -268,6 +288,30 @@ class StepServiceClient(ConnectClient):
                 service_name="corvo.v1.StepService",
                 input=SignalJobRequest,
                 output=SignalJobResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def delete_signals(
+        self,
+        request: DeleteSignalsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> DeleteSignalsResponse:
+        """
+        Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record. The
+        request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="DeleteSignals",
+                service_name="corvo.v1.StepService",
+                input=DeleteSignalsRequest,
+                output=DeleteSignalsResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),
@@ -306,7 +350,15 @@ class StepServiceSync(Protocol):
         """
         Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
         is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-        `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
+        `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. One
+        name has room for up to 1,000 signals and 4 MiB.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def delete_signals(self, request: DeleteSignalsRequest, ctx: RequestContext[DeleteSignalsRequest, DeleteSignalsResponse], /) -> DeleteSignalsResponse:
+        """
+        Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record. The
+        request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -365,6 +417,17 @@ class StepServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.UNARY,
                     ),
                     function=service.signal_job,
+                ),
+                "/corvo.v1.StepService/DeleteSignals": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="DeleteSignals",
+                        service_name="corvo.v1.StepService",
+                        input=DeleteSignalsRequest,
+                        output=DeleteSignalsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.delete_signals,
                 ),
             },
             interceptors=interceptors,
@@ -495,7 +558,8 @@ class StepServiceClientSync(ConnectClientSync):
         """
         Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
         is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-        `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
+        `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. One
+        name has room for up to 1,000 signals and 4 MiB.
         """
         return self.execute_unary(
             request=request,
@@ -504,6 +568,30 @@ class StepServiceClientSync(ConnectClientSync):
                 service_name="corvo.v1.StepService",
                 input=SignalJobRequest,
                 output=SignalJobResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def delete_signals(
+        self,
+        request: DeleteSignalsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> DeleteSignalsResponse:
+        """
+        Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record. The
+        request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="DeleteSignals",
+                service_name="corvo.v1.StepService",
+                input=DeleteSignalsRequest,
+                output=DeleteSignalsResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),

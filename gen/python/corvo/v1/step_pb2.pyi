@@ -333,3 +333,21 @@ class SignalJobResponse(_message.Message):
     job_id: str
     step: str
     def __init__(self, job_id: _Optional[str] = ..., step: _Optional[str] = ...) -> None: ...
+
+class DeleteSignalsRequest(_message.Message):
+    __slots__ = ()
+    JOB_ID_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    job_id: str
+    name: str
+    request_id: str
+    validate_only: bool
+    def __init__(self, job_id: _Optional[str] = ..., name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+
+class DeleteSignalsResponse(_message.Message):
+    __slots__ = ()
+    DELETED_FIELD_NUMBER: _ClassVar[int]
+    deleted: int
+    def __init__(self, deleted: _Optional[int] = ...) -> None: ...

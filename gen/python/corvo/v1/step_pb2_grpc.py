@@ -56,6 +56,11 @@ class StepServiceStub:
                 request_serializer=corvo_dot_v1_dot_step__pb2.SignalJobRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_step__pb2.SignalJobResponse.FromString,
                 _registered_method=True)
+        self.DeleteSignals = channel.unary_unary(
+                '/corvo.v1.StepService/DeleteSignals',
+                request_serializer=corvo_dot_v1_dot_step__pb2.DeleteSignalsRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_step__pb2.DeleteSignalsResponse.FromString,
+                _registered_method=True)
 
 
 class StepServiceServicer:
@@ -91,7 +96,16 @@ class StepServiceServicer:
     def SignalJob(self, request, context):
         """Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
         is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-        `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
+        `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. One
+        name has room for up to 1,000 signals and 4 MiB.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def DeleteSignals(self, request, context):
+        """Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record. The
+        request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -119,6 +133,11 @@ def add_StepServiceServicer_to_server(servicer, server):
                     servicer.SignalJob,
                     request_deserializer=corvo_dot_v1_dot_step__pb2.SignalJobRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_step__pb2.SignalJobResponse.SerializeToString,
+            ),
+            'DeleteSignals': grpc.unary_unary_rpc_method_handler(
+                    servicer.DeleteSignals,
+                    request_deserializer=corvo_dot_v1_dot_step__pb2.DeleteSignalsRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_step__pb2.DeleteSignalsResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -231,6 +250,33 @@ class StepService:
             '/corvo.v1.StepService/SignalJob',
             corvo_dot_v1_dot_step__pb2.SignalJobRequest.SerializeToString,
             corvo_dot_v1_dot_step__pb2.SignalJobResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def DeleteSignals(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.StepService/DeleteSignals',
+            corvo_dot_v1_dot_step__pb2.DeleteSignalsRequest.SerializeToString,
+            corvo_dot_v1_dot_step__pb2.DeleteSignalsResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -1,107 +1,6 @@
 // @generated from proto/ by protoc-gen-corvo-cli. Do not edit.
 
 export const methods = {
-  purgeJobs: {"routes":[{"verb":"POST","path":"/api/v1/admin/purge","hasBody":true}],"hasDryRun":true,"fields":[
-    {"name":"older_than","kind":"text","help":["Deletes the completed, dead and cancelled jobs that finished more than this long ago, for example 24h.","Use 0s to delete all finished jobs.","The age applies whatever a queue's own retention is.","By default, only jobs whose retention has expired are deleted."]},
-  ]},
-  listIterations: {"routes":[{"verb":"GET","path":"/api/v1/jobs/{job_id}/iterations","hasBody":false}],"isRead":true,"rowsField":"iterations","fields":[
-    {"name":"job_id","kind":"text","help":["The ID of the job."]},
-  ]},
-  replayJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/replay","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"job_id","kind":"text","required":true,"help":["The ID of the agent job to replay."]},
-    {"name":"from","kind":"integer","min":1,"help":["The iteration whose checkpoint the new job starts from.","If Corvo has no record of that iteration, it uses the job's latest checkpoint."]},
-  ]},
-  listApprovalPolicies: {"routes":[{"verb":"GET","path":"/api/v1/approval-policies","hasBody":false}],"isRead":true,"fields":[
-  ]},
-  setApprovalPolicy: {"routes":[{"verb":"POST","path":"/api/v1/approval-policies","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["A human-readable name for the policy."]},
-    {"name":"mode","kind":"text","words":["any","all"],"help":["Whether to hold a job when it meets any of the conditions, or only when it meets all of them.","The default is any."]},
-    {"name":"enabled","kind":"bool","optional":true,"help":["Whether the policy is in effect.","The default is true."]},
-    {"name":"queue","kind":"text","help":["A condition that matches jobs in this queue."]},
-    {"name":"tag_key","kind":"text","help":["A condition that matches jobs whose tag with this name has the value {tag_value}."]},
-    {"name":"tag_value","kind":"text","help":["The value that the tag named in {tag_key} must have."]},
-    {"name":"tags","kind":"object","help":["Conditions on the job's tags, as a JSON object of up to 10 tag names and string values.","Each tag counts as a separate condition."]},
-    {"name":"min_cost_usd","kind":"number","optional":true,"min":0,"help":["A condition that matches once the job has cost at least this many US dollars, including the current iteration."]},
-    {"name":"min_iteration","kind":"integer","min":0,"help":["A condition that matches once the job has reached this iteration.","The default, 0, turns the condition off."]},
-    {"name":"answer_within_seconds","kind":"seconds","min":0,"max":2592000,"help":["How many seconds a reviewer has to approve or reject a job that this policy holds.","The dashboard's inbox shows the remaining time, and the job stays held if the time runs out.","The default, 0, means no deadline."]},
-    {"name":"all_namespaces","kind":"bool","help":["Applies the policy to the jobs of all namespaces.","Only an admin of the default namespace can do this."]},
-  ]},
-  deleteApprovalPolicy: {"routes":[{"verb":"DELETE","path":"/api/v1/approval-policies/{id}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"id","kind":"text","required":true,"help":["The ID of the policy."]},
-  ]},
-  getAuthStatus: {"routes":[{"verb":"GET","path":"/api/v1/auth/status","hasBody":false}],"isRead":true,"fields":[
-  ]},
-  whoAmI: {"routes":[{"verb":"GET","path":"/api/v1/auth/whoami","hasBody":false}],"isRead":true,"rowsField":"capabilities","fields":[
-  ]},
-  listApiKeys: {"routes":[{"verb":"GET","path":"/api/v1/auth/keys","hasBody":false}],"isRead":true,"fields":[
-  ]},
-  setApiKey: {"routes":[{"verb":"POST","path":"/api/v1/auth/keys","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["A human-readable name for the key.","The audit log records the key's actions under this name."]},
-    {"name":"key","kind":"text","help":["The secret key, as 16 to 255 printable ASCII characters.","Omit it to let the server generate a key.","If you pass an existing key, the request updates that key."]},
-    {"name":"namespace","kind":"text","help":["The namespace that the key belongs to.","The default is your own namespace."]},
-    {"name":"role","kind":"text","help":["The key's main role: readonly (the default), worker, app, operator, admin, or the name of a custom role.","An unknown role grants no permissions until you create it.","The server's first enabled key must be an admin key for all queues in the default namespace, so that you can create more keys with it."]},
-    {"name":"queue_scope","kind":"text","help":["Limits the key to certain queues.","Use comma-separated patterns in which * matches any text, for example emails.*,reports.","By default the key may access all queues."]},
-    {"name":"expires_at","kind":"time","help":["When the key expires, as an RFC 3339 timestamp.","By default the key never expires."]},
-    {"name":"enabled","kind":"bool","optional":true,"help":["Whether the key can be used.","The default is true."]},
-  ]},
-  deleteApiKey: {"routes":[{"verb":"DELETE","path":"/api/v1/auth/keys","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"key_hash","kind":"text","required":true,"help":["The hash of the key to revoke, or the secret key itself."]},
-    {"name":"by_name","kind":"text","help":["A safety check for clients that looked up the key's hash by its name.","If you pass the name here, {key_hash} must be a hash.","The request then fails if the key has been renamed, or if the name is itself the secret of another key that you can see."]},
-  ]},
-  listRoles: {"routes":[{"verb":"GET","path":"/api/v1/auth/roles","hasBody":false}],"isRead":true,"fields":[
-  ]},
-  setRole: {"routes":[{"verb":"POST","path":"/api/v1/auth/roles","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the role, made of letters, digits, dots, dashes and underscores.","You cannot use the name of a built-in role."]},
-    {"name":"permissions","kind":"object","repeated":true,"required":true,"help":["The permissions that the role grants."]},
-  ]},
-  deleteRole: {"routes":[{"verb":"DELETE","path":"/api/v1/auth/roles/{name}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the role."]},
-  ]},
-  listKeyRoles: {"routes":[{"verb":"GET","path":"/api/v1/auth/keys/{key_hash}/roles","hasBody":false}],"isRead":true,"fields":[
-    {"name":"key_hash","kind":"text","help":["The hash that identifies the API key."]},
-  ]},
-  assignRole: {"routes":[{"verb":"POST","path":"/api/v1/auth/keys/{key_hash}/roles","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"key_hash","kind":"text","required":true,"help":["The hash that identifies the API key."]},
-    {"name":"role","kind":"text","required":true,"help":["The name of the custom role to assign."]},
-  ]},
-  unassignRole: {"routes":[{"verb":"DELETE","path":"/api/v1/auth/keys/{key_hash}/roles/{role}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"key_hash","kind":"text","required":true,"help":["The hash that identifies the API key."]},
-    {"name":"role","kind":"text","required":true,"help":["The name of the custom role to remove."]},
-  ]},
-  getSsoSettings: {"routes":[{"verb":"GET","path":"/api/v1/settings/sso","hasBody":false}],"isRead":true,"fields":[
-  ]},
-  setSsoSettings: {"routes":[{"verb":"POST","path":"/api/v1/settings/sso","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"provider","kind":"text","words":["oidc","saml"],"help":["The kind of identity provider: oidc, saml, or empty for none."]},
-    {"name":"oidc_issuer_url","kind":"text","help":["The issuer URL of the OpenID Connect provider.","It is required if {provider} is oidc."]},
-    {"name":"oidc_client_id","kind":"text","help":["Corvo's client ID at the OpenID Connect provider.","It is required if {provider} is oidc."]},
-    {"name":"saml_enabled","kind":"bool","help":["Whether Corvo accepts X-Corvo-SAML headers from the proxies listed in --trusted-proxies."]},
-    {"name":"oidc_group_claim","kind":"text","help":["The token claim that lists a user's groups.","It can be a path, such as realm_access.roles.","If it is empty, the server's --oidc-group-claim setting applies."]},
-    {"name":"group_role_mappings","kind":"object","help":["The roles that each group gets, as a JSON object such as {\"admins\": \"admin\", \"mail\": [\"operator@acme\", \"worker\"]}.","The part after @ is a namespace.","Send {} to give no group a role.","If you omit this flag, the server's --oidc-group-roles setting applies."]},
-  ]},
-  getIdentityProvider: {"routes":[{"verb":"GET","path":"/api/v1/auth/provider","hasBody":false}],"isRead":true,"fields":[
-  ]},
-  beginProviderSignIn: {"routes":[{"verb":"POST","path":"/api/v1/auth/provider/begin","hasBody":true}],"fields":[
-    {"name":"page_url","kind":"text","required":true,"help":["The dashboard's URL on this server, which must end in /ui/, for example https://corvo.example.com/ui/.","The provider redirects the browser back to this URL, so register it with the provider as a redirect URL."]},
-  ]},
-  finishProviderSignIn: {"routes":[{"verb":"POST","path":"/api/v1/auth/provider/finish","hasBody":true}],"fields":[
-    {"name":"page_url","kind":"text","required":true,"help":["The URL that the provider redirected the browser to, including the query parameters that the provider added."]},
-  ]},
-  listAuditLogs: {"routes":[{"verb":"GET","path":"/api/v1/audit-logs","hasBody":false}],"isRead":true,"rowsField":"audit_logs","fields":[
-    {"name":"limit","kind":"integer","help":["The maximum number of entries to return, from 1 to 1,000.","The default is 100."]},
-    {"name":"offset","kind":"integer","help":["The number of entries to skip, for pagination."]},
-    {"name":"principal","kind":"text","help":["Shows only requests made by the user or API key with this name."]},
-    {"name":"method","kind":"text","help":["Shows only requests with this HTTP method."]},
-    {"name":"path_prefix","kind":"text","help":["Shows only requests whose path starts with this text."]},
-    {"name":"namespace","kind":"text","help":["Shows only requests made in this namespace."]},
-    {"name":"since","kind":"text","help":["Shows only requests made at or after this time.","Use a date such as 2026-01-31, or an RFC 3339 timestamp."]},
-    {"name":"until","kind":"text","help":["Shows only requests made at or before this time.","Use a date such as 2026-01-31, or an RFC 3339 timestamp."]},
-    {"name":"subject","kind":"text","help":["Shows only requests that changed the queue, job, API key or other object with this name or ID."]},
-  ]},
-  signIn: {"routes":[{"verb":"POST","path":"/api/v1/auth/session","hasBody":true}],"fields":[
-    {"name":"key","kind":"text","required":true,"help":["An API key or the admin password."]},
-  ]},
-  signOut: {"routes":[{"verb":"DELETE","path":"/api/v1/auth/session","hasBody":false}],"fields":[
-  ]},
   enqueue: {"routes":[{"verb":"POST","path":"/api/v1/enqueue","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"queue","kind":"text","required":true,"help":["The name of the queue.","Corvo creates the queue when you first use it."]},
     {"name":"payload","kind":"json","help":["The job's input, as any JSON value.","The worker receives it exactly as you sent it.","The default is {}.","The size limit is 256 KiB, unless the server was started with a different --max-payload-size."]},
@@ -228,6 +127,131 @@ export const methods = {
     {"name":"worker","kind":"object","help":["Details about the worker that sends the heartbeat, which appear in the list of workers.","An idle worker can send them without any jobs, which causes no disk write."],"fields":[{"name":"worker_id","kind":"text","required":true,"help":["The worker ID that the worker uses to fetch jobs."]},{"name":"hostname","kind":"text","help":["The host name that the worker uses to fetch jobs."]},{"name":"sdk","kind":"text","help":["The name of the worker's SDK, for example corvo-typescript."]},{"name":"sdk_version","kind":"text","help":["The version of the worker's SDK."]},{"name":"slots","kind":"integer","min":0,"max":1000000,"help":["How many jobs the worker can run concurrently, or 0 if unknown."]},{"name":"queues","kind":"text","repeated":true,"help":["The queues that the worker fetches from.","Their names may total 4,096 bytes."]},{"name":"capabilities","kind":"text","repeated":true,"help":["The operator commands that the worker supports: quiet, stop or both.","Leave the list empty if the worker ignores the order field of heartbeat responses."]},{"name":"leaving","kind":"bool","help":["Set this when the worker is about to exit.","Corvo removes the worker from the list and clears any quiet or stop command for it.","An API key that is limited to certain queues cannot clear a command, so the worker stays listed and the command also applies to the next worker with the same ID."]},{"name":"version","kind":"text","help":["The version of your application, for example 1.9.2."]}]},
   ]},
   getServerInfo: {"routes":[{"verb":"GET","path":"/api/v1/info","hasBody":false}],"isRead":true,"fields":[
+  ]},
+  writeSteps: {"routes":[{"verb":"POST","path":"/api/v1/steps","hasBody":true}],"hasDryRun":true,"rowsField":"results","fields":[
+    {"name":"updates","kind":"object","repeated":true,"required":true,"help":["One update for each job.","Together they can have up to 10,000 steps."]},
+  ]},
+  listSteps: {"routes":[{"verb":"GET","path":"/api/v1/jobs/{job_id}/steps","hasBody":false}],"isRead":true,"rowsField":"steps","fields":[
+    {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
+    {"name":"cursor","kind":"text","help":["Shows only the records that have changed since the response that had this cursor.","By default you get all records."]},
+  ]},
+  previewRetry: {"routes":[{"verb":"GET","path":"/api/v1/jobs/{job_id}/retry-preview","hasBody":false}],"isRead":true,"rowsField":"repeated_steps","fields":[
+    {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
+    {"name":"from_step","kind":"text","help":["Previews a retry from this step."]},
+    {"name":"from_start","kind":"bool","help":["Previews a retry from the beginning."]},
+    {"name":"keep_steps","kind":"bool","help":["Previews a retry that keeps the records of all other steps."]},
+  ]},
+  signalJob: {"routes":[{"verb":"POST","path":"/api/v1/signals","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"job_id","kind":"text","help":["The ID of the job."]},
+    {"name":"queue","kind":"text","help":["The queue of the job that holds {unique_key}."]},
+    {"name":"unique_key","kind":"text","help":["The unique key with which the job was enqueued."]},
+    {"name":"name","kind":"text","required":true,"help":["The signal's name, for example paid."]},
+    {"name":"value","kind":"json","help":["The value that the waiting step receives, as JSON.","It has the same size limit as a payload.","The default is true."]},
+  ]},
+  deleteSignals: {"routes":[{"verb":"POST","path":"/api/v1/signals/delete","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
+    {"name":"name","kind":"text","required":true,"help":["The name of the signals to delete."]},
+  ]},
+  purgeJobs: {"routes":[{"verb":"POST","path":"/api/v1/admin/purge","hasBody":true}],"hasDryRun":true,"fields":[
+    {"name":"older_than","kind":"text","help":["Deletes the completed, dead and cancelled jobs that finished more than this long ago, for example 24h.","Use 0s to delete all finished jobs.","The age applies whatever a queue's own retention is.","By default, only jobs whose retention has expired are deleted."]},
+  ]},
+  listIterations: {"routes":[{"verb":"GET","path":"/api/v1/jobs/{job_id}/iterations","hasBody":false}],"isRead":true,"rowsField":"iterations","fields":[
+    {"name":"job_id","kind":"text","help":["The ID of the job."]},
+  ]},
+  replayJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/replay","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"job_id","kind":"text","required":true,"help":["The ID of the agent job to replay."]},
+    {"name":"from","kind":"integer","min":1,"help":["The iteration whose checkpoint the new job starts from.","If Corvo has no record of that iteration, it uses the job's latest checkpoint."]},
+  ]},
+  listApprovalPolicies: {"routes":[{"verb":"GET","path":"/api/v1/approval-policies","hasBody":false}],"isRead":true,"fields":[
+  ]},
+  setApprovalPolicy: {"routes":[{"verb":"POST","path":"/api/v1/approval-policies","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["A human-readable name for the policy."]},
+    {"name":"mode","kind":"text","words":["any","all"],"help":["Whether to hold a job when it meets any of the conditions, or only when it meets all of them.","The default is any."]},
+    {"name":"enabled","kind":"bool","optional":true,"help":["Whether the policy is in effect.","The default is true."]},
+    {"name":"queue","kind":"text","help":["A condition that matches jobs in this queue."]},
+    {"name":"tag_key","kind":"text","help":["A condition that matches jobs whose tag with this name has the value {tag_value}."]},
+    {"name":"tag_value","kind":"text","help":["The value that the tag named in {tag_key} must have."]},
+    {"name":"tags","kind":"object","help":["Conditions on the job's tags, as a JSON object of up to 10 tag names and string values.","Each tag counts as a separate condition."]},
+    {"name":"min_cost_usd","kind":"number","optional":true,"min":0,"help":["A condition that matches once the job has cost at least this many US dollars, including the current iteration."]},
+    {"name":"min_iteration","kind":"integer","min":0,"help":["A condition that matches once the job has reached this iteration.","The default, 0, turns the condition off."]},
+    {"name":"answer_within_seconds","kind":"seconds","min":0,"max":2592000,"help":["How many seconds a reviewer has to approve or reject a job that this policy holds.","The dashboard's inbox shows the remaining time, and the job stays held if the time runs out.","The default, 0, means no deadline."]},
+    {"name":"all_namespaces","kind":"bool","help":["Applies the policy to the jobs of all namespaces.","Only an admin of the default namespace can do this."]},
+  ]},
+  deleteApprovalPolicy: {"routes":[{"verb":"DELETE","path":"/api/v1/approval-policies/{id}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"id","kind":"text","required":true,"help":["The ID of the policy."]},
+  ]},
+  getAuthStatus: {"routes":[{"verb":"GET","path":"/api/v1/auth/status","hasBody":false}],"isRead":true,"fields":[
+  ]},
+  whoAmI: {"routes":[{"verb":"GET","path":"/api/v1/auth/whoami","hasBody":false}],"isRead":true,"rowsField":"capabilities","fields":[
+  ]},
+  listApiKeys: {"routes":[{"verb":"GET","path":"/api/v1/auth/keys","hasBody":false}],"isRead":true,"fields":[
+  ]},
+  setApiKey: {"routes":[{"verb":"POST","path":"/api/v1/auth/keys","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["A human-readable name for the key.","The audit log records the key's actions under this name."]},
+    {"name":"key","kind":"text","help":["The secret key, as 16 to 255 printable ASCII characters.","Omit it to let the server generate a key.","If you pass an existing key, the request updates that key."]},
+    {"name":"namespace","kind":"text","help":["The namespace that the key belongs to.","The default is your own namespace."]},
+    {"name":"role","kind":"text","help":["The key's main role: readonly (the default), worker, app, operator, admin, or the name of a custom role.","An unknown role grants no permissions until you create it.","The server's first enabled key must be an admin key for all queues in the default namespace, so that you can create more keys with it."]},
+    {"name":"queue_scope","kind":"text","help":["Limits the key to certain queues.","Use comma-separated patterns in which * matches any text, for example emails.*,reports.","By default the key may access all queues."]},
+    {"name":"expires_at","kind":"time","help":["When the key expires, as an RFC 3339 timestamp.","By default the key never expires."]},
+    {"name":"enabled","kind":"bool","optional":true,"help":["Whether the key can be used.","The default is true."]},
+  ]},
+  deleteApiKey: {"routes":[{"verb":"DELETE","path":"/api/v1/auth/keys","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"key_hash","kind":"text","required":true,"help":["The hash of the key to revoke, or the secret key itself."]},
+    {"name":"by_name","kind":"text","help":["A safety check for clients that looked up the key's hash by its name.","If you pass the name here, {key_hash} must be a hash.","The request then fails if the key has been renamed, or if the name is itself the secret of another key that you can see."]},
+  ]},
+  listRoles: {"routes":[{"verb":"GET","path":"/api/v1/auth/roles","hasBody":false}],"isRead":true,"fields":[
+  ]},
+  setRole: {"routes":[{"verb":"POST","path":"/api/v1/auth/roles","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the role, made of letters, digits, dots, dashes and underscores.","You cannot use the name of a built-in role."]},
+    {"name":"permissions","kind":"object","repeated":true,"required":true,"help":["The permissions that the role grants."]},
+  ]},
+  deleteRole: {"routes":[{"verb":"DELETE","path":"/api/v1/auth/roles/{name}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the role."]},
+  ]},
+  listKeyRoles: {"routes":[{"verb":"GET","path":"/api/v1/auth/keys/{key_hash}/roles","hasBody":false}],"isRead":true,"fields":[
+    {"name":"key_hash","kind":"text","help":["The hash that identifies the API key."]},
+  ]},
+  assignRole: {"routes":[{"verb":"POST","path":"/api/v1/auth/keys/{key_hash}/roles","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"key_hash","kind":"text","required":true,"help":["The hash that identifies the API key."]},
+    {"name":"role","kind":"text","required":true,"help":["The name of the custom role to assign."]},
+  ]},
+  unassignRole: {"routes":[{"verb":"DELETE","path":"/api/v1/auth/keys/{key_hash}/roles/{role}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"key_hash","kind":"text","required":true,"help":["The hash that identifies the API key."]},
+    {"name":"role","kind":"text","required":true,"help":["The name of the custom role to remove."]},
+  ]},
+  getSsoSettings: {"routes":[{"verb":"GET","path":"/api/v1/settings/sso","hasBody":false}],"isRead":true,"fields":[
+  ]},
+  setSsoSettings: {"routes":[{"verb":"POST","path":"/api/v1/settings/sso","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"provider","kind":"text","words":["oidc","saml"],"help":["The kind of identity provider: oidc, saml, or empty for none."]},
+    {"name":"oidc_issuer_url","kind":"text","help":["The issuer URL of the OpenID Connect provider.","It is required if {provider} is oidc."]},
+    {"name":"oidc_client_id","kind":"text","help":["Corvo's client ID at the OpenID Connect provider.","It is required if {provider} is oidc."]},
+    {"name":"saml_enabled","kind":"bool","help":["Whether Corvo accepts X-Corvo-SAML headers from the proxies listed in --trusted-proxies."]},
+    {"name":"oidc_group_claim","kind":"text","help":["The token claim that lists a user's groups.","It can be a path, such as realm_access.roles.","If it is empty, the server's --oidc-group-claim setting applies."]},
+    {"name":"group_role_mappings","kind":"object","help":["The roles that each group gets, as a JSON object such as {\"admins\": \"admin\", \"mail\": [\"operator@acme\", \"worker\"]}.","The part after @ is a namespace.","Send {} to give no group a role.","If you omit this flag, the server's --oidc-group-roles setting applies."]},
+  ]},
+  getIdentityProvider: {"routes":[{"verb":"GET","path":"/api/v1/auth/provider","hasBody":false}],"isRead":true,"fields":[
+  ]},
+  beginProviderSignIn: {"routes":[{"verb":"POST","path":"/api/v1/auth/provider/begin","hasBody":true}],"fields":[
+    {"name":"page_url","kind":"text","required":true,"help":["The dashboard's URL on this server, which must end in /ui/, for example https://corvo.example.com/ui/.","The provider redirects the browser back to this URL, so register it with the provider as a redirect URL."]},
+  ]},
+  finishProviderSignIn: {"routes":[{"verb":"POST","path":"/api/v1/auth/provider/finish","hasBody":true}],"fields":[
+    {"name":"page_url","kind":"text","required":true,"help":["The URL that the provider redirected the browser to, including the query parameters that the provider added."]},
+  ]},
+  listAuditLogs: {"routes":[{"verb":"GET","path":"/api/v1/audit-logs","hasBody":false}],"isRead":true,"rowsField":"audit_logs","fields":[
+    {"name":"limit","kind":"integer","help":["The maximum number of entries to return, from 1 to 1,000.","The default is 100."]},
+    {"name":"offset","kind":"integer","help":["The number of entries to skip, for pagination."]},
+    {"name":"principal","kind":"text","help":["Shows only requests made by the user or API key with this name."]},
+    {"name":"method","kind":"text","help":["Shows only requests with this HTTP method."]},
+    {"name":"path_prefix","kind":"text","help":["Shows only requests whose path starts with this text."]},
+    {"name":"namespace","kind":"text","help":["Shows only requests made in this namespace."]},
+    {"name":"since","kind":"text","help":["Shows only requests made at or after this time.","Use a date such as 2026-01-31, or an RFC 3339 timestamp."]},
+    {"name":"until","kind":"text","help":["Shows only requests made at or before this time.","Use a date such as 2026-01-31, or an RFC 3339 timestamp."]},
+    {"name":"subject","kind":"text","help":["Shows only requests that changed the queue, job, API key or other object with this name or ID."]},
+  ]},
+  signIn: {"routes":[{"verb":"POST","path":"/api/v1/auth/session","hasBody":true}],"fields":[
+    {"name":"key","kind":"text","required":true,"help":["An API key or the admin password."]},
+  ]},
+  signOut: {"routes":[{"verb":"DELETE","path":"/api/v1/auth/session","hasBody":false}],"fields":[
   ]},
   getJob: {"routes":[{"verb":"GET","path":"/api/v1/jobs/{job_id}","hasBody":false}],"isRead":true,"fields":[
     {"name":"job_id","kind":"text","help":["The ID of the job."]},
@@ -661,26 +685,6 @@ export const methods = {
     {"name":"queues","kind":"text","repeated":true,"required":true,"help":["The queues to count, from 1 to 100.","A queue that does not exist counts as 0."]},
     {"name":"max","kind":"integer","min":0,"max":10000,"help":["The most jobs with limits or a group that runnable counts, up to 10,000.","The default is 1,000."]},
   ]},
-  writeSteps: {"routes":[{"verb":"POST","path":"/api/v1/steps","hasBody":true}],"hasDryRun":true,"rowsField":"results","fields":[
-    {"name":"updates","kind":"object","repeated":true,"required":true,"help":["One update for each job.","Together they can have up to 10,000 steps."]},
-  ]},
-  listSteps: {"routes":[{"verb":"GET","path":"/api/v1/jobs/{job_id}/steps","hasBody":false}],"isRead":true,"rowsField":"steps","fields":[
-    {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
-    {"name":"cursor","kind":"text","help":["Shows only the records that have changed since the response that had this cursor.","By default you get all records."]},
-  ]},
-  previewRetry: {"routes":[{"verb":"GET","path":"/api/v1/jobs/{job_id}/retry-preview","hasBody":false}],"isRead":true,"rowsField":"repeated_steps","fields":[
-    {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
-    {"name":"from_step","kind":"text","help":["Previews a retry from this step."]},
-    {"name":"from_start","kind":"bool","help":["Previews a retry from the beginning."]},
-    {"name":"keep_steps","kind":"bool","help":["Previews a retry that keeps the records of all other steps."]},
-  ]},
-  signalJob: {"routes":[{"verb":"POST","path":"/api/v1/signals","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"job_id","kind":"text","help":["The ID of the job."]},
-    {"name":"queue","kind":"text","help":["The queue of the job that holds {unique_key}."]},
-    {"name":"unique_key","kind":"text","help":["The unique key with which the job was enqueued."]},
-    {"name":"name","kind":"text","required":true,"help":["The signal's name, for example paid."]},
-    {"name":"value","kind":"json","help":["The value that the waiting step receives, as JSON.","It has the same size limit as a payload.","The default is true."]},
-  ]},
   setRetention: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/retention","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
     {"name":"completed_ms","kind":"milliseconds","optional":true,"min":0,"max":3162240000000,"help":["How long completed jobs are kept.","With 0, they are deleted after one to three seconds."]},
@@ -751,6 +755,7 @@ export const methods = {
 } as const;
 
 export const declaredCommands = [
+  {"method":"deleteSignals","command":"delete-signals <job> <name>","example":["job_18a3f7c2e41b9a000000000c41 paid"],"summary":"delete a job's unread signals of one name","note":["Signals that a step has already received stay in that step's record."],"success":["Unread signals deleted from {job_id}: {deleted}"],"resource":"signals","groupSummary":"record and lists the steps of jobs, and sends signals to jobs"},
   {"method":"deleteApprovalPolicy","command":"approval-policy delete <id>","example":["apol_18a3f7c2e41b9a000000000c41"],"summary":"delete an approval policy","note":["Jobs that the policy has already held stay held until you approve or reject them."],"success":["approval policy deleted: {id}"],"resource":"approval-policies","groupSummary":"inspect and replays agent jobs, and manages approval policies"},
   {"method":"deleteRole","command":"roles delete <name>","example":["pauser"],"summary":"delete a custom role and remove it from all API keys","note":["The request succeeds even if the role does not exist."],"success":["Role {name} deleted"],"resource":"auth","groupSummary":"manage API keys, roles and single sign-on, and provides the audit log"},
   {"method":"getJob","command":"inspect <job...>","example":["job_18a3f7c2e41b9a000000000c41","job_18a3f7c2e41b9a000000000c41 -o json | jq .errors","- < ids.txt"],"summary":"show all details of a job, as JSON","resource":"jobs","groupSummary":"inspect and changes individual jobs"},

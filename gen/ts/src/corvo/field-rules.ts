@@ -5,101 +5,6 @@ export type Rules = Readonly<Pick<FieldRules, "required" | "maxLength" | "maxByt
 
 export const noRules: Rules = { required: false, maxLength: 0, maxBytes: 0, truncateBytes: 0, minItems: 0, maxItems: 0, restMaxItems: 0, payload: false, jsonObject: false, jsonText: false, words: [], ignoreCase: false, pattern: "", refusal: "", format: 0, names: 0, min: undefined, max: undefined, above: undefined, items: undefined };
 
-export const PurgeJobsRequestRules = /*@__PURE__*/ (() => ({
-  olderThan: { ...noRules, maxLength: 64 },
-}))();
-
-export const ReplayJobRequestRules = /*@__PURE__*/ (() => ({
-  jobId: { ...noRules, required: true },
-  from: { ...noRules, min: 1 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const SetApprovalPolicyRequestRules = /*@__PURE__*/ (() => ({
-  name: { ...noRules, required: true, maxLength: 255 },
-  mode: { ...noRules, words: ["any","all"], refusal: "mode must be one of: any, all" },
-  queue: { ...noRules, maxLength: 255 },
-  tagKey: { ...noRules, maxLength: 255 },
-  tagValue: { ...noRules, maxLength: 255 },
-  tagsJson: { ...noRules, maxBytes: 16384, jsonObject: true, jsonText: true, format: 13 },
-  minCostUsd: { ...noRules, min: 0 },
-  minIteration: { ...noRules, min: 0 },
-  answerWithinSeconds: { ...noRules, min: 0, max: 2592000 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const DeleteApprovalPolicyRequestRules = /*@__PURE__*/ (() => ({
-  id: { ...noRules, required: true },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const SetApiKeyRequestRules = /*@__PURE__*/ (() => ({
-  name: { ...noRules, required: true, maxLength: 255 },
-  key: { ...noRules, pattern: "[!-~]{16,255}", refusal: "Invalid key: use 16 to 255 printable ASCII characters without spaces." },
-  namespace: { ...noRules, pattern: "[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?", refusal: "Invalid namespace %: use 1 to 63 lower-case letters, digits or dashes.", names: 6 },
-  role: { ...noRules, maxLength: 64 },
-  queueScope: { ...noRules, maxLength: 4096, format: 15 },
-  expiresAt: { ...noRules, format: 3 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const DeleteApiKeyRequestRules = /*@__PURE__*/ (() => ({
-  keyHash: { ...noRules, required: true, maxLength: 255 },
-  byName: { ...noRules, maxLength: 255 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const SetRoleRequestRules = /*@__PURE__*/ (() => ({
-  name: { ...noRules, required: true, maxLength: 64, pattern: "[A-Za-z0-9][A-Za-z0-9._-]*", refusal: "Invalid name %: use letters, digits, dots, dashes or underscores, and start with a letter or digit." },
-  permissions: { ...noRules, required: true, maxItems: 100 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const DeleteRoleRequestRules = /*@__PURE__*/ (() => ({
-  name: { ...noRules, required: true, maxLength: 64 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const AssignRoleRequestRules = /*@__PURE__*/ (() => ({
-  keyHash: { ...noRules, required: true, maxLength: 255 },
-  role: { ...noRules, required: true, maxLength: 64 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const UnassignRoleRequestRules = /*@__PURE__*/ (() => ({
-  keyHash: { ...noRules, required: true, maxLength: 255 },
-  role: { ...noRules, required: true, maxLength: 64 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const SetSsoSettingsRequestRules = /*@__PURE__*/ (() => ({
-  provider: { ...noRules, words: ["oidc","saml"] },
-  oidcIssuerUrl: { ...noRules, maxLength: 2048, format: 11 },
-  oidcClientId: { ...noRules, maxLength: 255 },
-  oidcGroupClaim: { ...noRules, maxLength: 255 },
-  groupRoleMappingsJson: { ...noRules, jsonObject: true, jsonText: true, format: 12 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const BeginProviderSignInRequestRules = /*@__PURE__*/ (() => ({
-  pageUrl: { ...noRules, required: true, maxLength: 2048, format: 4, names: 1 },
-}))();
-
-export const FinishProviderSignInRequestRules = /*@__PURE__*/ (() => ({
-  pageUrl: { ...noRules, required: true, maxLength: 8192, format: 4, names: 1 },
-}))();
-
-export const ListAuditLogsRequestRules = /*@__PURE__*/ (() => ({
-  namespace: { ...noRules, names: 1 },
-  since: { ...noRules, format: 14 },
-  until: { ...noRules, format: 14 },
-  subject: { ...noRules, names: 1 },
-}))();
-
-export const SignInRequestRules = /*@__PURE__*/ (() => ({
-  key: { ...noRules, required: true, maxLength: 4096, names: 1 },
-}))();
-
 export const EnqueueRequestRules = /*@__PURE__*/ (() => ({
   queue: { ...noRules, required: true, maxLength: 255 },
   payloadJson: { ...noRules, payload: true, jsonText: true },
@@ -216,6 +121,129 @@ export const LifecycleStreamRequestRules = /*@__PURE__*/ (() => ({
   hostname: { ...noRules, names: 9 },
   retryId: { ...noRules, maxLength: 128 },
   cancelFetch: { ...noRules, maxLength: 128 },
+}))();
+
+export const WriteStepsRequestRules = /*@__PURE__*/ (() => ({
+  updates: { ...noRules, required: true, maxItems: 1000 },
+}))();
+
+export const ListStepsRequestRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, required: true },
+  cursor: { ...noRules, maxLength: 128 },
+}))();
+
+export const PreviewRetryRequestRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, required: true },
+  fromStep: { ...noRules, maxLength: 255 },
+}))();
+
+export const SignalJobRequestRules = /*@__PURE__*/ (() => ({
+  queue: { ...noRules, maxLength: 255 },
+  uniqueKey: { ...noRules, maxLength: 255 },
+  name: { ...noRules, required: true, maxLength: 255 },
+  valueJson: { ...noRules, payload: true, jsonText: true },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const DeleteSignalsRequestRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, required: true },
+  name: { ...noRules, required: true, maxLength: 255 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const PurgeJobsRequestRules = /*@__PURE__*/ (() => ({
+  olderThan: { ...noRules, maxLength: 64 },
+}))();
+
+export const ReplayJobRequestRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, required: true },
+  from: { ...noRules, min: 1 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const SetApprovalPolicyRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 255 },
+  mode: { ...noRules, words: ["any","all"], refusal: "mode must be one of: any, all" },
+  queue: { ...noRules, maxLength: 255 },
+  tagKey: { ...noRules, maxLength: 255 },
+  tagValue: { ...noRules, maxLength: 255 },
+  tagsJson: { ...noRules, maxBytes: 16384, jsonObject: true, jsonText: true, format: 13 },
+  minCostUsd: { ...noRules, min: 0 },
+  minIteration: { ...noRules, min: 0 },
+  answerWithinSeconds: { ...noRules, min: 0, max: 2592000 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const DeleteApprovalPolicyRequestRules = /*@__PURE__*/ (() => ({
+  id: { ...noRules, required: true },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const SetApiKeyRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 255 },
+  key: { ...noRules, pattern: "[!-~]{16,255}", refusal: "Invalid key: use 16 to 255 printable ASCII characters without spaces." },
+  namespace: { ...noRules, pattern: "[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?", refusal: "Invalid namespace %: use 1 to 63 lower-case letters, digits or dashes.", names: 6 },
+  role: { ...noRules, maxLength: 64 },
+  queueScope: { ...noRules, maxLength: 4096, format: 15 },
+  expiresAt: { ...noRules, format: 3 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const DeleteApiKeyRequestRules = /*@__PURE__*/ (() => ({
+  keyHash: { ...noRules, required: true, maxLength: 255 },
+  byName: { ...noRules, maxLength: 255 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const SetRoleRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 64, pattern: "[A-Za-z0-9][A-Za-z0-9._-]*", refusal: "Invalid name %: use letters, digits, dots, dashes or underscores, and start with a letter or digit." },
+  permissions: { ...noRules, required: true, maxItems: 100 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const DeleteRoleRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 64 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const AssignRoleRequestRules = /*@__PURE__*/ (() => ({
+  keyHash: { ...noRules, required: true, maxLength: 255 },
+  role: { ...noRules, required: true, maxLength: 64 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const UnassignRoleRequestRules = /*@__PURE__*/ (() => ({
+  keyHash: { ...noRules, required: true, maxLength: 255 },
+  role: { ...noRules, required: true, maxLength: 64 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const SetSsoSettingsRequestRules = /*@__PURE__*/ (() => ({
+  provider: { ...noRules, words: ["oidc","saml"] },
+  oidcIssuerUrl: { ...noRules, maxLength: 2048, format: 11 },
+  oidcClientId: { ...noRules, maxLength: 255 },
+  oidcGroupClaim: { ...noRules, maxLength: 255 },
+  groupRoleMappingsJson: { ...noRules, jsonObject: true, jsonText: true, format: 12 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const BeginProviderSignInRequestRules = /*@__PURE__*/ (() => ({
+  pageUrl: { ...noRules, required: true, maxLength: 2048, format: 4, names: 1 },
+}))();
+
+export const FinishProviderSignInRequestRules = /*@__PURE__*/ (() => ({
+  pageUrl: { ...noRules, required: true, maxLength: 8192, format: 4, names: 1 },
+}))();
+
+export const ListAuditLogsRequestRules = /*@__PURE__*/ (() => ({
+  namespace: { ...noRules, names: 1 },
+  since: { ...noRules, format: 14 },
+  until: { ...noRules, format: 14 },
+  subject: { ...noRules, names: 1 },
+}))();
+
+export const SignInRequestRules = /*@__PURE__*/ (() => ({
+  key: { ...noRules, required: true, maxLength: 4096, names: 1 },
 }))();
 
 export const BulkGetJobsRequestRules = /*@__PURE__*/ (() => ({
@@ -674,28 +702,6 @@ export const GetDemandRequestRules = /*@__PURE__*/ (() => ({
   max: { ...noRules, min: 0, max: 10000 },
 }))();
 
-export const WriteStepsRequestRules = /*@__PURE__*/ (() => ({
-  updates: { ...noRules, required: true, maxItems: 1000 },
-}))();
-
-export const ListStepsRequestRules = /*@__PURE__*/ (() => ({
-  jobId: { ...noRules, required: true },
-  cursor: { ...noRules, maxLength: 128 },
-}))();
-
-export const PreviewRetryRequestRules = /*@__PURE__*/ (() => ({
-  jobId: { ...noRules, required: true },
-  fromStep: { ...noRules, maxLength: 255 },
-}))();
-
-export const SignalJobRequestRules = /*@__PURE__*/ (() => ({
-  queue: { ...noRules, maxLength: 255 },
-  uniqueKey: { ...noRules, maxLength: 255 },
-  name: { ...noRules, required: true, maxLength: 255 },
-  valueJson: { ...noRules, payload: true, jsonText: true },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
 export const SetRetentionRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
   completedMs: { ...noRules, min: 0, max: 3162240000000 },
@@ -772,11 +778,6 @@ export const RevealCallbackSecretRequestRules = /*@__PURE__*/ (() => ({
 export const SetCallbackSecretRequestRules = /*@__PURE__*/ (() => ({
   secret: { ...noRules, required: true, maxLength: 256 },
   requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const PermissionRules = /*@__PURE__*/ (() => ({
-  resource: { ...noRules, required: true, maxLength: 64 },
-  actions: { ...noRules, required: true, maxItems: 100, items: { ...noRules, required: true, maxLength: 64 } },
 }))();
 
 export const AgentConfigRules = /*@__PURE__*/ (() => ({
@@ -860,6 +861,17 @@ export const LifecycleEnqueueItemRules = /*@__PURE__*/ (() => ({
   batchId: { ...noRules, names: 4 },
 }))();
 
+export const StepUpdateRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, required: true },
+  steps: { ...noRules, maxItems: 10000 },
+  cursor: { ...noRules, maxLength: 128 },
+}))();
+
+export const PermissionRules = /*@__PURE__*/ (() => ({
+  resource: { ...noRules, required: true, maxLength: 64 },
+  actions: { ...noRules, required: true, maxItems: 100, items: { ...noRules, required: true, maxLength: 64 } },
+}))();
+
 export const SearchFilterRules = /*@__PURE__*/ (() => ({
   queue: { ...noRules, names: 2 },
   payloadJq: { ...noRules, format: 8 },
@@ -891,12 +903,6 @@ export const OutputChunkRules = /*@__PURE__*/ (() => ({
   entries: { ...noRules, required: true, maxItems: 10000 },
 }))();
 
-export const StepUpdateRules = /*@__PURE__*/ (() => ({
-  jobId: { ...noRules, required: true },
-  steps: { ...noRules, maxItems: 10000 },
-  cursor: { ...noRules, maxLength: 128 },
-}))();
-
 export const ChainStepRules = /*@__PURE__*/ (() => ({
   queue: { ...noRules, required: true, maxLength: 255, names: 2 },
   payloadJson: { ...noRules, payload: true, jsonText: true },
@@ -914,13 +920,6 @@ export const SequenceRules = /*@__PURE__*/ (() => ({
   size: { ...noRules, max: 1000 },
 }))();
 
-export const OutputEntryRules = /*@__PURE__*/ (() => ({
-  step: { ...noRules, maxLength: 255 },
-  dataJson: { ...noRules, maxBytes: 65536, jsonText: true },
-  level: { ...noRules, words: ["debug","info","warn","error"] },
-  holdId: { ...noRules, names: 1 },
-}))();
-
 export const StepWriteRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255 },
   reserveUsd: { ...noRules, min: 0, max: 1000000 },
@@ -930,6 +929,13 @@ export const SuspensionRules = /*@__PURE__*/ (() => ({
   steps: { ...noRules, required: true, maxItems: 10000, items: { ...noRules, required: true, maxLength: 255 } },
   count: { ...noRules, max: 10000 },
   limits: { ...noRules, maxItems: 4 },
+}))();
+
+export const OutputEntryRules = /*@__PURE__*/ (() => ({
+  step: { ...noRules, maxLength: 255 },
+  dataJson: { ...noRules, maxBytes: 65536, jsonText: true },
+  level: { ...noRules, words: ["debug","info","warn","error"] },
+  holdId: { ...noRules, names: 1 },
 }))();
 
 export const StepOutcomeRules = /*@__PURE__*/ (() => ({

@@ -2,6 +2,23 @@
 
 /** The response body of each method. */
 export interface Responses {
+  enqueue: EnqueueResponse;
+  enqueueBatch: EnqueueBatchResponse;
+  enqueueWebhook: EnqueueWebhookResponse;
+  fetch: FetchResponse;
+  fetchBatch: FetchBatchResponse;
+  ack: AckResponse;
+  ackBatch: AckBatchResponse;
+  fail: FailResponse;
+  step: StepResponse;
+  release: ReleaseResponse;
+  heartbeat: HeartbeatResponse;
+  getServerInfo: GetServerInfoResponse;
+  writeSteps: WriteStepsResponse;
+  listSteps: ListStepsResponse;
+  previewRetry: PreviewRetryResponse;
+  signalJob: SignalJobResponse;
+  deleteSignals: DeleteSignalsResponse;
   purgeJobs: PurgeJobsResponse;
   listIterations: ListIterationsResponse;
   replayJob: ReplayJobResponse;
@@ -27,18 +44,6 @@ export interface Responses {
   listAuditLogs: ListAuditLogsResponse;
   signIn: SignInResponse;
   signOut: SignOutResponse;
-  enqueue: EnqueueResponse;
-  enqueueBatch: EnqueueBatchResponse;
-  enqueueWebhook: EnqueueWebhookResponse;
-  fetch: FetchResponse;
-  fetchBatch: FetchBatchResponse;
-  ack: AckResponse;
-  ackBatch: AckBatchResponse;
-  fail: FailResponse;
-  step: StepResponse;
-  release: ReleaseResponse;
-  heartbeat: HeartbeatResponse;
-  getServerInfo: GetServerInfoResponse;
   getJob: Job;
   bulkGetJobs: BulkGetJobsResponse;
   retryJob: RetryJobResponse;
@@ -131,10 +136,6 @@ export interface Responses {
   setAgeing: SetAgeingResponse;
   listGroups: ListGroupsResponse;
   getDemand: GetDemandResponse;
-  writeSteps: WriteStepsResponse;
-  listSteps: ListStepsResponse;
-  previewRetry: PreviewRetryResponse;
-  signalJob: SignalJobResponse;
   setRetention: SetRetentionResponse;
   removeRetention: RemoveRetentionResponse;
   setTextIndex: SetTextIndexResponse;
@@ -164,6 +165,116 @@ export interface OutputEntry {
   reset?: boolean;
   state?: string;
   hold_id?: string;
+}
+
+export interface EnqueueResponse {
+  job_id: string;
+  status: string;
+  unique_existing: boolean;
+  job?: EnqueuedJob;
+  unique_job_id?: string;
+  merged?: boolean;
+}
+
+export interface EnqueueBatchResponse {
+  job_ids: string[];
+  jobs?: EnqueuedJob[];
+  batch_id?: string;
+}
+
+export interface EnqueueWebhookResponse {
+  job_id: string;
+  status: string;
+  unique_existing: boolean;
+}
+
+export interface FetchResponse {
+  job_id: string;
+  queue: string;
+  payload: unknown;
+  attempt: number;
+  max_retries: number;
+  lease_duration: number;
+  checkpoint?: unknown;
+  tags?: unknown;
+  agent?: AgentState;
+  fence?: number;
+  revision_note?: string;
+  releases?: number;
+  traceparent?: string;
+  flow?: Flow;
+  time_limit_ms?: number;
+  steps_cursor?: string;
+  attempts_before?: number;
+}
+
+export interface FetchBatchResponse {
+  jobs: FetchBatchJob[];
+}
+
+export interface AckResponse {
+}
+
+export interface AckBatchResponse {
+  acked: number;
+}
+
+export interface FailResponse {
+  status: string;
+  next_attempt_at?: string;
+  attempts_remaining: number;
+}
+
+export interface StepResponse {
+  state: string;
+  job_ids: string[];
+  hold_reason?: string;
+  iteration?: number;
+}
+
+export interface ReleaseResponse {
+  status: string;
+}
+
+export interface HeartbeatResponse {
+  jobs: Record<string, HeartbeatJobResponse>;
+  lease_expires_at?: string;
+  order?: string;
+}
+
+export interface GetServerInfoResponse {
+  server_version: string;
+  api_version: string;
+  features?: string[];
+}
+
+export interface WriteStepsResponse {
+  results: StepUpdateResult[];
+}
+
+export interface ListStepsResponse {
+  steps: StepRecord[];
+  cursor?: string;
+  version?: number;
+  has_more?: boolean;
+  restarted?: boolean;
+  unread_signals?: UnreadSignal[];
+  generations?: Record<string, number>;
+  log_index?: number;
+}
+
+export interface PreviewRetryResponse {
+  repeated_steps: PreviewedStep[];
+  kept_steps: PreviewedStep[];
+}
+
+export interface SignalJobResponse {
+  job_id: string;
+  step?: string;
+}
+
+export interface DeleteSignalsResponse {
+  deleted: number;
 }
 
 export interface PurgeJobsResponse {
@@ -316,87 +427,6 @@ export interface SignInResponse {
 
 export interface SignOutResponse {
   status: string;
-}
-
-export interface EnqueueResponse {
-  job_id: string;
-  status: string;
-  unique_existing: boolean;
-  job?: EnqueuedJob;
-  unique_job_id?: string;
-  merged?: boolean;
-}
-
-export interface EnqueueBatchResponse {
-  job_ids: string[];
-  jobs?: EnqueuedJob[];
-  batch_id?: string;
-}
-
-export interface EnqueueWebhookResponse {
-  job_id: string;
-  status: string;
-  unique_existing: boolean;
-}
-
-export interface FetchResponse {
-  job_id: string;
-  queue: string;
-  payload: unknown;
-  attempt: number;
-  max_retries: number;
-  lease_duration: number;
-  checkpoint?: unknown;
-  tags?: unknown;
-  agent?: AgentState;
-  fence?: number;
-  revision_note?: string;
-  releases?: number;
-  traceparent?: string;
-  flow?: Flow;
-  time_limit_ms?: number;
-  steps_cursor?: string;
-  attempts_before?: number;
-}
-
-export interface FetchBatchResponse {
-  jobs: FetchBatchJob[];
-}
-
-export interface AckResponse {
-}
-
-export interface AckBatchResponse {
-  acked: number;
-}
-
-export interface FailResponse {
-  status: string;
-  next_attempt_at?: string;
-  attempts_remaining: number;
-}
-
-export interface StepResponse {
-  state: string;
-  job_ids: string[];
-  hold_reason?: string;
-  iteration?: number;
-}
-
-export interface ReleaseResponse {
-  status: string;
-}
-
-export interface HeartbeatResponse {
-  jobs: Record<string, HeartbeatJobResponse>;
-  lease_expires_at?: string;
-  order?: string;
-}
-
-export interface GetServerInfoResponse {
-  server_version: string;
-  api_version: string;
-  features?: string[];
 }
 
 export interface Job {
@@ -1054,31 +1084,6 @@ export interface GetDemandResponse {
   demand: number;
 }
 
-export interface WriteStepsResponse {
-  results: StepUpdateResult[];
-}
-
-export interface ListStepsResponse {
-  steps: StepRecord[];
-  cursor?: string;
-  version?: number;
-  has_more?: boolean;
-  restarted?: boolean;
-  unread_signals?: UnreadSignal[];
-  generations?: Record<string, number>;
-  log_index?: number;
-}
-
-export interface PreviewRetryResponse {
-  repeated_steps: PreviewedStep[];
-  kept_steps: PreviewedStep[];
-}
-
-export interface SignalJobResponse {
-  job_id: string;
-  step?: string;
-}
-
 export interface SetRetentionResponse {
 }
 
@@ -1160,51 +1165,6 @@ export interface SetCallbackSecretResponse {
   status: string;
 }
 
-export interface Iteration {
-  id: number;
-  job_id: string;
-  iteration: number;
-  status: string;
-  checkpoint?: unknown;
-  hold_reason?: string;
-  result?: unknown;
-  input_tokens?: number;
-  output_tokens?: number;
-  cache_creation_tokens?: number;
-  cache_read_tokens?: number;
-  model?: string;
-  provider?: string;
-  cost_usd?: number;
-  created_at?: string;
-}
-
-export interface Capability {
-  method: string;
-  rest?: string;
-  permission: string;
-  allowed: boolean;
-}
-
-export interface Permission {
-  resource?: string;
-  actions?: string[];
-}
-
-export interface AuditLog {
-  id: number;
-  namespace: string;
-  principal: string;
-  role: string;
-  method: string;
-  path: string;
-  status_code: number;
-  metadata?: AuditMetadata;
-  created_at: string;
-  subject?: string;
-  note?: string;
-  decision?: string;
-}
-
 export interface EnqueuedJob {
   id: string;
   queue?: string;
@@ -1252,6 +1212,106 @@ export interface HeartbeatJobResponse {
   budget_exceeded?: boolean;
   lease_expires_at?: string;
   steps_cursor?: string;
+}
+
+export interface StepUpdateResult {
+  error?: FrameError;
+  state?: string;
+  steps?: StepRecord[];
+  cursor?: string;
+  version?: number;
+  has_more?: boolean;
+  attempts_left?: number;
+  retry_after_ms?: number;
+}
+
+export interface StepRecord {
+  name: string;
+  kind: string;
+  state: string;
+  result?: unknown;
+  error?: string;
+  error_reason?: string;
+  after_version?: number;
+  created_version?: number;
+  finished_version?: number;
+  started_at?: string;
+  finished_at?: string;
+  attempt?: number;
+  signals?: string[];
+  steps?: string[];
+  question?: string;
+  deadline?: string;
+  trigger?: string;
+  trigger_name?: string;
+  approved?: boolean;
+  actor?: string;
+  note?: string;
+  child_job_id?: string;
+  detached?: boolean;
+  usage?: UsageReport;
+  reserved_usd?: number;
+  cost_estimated?: boolean;
+  hold_id?: string;
+  handled_version?: number;
+}
+
+export interface UnreadSignal {
+  name: string;
+  value?: unknown;
+  sent_at?: string;
+}
+
+export interface PreviewedStep {
+  name: string;
+  kind: string;
+  state: string;
+  new_key?: boolean;
+}
+
+export interface Iteration {
+  id: number;
+  job_id: string;
+  iteration: number;
+  status: string;
+  checkpoint?: unknown;
+  hold_reason?: string;
+  result?: unknown;
+  input_tokens?: number;
+  output_tokens?: number;
+  cache_creation_tokens?: number;
+  cache_read_tokens?: number;
+  model?: string;
+  provider?: string;
+  cost_usd?: number;
+  created_at?: string;
+}
+
+export interface Capability {
+  method: string;
+  rest?: string;
+  permission: string;
+  allowed: boolean;
+}
+
+export interface Permission {
+  resource?: string;
+  actions?: string[];
+}
+
+export interface AuditLog {
+  id: number;
+  namespace: string;
+  principal: string;
+  role: string;
+  method: string;
+  path: string;
+  status_code: number;
+  metadata?: AuditMetadata;
+  created_at: string;
+  subject?: string;
+  note?: string;
+  decision?: string;
 }
 
 export interface JobError {
@@ -1631,61 +1691,6 @@ export interface Group {
   unfinished: number;
 }
 
-export interface StepUpdateResult {
-  error?: FrameError;
-  state?: string;
-  steps?: StepRecord[];
-  cursor?: string;
-  version?: number;
-  has_more?: boolean;
-  attempts_left?: number;
-  retry_after_ms?: number;
-}
-
-export interface StepRecord {
-  name: string;
-  kind: string;
-  state: string;
-  result?: unknown;
-  error?: string;
-  error_reason?: string;
-  after_version?: number;
-  created_version?: number;
-  finished_version?: number;
-  started_at?: string;
-  finished_at?: string;
-  attempt?: number;
-  signals?: string[];
-  steps?: string[];
-  question?: string;
-  deadline?: string;
-  trigger?: string;
-  trigger_name?: string;
-  approved?: boolean;
-  actor?: string;
-  note?: string;
-  child_job_id?: string;
-  detached?: boolean;
-  usage?: UsageReport;
-  reserved_usd?: number;
-  cost_estimated?: boolean;
-  hold_id?: string;
-  handled_version?: number;
-}
-
-export interface UnreadSignal {
-  name: string;
-  value?: unknown;
-  sent_at?: string;
-}
-
-export interface PreviewedStep {
-  name: string;
-  kind: string;
-  state: string;
-  new_key?: boolean;
-}
-
 export interface Subscription {
   id: string;
   namespace: string;
@@ -1715,11 +1720,6 @@ export interface WebhookDelivery {
   dead_at?: string;
 }
 
-export interface AuditMetadata {
-  duration_ms: number;
-  query: string;
-}
-
 export interface LimitUse {
   name: string;
   key?: string;
@@ -1732,6 +1732,29 @@ export interface Sequence {
   max_delay_ms?: number;
   size?: number;
   hold_on_failure?: boolean;
+}
+
+export interface FrameError {
+  code?: string;
+  message?: string;
+  reason?: string;
+  field?: string;
+  retry_after_ms?: number;
+}
+
+export interface UsageReport {
+  input_tokens?: number;
+  output_tokens?: number;
+  cache_creation_tokens?: number;
+  cache_read_tokens?: number;
+  model?: string;
+  provider?: string;
+  cost_usd?: number;
+}
+
+export interface AuditMetadata {
+  duration_ms: number;
+  query: string;
 }
 
 export interface LiveTotals {
@@ -1748,14 +1771,6 @@ export interface LiveTotals {
 
 export interface AttentionList {
   items?: Attention[];
-}
-
-export interface FrameError {
-  code?: string;
-  message?: string;
-  reason?: string;
-  field?: string;
-  retry_after_ms?: number;
 }
 
 export interface AgentConfig {
@@ -1775,16 +1790,6 @@ export interface JobEnding {
   result?: unknown;
   error?: string;
   attempts?: number;
-}
-
-export interface UsageReport {
-  input_tokens?: number;
-  output_tokens?: number;
-  cache_creation_tokens?: number;
-  cache_read_tokens?: number;
-  model?: string;
-  provider?: string;
-  cost_usd?: number;
 }
 
 export interface Subscriber {

@@ -1,8 +1,9 @@
 import type { DescService } from "@bufbuild/protobuf";
+import { WorkerService } from "./v1/worker_pb.js";
+import { StepService } from "./v1/step_pb.js";
 import { AdminService } from "./v1/admin_pb.js";
 import { AgentService } from "./v1/agent_pb.js";
 import { AuthService } from "./v1/auth_pb.js";
-import { WorkerService } from "./v1/worker_pb.js";
 import { JobService } from "./v1/job_pb.js";
 import { ExplainService } from "./v1/explain_pb.js";
 import { SearchService } from "./v1/search_pb.js";
@@ -20,7 +21,6 @@ import { NamespaceService } from "./v1/namespace_pb.js";
 import { OutputService } from "./v1/output_pb.js";
 import { ScheduleService } from "./v1/schedule_pb.js";
 import { SchedulingService } from "./v1/scheduling_pb.js";
-import { StepService } from "./v1/step_pb.js";
 import { StorageService } from "./v1/storage_pb.js";
 import { SubscriptionService } from "./v1/subscription_pb.js";
 import { WebhookService } from "./v1/webhook_pb.js";
@@ -29,10 +29,11 @@ import { WebhookService } from "./v1/webhook_pb.js";
 
 /** Every service in the package `corvo.v1`. */
 export const services: readonly DescService[] = [
+  WorkerService,
+  StepService,
   AdminService,
   AgentService,
   AuthService,
-  WorkerService,
   JobService,
   ExplainService,
   SearchService,
@@ -50,7 +51,6 @@ export const services: readonly DescService[] = [
   OutputService,
   ScheduleService,
   SchedulingService,
-  StepService,
   StorageService,
   SubscriptionService,
   WebhookService,

@@ -69,7 +69,7 @@ const layout: Readonly<Record<string, readonly AnyCommand[]>> = {
       wait,
     ],
     ...[batchGroup, chainGroup, dependencies, children, search, listJobs, bulk, errors, errorGroup],
-    ...[declared("operations"), operationGroup, explain, steps, signal, logs],
+    ...[declared("operations"), operationGroup, explain, steps, signal, declared("delete-signals"), logs],
   ],
   Workers: [fetch, ack, fail, release, step, run, workerGroup],
   Queues: [

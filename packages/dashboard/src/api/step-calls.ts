@@ -9,6 +9,9 @@ const { retryJob } = JobService.method;
 export const signal = (jobId: string, name: string, valueJson: string) =>
   call(StepService.method.signalJob, { jobId, name, valueJson }, corvo("signal", jobId, name || "NAME", valueJson));
 
+export const deleteSignals = (jobId: string, name: string) =>
+  call(StepService.method.deleteSignals, { jobId, name }, corvo("delete-signals", jobId, name));
+
 /** Which steps a retry runs again. See `RetryJobRequest`. */
 export interface RetryChoice {
   fromStep?: string;

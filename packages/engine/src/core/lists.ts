@@ -8,7 +8,7 @@ import type { State } from "./state.js";
 import { EventType } from "./tables/event-types.js";
 import { ensure } from "./tables/invariant.js";
 import { JobState, Suspicion } from "./tables/job-table.js";
-import { listOf, priorities, type Queue, schedulerFlag } from "./tables/queues.js";
+import { listOf, priorities, type Queue, resumesAttempt, schedulerFlag } from "./tables/queues.js";
 import { Hashed } from "./tables/rolling-hash.js";
 
 /**
@@ -41,7 +41,9 @@ export function link(s: State, row: number, queue: Queue, list: number): void {
   }
   queue.tail[list] = row;
   queue.count[list]++;
-  if (list < priorities) s.queuePositions.set(row, queue.order(list).draw());
+  if (list >= priorities) return;
+  s.queuePositions.set(row, queue.order(list).draw());
+  if (jobs.hasFlag(row, resumesAttempt)) queue.addResumed(list, row);
 }
 
 /** Undoes `link`. */
@@ -60,10 +62,12 @@ export function unlink(s: State, row: number, queue: Queue, list: number): void 
     jobs.setPrev(next, prev);
   }
   queue.count[list]--;
-  if (list < priorities) queue.order(list).giveBack(s.queuePositions.of(row));
+  if (list >= priorities) return;
+  queue.order(list).giveBack(s.queuePositions.of(row));
+  if (jobs.hasFlag(row, resumesAttempt)) queue.resumed!.remove(jobs, list, row);
 }
 
-/** Makes a job pending and puts it ahead of all other jobs of its priority. The job must not be in a list. */
+/** Makes a job pending and puts it ahead of all other jobs of its priority. It must not be in a list, or have `resumesAttempt`. */
 export function enterFirst(s: State, row: number, queue: Queue): void {
   const { jobs } = s;
   announceLeaseEnd(s, row);
@@ -219,7 +223,9 @@ export function checkPositions(s: State, queue: Queue, list: number): void {
   let ahead = 0;
   for (let higher = 0; higher < list; higher++) ahead += queue.count[higher];
   let before = Number.NEGATIVE_INFINITY;
+  let firstResumed = -1;
   for (let row = queue.head[list]; row !== -1; row = s.jobs.next(row)) {
+    if (firstResumed === -1 && s.jobs.hasFlag(row, resumesAttempt)) firstResumed = row;
     const ticket = s.queuePositions.of(row);
     ensure(ticket > before, `row ${row} has a lower position than the one before it`);
     before = ticket;
@@ -227,5 +233,6 @@ export function checkPositions(s: State, queue: Queue, list: number): void {
     if (ahead % 97 === 1 || row === queue.tail[list])
       ensure(positionInQueue(s, row, queue) === ahead, `row ${row} has another position than ${ahead}`);
   }
+  ensure(queue.firstOf(list, true) === firstResumed, `queue ${queue.name}, list ${list}: wrong first woken job`);
   ensure((queue.orders[list]?.jobs ?? 0) === queue.count[list], `queue ${queue.name}, list ${list}: wrong positions`);
 }

@@ -71,8 +71,11 @@ function addItem(s: State, onCreated: OnCreated | undefined): Inserted | Refusal
   return inserted;
 }
 
-/** Checks whether all jobs of a list can be added, and returns the first error if they cannot. */
-export function checkJobs(s: State, r: EnqueueBatchRequestReader): CheckedJobs | Refusal {
+/**
+ * Checks whether all jobs of a list can be added, and returns the first error if they cannot. With `ignoresDepth`, the jobs
+ * may exceed the maximum sizes of their queues and groups.
+ */
+export function checkJobs(s: State, r: EnqueueBatchRequestReader, ignoresDepth = false): CheckedJobs | Refusal {
   const { tenant } = s;
   const seen = new SeenItems();
   const recalled = new Map<number, Inserted>();
@@ -88,7 +91,7 @@ export function checkJobs(s: State, r: EnqueueBatchRequestReader): CheckedJobs |
       const known = ItemKeys.find(s, item);
       if (known > 0) recalled.set(i, ItemKeys.recall());
       if (tenant.allNamespaces) s.tenant = tenantOfQueue(s, r.buf, item.queueStart, item.queueEnd);
-      const refusal = itemRefusal(s, seen, known);
+      const refusal = itemRefusal(s, seen, known, ignoresDepth);
       s.tenant = tenant;
       if (refusal === staleLookup) return refusal;
       if (refusal !== undefined)
@@ -108,7 +111,7 @@ class SeenItems {
 }
 
 /** Returns an error if the job in `item` cannot be added. `found` is the result of `ItemKeys.find` for it. */
-function itemRefusal(s: State, seen: SeenItems, found: number): Refusal | undefined {
+function itemRefusal(s: State, seen: SeenItems, found: number, ignoresDepth: boolean): Refusal | undefined {
   const { buf } = item;
 
   if (item.hasScheduledAt) timestamp.read(buf, item.scheduledAtStart, item.scheduledAtEnd);
@@ -118,7 +121,7 @@ function itemRefusal(s: State, seen: SeenItems, found: number): Refusal | undefi
     jobRefusal(s, item) ??
     s.hooks.admit.first(s.registry.optionsIn(item), s, item, false) ??
     checkRequestId(found, seen.ids) ??
-    gateRefusal(s, item, true) ??
+    (ignoresDepth ? undefined : gateRefusal(s, item, true)) ??
     jobMemoryRefusal(s, item) ??
     newQueueRefusal(s, seen.queues)
   );

@@ -18,7 +18,7 @@ import {
 import type { State } from "../core/state.js";
 import { textOf } from "../core/tables/bytes.js";
 import { JobState, jobStateNames, Suspicion } from "../core/tables/job-table.js";
-import { nextJobIn, type Queue } from "../core/tables/queues.js";
+import { nextJobIn, type Queue, resumesAttempt } from "../core/tables/queues.js";
 import type { Worker } from "../core/tables/workers.js";
 import { nameFor, type Tenant } from "../core/tenant.js";
 import { explainHolds } from "./holds.js";
@@ -78,7 +78,7 @@ export function explain(
   const state = jobs.state(row);
   const nowMs = Math.max(clockMs, s.logTimeMs);
   const isInLine = state === JobState.pending && jobs.waits(row) === 0;
-  const place = isInLine ? placeOf(s, row, queue) : 0;
+  const place = isInLine ? placeOf(s, row, queue, nowMs) : 0;
   const subject: ExplainSubject = {
     s,
     tenant,
@@ -107,10 +107,14 @@ export function explain(
   };
 }
 
-/** Returns the position of a job that is in line. While a scheduler reorders the jobs, only the next job has one. */
-function placeOf(s: State, row: number, queue: Queue): number {
-  if (!queue.scheduler?.reorders) return positionInQueue(s, row, queue);
-  return nextJobIn(queue) === row ? 1 : 0;
+/**
+ * Returns the position of a job that is in line. While a scheduler reorders the jobs, or woken jobs pass those that wait
+ * for the queue's rate limit, only the next job has one.
+ */
+function placeOf(s: State, row: number, queue: Queue, nowMs: number): number {
+  const isPassing = queue.resumable > 0 && queue.blocksNewAttempts(nowMs);
+  if (!queue.scheduler?.reorders && !isPassing) return positionInQueue(s, row, queue);
+  return nextJobIn(queue, isPassing ? nowMs : Infinity) === row ? 1 : 0;
 }
 
 /** Returns why the next job of a queue does not start, or undefined if nothing blocks the queue. */
@@ -328,6 +332,8 @@ function inLine(subject: ExplainSubject, found: Reason[]): void {
   const { s, name, place } = subject;
   const described = subject.isInLine && place === 0 ? s.hooks.explainPosition.first(always, subject) : undefined;
   if (described !== undefined) found.push(described);
+  else if (subject.isInLine && place === 0 && s.jobs.hasFlag(subject.row, resumesAttempt) && found.length === 0)
+    found.push({ code: ReasonCode.inLine, message: `Other woken jobs are ahead of this job in queue ${name}.` });
   if (place < 2) return;
   const others = place === 2 ? "1 other job is" : `${place - 1} other jobs are`;
   found.push({ code: ReasonCode.inLine, message: `${others} ahead of this job in queue ${name}.`, current: place - 1 });

@@ -34,7 +34,7 @@ import type { State } from "../core/state.js";
 import { putJobIdField, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState, Suspicion } from "../core/tables/job-table.js";
-import { nextJobIn, type Queue } from "../core/tables/queues.js";
+import { nextJobIn, type Queue, resumesAttempt } from "../core/tables/queues.js";
 import { isReference } from "../core/tables/value-reference.js";
 import type { Worker } from "../core/tables/workers.js";
 import { nameBytesFor } from "../core/tenant.js";
@@ -129,7 +129,9 @@ function lease(s: State, row: number, queue: Queue, leaseMs: number, worker: Wor
   }
   assign(s, row, worker === undefined ? 0 : worker.number);
   enter(s, row, queue, JobState.active);
-  for (let i = 0; i < queue.gates.length; i++) queue.gates[i].recordLease(s.logTimeMs);
+  const isResumed = jobs.hasFlag(row, resumesAttempt);
+  if (isResumed) jobs.clearFlag(row, resumesAttempt);
+  for (let i = 0; i < queue.gates.length; i++) queue.gates[i].recordLease(s.logTimeMs, isResumed);
   queue.grants.add(s.logTimeMs);
   s.emitJobEvent(EventType.started, row, queue);
   s.events.setAttempt(jobs.attempt(row), worker);
@@ -283,7 +285,7 @@ export function leaseJobs(s: State, r: FetchFields, countMax: number, write: (ro
     while (s.granted < countMax && work.leasedBytes < fetchBytesMax && queue.grantable(s.logTimeMs) > 0) {
       // A fetch that stops early wakes the waiting fetches, which continue from here.
       if (check !== undefined && (isTagWorkSpent(s) || isSchedulerWorkSpent(s))) return s.wake(queue);
-      const row = nextJobIn(queue);
+      const row = nextJobIn(queue, s.logTimeMs);
       if (s.granted >= freeSlots && !mayWaitInWorker(s, row, queue)) break;
       const takeOutOfLine = check?.(row);
       const suspicion = s.jobs.suspicion(row);

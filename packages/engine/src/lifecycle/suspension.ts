@@ -3,10 +3,11 @@
 // even if it is resumed.
 
 import { jobFlag } from "../core/feature.js";
-import { assign, enter, enterFirst, leave } from "../core/lists.js";
+import { assign, enter, leave, makePending } from "../core/lists.js";
 import type { State } from "../core/state.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState, Suspicion } from "../core/tables/job-table.js";
+import { resumesAttempt } from "../core/tables/queues.js";
 import { holdJob, holdsOf, isHeldForReview, isQuestion, type NewHold, removeHold } from "./holds.js";
 
 export const suspendedFlag = jobFlag(17);
@@ -16,7 +17,7 @@ export function suspendActive(s: State, row: number): void {
   const { jobs } = s;
   s.emitJobEvent(EventType.suspended, row);
   s.events.setAttempt(jobs.attempt(row), s.workers.byNumber[jobs.worker(row)]);
-  jobs.setFlag(row, suspendedFlag);
+  jobs.setFlag(row, suspendedFlag | resumesAttempt);
   jobs.setAttempt(row, jobs.attempt(row) - 1);
   assign(s, row, 0);
   jobs.setSuspicion(row, Suspicion.none);
@@ -36,10 +37,13 @@ export function suspend(s: State, row: number, question: NewHold | undefined): v
   enter(s, row, queue, JobState.scheduled);
 }
 
-/** Makes a suspended job pending, ahead of the other jobs of its priority, unless it has another hold. */
+/**
+ * Makes a suspended job pending, unless it has another hold. It joins the end of the line, because jobs that wake up
+ * again and again would otherwise keep new jobs from ever starting.
+ */
 export function resume(s: State, row: number): void {
   endSuspension(s, row);
-  if (!isHeldForReview(s, row)) enterFirst(s, row, leave(s, row));
+  if (!isHeldForReview(s, row)) makePending(s, row);
   s.emitJobEvent(EventType.resumed, row);
 }
 

@@ -126,6 +126,12 @@ function jobViolation(r: EnqueueRequestReader, options: ValidationOptions): Viol
       "imported_lineage",
       "can only be set by the server. Remove it from the request.",
     );
+  if (r.importedWorkflowEnd > r.importedWorkflowStart && !options.imported)
+    return aboutField(
+      "INVALID_VALUE",
+      "imported_workflow",
+      "can only be set by the server. Remove it from the request.",
+    );
   if (r.importedHoldEnd > r.importedHoldStart && !options.imported)
     return aboutField("INVALID_VALUE", "imported_hold", "can only be set by the server. Remove it from the request.");
   return (

@@ -73,7 +73,7 @@ function groupFull(state: State, { queue: name, flow }: NewJob, earlier: readonl
 }
 
 /** Returns the first error that keeps these jobs from being added together. */
-export function refusalOfAll(state: State, jobs: readonly NewJob[]): Refused | undefined {
+export function refusalOfAll(state: State, jobs: readonly NewJob[], ignoresDepth = false): Refused | undefined {
   const before = new Admitted();
   for (const [i, given] of jobs.entries()) {
     const { requestId } = given;
@@ -87,7 +87,7 @@ export function refusalOfAll(state: State, jobs: readonly NewJob[]): Refused | u
         ? undefined
         : (cannotJoin(state, given) ?? unknownLimit(state, given))) ??
       (came && came !== requestId.hash ? reused : undefined) ??
-      (came || isRepeated(state, given) ? undefined : noRoom(state, given, before));
+      (came || ignoresDepth || isRepeated(state, given) ? undefined : noRoom(state, given, before));
     if (refusal) return { ...refusal, message: refusal.message && `job ${i}: ${refusal.message}` };
     if (requestId) before.ids.set(requestId.id, requestId.hash);
   }

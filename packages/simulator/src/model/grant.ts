@@ -45,7 +45,7 @@ export function grant(state: State, from: FetchFrom, countMax: number): Grant[] 
   const processName = from.workerId || from.hostname ? [from.workerId, from.hostname] : state.fences;
   for (const name of from.queues) {
     const queue = isRejected(state, name) ? undefined : state.queues.get(name);
-    while (queue && grants.length < countMax && state.roomIn(queue) > 0) {
+    while (queue && grants.length < countMax) {
       const job = nextJob(state, queue);
       if (!job) break;
       const isLastAttempt = job.attempt + 1 >= job.maxRetries;
@@ -80,7 +80,8 @@ export function grant(state: State, from: FetchFrom, countMax: number): Grant[] 
       // A timeout starts at the fetch, and heartbeats do not extend it.
       job.iterationEndsServingMs = state.servingMs + timeoutOf(job).ms;
       job.leaseEndsServingMs = Math.min(state.servingMs + job.leaseMs, job.iterationEndsServingMs ?? Infinity);
-      if (queue.rateLimit > 0) queue.grantsMs.push(state.nowMs);
+      if (queue.rateLimit > 0 && !job.resumes) queue.grantsMs.push(state.nowMs);
+      job.resumes = false;
       grants.push(grantOf(job));
     }
   }

@@ -54,7 +54,7 @@ export function takeTurn(queue: Queue, job: Job): void {
   endTurn(queue, groupOf(job));
 }
 
-/** Returns the job that a fetch takes, if the settings of the queue allow a fetch. */
+/** Returns the job that a fetch takes, if any. */
 export function nextJob(state: State, queue: Queue): Job | undefined {
   const firsts = queue.lines.flatMap((line) => firstOfLine(state, queue, line) ?? []);
   if (queue.ageingMs === 0) return firsts[0];
@@ -66,7 +66,13 @@ export function nextJob(state: State, queue: Queue): Job | undefined {
 function firstOfLine(state: State, queue: Queue, line: readonly Job[]): Job | undefined {
   if (line.length === 0) return undefined;
   const openKeys = allKeys(state).filter((key) => stateOf(state, key) === "open");
-  const open = line.filter((job) => job.uses.every(({ key }) => openKeys.includes(key)));
+  const paidKeys = [...openKeys, ...allKeys(state).filter((key) => stateOf(state, key) === "rate_limited")];
+  const hasRoom = state.roomIn(queue) > 0;
+  const open = line.filter((job) =>
+    job.resumes
+      ? state.roomIn(queue, job) > 0 && job.uses.every(({ key }) => paidKeys.includes(key))
+      : hasRoom && job.uses.every(({ key }) => openKeys.includes(key)),
+  );
   const active = state.jobsOf(queue.name, "active").map(groupOf);
   const plain = open.find((job) => groupOf(job) === undefined);
   const share = (job: Job): number =>
@@ -92,11 +98,12 @@ export function groupRecords(state: State, queue: Queue): GroupRecord[] {
 
 /**
  * Counts the jobs of a queue that could start together. The server promises an exact number only for simple cases, so
- * this is undefined if a job has several limits or a higher cost.
+ * this is undefined if a job has several limits or a higher cost, or if it can pass a rate limit.
  */
 export function runnable(state: State, queue: Queue): number | undefined {
   const jobs = queue.lines.flat();
   if (jobs.some(({ uses }) => uses.length > 1 || uses[0]?.cost > 1)) return undefined;
+  if (jobs.some(({ resumes, uses }) => resumes && (uses.length > 0 || queue.rateLimit > 0))) return undefined;
   const fitting = jobs.filter(({ uses: [use] }, i) => {
     return !use || jobs.slice(0, i).filter(({ uses }) => uses[0]?.key === use.key).length < freeUnits(state, use.key);
   });

@@ -148,6 +148,7 @@ function charge(use: Use, units: number): void {
 export function chargeStart(job: Job): void {
   for (const use of job.uses) {
     use.charged = 0;
+    if (job.resumes) continue;
     charge(use, use.cost);
     use.key.limit.starts++;
   }

@@ -278,12 +278,7 @@ export class Model {
   fetchable(queues: readonly string[]): boolean {
     return queues.some((name) => {
       const queue = this.state.queues.get(name);
-      return (
-        queue !== undefined &&
-        !isRejected(this.state, queue.name) &&
-        nextJob(this.state, queue) !== undefined &&
-        this.state.roomIn(queue) > 0
-      );
+      return queue !== undefined && !isRejected(this.state, queue.name) && nextJob(this.state, queue) !== undefined;
     });
   }
 

@@ -161,7 +161,7 @@ function runAgain(state: State, job: Job): void {
   // The keys of a queue are removed with it, so a job that was moved to another queue has none any more.
   if (job.lock && state.queues.has(JSON.parse(job.lock)[0] as string)) state.locks.set(job.lock, { jobId: job.id });
   job.failedMs = job.completedMs = job.cancelledMs = undefined;
-  job.expiryOver = false;
+  job.expiryOver = job.resumes = false;
   job.expireMs = job.expireAfterMs === undefined ? undefined : state.nowMs + job.expireAfterMs;
   job.inStartedWorkflow = job.steps.length > 0;
   state.makePending(job);

@@ -183,6 +183,8 @@ export interface Job {
   signals: Signal[];
   /** The steps that a suspended job waits for, and how many of them must finish. */
   suspension?: { steps: Step[]; count: number };
+  /** Whether the job's next lease continues a suspended attempt, which rate limits neither delay nor count. */
+  resumes?: boolean;
   /** When the job's reservations last changed, as a number of `State.made`. */
   reservedMade?: number;
   output: string[];
@@ -343,10 +345,11 @@ export class State {
   }
 
   /** Returns how many leases a queue's pause, concurrency limit and rate limit allow now. The queue may be empty. */
-  roomIn({ name, paused, maxConcurrency, rateLimit, rateWindowMs, grantsMs }: Queue): number {
+  roomIn({ name, paused, maxConcurrency, rateLimit, rateWindowMs, grantsMs }: Queue, job?: Job): number {
     const byConcurrency = maxConcurrency > 0 ? maxConcurrency - this.jobsOf(name, "active").length : Infinity;
     const recent = grantsMs.filter((at) => at >= this.nowMs - rateWindowMs);
-    return paused ? 0 : Math.max(0, Math.min(byConcurrency, rateLimit > 0 ? rateLimit - recent.length : Infinity));
+    const byRate = rateLimit > 0 && !job?.resumes ? rateLimit - recent.length : Infinity;
+    return paused ? 0 : Math.max(0, Math.min(byConcurrency, byRate));
   }
 
   /** Makes a job pending, behind the other jobs of its priority or in front of them. */

@@ -53,6 +53,7 @@ function updateError(state: State, job: Job, { fence, steps, suspend }: StepUpda
   return refusalOfAll(
     state,
     children.map((child) => withInheritance(job, child)),
+    true,
   )?.reason;
 }
 
@@ -99,6 +100,7 @@ function suspend(state: State, job: Job, { steps, count }: NonNullable<StepUpdat
   job.attempt--;
   state.endLease(job);
   job.suspicion = undefined;
+  job.resumes = true;
   job.suspension = { steps: steps.map((name) => findStep(job, name)!), count: count || 1 };
   updateSuspension(state, job);
 }

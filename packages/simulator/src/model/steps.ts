@@ -71,7 +71,7 @@ export function updateSuspension(state: State, job: Job): void {
   const question = isOver ? undefined : job.steps.find((step) => steps.includes(step) && isOpenQuestion(step));
   job.holds = [...job.holds.filter((one) => !isQuestion(one)), ...(question ? [questionHold(question)] : [])];
   if (job.holds.length > 0) job.state = "held";
-  else if (isOver) state.makePending(job, "first");
+  else if (isOver) state.makePending(job);
   else job.state = "scheduled";
 }
 

@@ -21,6 +21,8 @@ from .flow import Flow, decode_flow
 from .connection import Calls, SyncCalls
 from .threads import iterate, run
 from .types_gen import (
+    StepKind,
+    StepState,
     WaitCode,
     JobState,
     SequenceMode,
@@ -28,14 +30,15 @@ from .types_gen import (
     LimitKeyState,
     Overlap,
     CatchUp,
-    StepKind,
-    StepState,
     Backoff,
     EventType,
     CancelStatus,
     Priority,
     OnExceed,
     BulkAction,
+    ServerInfo,
+    PreviewRetryResult,
+    PreviewedStep,
     IterationInfo,
     PolicyInfo,
     AuthStatus,
@@ -49,7 +52,6 @@ from .types_gen import (
     AuditPage,
     AuditEntry,
     AuditMetadata,
-    ServerInfo,
     Explanation,
     WaitReason,
     JobFilter,
@@ -107,17 +109,18 @@ from .types_gen import (
     QueueGroups,
     GroupInfo,
     Demand,
-    PreviewRetryResult,
-    PreviewedStep,
     WebhookInfo,
     SavedWebhook,
     WebhookDelivery,
-    Restored,
     Artifact,
+    Restored,
     JobInfo,
     JobError,
     FoundJobs,
     BulkResult,
+    decode_server_info,
+    decode_preview_retry_result,
+    decode_previewed_step,
     decode_iteration_info,
     decode_policy_info,
     decode_auth_status,
@@ -132,7 +135,6 @@ from .types_gen import (
     decode_audit_page,
     decode_audit_entry,
     decode_audit_metadata,
-    decode_server_info,
     decode_explanation,
     decode_wait_reason,
     encode_job_filter,
@@ -190,13 +192,11 @@ from .types_gen import (
     decode_queue_groups,
     decode_group_info,
     decode_demand,
-    decode_preview_retry_result,
-    decode_previewed_step,
     decode_webhook_info,
     decode_saved_webhook,
     decode_webhook_delivery,
-    decode_restored,
     decode_artifact,
+    decode_restored,
     decode_job_info,
     decode_job_error,
     decode_found_jobs,
@@ -1526,6 +1526,49 @@ class ClientBase(Calls):
         result: ServerInfo = decode_server_info(response)
         return result
 
+    async def preview_retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None) -> PreviewRetryResult:
+        """Lists the steps that `retry` would run again with the same options, and those that it would keep. It
+        changes nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that
+        has not finished, the response is empty.
+
+        Args:
+            job_id: The ID of the job.
+            from_step: Previews a retry from this step.
+            from_start: Previews a retry from the beginning.
+            keep_steps: Previews a retry that keeps the records of all other steps.
+        """
+        request = step_pb2.PreviewRetryRequest(
+            job_id=job_id,
+            from_step=from_step,
+            from_start=from_start,
+            keep_steps=keep_steps,
+        )
+        response = await self._connection.call(request, step_pb2.PreviewRetryResponse)
+        result: PreviewRetryResult = decode_preview_retry_result(response)
+        return result
+
+    async def delete_signals(self, job_id: str, name: str, *, request_id: str | None = None) -> int:
+        """Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's
+        record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job
+        has finished.
+
+        Args:
+            job_id: The ID of the job.
+            name: The name of the signals to delete.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+
+        Returns:
+            The number of signals that were deleted.
+        """
+        request = step_pb2.DeleteSignalsRequest(
+            job_id=job_id,
+            name=name,
+        )
+        response = await self._change(request, step_pb2.DeleteSignalsResponse, request_id)
+        result: int = response.deleted
+        return result
+
     async def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, request_id: str | None = None) -> None:
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
         back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The
@@ -1843,7 +1886,7 @@ class ClientBase(Calls):
     async def set_depth_limit(self, queue: str, max: int, *, request_id: str | None = None) -> None:
         """Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full,
         enqueuing fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain
-        steps or jobs created by schedules.
+        steps, the children of steps or jobs created by schedules.
 
         Args:
             queue: The name of the queue.
@@ -1859,7 +1902,8 @@ class ClientBase(Calls):
         await self._change(request, queue_pb2.SetDepthLimitResponse, request_id)
 
     async def set_throttle(self, queue: str, rate: int, window: Duration, *, request_id: str | None = None) -> None:
-        """Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window.
+        """Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window. A
+        suspended job that wakes up does not count as another start.
 
         Args:
             queue: The name of the queue.
@@ -2029,7 +2073,7 @@ class ClientBase(Calls):
     async def set_group_depth_limit(self, name: str, max: int, *, request_id: str | None = None) -> None:
         """Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a
         group is full, enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain
-        steps or jobs created by schedules.
+        steps, the children of steps or jobs created by schedules.
 
         Args:
             name: The name of the queue.
@@ -2095,27 +2139,6 @@ class ClientBase(Calls):
         )
         response = await self._connection.call(request, scheduling_pb2.GetDemandResponse)
         result: Demand = decode_demand(response)
-        return result
-
-    async def preview_retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None) -> PreviewRetryResult:
-        """Lists the steps that `retry` would run again with the same options, and those that it would keep. It
-        changes nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that
-        has not finished, the response is empty.
-
-        Args:
-            job_id: The ID of the job.
-            from_step: Previews a retry from this step.
-            from_start: Previews a retry from the beginning.
-            keep_steps: Previews a retry that keeps the records of all other steps.
-        """
-        request = step_pb2.PreviewRetryRequest(
-            job_id=job_id,
-            from_step=from_step,
-            from_start=from_start,
-            keep_steps=keep_steps,
-        )
-        response = await self._connection.call(request, step_pb2.PreviewRetryResponse)
-        result: PreviewRetryResult = decode_preview_retry_result(response)
         return result
 
     async def set_retention(self, queue: str, *, completed: Duration | None = None, dead: Duration | None = None, cancelled: Duration | None = None, max_bytes: int | None = None, request_id: str | None = None) -> None:
@@ -3129,6 +3152,35 @@ class SyncClientBase(SyncCalls):
         """Returns the server's version and limits. You do not need credentials to call this method."""
         return run(self._calls.server_info())
 
+    def preview_retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None) -> PreviewRetryResult:
+        """Lists the steps that `retry` would run again with the same options, and those that it would keep. It
+        changes nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that
+        has not finished, the response is empty.
+
+        Args:
+            job_id: The ID of the job.
+            from_step: Previews a retry from this step.
+            from_start: Previews a retry from the beginning.
+            keep_steps: Previews a retry that keeps the records of all other steps.
+        """
+        return run(self._calls.preview_retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps))
+
+    def delete_signals(self, job_id: str, name: str, *, request_id: str | None = None) -> int:
+        """Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's
+        record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job
+        has finished.
+
+        Args:
+            job_id: The ID of the job.
+            name: The name of the signals to delete.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+
+        Returns:
+            The number of signals that were deleted.
+        """
+        return run(self._calls.delete_signals(job_id, name, request_id=request_id))
+
     def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, request_id: str | None = None) -> None:
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
         back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The
@@ -3369,7 +3421,7 @@ class SyncClientBase(SyncCalls):
     def set_depth_limit(self, queue: str, max: int, *, request_id: str | None = None) -> None:
         """Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full,
         enqueuing fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain
-        steps or jobs created by schedules.
+        steps, the children of steps or jobs created by schedules.
 
         Args:
             queue: The name of the queue.
@@ -3381,7 +3433,8 @@ class SyncClientBase(SyncCalls):
         return run(self._calls.set_depth_limit(queue, max, request_id=request_id))
 
     def set_throttle(self, queue: str, rate: int, window: Duration, *, request_id: str | None = None) -> None:
-        """Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window.
+        """Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window. A
+        suspended job that wakes up does not count as another start.
 
         Args:
             queue: The name of the queue.
@@ -3503,7 +3556,7 @@ class SyncClientBase(SyncCalls):
     def set_group_depth_limit(self, name: str, max: int, *, request_id: str | None = None) -> None:
         """Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a
         group is full, enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain
-        steps or jobs created by schedules.
+        steps, the children of steps or jobs created by schedules.
 
         Args:
             name: The name of the queue.
@@ -3549,19 +3602,6 @@ class SyncClientBase(SyncCalls):
                 1,000.
         """
         return run(self._calls.demand(queues, max=max))
-
-    def preview_retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None) -> PreviewRetryResult:
-        """Lists the steps that `retry` would run again with the same options, and those that it would keep. It
-        changes nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that
-        has not finished, the response is empty.
-
-        Args:
-            job_id: The ID of the job.
-            from_step: Previews a retry from this step.
-            from_start: Previews a retry from the beginning.
-            keep_steps: Previews a retry that keeps the records of all other steps.
-        """
-        return run(self._calls.preview_retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps))
 
     def set_retention(self, queue: str, *, completed: Duration | None = None, dead: Duration | None = None, cancelled: Duration | None = None, max_bytes: int | None = None, request_id: str | None = None) -> None:
         """Sets how long a queue keeps its finished jobs, and how much disk space they may use. Settings that you

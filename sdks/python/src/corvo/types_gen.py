@@ -20,6 +20,8 @@ from .conversions import Duration
 from .flow import Flow, decode_flow
 
 __all__ = [
+    "StepKind",
+    "StepState",
     "WaitCode",
     "JobState",
     "SequenceMode",
@@ -27,14 +29,15 @@ __all__ = [
     "LimitKeyState",
     "Overlap",
     "CatchUp",
-    "StepKind",
-    "StepState",
     "Backoff",
     "EventType",
     "CancelStatus",
     "Priority",
     "OnExceed",
     "BulkAction",
+    "ServerInfo",
+    "PreviewRetryResult",
+    "PreviewedStep",
     "IterationInfo",
     "PolicyInfo",
     "AuthStatus",
@@ -48,7 +51,6 @@ __all__ = [
     "AuditPage",
     "AuditEntry",
     "AuditMetadata",
-    "ServerInfo",
     "Explanation",
     "WaitReason",
     "JobFilter",
@@ -106,13 +108,11 @@ __all__ = [
     "QueueGroups",
     "GroupInfo",
     "Demand",
-    "PreviewRetryResult",
-    "PreviewedStep",
     "WebhookInfo",
     "SavedWebhook",
     "WebhookDelivery",
-    "Restored",
     "Artifact",
+    "Restored",
     "JobInfo",
     "JobError",
     "FoundJobs",
@@ -121,6 +121,10 @@ __all__ = [
 
 Result = TypeVar("Result", default=Any)
 
+StepKind = Literal["run", "wait", "call"]
+"""What a step does."""
+StepState = Literal["open", "completed", "failed", "cancelled"]
+"""The state of a step."""
 WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "throttled", "scheduled", "retry_backoff", "held", "running", "lease_waits_for_worker", "finished", "no_worker", "waits_for_jobs", "dependency_failed", "budget_spent", "held_by_policy", "guardrail", "expires", "no_leader", "held_back", "workers_busy", "limit", "sequence", "waits_for_step"]
 """A reason why a job is not running. Each value describes the fields of `ExplainReason` that give the details."""
 JobState = Literal["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"]
@@ -139,10 +143,6 @@ CatchUp = Literal["last", "none", "all"]
 """What a schedule does about runs that it missed while the server was down. A run counts as missed if it is more
 than a minute late, not counting jitter.
 """
-StepKind = Literal["run", "wait", "call"]
-"""What a step does."""
-StepState = Literal["open", "completed", "failed", "cancelled"]
-"""The state of a step."""
 Backoff = Literal["exponential", "linear", "fixed", "none", "full_jitter", "equal_jitter"]
 """How the delay between attempts grows: `exponential`, `linear`, `fixed` or `none`. To keep jobs that failed
 together from retrying together, use `full_jitter` (a random delay up to the exponential delay) or `equal_jitter`
@@ -170,6 +170,82 @@ BulkAction = Literal["retry", "delete", "cancel", "move", "requeue", "change_pri
 `reject`. The last two apply to each job's first hold, and skip jobs that were held again after they were
 selected or previewed. They never answer a question or grant a reservation.
 """
+
+
+@dataclass(frozen=True, slots=True)
+class ServerInfo:
+    """A server's version and limits.
+
+    Attributes:
+        server_version: The server's version, for example `0.4.0`.
+        api_version: The version of the API that the server implements.
+        payload_bytes_max: The maximum size of a job's payload in bytes, as set by `--max-payload-size`. If
+            it is 0, only the 16 MiB limit on requests applies.
+        features: The optional features that the server supports, such as `flow`, `time_limit` and
+            `watch_leases`. An older server would ignore the options of a feature that it does not list.
+    """
+
+    server_version: str
+    api_version: str
+    payload_bytes_max: int
+    features: list[str]
+
+
+def decode_server_info(message: worker_pb2.GetServerInfoResponse) -> ServerInfo:
+    return ServerInfo(
+        server_version=message.server_version,
+        api_version=message.api_version,
+        payload_bytes_max=message.payload_bytes_max,
+        features=[item for item in message.features],
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class PreviewRetryResult:
+    """The result of `preview_retry`. Both lists are in the order in which the steps were created.
+
+    Attributes:
+        repeated_steps: The steps that run again or continue when the handler reaches them.
+        kept_steps: The steps that return their recorded result or error.
+    """
+
+    repeated_steps: list[PreviewedStep]
+    kept_steps: list[PreviewedStep]
+
+
+def decode_preview_retry_result(message: step_pb2.PreviewRetryResponse) -> PreviewRetryResult:
+    return PreviewRetryResult(
+        repeated_steps=[decode_previewed_step(item) for item in message.repeated_steps],
+        kept_steps=[decode_previewed_step(item) for item in message.kept_steps],
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class PreviewedStep:
+    """What a retry does with one step.
+
+    Attributes:
+        name: The step's name.
+        kind: What the step does.
+        state: The step's state before the retry.
+        new_key: True if the step's function gets a new idempotency key, so that other services perform its
+            action a second time. For a call, it is true if a new child starts, and false if the call continues
+            its child.
+    """
+
+    name: str
+    kind: StepKind
+    state: StepState
+    new_key: bool
+
+
+def decode_previewed_step(message: step_pb2.PreviewedStep) -> PreviewedStep:
+    return PreviewedStep(
+        name=message.name,
+        kind=convert.enum_word(step_pb2.StepKind, "STEP_KIND_", message.kind),
+        state=convert.enum_word(step_pb2.StepState, "STEP_STATE_", message.state),
+        new_key=message.new_key,
+    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -663,34 +739,6 @@ def decode_audit_metadata(message: auth_pb2.AuditMetadata) -> AuditMetadata:
     return AuditMetadata(
         duration=message.duration_ms / 1000,
         query=message.query,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class ServerInfo:
-    """A server's version and limits.
-
-    Attributes:
-        server_version: The server's version, for example `0.4.0`.
-        api_version: The version of the API that the server implements.
-        payload_bytes_max: The maximum size of a job's payload in bytes, as set by `--max-payload-size`. If
-            it is 0, only the 16 MiB limit on requests applies.
-        features: The optional features that the server supports, such as `flow`, `time_limit` and
-            `watch_leases`. An older server would ignore the options of a feature that it does not list.
-    """
-
-    server_version: str
-    api_version: str
-    payload_bytes_max: int
-    features: list[str]
-
-
-def decode_server_info(message: worker_pb2.GetServerInfoResponse) -> ServerInfo:
-    return ServerInfo(
-        server_version=message.server_version,
-        api_version=message.api_version,
-        payload_bytes_max=message.payload_bytes_max,
-        features=[item for item in message.features],
     )
 
 
@@ -3154,54 +3202,6 @@ def decode_demand(message: scheduling_pb2.GetDemandResponse) -> Demand:
 
 
 @dataclass(frozen=True, slots=True)
-class PreviewRetryResult:
-    """The result of `preview_retry`. Both lists are in the order in which the steps were created.
-
-    Attributes:
-        repeated_steps: The steps that run again or continue when the handler reaches them.
-        kept_steps: The steps that return their recorded result or error.
-    """
-
-    repeated_steps: list[PreviewedStep]
-    kept_steps: list[PreviewedStep]
-
-
-def decode_preview_retry_result(message: step_pb2.PreviewRetryResponse) -> PreviewRetryResult:
-    return PreviewRetryResult(
-        repeated_steps=[decode_previewed_step(item) for item in message.repeated_steps],
-        kept_steps=[decode_previewed_step(item) for item in message.kept_steps],
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class PreviewedStep:
-    """What a retry does with one step.
-
-    Attributes:
-        name: The step's name.
-        kind: What the step does.
-        state: The step's state before the retry.
-        new_key: True if the step's function gets a new idempotency key, so that other services perform its
-            action a second time. For a call, it is true if a new child starts, and false if the call continues
-            its child.
-    """
-
-    name: str
-    kind: StepKind
-    state: StepState
-    new_key: bool
-
-
-def decode_previewed_step(message: step_pb2.PreviewedStep) -> PreviewedStep:
-    return PreviewedStep(
-        name=message.name,
-        kind=convert.enum_word(step_pb2.StepKind, "STEP_KIND_", message.kind),
-        state=convert.enum_word(step_pb2.StepState, "STEP_STATE_", message.state),
-        new_key=message.new_key,
-    )
-
-
-@dataclass(frozen=True, slots=True)
 class WebhookInfo:
     """A webhook with its settings and delivery statistics.
 
@@ -3345,6 +3345,27 @@ def decode_webhook_delivery(message: webhook_pb2.WebhookDelivery) -> WebhookDeli
 
 
 @dataclass(frozen=True, slots=True)
+class Artifact:
+    """A link to a file that a job produced.
+
+    Attributes:
+        name: The file's name, as chosen by the worker.
+        url: The URL of the file, or a `data:` URL that contains the file. Corvo stores the URL but never
+            checks or downloads it.
+    """
+
+    name: str
+    url: str
+
+
+def decode_artifact(message: worker_pb2.JobArtifact) -> Artifact:
+    return Artifact(
+        name=message.name,
+        url=message.url,
+    )
+
+
+@dataclass(frozen=True, slots=True)
 class Restored:
     """A summary of the backup that was restored.
 
@@ -3375,27 +3396,6 @@ def decode_restored(message: admin_pb2.RestoreResponse) -> Restored:
         queues=message.queues,
         cluster_id=message.cluster_id,
         warnings=[item for item in message.warnings],
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class Artifact:
-    """A link to a file that a job produced.
-
-    Attributes:
-        name: The file's name, as chosen by the worker.
-        url: The URL of the file, or a `data:` URL that contains the file. Corvo stores the URL but never
-            checks or downloads it.
-    """
-
-    name: str
-    url: str
-
-
-def decode_artifact(message: worker_pb2.JobArtifact) -> Artifact:
-    return Artifact(
-        name=message.name,
-        url=message.url,
     )
 
 

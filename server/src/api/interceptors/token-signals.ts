@@ -10,10 +10,7 @@ import { principalOf } from "../../auth/principal.js";
 import { forbidden } from "../../auth/refusals.js";
 import { callIn } from "../../util/call-context.js";
 
-/**
- * Unread signals and steps share one size limit, and a job dies when its next step does not fit. With values of this
- * size, a browser's unread signals can take only about a fifth of the limit.
- */
+/** With values of this size, a browser's unread signals always leave room for those of the application. */
 const valueBytesMax = 4096;
 
 export const tokenSignals: Interceptor = (next) => (request) => {

@@ -68,7 +68,8 @@ type AdminServiceClient interface {
 	// allowed to create backups, the JSON also contains a full backup.
 	ExportJobs(context.Context, *connect.Request[v1.ExportJobsRequest]) (*connect.ServerStreamForClient[v1.ExportJobsResponse], error)
 	// Imports jobs from the JSON that `ExportJobs` produces. Each job is enqueued as a new job with a new ID, and
-	// existing jobs are not affected. Over REST, use `POST /api/v1/admin/restore`.
+	// existing jobs are not affected. An unfinished job keeps its steps, unread signals and children. Over REST, use
+	// `POST /api/v1/admin/restore`.
 	ImportJobs(context.Context, *connect.Request[v1.ImportJobsRequest]) (*connect.Response[v1.ImportJobsResponse], error)
 	// Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is freed
 	// in the background, which can take as long as the server's `--erase-within` for files that also hold other jobs. If
@@ -190,7 +191,8 @@ type AdminServiceHandler interface {
 	// allowed to create backups, the JSON also contains a full backup.
 	ExportJobs(context.Context, *connect.Request[v1.ExportJobsRequest], *connect.ServerStream[v1.ExportJobsResponse]) error
 	// Imports jobs from the JSON that `ExportJobs` produces. Each job is enqueued as a new job with a new ID, and
-	// existing jobs are not affected. Over REST, use `POST /api/v1/admin/restore`.
+	// existing jobs are not affected. An unfinished job keeps its steps, unread signals and children. Over REST, use
+	// `POST /api/v1/admin/restore`.
 	ImportJobs(context.Context, *connect.Request[v1.ImportJobsRequest]) (*connect.Response[v1.ImportJobsResponse], error)
 	// Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is freed
 	// in the background, which can take as long as the server's `--erase-within` for files that also hold other jobs. If

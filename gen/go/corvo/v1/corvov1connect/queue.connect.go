@@ -89,10 +89,11 @@ type QueueServiceClient interface {
 	// Sets a queue's concurrency limit, which caps how many of its jobs can run at once across all workers.
 	SetConcurrency(context.Context, *connect.Request[v1.SetConcurrencyRequest]) (*connect.Response[v1.SetConcurrencyResponse], error)
 	// Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full, enqueuing
-	// fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps or jobs
-	// created by schedules.
+	// fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps, the children
+	// of steps or jobs created by schedules.
 	SetDepthLimit(context.Context, *connect.Request[v1.SetDepthLimitRequest]) (*connect.Response[v1.SetDepthLimitResponse], error)
-	// Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window.
+	// Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window. A suspended job
+	// that wakes up does not count as another start.
 	SetThrottle(context.Context, *connect.Request[v1.SetThrottleRequest]) (*connect.Response[v1.SetThrottleResponse], error)
 	// Removes a queue's rate limit.
 	RemoveThrottle(context.Context, *connect.Request[v1.RemoveThrottleRequest]) (*connect.Response[v1.RemoveThrottleResponse], error)
@@ -274,10 +275,11 @@ type QueueServiceHandler interface {
 	// Sets a queue's concurrency limit, which caps how many of its jobs can run at once across all workers.
 	SetConcurrency(context.Context, *connect.Request[v1.SetConcurrencyRequest]) (*connect.Response[v1.SetConcurrencyResponse], error)
 	// Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full, enqueuing
-	// fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps or jobs
-	// created by schedules.
+	// fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps, the children
+	// of steps or jobs created by schedules.
 	SetDepthLimit(context.Context, *connect.Request[v1.SetDepthLimitRequest]) (*connect.Response[v1.SetDepthLimitResponse], error)
-	// Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window.
+	// Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window. A suspended job
+	// that wakes up does not count as another start.
 	SetThrottle(context.Context, *connect.Request[v1.SetThrottleRequest]) (*connect.Response[v1.SetThrottleResponse], error)
 	// Removes a queue's rate limit.
 	RemoveThrottle(context.Context, *connect.Request[v1.RemoveThrottleRequest]) (*connect.Response[v1.RemoveThrottleResponse], error)

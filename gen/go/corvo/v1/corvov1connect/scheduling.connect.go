@@ -58,8 +58,8 @@ type SchedulingServiceClient interface {
 	// share of a group with the default weight of 1. The change also applies to jobs that are already waiting.
 	SetGroupWeight(context.Context, *connect.Request[v1.SetGroupWeightRequest]) (*connect.Response[v1.SetGroupWeightResponse], error)
 	// Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
-	// enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps or jobs created by
-	// schedules.
+	// enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
+	// or jobs created by schedules.
 	SetGroupDepthLimit(context.Context, *connect.Request[v1.SetGroupDepthLimitRequest]) (*connect.Response[v1.SetGroupDepthLimitResponse], error)
 	// Turns on priority ageing, so that a stream of urgent jobs cannot starve the other jobs of a queue. A job that has
 	// waited for the ageing time ranks like a new job of the next higher priority.
@@ -159,8 +159,8 @@ type SchedulingServiceHandler interface {
 	// share of a group with the default weight of 1. The change also applies to jobs that are already waiting.
 	SetGroupWeight(context.Context, *connect.Request[v1.SetGroupWeightRequest]) (*connect.Response[v1.SetGroupWeightResponse], error)
 	// Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
-	// enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps or jobs created by
-	// schedules.
+	// enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
+	// or jobs created by schedules.
 	SetGroupDepthLimit(context.Context, *connect.Request[v1.SetGroupDepthLimitRequest]) (*connect.Response[v1.SetGroupDepthLimitResponse], error)
 	// Turns on priority ageing, so that a stream of urgent jobs cannot starve the other jobs of a queue. A job that has
 	// waited for the ageing time ranks like a new job of the next higher priority.

@@ -44,6 +44,9 @@ const (
 	StepServicePreviewRetryProcedure = "/corvo.v1.StepService/PreviewRetry"
 	// StepServiceSignalJobProcedure is the fully-qualified name of the StepService's SignalJob RPC.
 	StepServiceSignalJobProcedure = "/corvo.v1.StepService/SignalJob"
+	// StepServiceDeleteSignalsProcedure is the fully-qualified name of the StepService's DeleteSignals
+	// RPC.
+	StepServiceDeleteSignalsProcedure = "/corvo.v1.StepService/DeleteSignals"
 )
 
 // StepServiceClient is a client for the corvo.v1.StepService service.
@@ -60,8 +63,12 @@ type StepServiceClient interface {
 	PreviewRetry(context.Context, *connect.Request[v1.PreviewRetryRequest]) (*connect.Response[v1.PreviewRetryResponse], error)
 	// Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
 	// is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-	// `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
+	// `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. One
+	// name has room for up to 1,000 signals and 4 MiB.
 	SignalJob(context.Context, *connect.Request[v1.SignalJobRequest]) (*connect.Response[v1.SignalJobResponse], error)
+	// Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record. The
+	// request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
+	DeleteSignals(context.Context, *connect.Request[v1.DeleteSignalsRequest]) (*connect.Response[v1.DeleteSignalsResponse], error)
 }
 
 // NewStepServiceClient constructs a client for the corvo.v1.StepService service. By default, it
@@ -101,15 +108,22 @@ func NewStepServiceClient(httpClient connect.HTTPClient, baseURL string, opts ..
 			connect.WithSchema(stepServiceMethods.ByName("SignalJob")),
 			connect.WithClientOptions(opts...),
 		),
+		deleteSignals: connect.NewClient[v1.DeleteSignalsRequest, v1.DeleteSignalsResponse](
+			httpClient,
+			baseURL+StepServiceDeleteSignalsProcedure,
+			connect.WithSchema(stepServiceMethods.ByName("DeleteSignals")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
 // stepServiceClient implements StepServiceClient.
 type stepServiceClient struct {
-	writeSteps   *connect.Client[v1.WriteStepsRequest, v1.WriteStepsResponse]
-	listSteps    *connect.Client[v1.ListStepsRequest, v1.ListStepsResponse]
-	previewRetry *connect.Client[v1.PreviewRetryRequest, v1.PreviewRetryResponse]
-	signalJob    *connect.Client[v1.SignalJobRequest, v1.SignalJobResponse]
+	writeSteps    *connect.Client[v1.WriteStepsRequest, v1.WriteStepsResponse]
+	listSteps     *connect.Client[v1.ListStepsRequest, v1.ListStepsResponse]
+	previewRetry  *connect.Client[v1.PreviewRetryRequest, v1.PreviewRetryResponse]
+	signalJob     *connect.Client[v1.SignalJobRequest, v1.SignalJobResponse]
+	deleteSignals *connect.Client[v1.DeleteSignalsRequest, v1.DeleteSignalsResponse]
 }
 
 // WriteSteps calls corvo.v1.StepService.WriteSteps.
@@ -132,6 +146,11 @@ func (c *stepServiceClient) SignalJob(ctx context.Context, req *connect.Request[
 	return c.signalJob.CallUnary(ctx, req)
 }
 
+// DeleteSignals calls corvo.v1.StepService.DeleteSignals.
+func (c *stepServiceClient) DeleteSignals(ctx context.Context, req *connect.Request[v1.DeleteSignalsRequest]) (*connect.Response[v1.DeleteSignalsResponse], error) {
+	return c.deleteSignals.CallUnary(ctx, req)
+}
+
 // StepServiceHandler is an implementation of the corvo.v1.StepService service.
 type StepServiceHandler interface {
 	// Records steps for one or more running jobs, and suspends jobs that have to wait. The SDKs call this method for you.
@@ -146,8 +165,12 @@ type StepServiceHandler interface {
 	PreviewRetry(context.Context, *connect.Request[v1.PreviewRetryRequest]) (*connect.Response[v1.PreviewRetryResponse], error)
 	// Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
 	// is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-	// `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
+	// `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. One
+	// name has room for up to 1,000 signals and 4 MiB.
 	SignalJob(context.Context, *connect.Request[v1.SignalJobRequest]) (*connect.Response[v1.SignalJobResponse], error)
+	// Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record. The
+	// request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
+	DeleteSignals(context.Context, *connect.Request[v1.DeleteSignalsRequest]) (*connect.Response[v1.DeleteSignalsResponse], error)
 }
 
 // NewStepServiceHandler builds an HTTP handler from the service implementation. It returns the path
@@ -183,6 +206,12 @@ func NewStepServiceHandler(svc StepServiceHandler, opts ...connect.HandlerOption
 		connect.WithSchema(stepServiceMethods.ByName("SignalJob")),
 		connect.WithHandlerOptions(opts...),
 	)
+	stepServiceDeleteSignalsHandler := connect.NewUnaryHandler(
+		StepServiceDeleteSignalsProcedure,
+		svc.DeleteSignals,
+		connect.WithSchema(stepServiceMethods.ByName("DeleteSignals")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/corvo.v1.StepService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case StepServiceWriteStepsProcedure:
@@ -193,6 +222,8 @@ func NewStepServiceHandler(svc StepServiceHandler, opts ...connect.HandlerOption
 			stepServicePreviewRetryHandler.ServeHTTP(w, r)
 		case StepServiceSignalJobProcedure:
 			stepServiceSignalJobHandler.ServeHTTP(w, r)
+		case StepServiceDeleteSignalsProcedure:
+			stepServiceDeleteSignalsHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -216,4 +247,8 @@ func (UnimplementedStepServiceHandler) PreviewRetry(context.Context, *connect.Re
 
 func (UnimplementedStepServiceHandler) SignalJob(context.Context, *connect.Request[v1.SignalJobRequest]) (*connect.Response[v1.SignalJobResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.StepService.SignalJob is not implemented"))
+}
+
+func (UnimplementedStepServiceHandler) DeleteSignals(context.Context, *connect.Request[v1.DeleteSignalsRequest]) (*connect.Response[v1.DeleteSignalsResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.StepService.DeleteSignals is not implemented"))
 }

@@ -65,10 +65,11 @@ type QueueServiceClient interface {
 	// Sets a queue's concurrency limit, which caps how many of its jobs can run at once across all workers.
 	SetConcurrency(ctx context.Context, in *SetConcurrencyRequest, opts ...grpc.CallOption) (*SetConcurrencyResponse, error)
 	// Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full, enqueuing
-	// fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps or jobs
-	// created by schedules.
+	// fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps, the children
+	// of steps or jobs created by schedules.
 	SetDepthLimit(ctx context.Context, in *SetDepthLimitRequest, opts ...grpc.CallOption) (*SetDepthLimitResponse, error)
-	// Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window.
+	// Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window. A suspended job
+	// that wakes up does not count as another start.
 	SetThrottle(ctx context.Context, in *SetThrottleRequest, opts ...grpc.CallOption) (*SetThrottleResponse, error)
 	// Removes a queue's rate limit.
 	RemoveThrottle(ctx context.Context, in *RemoveThrottleRequest, opts ...grpc.CallOption) (*RemoveThrottleResponse, error)
@@ -221,10 +222,11 @@ type QueueServiceServer interface {
 	// Sets a queue's concurrency limit, which caps how many of its jobs can run at once across all workers.
 	SetConcurrency(context.Context, *SetConcurrencyRequest) (*SetConcurrencyResponse, error)
 	// Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full, enqueuing
-	// fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps or jobs
-	// created by schedules.
+	// fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps, the children
+	// of steps or jobs created by schedules.
 	SetDepthLimit(context.Context, *SetDepthLimitRequest) (*SetDepthLimitResponse, error)
-	// Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window.
+	// Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window. A suspended job
+	// that wakes up does not count as another start.
 	SetThrottle(context.Context, *SetThrottleRequest) (*SetThrottleResponse, error)
 	// Removes a queue's rate limit.
 	RemoveThrottle(context.Context, *RemoveThrottleRequest) (*RemoveThrottleResponse, error)

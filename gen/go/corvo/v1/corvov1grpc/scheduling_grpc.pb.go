@@ -41,8 +41,8 @@ type SchedulingServiceClient interface {
 	// share of a group with the default weight of 1. The change also applies to jobs that are already waiting.
 	SetGroupWeight(ctx context.Context, in *SetGroupWeightRequest, opts ...grpc.CallOption) (*SetGroupWeightResponse, error)
 	// Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
-	// enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps or jobs created by
-	// schedules.
+	// enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
+	// or jobs created by schedules.
 	SetGroupDepthLimit(ctx context.Context, in *SetGroupDepthLimitRequest, opts ...grpc.CallOption) (*SetGroupDepthLimitResponse, error)
 	// Turns on priority ageing, so that a stream of urgent jobs cannot starve the other jobs of a queue. A job that has
 	// waited for the ageing time ranks like a new job of the next higher priority.
@@ -125,8 +125,8 @@ type SchedulingServiceServer interface {
 	// share of a group with the default weight of 1. The change also applies to jobs that are already waiting.
 	SetGroupWeight(context.Context, *SetGroupWeightRequest) (*SetGroupWeightResponse, error)
 	// Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
-	// enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps or jobs created by
-	// schedules.
+	// enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
+	// or jobs created by schedules.
 	SetGroupDepthLimit(context.Context, *SetGroupDepthLimitRequest) (*SetGroupDepthLimitResponse, error)
 	// Turns on priority ageing, so that a stream of urgent jobs cannot starve the other jobs of a queue. A job that has
 	// waited for the ageing time ranks like a new job of the next higher priority.

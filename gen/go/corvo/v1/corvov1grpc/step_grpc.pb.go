@@ -23,10 +23,11 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	StepService_WriteSteps_FullMethodName   = "/corvo.v1.StepService/WriteSteps"
-	StepService_ListSteps_FullMethodName    = "/corvo.v1.StepService/ListSteps"
-	StepService_PreviewRetry_FullMethodName = "/corvo.v1.StepService/PreviewRetry"
-	StepService_SignalJob_FullMethodName    = "/corvo.v1.StepService/SignalJob"
+	StepService_WriteSteps_FullMethodName    = "/corvo.v1.StepService/WriteSteps"
+	StepService_ListSteps_FullMethodName     = "/corvo.v1.StepService/ListSteps"
+	StepService_PreviewRetry_FullMethodName  = "/corvo.v1.StepService/PreviewRetry"
+	StepService_SignalJob_FullMethodName     = "/corvo.v1.StepService/SignalJob"
+	StepService_DeleteSignals_FullMethodName = "/corvo.v1.StepService/DeleteSignals"
 )
 
 // StepServiceClient is the client API for StepService service.
@@ -48,8 +49,12 @@ type StepServiceClient interface {
 	PreviewRetry(ctx context.Context, in *PreviewRetryRequest, opts ...grpc.CallOption) (*PreviewRetryResponse, error)
 	// Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
 	// is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-	// `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
+	// `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. One
+	// name has room for up to 1,000 signals and 4 MiB.
 	SignalJob(ctx context.Context, in *SignalJobRequest, opts ...grpc.CallOption) (*SignalJobResponse, error)
+	// Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record. The
+	// request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
+	DeleteSignals(ctx context.Context, in *DeleteSignalsRequest, opts ...grpc.CallOption) (*DeleteSignalsResponse, error)
 }
 
 type stepServiceClient struct {
@@ -100,6 +105,16 @@ func (c *stepServiceClient) SignalJob(ctx context.Context, in *SignalJobRequest,
 	return out, nil
 }
 
+func (c *stepServiceClient) DeleteSignals(ctx context.Context, in *DeleteSignalsRequest, opts ...grpc.CallOption) (*DeleteSignalsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DeleteSignalsResponse)
+	err := c.cc.Invoke(ctx, StepService_DeleteSignals_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // StepServiceServer is the server API for StepService service.
 // All implementations must embed UnimplementedStepServiceServer
 // for forward compatibility.
@@ -119,8 +134,12 @@ type StepServiceServer interface {
 	PreviewRetry(context.Context, *PreviewRetryRequest) (*PreviewRetryResponse, error)
 	// Sends a signal to an unfinished job. The signal completes the oldest step that is waiting for its name. If no step
 	// is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-	// `WRONG_STATE`, and a job with 1,000 unread signals rejects them with `QUOTA_EXCEEDED`.
+	// `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. One
+	// name has room for up to 1,000 signals and 4 MiB.
 	SignalJob(context.Context, *SignalJobRequest) (*SignalJobResponse, error)
+	// Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record. The
+	// request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
+	DeleteSignals(context.Context, *DeleteSignalsRequest) (*DeleteSignalsResponse, error)
 	mustEmbedUnimplementedStepServiceServer()
 }
 
@@ -142,6 +161,9 @@ func (UnimplementedStepServiceServer) PreviewRetry(context.Context, *PreviewRetr
 }
 func (UnimplementedStepServiceServer) SignalJob(context.Context, *SignalJobRequest) (*SignalJobResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SignalJob not implemented")
+}
+func (UnimplementedStepServiceServer) DeleteSignals(context.Context, *DeleteSignalsRequest) (*DeleteSignalsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DeleteSignals not implemented")
 }
 func (UnimplementedStepServiceServer) mustEmbedUnimplementedStepServiceServer() {}
 func (UnimplementedStepServiceServer) testEmbeddedByValue()                     {}
@@ -236,6 +258,24 @@ func _StepService_SignalJob_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
+func _StepService_DeleteSignals_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DeleteSignalsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(StepServiceServer).DeleteSignals(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: StepService_DeleteSignals_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(StepServiceServer).DeleteSignals(ctx, req.(*DeleteSignalsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // StepService_ServiceDesc is the grpc.ServiceDesc for StepService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -258,6 +298,10 @@ var StepService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SignalJob",
 			Handler:    _StepService_SignalJob_Handler,
+		},
+		{
+			MethodName: "DeleteSignals",
+			Handler:    _StepService_DeleteSignals_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

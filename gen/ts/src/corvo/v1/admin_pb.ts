@@ -446,7 +446,8 @@ export const AdminService: GenService<{
   },
   /**
    * Imports jobs from the JSON that `ExportJobs` produces. Each job is enqueued as a new job with a new ID, and
-   * existing jobs are not affected. Over REST, use `POST /api/v1/admin/restore`.
+   * existing jobs are not affected. An unfinished job keeps its steps, unread signals and children. Over REST, use
+   * `POST /api/v1/admin/restore`.
    *
    * @generated from rpc corvo.v1.AdminService.ImportJobs
    */

@@ -1071,8 +1071,8 @@ export const QueueService: GenService<{
   },
   /**
    * Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full, enqueuing
-   * fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps or jobs
-   * created by schedules.
+   * fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps, the children
+   * of steps or jobs created by schedules.
    *
    * @generated from rpc corvo.v1.QueueService.SetDepthLimit
    */
@@ -1082,7 +1082,8 @@ export const QueueService: GenService<{
     output: typeof SetDepthLimitResponseSchema;
   },
   /**
-   * Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window.
+   * Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window. A suspended job
+   * that wakes up does not count as another start.
    *
    * @generated from rpc corvo.v1.QueueService.SetThrottle
    */

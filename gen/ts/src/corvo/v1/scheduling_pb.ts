@@ -426,8 +426,8 @@ export const SchedulingService: GenService<{
   },
   /**
    * Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
-   * enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps or jobs created by
-   * schedules.
+   * enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
+   * or jobs created by schedules.
    *
    * @generated from rpc corvo.v1.SchedulingService.SetGroupDepthLimit
    */

@@ -1027,6 +1027,8 @@ export class EnqueueRequestReader extends Reader {
   importedHoldEnd = 0;
   importedLineageStart = 0;
   importedLineageEnd = 0;
+  importedWorkflowStart = 0;
+  importedWorkflowEnd = 0;
   validateOnly = false;
   checkpointJsonStart = 0;
   checkpointJsonEnd = 0;
@@ -1122,6 +1124,8 @@ export class EnqueueRequestReader extends Reader {
     this.importedHoldEnd = 0;
     this.importedLineageStart = 0;
     this.importedLineageEnd = 0;
+    this.importedWorkflowStart = 0;
+    this.importedWorkflowEnd = 0;
     this.validateOnly = false;
     this.checkpointJsonStart = 0;
     this.checkpointJsonEnd = 0;
@@ -1883,6 +1887,24 @@ export class EnqueueRequestReader extends Reader {
           this.creatorEnd = pos += n;
           break;
         }
+        case 175: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.importedWorkflowEnd !== 0) this.hasUnknown = true;
+          this.importedWorkflowStart = pos;
+          this.importedWorkflowEnd = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
@@ -1929,6 +1951,7 @@ export const EnqueueRequestTag = {
   scheduleSlotMs: 1040,
   importedHold: 1106,
   importedLineage: 1114,
+  importedWorkflow: 1402,
   validateOnly: 1520,
   checkpointJson: 890,
   parentId: 898,
@@ -1972,6 +1995,7 @@ export interface EnqueueRequestInit {
   scheduleSlotMs?: number | bigint;
   importedHold?: string | Uint8Array;
   importedLineage?: string | Uint8Array;
+  importedWorkflow?: string | Uint8Array;
   validateOnly?: boolean;
   checkpointJson?: string | Uint8Array;
   parentId?: string | Uint8Array;
@@ -2059,6 +2083,7 @@ export function encodeEnqueueRequest(w: Writer, init: EnqueueRequestInit): void 
   if (init.importedHold !== undefined && init.importedHold.length > 0) putStringOrBytes(w, 1106, init.importedHold);
   if (init.importedLineage !== undefined && init.importedLineage.length > 0) putStringOrBytes(w, 1114, init.importedLineage);
   if (init.creator !== undefined && init.creator.length > 0) putStringOrBytes(w, 1162, init.creator);
+  if (init.importedWorkflow !== undefined && init.importedWorkflow.length > 0) putStringOrBytes(w, 1402, init.importedWorkflow);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -6583,6 +6608,8 @@ export class LifecycleEnqueueItemReader extends Reader {
   importedHoldEnd = 0;
   importedLineageStart = 0;
   importedLineageEnd = 0;
+  importedWorkflowStart = 0;
+  importedWorkflowEnd = 0;
   validateOnly = false;
   chainStart = 0;
   chainEnd = 0;
@@ -6678,6 +6705,8 @@ export class LifecycleEnqueueItemReader extends Reader {
     this.importedHoldEnd = 0;
     this.importedLineageStart = 0;
     this.importedLineageEnd = 0;
+    this.importedWorkflowStart = 0;
+    this.importedWorkflowEnd = 0;
     this.validateOnly = false;
     this.chainStart = 0;
     this.chainEnd = 0;
@@ -7426,6 +7455,24 @@ export class LifecycleEnqueueItemReader extends Reader {
           this.creatorEnd = pos += n;
           break;
         }
+        case 175: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.importedWorkflowEnd !== 0) this.hasUnknown = true;
+          this.importedWorkflowStart = pos;
+          this.importedWorkflowEnd = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 64) !== 0) this.hasUnknown = true;
@@ -7477,6 +7524,7 @@ export const LifecycleEnqueueItemTag = {
   scheduleSlotMs: 1040,
   importedHold: 1106,
   importedLineage: 1114,
+  importedWorkflow: 1402,
   validateOnly: 1520,
   chain: 930,
   chainId: 938,
@@ -7520,6 +7568,7 @@ export interface LifecycleEnqueueItemInit {
   scheduleSlotMs?: number | bigint;
   importedHold?: string | Uint8Array;
   importedLineage?: string | Uint8Array;
+  importedWorkflow?: string | Uint8Array;
   validateOnly?: boolean;
   chain?: ChainInit;
   chainId?: string | Uint8Array;
@@ -7602,6 +7651,7 @@ export function encodeLifecycleEnqueueItem(w: Writer, init: LifecycleEnqueueItem
   if (init.importedHold !== undefined && init.importedHold.length > 0) putStringOrBytes(w, 1106, init.importedHold);
   if (init.importedLineage !== undefined && init.importedLineage.length > 0) putStringOrBytes(w, 1114, init.importedLineage);
   if (init.creator !== undefined && init.creator.length > 0) putStringOrBytes(w, 1162, init.creator);
+  if (init.importedWorkflow !== undefined && init.importedWorkflow.length > 0) putStringOrBytes(w, 1402, init.importedWorkflow);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 

@@ -61,7 +61,7 @@ export function Why({ job, explained, steps, unreadSignals }: WhyProps) {
           </li>
         ))}
         <OpenSteps jobId={job.id} open={open} />
-        <UnreadSignals signals={unreadSignals} />
+        <UnreadSignals job={job} signals={unreadSignals} />
         {reasons
           .filter(({ code }) => code !== Code.FINISHED && code !== Code.DEPENDENCY_FAILED && !isPlace(code))
           .filter(({ code }) => code !== Code.WAITS_FOR_STEP || open.length === 0)

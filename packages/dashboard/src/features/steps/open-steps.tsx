@@ -1,14 +1,16 @@
 // The rows at the top of a job's page that say what the job is waiting for, and which signals it has not read.
+import type { Job } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { StepRecord, UnreadSignal } from "@corvo/gen/corvo/v1/step_pb.js";
 import { useNow } from "../../api/server-status.js";
 import { Ago } from "../../components/data.js";
 import { Icon } from "../../components/icon.js";
 import { RelatedJob } from "../../components/related-job.js";
 import { count, duration } from "../../words/numbers.js";
+import { isFinished } from "../../words/states.js";
 import { deadlineOf, groupSteps, kindOf, type StepGroup, statusOf, waitText } from "../../words/steps.js";
 import { bothZones, msOf } from "../../words/time.js";
 import { payloadText } from "../../words/why.js";
-import { WaitActions } from "./step-actions.js";
+import { DeleteSignals, WaitActions } from "./step-actions.js";
 
 const rowsMax = 5;
 
@@ -56,7 +58,7 @@ function OpenStep({ jobId, group: { name, steps } }: { jobId: string; group: Ste
 }
 
 /** A signal with a misspelt name is a common reason why a job keeps waiting, so unread signals appear next to the waits. */
-export function UnreadSignals({ signals }: { signals: readonly UnreadSignal[] }) {
+export function UnreadSignals({ job, signals }: { job: Job; signals: readonly UnreadSignal[] }) {
   if (signals.length === 0) return null;
   return (
     <li className="open-step">
@@ -73,6 +75,7 @@ export function UnreadSignals({ signals }: { signals: readonly UnreadSignal[] })
           </p>
         ))}
       </details>
+      {!isFinished(job.state) && <DeleteSignals jobId={job.id} signals={signals} />}
     </li>
   );
 }

@@ -1,14 +1,15 @@
-// The buttons and dialogs with which a user answers a question or sends a signal.
-import { type StepRecord, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
+// The buttons and dialogs with which a user answers a question, and sends or deletes signals.
+import { type StepRecord, StepService, type UnreadSignal } from "@corvo/gen/corvo/v1/step_pb.js";
 import { useState } from "react";
 import { decide } from "../../api/job-calls.js";
-import { signal } from "../../api/step-calls.js";
+import { deleteSignals, signal } from "../../api/step-calls.js";
 import { useAct } from "../../components/act.js";
 import { ActionButton } from "../../components/button.js";
 import { Dialog } from "../../components/dialog.js";
-import { TextField } from "../../components/form.js";
+import { Select, TextField } from "../../components/form.js";
 import { JsonField, jsonError } from "../../components/json-field.js";
 import { decidedText } from "../../words/holds.js";
+import { count } from "../../words/numbers.js";
 import { isOpen } from "../../words/steps.js";
 
 /** The dialog keeps the record that it was opened with, because a retry can give the same step another question. */
@@ -95,5 +96,36 @@ export function SignalDialog({ jobId, initialName = "", onClose }: JobDialogProp
       <TextField label="Name" value={name} onText={setName} maxLength={255} spellCheck={false} />
       <JsonField label="Value (JSON)" rows={4} value={value} fault={fault} onText={setValue} />
     </Dialog>
+  );
+}
+
+/** Lets the user delete the unread signals of one name. */
+export function DeleteSignals({ jobId, signals }: { jobId: string; signals: readonly UnreadSignal[] }) {
+  const act = useAct();
+  const [name, setName] = useState<string>();
+  const choices = [...new Set(signals.map((one) => one.name))].map((value) => ({
+    value,
+    label: `${value} (${signals.filter((one) => one.name === value).length})`,
+  }));
+  const call = deleteSignals(jobId, name ?? "");
+  return (
+    <>
+      <ActionButton method={StepService.method.deleteSignals} onClick={() => setName(signals[0].name)}>
+        Delete signals
+      </ActionButton>
+      {name !== undefined && (
+        <Dialog
+          title="Delete unread signals"
+          action="Delete"
+          danger
+          call={call}
+          onAct={() => act(call, { done: ({ deleted }) => `Deleted ${count(deleted, "signal")}` })}
+          onClose={() => setName(undefined)}
+        >
+          <p className="muted">The job will never receive the unread signals of this name. You cannot undo this.</p>
+          <Select label="Name" value={name} choices={choices} onChoose={setName} />
+        </Dialog>
+      )}
+    </>
   );
 }

@@ -8,7 +8,7 @@ import { TextKind } from "../tables/arena.js";
 import { ensure, InvariantBroken } from "../tables/invariant.js";
 import { expiryField, JobState, timerField } from "../tables/job-table.js";
 import { pageRows } from "../tables/pages.js";
-import { priorities } from "../tables/queues.js";
+import { priorities, resumesAttempt } from "../tables/queues.js";
 import { indexNamespaces } from "../tenant.js";
 import {
   ChunkKind,
@@ -247,6 +247,7 @@ class Restore {
         for (let row = queue.head[list]; row !== -1; row = jobs.next(row)) {
           ensure(row >= 0 && row < rows && left-- > 0, `a list of queue ${queue.number} has invalid rows`);
           s.queuePositions.set(row, queue.order(list).draw());
+          if (jobs.hasFlag(row, resumesAttempt)) queue.addResumed(list, row);
         }
       }
     }

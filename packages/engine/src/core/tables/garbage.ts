@@ -29,7 +29,9 @@ export class Garbage {
     queue.head[list] = -1;
     queue.tail[list] = -1;
     queue.count[list] = 0;
-    if (list < priorities) queue.order(list).reset();
+    if (list >= priorities) return;
+    queue.order(list).reset();
+    queue.resumed?.reset(list);
   }
 
   /**

@@ -24,9 +24,11 @@ export interface QueueGate {
   readonly limitsDepth: boolean;
   /** Returns how many more jobs may start at this time. */
   room(queue: Queue, nowMs: number): number;
+  /** Reports whether only jobs with `resumesAttempt` may be leased at this time. */
+  blocksNewAttempts(nowMs: number): boolean;
   /** Returns when the passing of time will open the gate, or 0 if time has no effect on it. */
   opensAtMs(nowMs: number): number;
-  recordLease(nowMs: number): void;
+  recordLease(nowMs: number, isResumed: boolean): void;
   /** Shifts stored times after the system clock was set. */
   moveTimes(ms: number): void;
   /** Returns the gate's whole state. */
@@ -45,8 +47,10 @@ export interface QueueScheduler extends QueueGate {
   readonly lastFence: number;
   /** The number of jobs in `schedulerList` for each priority. */
   readonly pendingByPriority: Int32Array;
+  /** The number of jobs with `resumesAttempt` in `schedulerList`, or 0 if none of them can start. */
+  readonly resumable: number;
   /** Returns the row of the job that starts next, or -1 if no job can start. It changes nothing. */
-  next(): number;
+  next(onlyResumed?: boolean): number;
   /** Counts up to `max` jobs of `schedulerList` that could start together. It changes nothing. */
   countRunnable(nowMs: number, max: number): number;
   /** Any job of the queue is about to enter a list. Its row still has its previous state and queue. */
@@ -61,6 +65,11 @@ export interface QueueScheduler extends QueueGate {
 
 /** The job flag that hands a pending job over to its queue's scheduler. The queue must have one by then. */
 export const schedulerFlag = 1 << 11;
+/**
+ * The flag of a job whose next lease continues an attempt that was suspended. That attempt has already counted towards the
+ * job's rate limits, so they neither delay the job nor count it again. The flag must not change while the job is pending.
+ */
+export const resumesAttempt = 1 << 23;
 
 /** A queue has a list for each priority, one for each other unfinished state, `parkedList` and `schedulerList`. */
 export const listsPerQueue = 16;
@@ -146,6 +155,8 @@ export class Queue {
 
   /** The positions in each list of pending jobs, created on first use. */
   readonly orders: (QueuePositions | undefined)[] = new Array(priorities).fill(undefined);
+  /** Finds the jobs with `resumesAttempt` in the lists of the priorities. It is created on first use. */
+  resumed: ResumedJobs | undefined = undefined;
   /** The rate at which jobs are leased. */
   readonly grants = new RateMeter();
   /** The value of `activity`, created on first use. */
@@ -205,6 +216,11 @@ export class Queue {
     return (this.orders[priority] ??= new QueuePositions());
   }
 
+  /** Call this when a job with `resumesAttempt` was appended to the list of its priority. */
+  addResumed(priority: number, row: number): void {
+    (this.resumed ??= new ResumedJobs()).add(priority, row);
+  }
+
   /** The number of pending jobs that are not parked. Use `grantable` to find out whether any of them can start. */
   get pending(): number {
     const { count } = this;
@@ -238,6 +254,23 @@ export class Queue {
     return jobs;
   }
 
+  /** At most this many pending jobs can continue a suspended attempt now. If it is not 0, at least one can. */
+  get resumable(): number {
+    return (this.resumed?.total ?? 0) + (this.scheduler?.resumable ?? 0);
+  }
+
+  /** Reports whether a rate limit lets only the jobs with `resumesAttempt` run. */
+  blocksNewAttempts(nowMs: number): boolean {
+    const { gates } = this;
+    for (let i = 0; i < gates.length; i++) if (gates[i].blocksNewAttempts(nowMs)) return true;
+    return false;
+  }
+
+  /** Returns the first job in the list of a priority, or -1. */
+  firstOf(priority: number, onlyResumed: boolean): number {
+    return onlyResumed ? (this.resumed?.first[priority] ?? -1) : this.head[priority];
+  }
+
   /** The number of pending jobs in the lists of the priorities, which no scheduler holds back. */
   get plainPending(): number {
     return this.pending - this.count[schedulerList];
@@ -248,6 +281,39 @@ export class Queue {
     if (state === JobState.completed) this.completed += by;
     else if (state === JobState.dead) this.dead += by;
     else this.cancelled += by;
+  }
+}
+
+/**
+ * Finds the jobs with `resumesAttempt` in a queue's lists, so that they can pass the new jobs that wait for a rate limit.
+ * They join a list only at its end, so the search for the next one passes each other job at most once.
+ */
+class ResumedJobs {
+  /** The row of the first job for each priority, or -1. */
+  readonly first = new Int32Array(priorities).fill(-1);
+  private readonly count = new Int32Array(priorities);
+  total = 0;
+
+  add(priority: number, row: number): void {
+    if (this.count[priority]++ === 0) this.first[priority] = row;
+    this.total++;
+  }
+
+  /** Call this when one of the jobs leaves a list, while it still has its link to the next job. */
+  remove(jobs: JobTable, priority: number, row: number): void {
+    this.total--;
+    if (--this.count[priority] === 0) this.first[priority] = -1;
+    if (this.first[priority] !== row) return;
+    let next = jobs.next(row);
+    while (!jobs.hasFlag(next, resumesAttempt)) next = jobs.next(next);
+    this.first[priority] = next;
+  }
+
+  /** Call this when a whole list was removed. */
+  reset(priority: number): void {
+    this.total -= this.count[priority];
+    this.count[priority] = 0;
+    this.first[priority] = -1;
   }
 }
 
@@ -359,10 +425,10 @@ export class Queues {
 }
 
 /** Returns the row of the job that starts next, or -1 if no job is ready. */
-export function nextJobIn(queue: Queue): number {
-  if (queue.scheduler !== undefined) return queue.scheduler.next();
-  const { head } = queue;
+export function nextJobIn(queue: Queue, nowMs: number): number {
+  const onlyResumed = queue.blocksNewAttempts(nowMs);
+  if (queue.scheduler !== undefined) return queue.scheduler.next(onlyResumed);
   let priority = 0;
-  while (priority < priorities - 1 && head[priority] === -1) priority++;
-  return head[priority];
+  while (priority < priorities - 1 && queue.firstOf(priority, onlyResumed) === -1) priority++;
+  return queue.firstOf(priority, onlyResumed);
 }

@@ -5,12 +5,12 @@ import { quoted, type Refusal, refuse } from "@corvo/protocol";
 import { listTooLong } from "../../core/command.js";
 import { findQueueNamed } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import type { Queue } from "../../core/tables/queues.js";
+import { priorities, type Queue } from "../../core/tables/queues.js";
 import { ownNameFor, type Tenant } from "../../core/tenant.js";
 import { none } from "./columns.js";
 import { capacityOf, debtOf, hasRoom, msUntilUnit } from "./keys.js";
 import type { FlowState } from "./state.js";
-import { NodeKind } from "./tables.js";
+import { isKeyNode } from "./tables.js";
 
 /** A dry run gives up after visiting this many nodes for each job that it may count. */
 const visitsPerJob = 10;
@@ -26,6 +26,10 @@ const queuesMax = 100;
 export class DryRun {
   /** The units that the counted jobs have taken from each key. */
   private readonly taken = new Map<number, number>();
+  /** The part of `taken` that also comes out of the key's token bucket. */
+  private readonly charged = new Map<number, number>();
+  /** Whether the jobs that are being visited are woken jobs, which have already paid their rates. */
+  private isResumed = false;
   /** The keys of the nodes that are being visited. */
   private readonly path: number[] = [];
   private jobsLeft = 0;
@@ -44,7 +48,10 @@ export class DryRun {
   start(roots: Int32Array, max: number): number {
     this.jobsLeft = max;
     this.visitsLeft = Math.max(visitsPerJob * this.jobsMax - this.visits, visitsPerQueueMin);
-    for (const root of roots) if (root !== none) this.visit(root);
+    for (const [at, root] of roots.entries()) {
+      this.isResumed = at >= priorities;
+      if (root !== none) this.visit(root);
+    }
     return max - this.jobsLeft;
   }
 
@@ -53,8 +60,7 @@ export class DryRun {
     for (let ticket = nodes.firstTicket.get(node); ticket !== none; ticket = tickets.next.get(ticket)) {
       const all = this.flow.usesOf(ticket);
       if (this.jobsLeft === 0 || !all.every((use) => this.fits(uses.key.get(use), uses.cost.get(use)))) break;
-      for (const use of all)
-        this.taken.set(uses.key.get(use), (this.taken.get(uses.key.get(use)) ?? 0) + uses.cost.get(use));
+      for (const use of all) this.take(uses.key.get(use), uses.cost.get(use));
       this.jobsLeft--;
     }
     const heap = [nodes.best.get(node)];
@@ -64,19 +70,25 @@ export class DryRun {
       this.visitsLeft--;
       this.visits++;
       heap.push(nodes.left.get(child), nodes.right.get(child));
-      const isKey = nodes.kind.get(child) === NodeKind.key;
+      const isKey = isKeyNode(nodes.kind.get(child));
       if (isKey) this.path.push(nodes.subject.get(child));
       this.visit(child);
       if (isKey) this.path.pop();
     }
   }
 
+  private take(key: number, cost: number): void {
+    this.taken.set(key, (this.taken.get(key) ?? 0) + cost);
+    if (!this.isResumed) this.charged.set(key, (this.charged.get(key) ?? 0) + cost);
+  }
+
   private fits(key: number, cost: number): boolean {
     const { flow } = this;
     const capacity = capacityOf(flow, key);
     const taken = this.taken.get(key) ?? 0;
-    const debt = debtOf(flow, key, capacity, this.nowMs) + taken * capacity.periodMs;
-    return hasRoom(capacity, flow.keys.unitsUsed.get(key) + taken, cost) && msUntilUnit(capacity, debt) === 0;
+    const debt = debtOf(flow, key, capacity, this.nowMs) + (this.charged.get(key) ?? 0) * capacity.periodMs;
+    const hasUnit = this.isResumed || msUntilUnit(capacity, debt) === 0;
+    return hasUnit && hasRoom(capacity, flow.keys.unitsUsed.get(key) + taken, cost);
   }
 }
 

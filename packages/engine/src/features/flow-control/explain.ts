@@ -4,12 +4,13 @@ import { LimitKeyState } from "@corvo/gen/corvo/v1/limit_pb.js";
 import { quoted } from "@corvo/protocol";
 import { type ExplainSubject, formatTime, quoteForShell, type Reason, ReasonCode } from "../../core/reasons.js";
 import { JobState } from "../../core/tables/job-table.js";
-import { schedulerFlag, schedulerList } from "../../core/tables/queues.js";
+import { resumesAttempt, schedulerFlag, schedulerList } from "../../core/tables/queues.js";
 import { none } from "./columns.js";
 import { capacityOf } from "./keys.js";
 import { holdersOf, opensAtMs } from "./limits.js";
 import { fits, schedulerOf } from "./scheduler.js";
 import { flowOf, unitsMax } from "./state.js";
+import { isOpenFor } from "./tables.js";
 
 /** Adds a reason for each key that keeps a pending job from starting. */
 export function explainJob(subject: ExplainSubject, reasons: Reason[]): void {
@@ -27,13 +28,14 @@ function closedKeys(subject: ExplainSubject, row: number): Reason[] {
   const { s } = subject;
   if (!s.jobs.hasFlag(row, schedulerFlag)) return [];
   const flow = flowOf(s);
+  const isResumed = s.jobs.hasFlag(row, resumesAttempt);
   return flow
     .usesOf(flow.ticketOf(row))
-    .filter((use) => flow.keys.state.get(flow.uses.key.get(use)) !== LimitKeyState.OPEN || !fits(flow, use))
-    .map((use) => describeClosedKey(subject, use));
+    .filter((use) => !isOpenFor(flow.keys.state.get(flow.uses.key.get(use)), isResumed) || !fits(flow, use))
+    .map((use) => describeClosedKey(subject, use, isResumed));
 }
 
-function describeClosedKey({ s, tenant, nowMs }: ExplainSubject, use: number): Reason {
+function describeClosedKey({ s, tenant, nowMs }: ExplainSubject, use: number, isResumed: boolean): Reason {
   const flow = flowOf(s);
   const { keys, uses } = flow;
   const row = uses.key.get(use);
@@ -64,7 +66,7 @@ function describeClosedKey({ s, tenant, nowMs }: ExplainSubject, use: number): R
     const message = `Limit ${name} is paused${forKey} ${until}.`;
     return { ...reason, message, detail: "paused", remedy: remedy("resume") };
   }
-  if (keys.state.get(row) === LimitKeyState.RATE_LIMITED)
+  if (keys.state.get(row) === LimitKeyState.RATE_LIMITED && !isResumed)
     return {
       ...reason,
       message: `Limit ${name} has reached its rate of ${rate} per ${periodMs} ms${forKey}. The next job can start at ${formatTime(untilMs!)}.`,

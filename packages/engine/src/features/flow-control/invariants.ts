@@ -11,7 +11,7 @@ import { type Columns, type LinkedLists, none } from "./columns.js";
 import { capacityOf, debtOf, hasOwnCapacity, hasRoom, msUntilUnit, settingsOfKey } from "./keys.js";
 import { schedulerOf } from "./scheduler.js";
 import { type FlowState, flowOf } from "./state.js";
-import { deletedQueueTable, type NamedTable, NodeKind } from "./tables.js";
+import { deletedQueueTable, isKeyNode, type NamedTable, NodeKind } from "./tables.js";
 
 /** What the jobs of one key or group add up to. */
 class Totals {
@@ -181,7 +181,7 @@ function checkTree(flow: FlowState): void {
       roots++;
       continue;
     }
-    ensure((kind === NodeKind.key ? keys : groups).rows.has(nodes.subject.get(node)), `node ${node} has no subject`);
+    ensure((isKeyNode(kind) ? keys : groups).rows.has(nodes.subject.get(node)), `node ${node} has no subject`);
     children.set(parent, (children.get(parent) ?? 0) + 1);
     const arrival = tree.bestArrival(node);
     ensure((nodes.spine.get(node) !== 0) === (arrival !== Infinity), `node ${node} is wrongly in or out of its heap`);
@@ -246,22 +246,22 @@ function checkSchedulers(flow: FlowState): void {
     const scheduler = schedulerOf(queue);
     ensure(scheduler !== undefined || queue.count[schedulerList] === 0, `queue ${queue.name} has no scheduler`);
     if (scheduler === undefined) continue;
-    const pendingByPriority = new Int32Array(scheduler.pendingByPriority.length);
+    const pendingByRoot = new Int32Array(scheduler.pendingByRoot.length);
     const ticketsByState = new Int32Array(scheduler.ticketsByState.length);
     for (const [list, head] of queue.head.entries())
       for (let row = head; row !== -1; row = s.jobs.next(row)) {
         if (!s.jobs.hasFlag(row, schedulerFlag)) continue;
         ticketsByState[s.jobs.state(row)]++;
         if (list !== schedulerList) continue;
-        pendingByPriority[s.jobs.priority(row)]++;
+        pendingByRoot[scheduler.rootOf(row)]++;
         const ticket = flow.ticketOf(row);
         let node = tickets.node.get(ticket);
         for (let left = flow.usesOf(ticket).length + 1; left > 0 && node !== none; left--)
           node = nodes.parent.get(node);
-        ensure(node === scheduler.roots[s.jobs.priority(row)], `ticket ${ticket} is below the wrong root`);
+        ensure(node === scheduler.roots[scheduler.rootOf(row)], `ticket ${ticket} is below the wrong root`);
       }
     ensure(
-      pendingByPriority.join() === scheduler.pendingByPriority.join() &&
+      pendingByRoot.join() === scheduler.pendingByRoot.join() &&
         ticketsByState.join() === scheduler.ticketsByState.join(),
       `the scheduler of queue ${queue.name} miscounts its jobs`,
     );

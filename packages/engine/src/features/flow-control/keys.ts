@@ -6,6 +6,7 @@ import { isWorkSpent } from "../../core/command.js";
 import { Hashed } from "../../core/tables/rolling-hash.js";
 import { none } from "./columns.js";
 import { type Capacity, capacityWithDefaults, type FlowState, type Limit } from "./state.js";
+import { isOpenFor } from "./tables.js";
 
 /** A job's cost or a worker's pause blocks a key for at most a day. */
 export const blockedMsMax = 86_400_000;
@@ -150,7 +151,8 @@ export function refreshKey(flow: FlowState, key: number, units = 0): void {
   keys.state.set(key, state);
   limit.keysByState[stateBefore]--;
   limit.keysByState[state]++;
-  if (state === LimitKeyState.OPEN || stateBefore === LimitKeyState.OPEN) flow.tree.keyChanged(key);
+  const concernsWoken = flow.tree.paidKeyNodes > 0 && isOpenFor(state, true) !== isOpenFor(stateBefore, true);
+  if (state === LimitKeyState.OPEN || stateBefore === LimitKeyState.OPEN || concernsWoken) flow.tree.keyChanged(key);
 }
 
 /** Removes a key that has no jobs, with its settings. */

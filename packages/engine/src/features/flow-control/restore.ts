@@ -68,12 +68,12 @@ function rebuildSchedulers(flow: FlowState): void {
     ensure(scheduler !== undefined, `the queue of ticket ${ticket} has no scheduler`);
     scheduler.ticketsByState[tickets.state.get(ticket)]++;
     let node = tickets.node.get(ticket);
-    if (node === none || scheduler.pendingByPriority[s.jobs.priority(row)]++ > 0) continue;
+    if (node === none || scheduler.countBelow(scheduler.rootOf(row), 1) > 1) continue;
     for (let depth = 0; nodes.parent.get(node) !== none; depth++) {
       ensure(depth <= usesMax, `the path of ticket ${ticket} is too long`);
       node = nodes.parent.get(node);
     }
-    scheduler.roots[s.jobs.priority(row)] = node;
+    scheduler.roots[scheduler.rootOf(row)] = node;
   }
 }
 

@@ -9,16 +9,23 @@
 // Turns alone would let a group with slow jobs occupy all workers, which is why rule 2 comes first. Plain jobs, which have
 // neither limits nor a group, stay in the queue's own lists and together count as one more group with weight 1.
 
-import { LimitKeyState } from "@corvo/gen/corvo/v1/limit_pb.js";
 import type { LeaseCheck } from "../../core/hooks.js";
 import type { State } from "../../core/state.js";
 import { JobState } from "../../core/tables/job-table.js";
-import { priorities, type Queue, type QueueScheduler, schedulerFlag, schedulerList } from "../../core/tables/queues.js";
+import {
+  priorities,
+  type Queue,
+  type QueueScheduler,
+  resumesAttempt,
+  schedulerFlag,
+  schedulerList,
+} from "../../core/tables/queues.js";
 import { Hashed } from "../../core/tables/rolling-hash.js";
 import { none } from "./columns.js";
 import { DryRun } from "./demand.js";
 import { capacityOf, chargeUse, hasRoom, refreshKey } from "./keys.js";
 import { type FlowState, flowOf } from "./state.js";
+import { isOpenFor } from "./tables.js";
 
 const gateKind = 2;
 /** How far the turn of a group with weight 1 advances at a start. It is divisible by 1 to 12, so ties are exact. */
@@ -43,9 +50,11 @@ export class Scheduler implements QueueScheduler {
 
   // The following fields are not in snapshots. `restore.ts` rebuilds them.
 
-  /** The root of the tree for each priority. */
-  readonly roots = new Int32Array(priorities).fill(none);
-  readonly pendingByPriority = new Int32Array(priorities);
+  /** The roots of the tree and their numbers of jobs, in the order of `rootOf`. */
+  readonly roots = new Int32Array(2 * priorities).fill(none);
+  readonly pendingByRoot = new Int32Array(2 * priorities);
+  /** The number of jobs below the roots of woken jobs. */
+  private resumedJobs = 0;
   /** The number of jobs with a ticket in each `JobState`, without the jobs that were cleared. */
   readonly ticketsByState = new Int32Array(9);
 
@@ -79,6 +88,37 @@ export class Scheduler implements QueueScheduler {
     const { roots, flow } = this;
     for (let priority = 0; priority < priorities; priority++)
       if (roots[priority] !== none && flow.nodes.best.get(roots[priority]) !== none) return true;
+    return this.resumable > 0;
+  }
+
+  get resumable(): number {
+    for (let at = priorities; this.resumedJobs > 0 && at < 2 * priorities; at++)
+      if (this.bestBelow(at) !== none) return this.resumedJobs;
+    return 0;
+  }
+
+  get pendingByPriority(): Int32Array {
+    return this.pendingByRoot.slice(0, priorities).map((count, at) => count + this.pendingByRoot[at + priorities]);
+  }
+
+  /** Returns the position of a job's root. The roots of woken jobs follow those of all other jobs. */
+  rootOf(row: number): number {
+    const { jobs } = this.flow.s;
+    return jobs.priority(row) + (jobs.hasFlag(row, resumesAttempt) ? priorities : 0);
+  }
+
+  /** Counts a job that enters or leaves the root at this position, and returns the root's new number of jobs. */
+  countBelow(at: number, by: 1 | -1): number {
+    if (at >= priorities) this.resumedJobs += by;
+    return (this.pendingByRoot[at] += by);
+  }
+
+  /** Returns the best child of the root at this position, or `none` if no job below it can start. */
+  private bestBelow(at: number): number {
+    return this.roots[at] === none ? none : this.flow.nodes.best.get(this.roots[at]);
+  }
+
+  blocksNewAttempts(): boolean {
     return false;
   }
 
@@ -107,12 +147,12 @@ export class Scheduler implements QueueScheduler {
     return Math.max(new DryRun(this.flow, nowMs, max).start(this.roots, max), this.hasOpenJob ? 1 : 0);
   }
 
-  next(): number {
+  next(onlyResumed = false): number {
     const { jobs } = this.flow.s;
     let best = none;
     let bestMs = Infinity;
     for (let priority = 0; priority < priorities; priority++) {
-      const row = this.nextOfPriority(priority);
+      const row = this.nextOfPriority(priority, onlyResumed);
       if (row === none) continue;
       if (this.ageingMs === 0) return row;
       // The due time of a pending job is when it became pending.
@@ -124,15 +164,15 @@ export class Scheduler implements QueueScheduler {
     return best;
   }
 
-  private nextOfPriority(priority: number): number {
+  private nextOfPriority(priority: number, onlyResumed: boolean): number {
     const { s, tree, nodes, tickets } = this.flow;
-    const plain = this.queue.head[priority];
-    const root = this.roots[priority];
-    const ticket = root === none ? none : tree.bestTicket(root);
-    if (ticket === none) return plain;
-    const row = tickets.job.get(ticket);
+    const plain = this.queue.firstOf(priority, onlyResumed);
+    let best = onlyResumed ? none : this.bestBelow(priority);
+    const resumed = this.bestBelow(priority + priorities);
+    if (resumed !== none && (best === none || tree.heaps.ranksBefore(resumed, best))) best = resumed;
+    if (best === none) return plain;
+    const row = tickets.job.get(tree.bestTicket(nodes.parent.get(best)));
     if (plain === none) return row;
-    const best = nodes.best.get(root);
     // Plain jobs have no arrival number, so the time at which the two jobs became pending decides a tie.
     const order =
       nodes.share.get(best) - this.plainActive ||
@@ -182,7 +222,7 @@ export class Scheduler implements QueueScheduler {
     const ticket = flow.ticketOf(row);
     tickets.state.set(ticket, state);
     this.ticketsByState[state]++;
-    if (state === JobState.active) return this.start(ticket);
+    if (state === JobState.active) return this.start(ticket, s.jobs.hasFlag(row, resumesAttempt));
     if (state !== JobState.pending) return;
     countPending(flow, ticket, 1);
     if (s.jobs.waits(row) === 0) this.addToTree(row, ticket, atFront ? -++this.arrivals : ++this.arrivals);
@@ -190,10 +230,10 @@ export class Scheduler implements QueueScheduler {
 
   private addToTree(row: number, ticket: number, arrival: number): void {
     const { queue } = this;
-    const { s, tree } = this.flow;
-    const priority = s.jobs.priority(row);
-    if (this.pendingByPriority[priority]++ === 0) this.roots[priority] = tree.addRoot(queue.namespace, queue.number);
-    tree.insert(this.roots[priority], ticket, arrival);
+    const { tree } = this.flow;
+    const at = this.rootOf(row);
+    if (this.countBelow(at, 1) === 1) this.roots[at] = tree.addRoot(queue.namespace, queue.number);
+    tree.insert(this.roots[at], ticket, arrival, at >= priorities);
   }
 
   private plainJobEntering(row: number, state: number): void {
@@ -205,20 +245,20 @@ export class Scheduler implements QueueScheduler {
       this.plainTurn = this.takeTurn(this.plainTurn, 1);
   }
 
-  /** Takes the job's cost from each of its keys, and gives its group its next turn. */
-  private start(ticket: number): void {
+  /** Takes the job's cost from each of its keys, and gives its group its next turn. A woken job has paid the rates. */
+  private start(ticket: number, isResumed: boolean): void {
     const { flow } = this;
     const { keys, groups, tickets, uses } = flow;
     for (let use = tickets.firstUse.get(ticket); use !== none; use = uses.next.get(use)) {
       const key = uses.key.get(use);
       const cost = uses.cost.get(use);
       const limit = flow.limitOf(key);
-      limit.row.starts++;
+      if (!isResumed) limit.row.starts++;
       limit.unitsUsed += cost;
       keys.unitsUsed.set(key, keys.unitsUsed.get(key) + cost);
       flow.holders.append(key, use);
       uses.charged.set(use, 0);
-      chargeUse(flow, use, cost);
+      chargeUse(flow, use, isResumed ? 0 : cost);
     }
     const group = tickets.group.get(ticket);
     groups.turn.set(group, this.takeTurn(groups.turn.get(group), groups.weight.get(group)));
@@ -231,8 +271,8 @@ export class Scheduler implements QueueScheduler {
     const ticket = flow.ticketOf(row);
     this.ticketsByState[flow.tickets.state.get(ticket)]--;
     if (flow.tickets.node.get(ticket) !== none) {
-      const priority = flow.s.jobs.priority(row);
-      if (--this.pendingByPriority[priority] === 0) this.roots[priority] = none;
+      const at = this.rootOf(row);
+      if (this.countBelow(at, -1) === 0) this.roots[at] = none;
     }
     leaveState(flow, ticket);
   }
@@ -242,7 +282,8 @@ export class Scheduler implements QueueScheduler {
     const { flow } = this;
     const { s, tree, tickets } = flow;
     this.roots.fill(none);
-    this.pendingByPriority.fill(0);
+    this.pendingByRoot.fill(0);
+    this.resumedJobs = 0;
     this.ticketsByState[JobState.pending] = this.ticketsByState[JobState.scheduled] = 0;
     const rows = kept.filter((row) => s.jobs.hasFlag(row, schedulerFlag));
     for (const row of rows) this.ticketsByState[s.jobs.state(row)]++;
@@ -321,7 +362,8 @@ function closerFor(flow: FlowState, ticket: number): () => void {
     const { keys, uses } = flow;
     const all = flow.usesOf(ticket);
     for (const use of all) refreshKey(flow, uses.key.get(use));
-    if (all.some((use) => keys.state.get(uses.key.get(use)) !== LimitKeyState.OPEN)) return;
+    const isResumed = flow.s.jobs.hasFlag(flow.tickets.job.get(ticket), resumesAttempt);
+    if (all.some((use) => !isOpenFor(keys.state.get(uses.key.get(use)), isResumed))) return;
     for (const use of all.filter((one) => !fits(flow, one))) {
       keys.savingFor.set(uses.key.get(use), use);
       refreshKey(flow, uses.key.get(use));

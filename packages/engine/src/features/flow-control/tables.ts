@@ -1,7 +1,7 @@
 // The tables of flow control. A job with limits or a group has a ticket, and one use for each of its limits. Keys and
 // groups have a row only while something refers to them. Nodes form the tree that `tree.ts` describes.
 
-import { PutLimitRequestSchema } from "@corvo/gen/corvo/v1/limit_pb.js";
+import { LimitKeyState, PutLimitRequestSchema } from "@corvo/gen/corvo/v1/limit_pb.js";
 import type { State } from "../../core/state.js";
 import { definePagedTable, defineTable } from "../../core/table.js";
 import type { Arena } from "../../core/tables/arena.js";
@@ -192,7 +192,17 @@ export class GroupTable extends NamedTable {
   readonly active = this.integer();
 }
 
-export const NodeKind = { root: 0, group: 1, key: 2 } as const;
+/** The keys in the paths of woken jobs have the kind `paidKey`. Such a node stays open while its key is rate limited. */
+export const NodeKind = { root: 0, group: 1, key: 2, paidKey: 3 } as const;
+
+export function isKeyNode(kind: number): boolean {
+  return kind >= NodeKind.key;
+}
+
+/** Reports whether a key in this `LimitKeyState` lets a job run. A job that resumes its attempt has already paid the rate. */
+export function isOpenFor(state: number, isResumed: boolean): boolean {
+  return state === LimitKeyState.OPEN || (isResumed && state === LimitKeyState.RATE_LIMITED);
+}
 
 export class NodeTable extends Columns {
   /** A value of `NodeKind`. */

@@ -1,20 +1,28 @@
 // The tree that finds the next job without looking at jobs that cannot start.
 //
-// Each queue has a root for each priority. The path of a pending job consists of its group and its keys, and jobs with
-// the same path form a list at its end. A node is in its parent's heap only if it is not a closed key and has a job that
-// can start, and it carries the rank of its best job. A fetch therefore walks down at most five nodes, and closing a key
-// hides all jobs below it in one step.
+// Each queue has two roots for each priority, one for woken jobs and one for all others. The path of a pending job
+// consists of its group and its keys, and jobs with the same path form a list at its end. A node is in its parent's heap
+// only if it is not a closed key and has a job that can start, and it carries the rank of its best job. A fetch therefore
+// walks down at most five nodes, and closing a key hides all jobs below it in one step.
 //
 // A path starts with the keys that have the most jobs, so that a widely shared key has few nodes. The order of a path
 // affects only the cost of updates, and never which job starts next. A waiting list for each key would be simpler, but
 // with two shared limits that close in turn, every start would move all waiting jobs from one list to the other.
 
-import { LimitKeyState } from "@corvo/gen/corvo/v1/limit_pb.js";
 import type { State } from "../../core/state.js";
 import { HashIndex, hashMore, hashNumber } from "../../core/tables/hash-index.js";
 import { LinkedLists, none } from "./columns.js";
 import { NodeHeaps } from "./heaps.js";
-import { type GroupTable, type KeyTable, NodeKind, type NodeTable, type TicketTable, type UseTable } from "./tables.js";
+import {
+  type GroupTable,
+  isKeyNode,
+  isOpenFor,
+  type KeyTable,
+  NodeKind,
+  type NodeTable,
+  type TicketTable,
+  type UseTable,
+} from "./tables.js";
 
 /** A job uses at most this many limits. */
 export const usesMax = 4;
@@ -30,6 +38,8 @@ export interface TreeTables {
 export class Tree {
   /** How many nodes this process has updated, for metrics. */
   updates = 0;
+  /** The number of nodes of the kind `paidKey`. */
+  paidKeyNodes = 0;
   readonly ticketsOfNode: LinkedLists;
   readonly nodesOfKey: LinkedLists;
   readonly nodesOfGroup: LinkedLists;
@@ -74,7 +84,7 @@ export class Tree {
   }
 
   /** Adds a pending job. A negative `arrival` puts it ahead of the other jobs of its group. */
-  insert(root: number, ticket: number, arrival: number): void {
+  insert(root: number, ticket: number, arrival: number, isResumed: boolean): void {
     const { keys, groups, tickets, uses } = this.tables;
     const { pathKeys } = this;
     let count = 0;
@@ -85,12 +95,13 @@ export class Tree {
       pathKeys[at] = key;
     }
     const group = tickets.group.get(ticket);
+    const keyKind = isResumed ? NodeKind.paidKey : NodeKind.key;
     let node = root;
     let i = 0;
     for (; i < count && keys.jobs.get(pathKeys[i]) > groups.jobs.get(group); i++)
-      node = this.child(node, NodeKind.key, pathKeys[i]);
+      node = this.child(node, keyKind, pathKeys[i]);
     node = this.child(node, NodeKind.group, group);
-    for (; i < count; i++) node = this.child(node, NodeKind.key, pathKeys[i]);
+    for (; i < count; i++) node = this.child(node, keyKind, pathKeys[i]);
 
     tickets.arrival.set(ticket, arrival);
     tickets.node.set(ticket, node);
@@ -128,13 +139,17 @@ export class Tree {
   reindex(): void {
     const { nodes } = this;
     this.index = new HashIndex();
-    for (const node of nodes.rows.all()) if (nodes.prev.get(node) !== none) this.index.add(this.hashOf(node), node);
+    this.paidKeyNodes = 0;
+    for (const node of nodes.rows.all()) {
+      if (nodes.prev.get(node) !== none) this.index.add(this.hashOf(node), node);
+      if (nodes.kind.get(node) === NodeKind.paidKey) this.paidKeyNodes++;
+    }
   }
 
   /** Returns the child for a key or group, and adds it if needed. */
   private child(parent: number, kind: number, subject: number): number {
     const { nodes, index } = this;
-    const list = kind === NodeKind.key ? this.nodesOfKey : this.nodesOfGroup;
+    const list = isKeyNode(kind) ? this.nodesOfKey : this.nodesOfGroup;
     const first = list.first.get(subject);
     if (first !== none) {
       if (nodes.parent.get(first) === parent) return first;
@@ -144,6 +159,7 @@ export class Tree {
     }
     const node = nodes.rows.add(nodes.rows.namespace(parent));
     nodes.kind.set(node, kind);
+    if (kind === NodeKind.paidKey) this.paidKeyNodes++;
     nodes.subject.set(node, subject);
     nodes.parent.set(node, parent);
     nodes.children.add(parent, 1);
@@ -157,7 +173,8 @@ export class Tree {
     const { nodes } = this;
     const parent = nodes.parent.get(node);
     if (parent !== none) {
-      const list = nodes.kind.get(node) === NodeKind.key ? this.nodesOfKey : this.nodesOfGroup;
+      if (nodes.kind.get(node) === NodeKind.paidKey) this.paidKeyNodes--;
+      const list = isKeyNode(nodes.kind.get(node)) ? this.nodesOfKey : this.nodesOfGroup;
       // If the first node is removed, the next node becomes the first and leaves the index.
       const indexed = nodes.prev.get(node) === none ? nodes.next.get(node) : node;
       if (indexed !== none) this.index.remove(this.hashOf(indexed), indexed);
@@ -176,7 +193,8 @@ export class Tree {
   bestArrival(node: number): number {
     const { nodes } = this;
     const { keys, tickets } = this.tables;
-    if (nodes.kind.get(node) === NodeKind.key && keys.state.get(nodes.subject.get(node)) !== LimitKeyState.OPEN)
+    const kind = nodes.kind.get(node);
+    if (isKeyNode(kind) && !isOpenFor(keys.state.get(nodes.subject.get(node)), kind === NodeKind.paidKey))
       return Infinity;
     const best = nodes.best.get(node);
     const ticket = nodes.firstTicket.get(node);

@@ -30,15 +30,19 @@ export class LimitsGate implements QueueGate {
 
   room(queue: Queue, nowMs: number): number {
     const slots = this.concurrencyMax === 0 ? Infinity : Math.max(0, this.concurrencyMax - queue.active);
-    return Math.min(slots, this.throttle?.room(nowMs) ?? Infinity);
+    return this.throttle === undefined ? slots : Math.min(slots, this.throttle.room(nowMs) + queue.resumable);
+  }
+
+  blocksNewAttempts(nowMs: number): boolean {
+    return this.throttle?.room(nowMs) === 0;
   }
 
   opensAtMs(nowMs: number): number {
     return this.throttle?.freeAtMs(nowMs) ?? 0;
   }
 
-  recordLease(nowMs: number): void {
-    this.throttle?.record(nowMs);
+  recordLease(nowMs: number, isResumed: boolean): void {
+    if (!isResumed) this.throttle?.record(nowMs);
   }
 
   moveTimes(ms: number): void {

@@ -10,7 +10,7 @@ import { existingQueue, getOrCreateQueue } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
-import { List, type Queue } from "../../core/tables/queues.js";
+import { List, type Queue, resumesAttempt } from "../../core/tables/queues.js";
 import { Hashed } from "../../core/tables/rolling-hash.js";
 import { uniqueKeyHolder } from "../unique-keys/index.js";
 import { LimitsGate, ThrottleLog } from "./gate.js";
@@ -121,7 +121,7 @@ function repeatsEarlierItem(s: State, r: EnqueueRequestReader, queue: Queue): bo
   );
 }
 
-function explainLimits({ s, queue, name, nowMs }: ExplainSubject, reasons: Reason[]): void {
+function explainLimits({ s, row: explained, queue, name, nowMs }: ExplainSubject, reasons: Reason[]): void {
   const { concurrencyMax = 0, throttle } = limitsOf(queue) ?? {};
   if (concurrencyMax > 0 && queue.active >= concurrencyMax) {
     const jobIds: string[] = [];
@@ -142,6 +142,7 @@ function explainLimits({ s, queue, name, nowMs }: ExplainSubject, reasons: Reaso
     });
   }
   if (throttle === undefined || throttle.room(nowMs) > 0) return;
+  if (explained === -1 ? queue.resumable > 0 : s.jobs.hasFlag(explained, resumesAttempt)) return;
   const untilMs = throttle.freeAtMs(nowMs);
   reasons.push({
     code: ReasonCode.throttled,

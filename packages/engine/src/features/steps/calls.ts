@@ -65,7 +65,8 @@ export function callsRefusal(s: State, row: number, calls: ReadonlyMap<string, C
   }
   // Features count the jobs of one list per command, and the lists of earlier updates have been added or rejected by now.
   s.commandValues.length = 0;
-  const checked = checkJobs(s, list.read(w.view()));
+  // A full queue accepts children, because their waiting parents may be what fills it.
+  const checked = checkJobs(s, list.read(w.view()), true);
   if (!isRefusal(checked)) return undefined;
   const names = [...calls.keys()];
   return {

@@ -7,6 +7,7 @@ import { ContinueCallCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.j
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { FetchBatchJobTag, HeartbeatJobResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { refuse, Verb } from "@corvo/protocol";
 import { command, defineFeature, internalCommand, onTimer, rawCommand } from "../../core/feature.js";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
@@ -46,19 +47,23 @@ import {
   stepTable,
   usesSteps,
 } from "./tables.js";
+import { admitImport, exportWorkflow, importWorkflow, usesWorkflow } from "./transfer.js";
+import { deleteSignals } from "./unread-signals.js";
 import { signalJob, timeOut } from "./waits.js";
 import { writeSteps } from "./write.js";
 
 export const steps = defineFeature({
   tables: [journalTable, stepTable, signalTable, carryOverTable, listenerTable, orphanTable, continuationTable],
+  jobOptions: [EnqueueRequestSchema.field.importedWorkflow],
   jobFlags: [usesSteps],
   holds: [questionRules, { kind: HoldKind.REPETITION, needsDecision: true }],
   commands: [
     rawCommand(Verb.WRITE_STEPS, writeSteps),
     command(StepService.method.signalJob, signalJob),
+    command(StepService.method.deleteSignals, deleteSignals),
     internalCommand(Verb.CONTINUE_CALL, ContinueCallCommandSchema, continueCall),
   ],
-  queries: { liveSteps, archivedSteps, previewRetry, callsToContinue, valuesToContinue },
+  queries: { liveSteps, archivedSteps, previewRetry, callsToContinue, valuesToContinue, exportWorkflow, usesWorkflow },
   properties: { hasCallsToContinue: (s): boolean => continuationTable.count(s) > 0 },
   timers: [
     onTimer(stepTable, timeOut),
@@ -68,6 +73,8 @@ export const steps = defineFeature({
     }),
   ],
   hooks: {
+    admit: admitImport,
+    created: importWorkflow,
     describeLease: (s, row, out) => putCursor(s, row, out, FetchBatchJobTag.stepsCursor),
     describeRenewal: (s, row, out) => putCursor(s, row, out, HeartbeatJobResponseTag.stepsCursor),
     countSteps: (s, job) =>

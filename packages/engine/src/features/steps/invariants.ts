@@ -50,7 +50,7 @@ function checkJournal(run: Run): number {
   const { s, row, journal } = run;
   const steps = stepsOf(s, journal);
   const signals = signalsOf(s, journal);
-  const size = [...steps, ...signals].reduce((sum, one) => sum + one.size, 0);
+  const size = steps.reduce((sum, one) => sum + one.size, 0);
   ensure(
     steps.length === journal.steps && signals.length === journal.signals && size === journal.size,
     `row ${row} miscounts its steps or signals`,

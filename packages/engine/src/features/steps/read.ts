@@ -156,7 +156,7 @@ function readPage(s: State, cursor: string, { job, latest, stepsAfter, signals, 
   for (const bytes of hasMore ? [] : signals()) {
     const signal = decode(UnreadSignalSchema, bytes);
     // Signals can be this large only if `--max-payload-size` was raised. The later ones are then listed without values.
-    if (size > limits.stepsBytesMax + responseBytesMax) signal.valueJson = "";
+    if (size > limits.unreadSignalsBytesMax + responseBytesMax) signal.valueJson = "";
     size += resolveLazily(values, signal, "valueJson");
     unreadSignals.push(signal);
   }
@@ -167,7 +167,7 @@ function readPage(s: State, cursor: string, { job, latest, stepsAfter, signals, 
 }
 
 /** If a field holds a reference, makes it return the value instead, and returns the value's length. */
-function resolveLazily<F extends string>(values: LazyValues, message: Record<F, string>, field: F): number {
+export function resolveLazily<F extends string>(values: LazyValues, message: Record<F, string>, field: F): number {
   if (!message[field].startsWith("\0")) return 0;
   const reference = encodeUtf8(message[field]);
   const lazy = { result: "" };

@@ -62,7 +62,7 @@ export function timestampMs(buf: Uint8Array, start: number, end: number): number
   return seconds * 1000 + Math.ceil(nanos / 1e6);
 }
 
-/** Returns what a result or signal counts towards `limits.stepsBytesMax`. The cap lets the limit grow with `--max-payload-size`. */
+/** Returns what a result or signal counts towards its size limit. The cap lets the limit grow with `--max-payload-size`. */
 export function countedSize(textBytes: number): number {
   return Math.min(textBytes, limits.payloadBytesMax);
 }
@@ -150,7 +150,6 @@ export function addSignal(run: Run, name: string, stored: Uint8Array, sentMs: nu
   encodeUnreadSignal(w.reset(), { name, valueJson: stored, sentAt: toTimestamp(sentMs) });
   const signal = signalTable.add(s, journal.namespace, keyOf(run, name), w.view());
   signal.size = w.pos + countedSize(valueLength(stored));
-  journal.size += signal.size;
   journal.signals++;
   journal.lastSignal = link(s, signalTable, journal.lastSignal, signal);
   s.work.archivedBytes += workOfRow;
@@ -159,7 +158,6 @@ export function addSignal(run: Run, name: string, stored: Uint8Array, sentMs: nu
 /** Removes an unread signal. The caller takes over its value. */
 export function removeSignal({ s, journal }: Run, signal: Signal): void {
   journal.lastSignal = unlink(s, signalTable, journal.lastSignal, signal);
-  journal.size -= signal.size;
   journal.signals--;
   signal.remove();
 }

@@ -19,7 +19,7 @@ export const usesSteps = jobFlag(16);
  * - `lastStep` and `lastSignal` are the serials at the ends of two linked lists. Steps are in the order of their latest
  *   change, and signals in the order in which they will be read. `lastCarryOver` ends the list of `carryOverTable`.
  * - `epochFence` and `epochSerial` are part of every cursor. See `startEpoch`.
- * - `size` counts towards `limits.stepsBytesMax`.
+ * - `size` is the size of the steps, and counts towards `limits.stepsBytesMax`. Unread signals have their own room.
  * - `suspension` numbers the job's suspensions, and `needed` is how many more steps must finish before it resumes.
  * - `dormant` counts the steps with `isDormant`.
  */

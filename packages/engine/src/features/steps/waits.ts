@@ -4,8 +4,6 @@ import { type StepRecordInit, UnreadSignalReader } from "@corvo/gen/corvo/v1/ste
 import { type SignalJobRequest, StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { formatJobId, isRefusal, limits, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { newValueRefusal } from "../../core/document.js";
-import { dataRefusal } from "../../core/memory.js";
-import { tooMany } from "../../core/quotas.js";
 import { findQueue, isVisible, liveJobRow, queueRefusal, visibleJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
@@ -31,6 +29,7 @@ import {
   toTimestamp,
 } from "./records.js";
 import { findOrAddRun, findRun, keyOf, type Run, type Step, signalTable } from "./tables.js";
+import { overflowRefusal, unreadRefusal } from "./unread-signals.js";
 
 export interface Wait {
   signals: string[];
@@ -95,10 +94,10 @@ export function signalJob(s: State, request: SignalJobRequest): { jobId: string;
   const value = encodeUtf8(request.valueJson || "true");
   const known = findRun(s, row);
   const wait = known && oldestWait(known, `signal:${name}`, (one) => isInTime(known, one));
-  if (!hasRoom(known, countedSize(value.length))) return journalFull(s, row, "value_json");
+  if (wait !== undefined && !hasRoom(known, countedSize(value.length))) return journalFull(s, row, "value_json");
   const refusal =
     newValueRefusal(s, row, "value_json", value.length) ??
-    (wait === undefined ? unreadRefusal(s, row, known, request) : undefined);
+    (wait === undefined ? unreadRefusal(s, row, request, value.length) : overflowRefusal(known!));
   if (refusal !== undefined) return refusal;
   s.emitJobEvent(EventType.signalled, row);
   s.setEventData({ name });
@@ -136,26 +135,7 @@ function hasFinished(id: string, field: string): Refusal {
   return refuse("WRONG_STATE", `Job "${id}" has finished, so it cannot receive signals.`, { field });
 }
 
-/** Returns why a job cannot keep another unread signal. A signal that completes a wait helps to free memory instead. */
-function unreadRefusal(
-  s: State,
-  row: number,
-  run: Run | undefined,
-  { name, fromToken }: SignalJobRequest,
-): Refusal | undefined {
-  const advice = "Send the signal again when the job has read some of them";
-  const check = (count: number, max: number, which = "") =>
-    count < max ? undefined : tooMany(`Job "${s.jobId(row)}" has ${count} unread signals${which}`, max, "name", advice);
-  // Job tokens have lower limits, so that a browser leaves room for other signals and for the application.
-  const ofName = run && fromToken ? signalTable.findAll(s, run.journal.namespace, keyOf(run, name)).length : 0;
-  return (
-    check(ofName, limits.tokenSignalsOfNameMax, ` named ${quoted(name)}`) ??
-    check(run?.journal.signals ?? 0, fromToken ? limits.tokenSignalsMax : limits.unreadSignalsMax) ??
-    dataRefusal(s, row, "unread signals")
-  );
-}
-
 export function journalFull(s: State, row: number, field: string): Refusal {
-  const message = `The steps and unread signals of job "${s.jobId(row)}" would exceed ${limits.stepsBytesMax} bytes. Send a shorter value.`;
+  const message = `The steps of job "${s.jobId(row)}" would exceed ${limits.stepsBytesMax} bytes. Send a shorter value.`;
   return refuse("QUOTA_EXCEEDED", message, { field });
 }

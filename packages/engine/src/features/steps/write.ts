@@ -298,7 +298,7 @@ function limitRefusal(run: Run | undefined, count: number, addedSize: number): R
   if (hasRoom(run, addedSize)) return undefined;
   return refuse(
     "TOO_LARGE",
-    `the job's steps and unread signals would exceed ${limits.stepsBytesMax} bytes. Store large results elsewhere, and return references to them.`,
+    `the job's steps would exceed ${limits.stepsBytesMax} bytes. Store large results elsewhere, and return references to them.`,
   );
 }
 
