@@ -349,6 +349,26 @@ func (c *Client) Queue(ctx context.Context, queue string) (QueueInfo, error) {
 	return decodeQueueInfo(response.GetQueue()), err
 }
 
+// ListWaitingStepsOptions holds the options of [Client.WaitingSteps].
+type ListWaitingStepsOptions struct {
+	// Queue lists only the steps of this queue. By default, you get those of all queues.
+	Queue string
+
+	// Limit is the maximum number of steps to return, from 1 to 1,000. The default is 100.
+	Limit int
+}
+
+// WaitingSteps lists the steps at which suspended jobs are waiting, with the number of jobs and how long they
+// have waited. The steps with the most jobs come first. A job that is waiting at several steps counts once for
+// each of them. This method does not need the search index.
+func (c *Client) WaitingSteps(ctx context.Context, o ListWaitingStepsOptions) (WaitingSteps, error) {
+	check, request := new(argumentCheck), new(corvov1.ListWaitingStepsRequest)
+	request.Queue = check.queue(o.Queue)
+	request.Limit = check.int32("limit", o.Limit)
+	response, err := checkedCall(ctx, c, check, c.rpc.queue.ListWaitingSteps, request)
+	return decodeWaitingSteps(response), err
+}
+
 // PauseQueue pauses a queue, so that workers receive no jobs from it. You can still enqueue jobs, and running
 // jobs continue. Corvo creates the queue if it does not exist.
 //
@@ -1180,8 +1200,9 @@ type CountJobsOptions struct {
 	Filter *JobFilter
 
 	// By is the fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`, `sequence`,
-	// `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted separately. If you omit this
-	// list, you get only the total. The list can have at most 8 items.
+	// `hold_kind`, `suspended`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field is counted
+	// separately. `waiting_step` gives patterns such as `translate/*`, and a job that is waiting at several of them
+	// counts once for each. If you omit this list, you get only the total. The list can have at most 8 items.
 	By []string
 
 	// Prefix counts only the field values that start with this text, which is useful for autocomplete.
@@ -2586,6 +2607,11 @@ type Explanation struct {
 	// EstimatedStartAt is when the job should start if the queue keeps its current pace and nothing else blocks the
 	// job. It is not set if no estimate is possible.
 	EstimatedStartAt time.Time
+
+	// Where the waiting ends, if the job waits for a child, a dependency or an earlier job of its sequence. Of
+	// several such jobs, it names one that needs someone to act. It is not set in a deadlock, or if you cannot
+	// access that job's queue.
+	RootCause *RootCause
 }
 
 func decodeExplanation(message *corvov1.ExplainJobResponse) (value Explanation) {
@@ -2601,6 +2627,7 @@ func decodeExplanation(message *corvov1.ExplainJobResponse) (value Explanation) 
 	value.Pending = message.GetPending()
 	value.RatePerSecond = message.GetRatePerSecond()
 	value.EstimatedStartAt = timeOf(message.GetEstimatedStartAt())
+	value.RootCause = decodeIfSet(message.GetRootCause(), decodeRootCause)
 	return value
 }
 
@@ -2642,7 +2669,7 @@ type WaitReason struct {
 	// Remedy is a CLI command that would unblock the job, if there is one.
 	Remedy string
 
-	// Key is the key of the limit or sequence, or the group, that is involved.
+	// Key is the key of the limit or sequence, the group, or the signal that is involved.
 	Key string
 }
 
@@ -2663,6 +2690,33 @@ func decodeWaitReason(message *corvov1.ExplainReason) (value WaitReason) {
 	value.Detail = message.GetDetail()
 	value.Remedy = message.GetRemedy()
 	value.Key = message.GetKey()
+	return value
+}
+
+// RootCause is the job at the end of a chain of waits, and why that job has not finished.
+type RootCause struct {
+	// JobID is the ID of that job.
+	JobID string
+
+	// Queue is the queue that it belongs to.
+	Queue string
+
+	// Reason its most important reason, with a remedy if there is one.
+	Reason *WaitReason
+
+	// ViaJobIDs is the IDs of the first 10 jobs between the explained job and that job, each of which waits for the
+	// next.
+	ViaJobIDs []string
+}
+
+func decodeRootCause(message *corvov1.RootCause) (value RootCause) {
+	if message == nil {
+		return value
+	}
+	value.JobID = message.GetJobId()
+	value.Queue = message.GetQueue()
+	value.Reason = decodeIfSet(message.GetReason(), decodeWaitReason)
+	value.ViaJobIDs = message.GetViaJobIds()
 	return value
 }
 
@@ -2785,6 +2839,21 @@ type JobFilter struct {
 
 	// If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs.
 	Suspended *bool
+
+	// WaitingStep matches suspended jobs that are waiting at this step. Give the step's name, such as
+	// `translate/17`, or its pattern as `WaitingSteps` returns it, such as `translate/*`. If you set several
+	// conditions that start with `waiting`, one step must meet all of them.
+	WaitingStep *string
+
+	// WaitingFor matches suspended jobs that are waiting for any of these: `signal`, `sleep`, `question`, `child`
+	// or `race`. The list can have at most 100 items.
+	WaitingFor []WaitKind
+
+	// WaitingSinceAfter matches suspended jobs that are waiting at a step that started after this time.
+	WaitingSinceAfter time.Time
+
+	// WaitingSinceBefore matches suspended jobs that are waiting at a step that started before this time.
+	WaitingSinceBefore time.Time
 }
 
 func encodeJobFilter(check *argumentCheck, value JobFilter) *corvov1.SearchFilter {
@@ -2824,6 +2893,10 @@ func encodeJobFilter(check *argumentCheck, value JobFilter) *corvov1.SearchFilte
 	message.LimitKey = value.LimitKey
 	message.HoldKind = mapList(checkedWords(check, "hold_kind", notEmptyList(check, "hold_kind", value.HoldKind), "operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition"), func(item HoldKind) string { return string(item) })
 	message.Suspended = value.Suspended
+	message.WaitingStep = notEmptyText(check, "waiting_step", value.WaitingStep)
+	message.WaitingFor = mapList(checkedWords(check, "waiting_for", notEmptyList(check, "waiting_for", value.WaitingFor), "signal", "sleep", "question", "child", "race"), func(item WaitKind) string { return string(item) })
+	message.WaitingSinceAfter = timestampOf(value.WaitingSinceAfter)
+	message.WaitingSinceBefore = timestampOf(value.WaitingSinceBefore)
 	return message
 }
 
@@ -3824,7 +3897,8 @@ type QueueInfo struct {
 	// Dead is the number of dead jobs that are still stored.
 	Dead int64
 
-	// Scheduled is the number of jobs that are waiting for their scheduled time.
+	// Scheduled is the number of jobs in the state `Scheduled`. They are either `Delayed`, or suspended until a
+	// step finishes.
 	Scheduled int64
 
 	// Retrying is the number of jobs that are waiting to be retried.
@@ -3877,6 +3951,13 @@ type QueueInfo struct {
 
 	// FinishedBytes is the disk space that finished jobs use on each node, in bytes.
 	FinishedBytes int64
+
+	// Suspended is the number of jobs that are suspended until a step finishes. Each of them also counts as
+	// `Scheduled` or `Held`.
+	Suspended int64
+
+	// Delayed is the number of `Scheduled` jobs that are waiting for their scheduled time, and are not suspended.
+	Delayed int64
 }
 
 func decodeQueueInfo(message *corvov1.Queue) (value QueueInfo) {
@@ -3911,6 +3992,8 @@ func decodeQueueInfo(message *corvov1.Queue) (value QueueInfo) {
 	value.TextIndex = message.GetTextIndex()
 	value.UnfinishedBytes = message.GetUnfinishedBytes()
 	value.FinishedBytes = message.GetFinishedBytes()
+	value.Suspended = message.GetSuspended()
+	value.Delayed = message.GetDelayed()
 	return value
 }
 
@@ -3937,6 +4020,64 @@ func decodeRetention(message *corvov1.Retention) (value Retention) {
 	value.Dead = mapPointer(message.DeadMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
 	value.Cancelled = mapPointer(message.CancelledMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
 	value.MaxBytes = message.GetMaxBytes()
+	return value
+}
+
+// WaitingSteps is the steps at which suspended jobs are waiting.
+type WaitingSteps struct {
+	// Steps is the steps, starting with the one that has the most jobs.
+	Steps []WaitingStep
+
+	// Suspended is the number of suspended jobs. Each job counts once, even if its steps are not listed.
+	Suspended int64
+
+	// Omitted is the number of steps that were left out because of `limit`.
+	Omitted int
+}
+
+func decodeWaitingSteps(message *corvov1.ListWaitingStepsResponse) (value WaitingSteps) {
+	if message == nil {
+		return value
+	}
+	value.Steps = mapList(message.GetSteps(), func(item *corvov1.WaitingStep) WaitingStep { return decodeWaitingStep(item) })
+	value.Suspended = message.GetSuspended()
+	value.Omitted = int(message.GetOmitted())
+	return value
+}
+
+// WaitingStep is the jobs of one queue that are waiting at the same step.
+type WaitingStep struct {
+	// Queue is the name of the queue.
+	Queue string
+
+	// Step is the step's pattern, which is its name with `*` in place of numbers, IDs and everything after a slash.
+	// For example, `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search for these jobs.
+	// If a queue has more than 1,000 patterns, the rest are combined in entries whose `Step` is empty.
+	Step string
+
+	// WaitingFor is what the step is waiting for.
+	WaitingFor WaitKind
+
+	// Jobs is the number of jobs that are waiting at the step.
+	Jobs int64
+
+	// LongestWait is the longest time that one of these jobs has waited since its step started.
+	LongestWait time.Duration
+
+	// MedianWait is the median time that these jobs have waited so far.
+	MedianWait time.Duration
+}
+
+func decodeWaitingStep(message *corvov1.WaitingStep) (value WaitingStep) {
+	if message == nil {
+		return value
+	}
+	value.Queue = message.GetQueue()
+	value.Step = message.GetStep()
+	value.WaitingFor = WaitKind(enumWord("WAIT_KIND_", message.GetWaitingFor()))
+	value.Jobs = message.GetJobs()
+	value.LongestWait = time.Duration(message.GetLongestWaitMs()) * time.Millisecond
+	value.MedianWait = time.Duration(message.GetMedianWaitMs()) * time.Millisecond
 	return value
 }
 
@@ -5659,6 +5800,9 @@ type JobInfo struct {
 	// Holds is why the job is held, newest first, except that a question comes last. A finished job lists the holds
 	// that still need a decision, which hold it again if it is retried.
 	Holds []HoldInfo
+
+	// Cancelling is true if the job has been asked to cancel, and its handler has yet to finish undoing its steps.
+	Cancelling bool
 }
 
 func decodeJobInfo(message *corvov1.Job) (value JobInfo) {
@@ -5715,6 +5859,7 @@ func decodeJobInfo(message *corvov1.Job) (value JobInfo) {
 	value.ParentStep = message.GetParentStep()
 	value.Suspended = message.GetSuspended()
 	value.Holds = mapList(message.GetHolds(), func(item *corvov1.Hold) HoldInfo { return decodeHoldInfo(item) })
+	value.Cancelling = message.GetCancelling()
 	return value
 }
 
@@ -5843,11 +5988,14 @@ const (
 	// The step runs a function on the worker.
 	StepKindRun StepKind = "run"
 
-	// The step waits for a signal, an answer, another step or a deadline.
+	// The step waits for a signal, another step or a deadline.
 	StepKindWait StepKind = "wait"
 
 	// The step enqueues a child job and takes its result.
 	StepKindCall StepKind = "call"
+
+	// The step asks a person a question, and waits for the answer or a deadline.
+	StepKindQuestion StepKind = "question"
 )
 
 // StepState is the state of a step.
@@ -5864,7 +6012,7 @@ const (
 	// The step has failed, and is not run again unless you retry the job.
 	StepStateFailed StepState = "failed"
 
-	// The step was still open when its job finished.
+	// The step was still open when its job finished, or it was cancelled for the reason in `error_reason`.
 	StepStateCancelled StepState = "cancelled"
 )
 
@@ -5950,12 +6098,20 @@ const (
 	WaitCodeLimit WaitCode = "limit"
 
 	// The job is waiting for an earlier job of its sequence. `key` is the sequence's key, `job_ids` has the first
-	// job, and `name` is that job's state.
+	// job, and `name` is that job's state, or `suspended` if it is waiting for a step.
 	WaitCodeSequence WaitCode = "sequence"
 
 	// The job is suspended until a step finishes. `name` is the step, `detail` says what the step is waiting for,
 	// `until` is its deadline, and `job_ids` lists unfinished child jobs.
 	WaitCodeWaitsForStep WaitCode = "waits_for_step"
+
+	// The job is waiting for jobs that wait for each other, so none of them can finish. `job_ids` lists the first
+	// jobs of the cycle. Corvo prevents such cycles, except among thousands of linked jobs.
+	WaitCodeDeadlock WaitCode = "deadlock"
+
+	// The job is waiting for the signal given in `key`, but the step given in `name` has taken such a signal, or
+	// will take the next one. `at` says when it took the signal.
+	WaitCodeSignalTaken WaitCode = "signal_taken"
 )
 
 // JobState is the state of a job.
@@ -6062,6 +6218,27 @@ const (
 	// although one of its descendants was held, rejected or moved. A retry also gets this hold if it repeats a step
 	// and keeps the unfinished child of a later call.
 	HoldKindRepetition HoldKind = "repetition"
+)
+
+// WaitKind is what a suspended job is waiting for at one step.
+type WaitKind string
+
+// The values of [WaitKind].
+const (
+	// The step is waiting for a signal.
+	WaitKindSignal WaitKind = "signal"
+
+	// The step is waiting only for time to pass.
+	WaitKindSleep WaitKind = "sleep"
+
+	// The step is waiting for a person to answer its question.
+	WaitKindQuestion WaitKind = "question"
+
+	// The step is waiting for its child job.
+	WaitKindChild WaitKind = "child"
+
+	// The step is waiting for the first of several other steps and signals.
+	WaitKindRace WaitKind = "race"
 )
 
 // LimitKeyState is whether a key of a limit lets jobs start.

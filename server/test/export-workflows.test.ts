@@ -89,7 +89,7 @@ it("generations, approvals and open questions are kept, and a job that may be in
   await source.post(`jobs/${old}/approve`, { hold_id: (await source.job(old)).holds[0].id });
   await play(source, "order", [{ ...ask, name: "again" }], "again");
   await source.add("running", { unique_key: "running" });
-  await play(source, "running", [charge]);
+  await play(source, "running", [charge, { name: "ship", begin: true }]);
   expect((await exported()).jobs[0].workflow.approvals).toBe(1);
   expect((await copy()).warnings).toContainEqual(
     expect.stringContaining("jobs[1]: imported as held, because a step may"),
@@ -147,6 +147,7 @@ it("a workflow that was edited into nonsense is rejected, and only an admin's im
     const { status, json } = await load({ jobs: [{ ...file.jobs[0], workflow: { ...workflow, ...change } }] });
     expect([status, json.field], JSON.stringify(change)).toEqual([400, "jobs[0].workflow"]);
   }
+  expect((await load({ jobs: [{ ...file.jobs[0], cancelling: true }] })).json.restored_jobs).toBe(0);
   await root.post("auth/roles", { name: "importer", permissions: [{ resource: "admin", actions: ["write"] }] });
   for (const role of ["operator", "app"]) {
     const { key_hash, api_key } = (await root.post("auth/keys", { name: role, role })).json;

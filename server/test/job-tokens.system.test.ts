@@ -62,13 +62,13 @@ describe.each([oneShard, apart])("$name", (layout) => {
     const job = await runningJob(app);
     const send = async (sender: Rest, name: string) => (await sender.post("signals", { job_id: job.id, name })).status;
     const accepted: number[] = [];
-    for (let i = 0; i < 21; i++) {
+    for (let i = 0; i < 81; i++) {
       const holder = browser.with(as(await job.token({ signals: [`say-${i}`] })));
       const statuses = await Promise.all(Array.from({ length: 21 }, () => send(holder, `say-${i}`)));
       expect(statuses).toContain(429);
       accepted.push(statuses.filter((status) => status === 200).length);
     }
-    expect(accepted).toEqual([...Array(20).fill(20), 0]);
+    expect(accepted).toEqual([...Array(80).fill(20), 0]);
     expect([await send(app, "say-0"), await send(app, "paid")]).toEqual([200, 200]);
   });
 

@@ -15,7 +15,9 @@ function importParent(count: number) {
   const { engine } = bench;
   run("enqueue queue=old");
   run("fetch queue=old");
-  run(`write A run:big:"${"x".repeat(2000)}" call:x:old call:y:old wait:go:go until=x,y,go count=${count}`);
+  run(
+    `write A run:big:"${"x".repeat(2000)}" reserve:open:1 ask:q:Ship? call:x:old call:y:old wait:go:go until=x,y,go count=${count}`,
+  );
   const [parent, x, y] = engine.liveFrom(0, 3).jobs;
   const load = (job: typeof parent, queue: string, parentId = ""): string => {
     const importedWorkflow = encode(ExportedWorkflowSchema, engine.exportWorkflow(job)!.workflow);

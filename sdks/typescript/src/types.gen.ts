@@ -3,13 +3,13 @@
 import type { CallOptions, ChangeOptions } from "./client-options.js";
 
 /** What a step does. */
-export type StepKind = "run" | "wait" | "call";
+export type StepKind = "run" | "wait" | "call" | "question";
 
 /** The state of a step. */
 export type StepState = "open" | "completed" | "failed" | "cancelled";
 
 /** A reason why a job is not running. Each value describes the fields of `ExplainReason` that give the details. */
-export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence" | "waits_for_step";
+export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence" | "waits_for_step" | "deadlock" | "signal_taken";
 
 /** The state of a job. */
 export type JobState = "pending" | "active" | "held" | "completed" | "retrying" | "dead" | "cancelled" | "scheduled";
@@ -22,6 +22,9 @@ export type SequenceMode = "append" | "replace" | "collect" | "cancel";
 
 /** What has put a job on hold. */
 export type HoldKind = "operator" | "handler" | "policy" | "max_iterations" | "max_cost" | "budget" | "job_budget" | "reservation" | "unknown_limit" | "failed_sequence" | "question" | "rejected" | "imported" | "repetition";
+
+/** What a suspended job is waiting for at one step. */
+export type WaitKind = "signal" | "sleep" | "question" | "child" | "race";
 
 /** Whether a key of a limit lets jobs start. */
 export type LimitKeyState = "open" | "full" | "rate_limited" | "paused";
@@ -434,6 +437,12 @@ export interface Explanation {
    * if no estimate is possible.
    */
   estimatedStartAt: Date | undefined;
+  /**
+   * Where the waiting ends, if the job waits for a child, a dependency or an earlier job of its sequence. Of
+   * several such jobs, it names one that needs someone to act. It is not set in a deadlock, or if you cannot
+   * access that job's queue.
+   */
+  rootCause: RootCause | undefined;
 }
 
 /** One reason why a job is not running. Which fields are set depends on `code`. */
@@ -462,8 +471,20 @@ export interface WaitReason {
   detail: string;
   /** A CLI command that would unblock the job, if there is one. */
   remedy: string;
-  /** The key of the limit or sequence, or the group, that is involved. */
+  /** The key of the limit or sequence, the group, or the signal that is involved. */
   key: string;
+}
+
+/** The job at the end of a chain of waits, and why that job has not finished. */
+export interface RootCause {
+  /** The ID of that job. */
+  jobId: string;
+  /** The queue that it belongs to. */
+  queue: string;
+  /** Its most important reason, with a remedy if there is one. */
+  reason: WaitReason | undefined;
+  /** The IDs of the first 10 jobs between the explained job and that job, each of which waits for the next. */
+  viaJobIds: string[];
 }
 
 /**
@@ -560,6 +581,21 @@ export interface JobFilter {
   holdKind?: readonly HoldKind[];
   /** If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs. */
   suspended?: boolean;
+  /**
+   * Matches suspended jobs that are waiting at this step. Give the step's name, such as `translate/17`, or its
+   * pattern as `waitingSteps` returns it, such as `translate/*`. If you set several conditions that start with
+   * `waiting`, one step must meet all of them.
+   */
+  waitingStep?: string;
+  /**
+   * Matches suspended jobs that are waiting for any of these: `signal`, `sleep`, `question`, `child` or `race`.
+   * The list can have at most 100 items.
+   */
+  waitingFor?: readonly WaitKind[];
+  /** Matches suspended jobs that are waiting at a step that started after this time. */
+  waitingSinceAfter?: Date;
+  /** Matches suspended jobs that are waiting at a step that started before this time. */
+  waitingSinceBefore?: Date;
 }
 
 /** The number of matching jobs, in total and by field value. */
@@ -1129,7 +1165,7 @@ export interface QueueInfo {
   completed: number;
   /** The number of dead jobs that are still stored. */
   dead: number;
-  /** The number of jobs that are waiting for their scheduled time. */
+  /** The number of jobs in the state `scheduled`. They are either `delayed`, or suspended until a step finishes. */
   scheduled: number;
   /** The number of jobs that are waiting to be retried. */
   retrying: number;
@@ -1163,6 +1199,13 @@ export interface QueueInfo {
   unfinishedBytes: number;
   /** The disk space that finished jobs use on each node, in bytes. */
   finishedBytes: number;
+  /**
+   * The number of jobs that are suspended until a step finishes. Each of them also counts as `scheduled` or
+   * `held`.
+   */
+  suspended: number;
+  /** The number of `scheduled` jobs that are waiting for their scheduled time, and are not suspended. */
+  delayed: number;
 }
 
 /** How long finished jobs are kept. The server's default applies to each duration that is not set. */
@@ -1175,6 +1218,36 @@ export interface Retention {
   cancelledMs: number | undefined;
   /** The most disk space that finished jobs may use, in bytes. It is 0 if there is no limit. */
   maxBytes: number;
+}
+
+/** The steps at which suspended jobs are waiting. */
+export interface WaitingSteps {
+  /** The steps, starting with the one that has the most jobs. */
+  steps: WaitingStep[];
+  /** The number of suspended jobs. Each job counts once, even if its steps are not listed. */
+  suspended: number;
+  /** The number of steps that were left out because of `limit`. */
+  omitted: number;
+}
+
+/** The jobs of one queue that are waiting at the same step. */
+export interface WaitingStep {
+  /** The name of the queue. */
+  queue: string;
+  /**
+   * The step's pattern, which is its name with `*` in place of numbers, IDs and everything after a slash. For
+   * example, `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search for these jobs. If
+   * a queue has more than 1,000 patterns, the rest are combined in entries whose `step` is empty.
+   */
+  step: string;
+  /** What the step is waiting for. */
+  waitingFor: WaitKind;
+  /** The number of jobs that are waiting at the step. */
+  jobs: number;
+  /** The longest time that one of these jobs has waited since its step started, in milliseconds. */
+  longestWaitMs: number;
+  /** The median time that these jobs have waited so far, in milliseconds. */
+  medianWaitMs: number;
 }
 
 /** The result of `clearQueue`. */
@@ -2187,6 +2260,8 @@ export interface JobInfo<Result = unknown> {
    * still need a decision, which hold it again if it is retried.
    */
   holds: HoldInfo[];
+  /** True if the job has been asked to cancel, and its handler has yet to finish undoing its steps. */
+  cancelling: boolean;
 }
 
 /** The error from one failed attempt. */
@@ -2298,6 +2373,11 @@ export interface CancelJobOptions extends ChangeOptions {
    * appear as the reason in the job's event. The maximum length is 4,096 characters.
    */
   note?: string;
+  /**
+   * Stops a job with steps at once. By default its handler receives the cancellation first, so that it can undo
+   * its steps.
+   */
+  force?: boolean;
 }
 
 /** The options of `client.hold`. */
@@ -2334,6 +2414,14 @@ export interface RejectJobOptions extends ChangeOptions {
    * first of the job's `holds`.
    */
   holdId?: string;
+}
+
+/** The options of `client.waitingSteps`. */
+export interface ListWaitingStepsOptions extends CallOptions {
+  /** Lists only the steps of this queue. By default, you get those of all queues. */
+  queue?: string;
+  /** The maximum number of steps to return, from 1 to 1,000. The default is 100. */
+  limit?: number;
 }
 
 /** The options of `client.pauseQueue`. */
@@ -2591,8 +2679,9 @@ export interface CountJobsOptions extends CallOptions {
   filter?: JobFilter;
   /**
    * The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`, `sequence`,
-   * `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted separately. If you omit this
-   * list, you get only the total. The list can have at most 8 items.
+   * `hold_kind`, `suspended`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field is counted
+   * separately. `waiting_step` gives patterns such as `translate/*`, and a job that is waiting at several of
+   * them counts once for each. If you omit this list, you get only the total. The list can have at most 8 items.
    */
   by?: readonly string[];
   /** Counts only the field values that start with this text, which is useful for autocomplete. */

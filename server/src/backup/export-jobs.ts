@@ -183,6 +183,7 @@ function jobText(job: JobRecord, reads: JobReads): string {
     sequence_position: reads.sequencePosition(job),
     hold_reason: hold && (hold.reason || "the job was held when it was exported"),
     step_count: job.stepCount || undefined,
+    cancelling: job.cancelling || undefined,
     parent_step: job.parentStep || undefined,
     workflow: workflow && toJson(ExportedWorkflowSchema, workflow, { useProtoFieldName: true }),
     ...copiedOptionsToJson(job.request),

@@ -23,6 +23,7 @@ const jobFields = new Set([
   ...["attempt", "max_retries", "retry_backoff", "retry_base_delay_ms", "retry_max_delay_ms", "agent"],
   ...copiedOptions.map(({ name }) => name),
   ...["scheduled_at", "expire_at", "started_at", "step_count", "hold_reason", "lineage", "parent_step", "workflow"],
+  "cancelling",
   ...["parent_id", "batch_id", "chain_id", "chain_step", "chain_config", "unmet_dependencies", "sequence_position"],
 ]);
 const configFields = new Set(["steps", "on_failure", "on_exit", "depends_on"]);
@@ -196,7 +197,7 @@ export class ImportPlan {
     return plan;
   }
 
-  outcome(job: FileJob): "imported" | "skipped" | "expired" | "steps" | "tooLarge" | Omission {
+  outcome(job: FileJob): "imported" | "skipped" | "expired" | "steps" | "tooLarge" | "cancelling" | Omission {
     const { fields, value } = job;
     const { states } = this;
     // A job that waits for an answer is suspended like a scheduled one, and needs no decision to be imported.
@@ -206,6 +207,8 @@ export class ImportPlan {
     const hasWorkflow = fields.given("workflow") !== undefined;
     // Without its records or its parent's call, the new job would repeat work that has already taken effect.
     if ((isChild || fields.int32("step_count")) && !hasWorkflow) return "steps";
+    // The new job would not know of the cancellation, and would go on with the work that it was to undo.
+    if (hasWorkflow && fields.given("cancelling") !== undefined) return "cancelling";
     if (hasWorkflow && value.bytes > workflowJobBytesMax) return "tooLarge";
     // A child that has expired dies after the import, so that its parent learns of that.
     if (job.expiresMs <= this.nowMs && !isChild) return "expired";

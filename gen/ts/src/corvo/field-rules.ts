@@ -316,6 +316,8 @@ export const SearchJobsRequestRules = /*@__PURE__*/ (() => ({
   jobIdPrefix: { ...noRules, names: 1 },
   queuePrefix: { ...noRules, names: 2 },
   holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","repetition"] } },
+  waitingStep: { ...noRules, maxLength: 255 },
+  waitingFor: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["signal","sleep","question","child","race"] } },
 }))();
 
 export const CountJobsRequestRules = /*@__PURE__*/ (() => ({
@@ -422,6 +424,11 @@ export const WatchBulkTaskRequestRules = /*@__PURE__*/ (() => ({
 
 export const GetQueueRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
+}))();
+
+export const ListWaitingStepsRequestRules = /*@__PURE__*/ (() => ({
+  queue: { ...noRules, maxLength: 255, names: 2 },
+  limit: { ...noRules, min: 0, max: 1000 },
 }))();
 
 export const PauseQueueRequestRules = /*@__PURE__*/ (() => ({
@@ -881,6 +888,8 @@ export const SearchFilterRules = /*@__PURE__*/ (() => ({
   jobIdPrefix: { ...noRules, names: 1 },
   queuePrefix: { ...noRules, names: 2 },
   holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","repetition"] } },
+  waitingStep: { ...noRules, maxLength: 255 },
+  waitingFor: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["signal","sleep","question","child","race"] } },
 }))();
 
 export const JobOptionsRules = /*@__PURE__*/ (() => ({
@@ -901,6 +910,7 @@ export const JobOptionsRules = /*@__PURE__*/ (() => ({
 export const OutputChunkRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true },
   entries: { ...noRules, required: true, maxItems: 10000 },
+  position: { ...noRules, maxLength: 64 },
 }))();
 
 export const ChainStepRules = /*@__PURE__*/ (() => ({
@@ -923,6 +933,8 @@ export const SequenceRules = /*@__PURE__*/ (() => ({
 export const StepWriteRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255 },
   reserveUsd: { ...noRules, min: 0, max: 1000000 },
+  skipSignal: { ...noRules, truncateBytes: 1024 },
+  maxAttempts: { ...noRules, max: 1000 },
 }))();
 
 export const SuspensionRules = /*@__PURE__*/ (() => ({
@@ -942,6 +954,7 @@ export const StepOutcomeRules = /*@__PURE__*/ (() => ({
   resultJson: { ...noRules, payload: true, jsonText: true },
   error: { ...noRules, truncateBytes: 4096 },
   durationMs: { ...noRules, min: 0, max: 31622400000 },
+  errorReason: { ...noRules, words: ["TIMED_OUT","TOO_LARGE","INVALID_JSON"] },
 }))();
 
 export const StepWaitRules = /*@__PURE__*/ (() => ({
@@ -949,4 +962,8 @@ export const StepWaitRules = /*@__PURE__*/ (() => ({
   steps: { ...noRules, maxItems: 1000, items: { ...noRules, required: true, maxLength: 255 } },
   question: { ...noRules, maxLength: 4096 },
   timeoutMs: { ...noRules, min: 0, max: 31622400000 },
+}))();
+
+export const StepCallRules = /*@__PURE__*/ (() => ({
+  fingerprint: { ...noRules, maxLength: 64 },
 }))();

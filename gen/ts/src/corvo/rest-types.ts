@@ -81,6 +81,7 @@ export interface Responses {
   cancelBulkTask: CancelBulkTaskResponse;
   listQueues: Queue[];
   getQueue: Queue;
+  listWaitingSteps: ListWaitingStepsResponse;
   pauseQueue: PauseQueueResponse;
   resumeQueue: ResumeQueueResponse;
   drainQueue: DrainQueueResponse;
@@ -206,6 +207,7 @@ export interface FetchResponse {
   time_limit_ms?: number;
   steps_cursor?: string;
   attempts_before?: number;
+  output_position?: string;
 }
 
 export interface FetchBatchResponse {
@@ -481,6 +483,7 @@ export interface Job {
   parent_step?: string;
   suspended?: boolean;
   holds?: Hold[];
+  cancelling?: boolean;
 }
 
 export interface BulkGetJobsResponse {
@@ -533,6 +536,7 @@ export interface ExplainJobResponse {
   pending?: number;
   rate_per_second?: number;
   estimated_start_at?: string;
+  root_cause?: RootCause;
   log_index?: number;
 }
 
@@ -745,6 +749,15 @@ export interface Queue {
   text_index?: boolean;
   unfinished_bytes?: number;
   finished_bytes?: number;
+  suspended?: number;
+  delayed?: number;
+}
+
+export interface ListWaitingStepsResponse {
+  steps: WaitingStep[];
+  suspended: number;
+  omitted?: number;
+  log_index?: number;
 }
 
 export interface PauseQueueResponse {
@@ -1204,6 +1217,7 @@ export interface FetchBatchJob {
   time_limit_ms?: number;
   steps_cursor?: string;
   attempts_before?: number;
+  output_position?: string;
 }
 
 export interface HeartbeatJobResponse {
@@ -1223,6 +1237,10 @@ export interface StepUpdateResult {
   has_more?: boolean;
   attempts_left?: number;
   retry_after_ms?: number;
+  action?: string;
+  cancelling?: boolean;
+  stop_functions?: boolean;
+  linger_ms?: number;
 }
 
 export interface StepRecord {
@@ -1254,6 +1272,12 @@ export interface StepRecord {
   cost_estimated?: boolean;
   hold_id?: string;
   handled_version?: number;
+  received_version?: number;
+  fingerprint?: string;
+  failures?: number;
+  max_attempts?: number;
+  inserted?: boolean;
+  skipped_signals?: number;
 }
 
 export interface UnreadSignal {
@@ -1364,6 +1388,13 @@ export interface ExplainReason {
   key?: string;
 }
 
+export interface RootCause {
+  job_id: string;
+  queue: string;
+  reason?: ExplainReason;
+  via_job_ids?: string[];
+}
+
 export interface JobSummary {
   id: string;
   queue: string;
@@ -1468,6 +1499,15 @@ export interface Retention {
   dead_ms?: number;
   cancelled_ms?: number;
   max_bytes?: number;
+}
+
+export interface WaitingStep {
+  queue: string;
+  step: string;
+  waiting_for: string;
+  jobs: number;
+  longest_wait_ms: number;
+  median_wait_ms: number;
 }
 
 export interface SnapshotInfo {

@@ -59,6 +59,8 @@ export function factsIn(d: JobDocumentReader) {
     approvals: d.approvals,
     coveredByApproval: d.coveredByApproval,
     failedFence: d.failedFence,
+    lingerMs: d.lingerMs,
+    lateMs: d.lateMs,
     lineage: copy(d.lineageStart, d.lineageEnd),
     exceededLimits: copy(d.exceededLimitsStart, d.exceededLimitsEnd),
     parentStep: copy(d.parentStepStart, d.parentStepEnd),

@@ -18,6 +18,7 @@ import type { ArchivePlace } from "./tables/archive.js";
 import { ensure } from "./tables/invariant.js";
 import type { FinishedState } from "./tables/job-table.js";
 import type { Queue, QueueGate } from "./tables/queues.js";
+import type { WaitLink } from "./wait-links.js";
 
 /** A job's identity. `formatJobId` turns it into the public ID. */
 export interface JobRef {
@@ -144,12 +145,16 @@ export interface JobHooks {
   recordAck(s: State, row: number, ack: Acknowledgement, change: DocumentEdit): void;
   /** Takes over an accepted ack, which otherwise completes the job. */
   handleAck(s: State, row: number, ack: Acknowledgement, change: DocumentEdit): Acknowledged | undefined;
+  /** An attempt that could be retried is about to fail. Returns the job's number of attempts, if it is not the usual one. */
+  attemptFailing(s: State, row: number, error: Uint8Array): number | undefined;
   /** The job has failed for good. Returns a hold if the job is to be held instead of dying. */
   holdFailedJob(s: State, row: number): Pick<Hold, "kind" | "reason"> | undefined;
   /** A job that was held instead of dying is going to run again. */
   failedJobReleased(s: State, row: number): void;
   /** An operator has sent the job back for revision. The job is still held. */
   revised(s: State, row: number, revision: Revision): void;
+  /** Adds the jobs that must finish before this job can. */
+  listWaits(s: State, row: number, links: WaitLink[]): void;
   /** Returns why the job cannot move to the queue with this name. */
   admitMove(s: State, row: number, targetName: Uint8Array): Refusal | undefined;
   /** The job has left its list and is about to enter `target`. Its row still names the old queue. */
@@ -302,9 +307,11 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   admitAck: "job",
   recordAck: "job",
   handleAck: "job",
+  attemptFailing: "job",
   holdFailedJob: "job",
   failedJobReleased: "job",
   revised: "job",
+  listWaits: "job",
   admitMove: "job",
   moving: "job",
   moved: "job",

@@ -27,6 +27,7 @@ from .types_gen import (
     JobState,
     SequenceMode,
     HoldKind,
+    WaitKind,
     LimitKeyState,
     Overlap,
     CatchUp,
@@ -54,6 +55,7 @@ from .types_gen import (
     AuditMetadata,
     Explanation,
     WaitReason,
+    RootCause,
     JobFilter,
     JobCounts,
     JobCount,
@@ -78,6 +80,8 @@ from .types_gen import (
     BulkItemOutcome,
     QueueInfo,
     Retention,
+    WaitingSteps,
+    WaitingStep,
     ClearResult,
     ClusterStatus,
     SnapshotInfo,
@@ -137,6 +141,7 @@ from .types_gen import (
     decode_audit_metadata,
     decode_explanation,
     decode_wait_reason,
+    decode_root_cause,
     encode_job_filter,
     decode_job_counts,
     decode_job_count,
@@ -161,6 +166,8 @@ from .types_gen import (
     decode_bulk_item_outcome,
     decode_queue_info,
     decode_retention,
+    decode_waiting_steps,
+    decode_waiting_step,
     decode_clear_result,
     decode_cluster_status,
     decode_snapshot_info,
@@ -652,8 +659,10 @@ class SearchBase(Calls):
         Args:
             filter: Selects the jobs to count. By default all jobs are counted.
             by: The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`,
-                `sequence`, `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted
-                separately. If you omit this list, you get only the total. The list can have at most 8 items.
+                `sequence`, `hold_kind`, `suspended`, `waiting_step`, `waiting_for`, `tags.KEY` or
+                `payload.PATH`. Each field is counted separately. `waiting_step` gives patterns such as
+                `translate/*`, and a job that is waiting at several of them counts once for each. If you omit
+                this list, you get only the total. The list can have at most 8 items.
             prefix: Counts only the field values that start with this text, which is useful for autocomplete.
             limit: The maximum number of values to return for each field, from 1 to 100. The default is 10.
         """
@@ -1602,7 +1611,7 @@ class ClientBase(Calls):
         )
         await self._change(request, job_pb2.RetryJobResponse, request_id)
 
-    async def cancel(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> CancelStatus:
+    async def cancel(self, job_id: str, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
         """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
         failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at
         the latest.
@@ -1611,6 +1620,8 @@ class ClientBase(Calls):
             job_id: The ID of the job.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
+            force: Stops a job with steps at once. By default its handler receives the cancellation first, so
+                that it can undo its steps.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -1621,6 +1632,7 @@ class ClientBase(Calls):
         request = job_pb2.CancelJobRequest(
             job_id=job_id,
             note=note,
+            force=force,
         )
         response = await self._change(request, job_pb2.CancelJobResponse, request_id)
         result: CancelStatus = convert.word(response.status)
@@ -1787,6 +1799,23 @@ class ClientBase(Calls):
         )
         response = await self._connection.call(request, queue_pb2.GetQueueResponse)
         result: QueueInfo = decode_queue_info(response.queue)
+        return result
+
+    async def waiting_steps(self, *, queue: str | None = None, limit: int | None = None) -> WaitingSteps:
+        """Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have
+        waited. The steps with the most jobs come first. A job that is waiting at several steps counts once for
+        each of them. This method does not need the search index.
+
+        Args:
+            queue: Lists only the steps of this queue. By default, you get those of all queues.
+            limit: The maximum number of steps to return, from 1 to 1,000. The default is 100.
+        """
+        request = queue_pb2.ListWaitingStepsRequest(
+            queue=None if queue is None else convert.queue_name(queue),
+            limit=None if limit is None else convert.whole("limit", limit, 0, 1000),
+        )
+        response = await self._connection.call(request, queue_pb2.ListWaitingStepsResponse)
+        result: WaitingSteps = decode_waiting_steps(response)
         return result
 
     async def pause_queue(self, queue: str, *, note: str | None = None, request_id: str | None = None) -> None:
@@ -2542,8 +2571,10 @@ class SyncSearchBase(SyncCalls):
         Args:
             filter: Selects the jobs to count. By default all jobs are counted.
             by: The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`,
-                `sequence`, `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted
-                separately. If you omit this list, you get only the total. The list can have at most 8 items.
+                `sequence`, `hold_kind`, `suspended`, `waiting_step`, `waiting_for`, `tags.KEY` or
+                `payload.PATH`. Each field is counted separately. `waiting_step` gives patterns such as
+                `translate/*`, and a job that is waiting at several of them counts once for each. If you omit
+                this list, you get only the total. The list can have at most 8 items.
             prefix: Counts only the field values that start with this text, which is useful for autocomplete.
             limit: The maximum number of values to return for each field, from 1 to 100. The default is 10.
         """
@@ -3208,7 +3239,7 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps, request_id=request_id))
 
-    def cancel(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> CancelStatus:
+    def cancel(self, job_id: str, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
         """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
         failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at
         the latest.
@@ -3217,6 +3248,8 @@ class SyncClientBase(SyncCalls):
             job_id: The ID of the job.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
+            force: Stops a job with steps at once. By default its handler receives the cancellation first, so
+                that it can undo its steps.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -3224,7 +3257,7 @@ class SyncClientBase(SyncCalls):
             `cancelled`, or `cancelling` if the job was running. In both cases the job is cancelled
             immediately, but a running job's worker may not have found out yet.
         """
-        return run(self._calls.cancel(job_id, note=note, request_id=request_id))
+        return run(self._calls.cancel(job_id, note=note, force=force, request_id=request_id))
 
     def hold(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> None:
         """Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
@@ -3346,6 +3379,17 @@ class SyncClientBase(SyncCalls):
             The requested queue.
         """
         return run(self._calls.queue(queue))
+
+    def waiting_steps(self, *, queue: str | None = None, limit: int | None = None) -> WaitingSteps:
+        """Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have
+        waited. The steps with the most jobs come first. A job that is waiting at several steps counts once for
+        each of them. This method does not need the search index.
+
+        Args:
+            queue: Lists only the steps of this queue. By default, you get those of all queues.
+            limit: The maximum number of steps to return, from 1 to 1,000. The default is 100.
+        """
+        return run(self._calls.waiting_steps(queue=queue, limit=limit))
 
     def pause_queue(self, queue: str, *, note: str | None = None, request_id: str | None = None) -> None:
         """Pauses a queue, so that workers receive no jobs from it. You can still enqueue jobs, and running jobs

@@ -26,6 +26,7 @@ __all__ = [
     "JobState",
     "SequenceMode",
     "HoldKind",
+    "WaitKind",
     "LimitKeyState",
     "Overlap",
     "CatchUp",
@@ -53,6 +54,7 @@ __all__ = [
     "AuditMetadata",
     "Explanation",
     "WaitReason",
+    "RootCause",
     "JobFilter",
     "JobCounts",
     "JobCount",
@@ -77,6 +79,8 @@ __all__ = [
     "BulkItemOutcome",
     "QueueInfo",
     "Retention",
+    "WaitingSteps",
+    "WaitingStep",
     "ClearResult",
     "ClusterStatus",
     "SnapshotInfo",
@@ -121,11 +125,11 @@ __all__ = [
 
 Result = TypeVar("Result", default=Any)
 
-StepKind = Literal["run", "wait", "call"]
+StepKind = Literal["run", "wait", "call", "question"]
 """What a step does."""
 StepState = Literal["open", "completed", "failed", "cancelled"]
 """The state of a step."""
-WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "throttled", "scheduled", "retry_backoff", "held", "running", "lease_waits_for_worker", "finished", "no_worker", "waits_for_jobs", "dependency_failed", "budget_spent", "held_by_policy", "guardrail", "expires", "no_leader", "held_back", "workers_busy", "limit", "sequence", "waits_for_step"]
+WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "throttled", "scheduled", "retry_backoff", "held", "running", "lease_waits_for_worker", "finished", "no_worker", "waits_for_jobs", "dependency_failed", "budget_spent", "held_by_policy", "guardrail", "expires", "no_leader", "held_back", "workers_busy", "limit", "sequence", "waits_for_step", "deadlock", "signal_taken"]
 """A reason why a job is not running. Each value describes the fields of `ExplainReason` that give the details."""
 JobState = Literal["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"]
 """The state of a job."""
@@ -135,6 +139,8 @@ with the same mode. Otherwise the new job is appended.
 """
 HoldKind = Literal["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition"]
 """What has put a job on hold."""
+WaitKind = Literal["signal", "sleep", "question", "child", "race"]
+"""What a suspended job is waiting for at one step."""
 LimitKeyState = Literal["open", "full", "rate_limited", "paused"]
 """Whether a key of a limit lets jobs start."""
 Overlap = Literal["skip", "allow", "buffer_one", "cancel_previous"]
@@ -760,6 +766,9 @@ class Explanation:
             minute. It is 0 if none started or if there is not enough data yet.
         estimated_start_at: When the job should start if the queue keeps its current pace and nothing else
             blocks the job. It is not set if no estimate is possible.
+        root_cause: Where the waiting ends, if the job waits for a child, a dependency or an earlier job of
+            its sequence. Of several such jobs, it names one that needs someone to act. It is not set in a
+            deadlock, or if you cannot access that job's queue.
     """
 
     job_id: str
@@ -771,6 +780,7 @@ class Explanation:
     pending: int
     rate_per_second: float
     estimated_start_at: datetime | None
+    root_cause: RootCause | None
 
     def __str__(self) -> str:
         return f"job {self.job_id} of {self.queue!r} is {self.state}: {self.summary}"
@@ -787,6 +797,7 @@ def decode_explanation(message: explain_pb2.ExplainJobResponse) -> Explanation:
         pending=message.pending,
         rate_per_second=message.rate_per_second,
         estimated_start_at=message.estimated_start_at.ToDatetime(UTC) if message.HasField("estimated_start_at") else None,
+        root_cause=decode_root_cause(message.root_cause) if message.HasField("root_cause") else None,
     )
 
 
@@ -807,7 +818,7 @@ class WaitReason:
         at: When the situation began, for example when the queue was paused.
         detail: Further details, such as the last error or why the job was held.
         remedy: A CLI command that would unblock the job, if there is one.
-        key: The key of the limit or sequence, or the group, that is involved.
+        key: The key of the limit or sequence, the group, or the signal that is involved.
     """
 
     code: WaitCode
@@ -840,6 +851,33 @@ def decode_wait_reason(message: explain_pb2.ExplainReason) -> WaitReason:
         detail=message.detail or None,
         remedy=message.remedy or None,
         key=message.key or None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class RootCause:
+    """The job at the end of a chain of waits, and why that job has not finished.
+
+    Attributes:
+        job_id: The ID of that job.
+        queue: The queue that it belongs to.
+        reason: Its most important reason, with a remedy if there is one.
+        via_job_ids: The IDs of the first 10 jobs between the explained job and that job, each of which waits
+            for the next.
+    """
+
+    job_id: str
+    queue: str
+    reason: WaitReason | None
+    via_job_ids: list[str]
+
+
+def decode_root_cause(message: explain_pb2.RootCause) -> RootCause:
+    return RootCause(
+        job_id=message.job_id,
+        queue=message.queue,
+        reason=decode_wait_reason(message.reason) if message.HasField("reason") else None,
+        via_job_ids=[item for item in message.via_job_ids],
     )
 
 
@@ -897,6 +935,14 @@ class JobFilter:
             most 100 items.
         suspended: If true, matches only jobs that are suspended until a step finishes. If false, matches
             only the other jobs.
+        waiting_step: Matches suspended jobs that are waiting at this step. Give the step's name, such as
+            `translate/17`, or its pattern as `waiting_steps` returns it, such as `translate/*`. If you set
+            several conditions that start with `waiting`, one step must meet all of them.
+        waiting_for: Matches suspended jobs that are waiting for any of these: `signal`, `sleep`, `question`,
+            `child` or `race`. The list can have at most 100 items.
+        waiting_since_after: Matches suspended jobs that are waiting at a step that started after this time.
+        waiting_since_before: Matches suspended jobs that are waiting at a step that started before this
+            time.
     """
 
     queue: str | None = None
@@ -934,6 +980,10 @@ class JobFilter:
     limit_key: str | None = None
     hold_kind: Sequence[HoldKind] | None = None
     suspended: bool | None = None
+    waiting_step: str | None = None
+    waiting_for: Sequence[WaitKind] | None = None
+    waiting_since_after: datetime | None = None
+    waiting_since_before: datetime | None = None
 
 
 def encode_job_filter(value: JobFilter) -> search_pb2.SearchFilter:
@@ -973,6 +1023,10 @@ def encode_job_filter(value: JobFilter) -> search_pb2.SearchFilter:
         limit_key=value.limit_key,
         hold_kind=None if value.hold_kind is None else [convert.one_of("hold_kind", item, ["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition"]) for item in convert.items("hold_kind", convert.not_empty("hold_kind", value.hold_kind))],
         suspended=value.suspended,
+        waiting_step=None if value.waiting_step is None else convert.not_empty("waiting_step", value.waiting_step),
+        waiting_for=None if value.waiting_for is None else [convert.one_of("waiting_for", item, ["signal", "sleep", "question", "child", "race"]) for item in convert.items("waiting_for", convert.not_empty("waiting_for", value.waiting_for))],
+        waiting_since_after=None if value.waiting_since_after is None else convert.moment("waiting_since_after", value.waiting_since_after),
+        waiting_since_before=None if value.waiting_since_before is None else convert.moment("waiting_since_before", value.waiting_since_before),
     )
 
 
@@ -1833,7 +1887,8 @@ class QueueInfo:
         held: The number of jobs that are held for approval.
         completed: The number of completed jobs that are still stored.
         dead: The number of dead jobs that are still stored.
-        scheduled: The number of jobs that are waiting for their scheduled time.
+        scheduled: The number of jobs in the state `scheduled`. They are either `delayed`, or suspended until
+            a step finishes.
         retrying: The number of jobs that are waiting to be retried.
         cancelled: The number of cancelled jobs that are still stored.
         enqueued: The total number of stored jobs in all states.
@@ -1855,6 +1910,10 @@ class QueueInfo:
         text_index: True if the words in the queue's payloads are indexed for search.
         unfinished_bytes: The disk space that the large values of unfinished jobs use on each node, in bytes.
         finished_bytes: The disk space that finished jobs use on each node, in bytes.
+        suspended: The number of jobs that are suspended until a step finishes. Each of them also counts as
+            `scheduled` or `held`.
+        delayed: The number of `scheduled` jobs that are waiting for their scheduled time, and are not
+            suspended.
     """
 
     name: str
@@ -1885,6 +1944,8 @@ class QueueInfo:
     text_index: bool
     unfinished_bytes: int
     finished_bytes: int
+    suspended: int
+    delayed: int
 
 
 def decode_queue_info(message: queue_pb2.Queue) -> QueueInfo:
@@ -1917,6 +1978,8 @@ def decode_queue_info(message: queue_pb2.Queue) -> QueueInfo:
         text_index=message.text_index,
         unfinished_bytes=message.unfinished_bytes,
         finished_bytes=message.finished_bytes,
+        suspended=message.suspended,
+        delayed=message.delayed,
     )
 
 
@@ -1943,6 +2006,64 @@ def decode_retention(message: queue_pb2.Retention) -> Retention:
         dead=message.dead_ms / 1000 if message.HasField("dead_ms") else None,
         cancelled=message.cancelled_ms / 1000 if message.HasField("cancelled_ms") else None,
         max_bytes=message.max_bytes or None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class WaitingSteps:
+    """The steps at which suspended jobs are waiting.
+
+    Attributes:
+        steps: The steps, starting with the one that has the most jobs.
+        suspended: The number of suspended jobs. Each job counts once, even if its steps are not listed.
+        omitted: The number of steps that were left out because of `limit`.
+    """
+
+    steps: list[WaitingStep]
+    suspended: int
+    omitted: int
+
+
+def decode_waiting_steps(message: queue_pb2.ListWaitingStepsResponse) -> WaitingSteps:
+    return WaitingSteps(
+        steps=[decode_waiting_step(item) for item in message.steps],
+        suspended=message.suspended,
+        omitted=message.omitted,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class WaitingStep:
+    """The jobs of one queue that are waiting at the same step.
+
+    Attributes:
+        queue: The name of the queue.
+        step: The step's pattern, which is its name with `*` in place of numbers, IDs and everything after a
+            slash. For example, `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search
+            for these jobs. If a queue has more than 1,000 patterns, the rest are combined in entries whose
+            `step` is empty.
+        waiting_for: What the step is waiting for.
+        jobs: The number of jobs that are waiting at the step.
+        longest_wait: The longest time that one of these jobs has waited since its step started in seconds.
+        median_wait: The median time that these jobs have waited so far in seconds.
+    """
+
+    queue: str
+    step: str
+    waiting_for: WaitKind
+    jobs: int
+    longest_wait: float
+    median_wait: float
+
+
+def decode_waiting_step(message: queue_pb2.WaitingStep) -> WaitingStep:
+    return WaitingStep(
+        queue=message.queue,
+        step=message.step,
+        waiting_for=convert.enum_word(queue_pb2.WaitKind, "WAIT_KIND_", message.waiting_for),
+        jobs=message.jobs,
+        longest_wait=message.longest_wait_ms / 1000,
+        median_wait=message.median_wait_ms / 1000,
     )
 
 
@@ -3460,6 +3581,8 @@ class JobInfo(Generic[Result]):
             occupying a worker.
         holds: Why the job is held, newest first, except that a question comes last. A finished job lists the
             holds that still need a decision, which hold it again if it is retried.
+        cancelling: True if the job has been asked to cancel, and its handler has yet to finish undoing its
+            steps.
     """
 
     id: str
@@ -3513,6 +3636,7 @@ class JobInfo(Generic[Result]):
     parent_step: str | None
     suspended: bool
     holds: list[HoldInfo]
+    cancelling: bool
 
     @property
     def payload(self) -> Any:
@@ -3594,6 +3718,7 @@ def decode_job_info(message: job_pb2.Job) -> JobInfo:
         parent_step=message.parent_step or None,
         suspended=message.suspended,
         holds=[decode_hold_info(item) for item in message.holds],
+        cancelling=message.cancelling,
     )
 
 

@@ -16,19 +16,21 @@ import type { State } from "../../core/state.js";
 import { noteIntervention } from "../../lifecycle/ancestors.js";
 import { retryOptions } from "../../lifecycle/job-commands.js";
 import { countReservation, uncountReservation } from "../budgets/reservations.js";
-import { cancelOpenSteps, cancelOrphan, moveRefusal, reportToParent } from "./calls.js";
+import { outputPosition } from "../output/entries.js";
+import { cancelOpenSteps, cancelOrphan, reportToParent } from "./calls.js";
 import { carryOverRefusal } from "./carry-over.js";
 import {
   callsToContinue,
   childRetryRefusal,
   continueCall,
-  deadlockRefusal,
   reattachChild,
   requestContinuation,
   valuesToContinue,
 } from "./continuation.js";
 import { forfeitReservations } from "./costs.js";
+import { listCalls } from "./deadlocks.js";
 import { explainSteps } from "./explain.js";
+import { interruptFunctions } from "./functions.js";
 import { checkSteps } from "./invariants.js";
 import { questionRules } from "./questions.js";
 import { archivedSteps, currentCursor, liveSteps } from "./read.js";
@@ -49,6 +51,7 @@ import {
 } from "./tables.js";
 import { admitImport, exportWorkflow, importWorkflow, usesWorkflow } from "./transfer.js";
 import { deleteSignals } from "./unread-signals.js";
+import { checkWaitingSteps, listWaitingSteps, restoreWaitingSteps } from "./waiting.js";
 import { signalJob, timeOut } from "./waits.js";
 import { writeSteps } from "./write.js";
 
@@ -63,6 +66,7 @@ export const steps = defineFeature({
     command(StepService.method.deleteSignals, deleteSignals),
     internalCommand(Verb.CONTINUE_CALL, ContinueCallCommandSchema, continueCall),
   ],
+  rpcQueries: [listWaitingSteps],
   queries: { liveSteps, archivedSteps, previewRetry, callsToContinue, valuesToContinue, exportWorkflow, usesWorkflow },
   properties: { hasCallsToContinue: (s): boolean => continuationTable.count(s) > 0 },
   timers: [
@@ -75,23 +79,29 @@ export const steps = defineFeature({
   hooks: {
     admit: admitImport,
     created: importWorkflow,
-    describeLease: (s, row, out) => putCursor(s, row, out, FetchBatchJobTag.stepsCursor),
+    describeLease(s, row, out) {
+      putCursor(s, row, out, FetchBatchJobTag.stepsCursor);
+      const position = outputPosition(s, row);
+      if (position !== "") putText(out, FetchBatchJobTag.outputPosition, position);
+    },
     describeRenewal: (s, row, out) => putCursor(s, row, out, HeartbeatJobResponseTag.stepsCursor),
     countSteps: (s, job) =>
       typeof job === "number" ? findJournal(s, job)?.steps : archivedOwnedRecords(stepTable, job).length,
     admitRevision: revisionRefusal,
     revised: reviseSteps,
     admitMove(s, row, target) {
-      if (tenantOfQueue(s, target, 0, target.length) === tenantOfJob(s, row)) return moveRefusal(s, row, target);
+      if (tenantOfQueue(s, target, 0, target.length) === tenantOfJob(s, row)) return undefined;
       const message = `Job "${s.jobId(row)}" cannot move to another namespace, because it has steps or signals. Choose a queue in the same namespace.`;
       return refuse("WRONG_STATE", message);
     },
     moving: uncountReservation,
     moved(s, row, from) {
       countReservation(s, row);
+      s.waitingSteps.set(row, s.queueOfJob(row), s.waitingSteps.stepsOf(row));
       if (from !== s.queueOfJob(row)) noteIntervention(s, row);
     },
     leased: requestContinuation,
+    attemptFailing: interruptFunctions,
     leaseEnded: forfeitReservations,
     iterationEnded(s, row) {
       const run = findRun(s, row);
@@ -104,12 +114,15 @@ export const steps = defineFeature({
       const run = findRun(s, row);
       if (run !== undefined) cancelOpenSteps(run);
     },
-    jobRemoved: (s, row) => findJournal(s, row)?.remove(),
+    jobRemoved(s, row) {
+      s.waitingSteps.remove(row);
+      findJournal(s, row)?.remove();
+    },
     failedJobReleased: removeUnhandledFailures,
     admitRetry(s, job, _request, _action, queue) {
       const options = retryOptions(s.command);
       const asChild = s.command.verb === Verb.CONTINUE_CALL ? undefined : childRetryRefusal(s, job, queue);
-      return asChild ?? deadlockRefusal(s, job, queue) ?? retryRefusal(job, options) ?? carryOverRefusal(job, options);
+      return asChild ?? retryRefusal(job, options) ?? carryOverRefusal(job, options);
     },
     revived(s, row, _request, job, queue) {
       reviveSteps(s, row, job);
@@ -118,8 +131,13 @@ export const steps = defineFeature({
     restoredFromBackup(s) {
       for (const journal of journalTable.rows(s)) startEpoch(s, journal);
     },
+    listWaits: listCalls,
     explainJob: explainSteps,
-    check: checkSteps,
+    restored: restoreWaitingSteps,
+    check(s) {
+      checkSteps(s);
+      checkWaitingSteps(s);
+    },
   },
 });
 

@@ -45,6 +45,7 @@ import {
   stepsOf,
   usesSteps,
 } from "./tables.js";
+import { indexAwaitedSteps } from "./waiting.js";
 
 /** Reports whether an unfinished job has steps or signals, or is the child of a step. */
 export function usesWorkflow(s: State, tenant: Tenant, job: JobRef): boolean {
@@ -147,7 +148,10 @@ function isWellFormed(step: StepRecord): boolean {
   if (!kind || !state || !(kind in StepKind) || !(state in StepState)) return false;
   if (!isOpen(step)) return resultJson === "" || isJson(resultJson);
   if (resultJson !== "" || step.finishedVersion + step.handledVersion > 0) return false;
-  return kind === StepKind.WAIT ? msOf(step.deadline) > 0 : signals.length + steps.length + question.length === 0;
+  if ((kind === StepKind.QUESTION) !== (question !== "")) return false;
+  return kind === StepKind.RUN || kind === StepKind.CALL
+    ? signals.length + steps.length === 0
+    : msOf(step.deadline) > 0;
 }
 
 /** Returns the version of a step's latest change. The record of an open step only shows how low that can be. */
@@ -220,7 +224,8 @@ function restoreStep(run: Run, given: StepRecord): void {
     name,
     result.length === 0 ? bytes : replaceField(bytes, StepRecordTag.resultJson, result),
   );
-  if (!step.isOpen || kind === StepKind.RUN) return;
+  if (!step.isOpen) return;
+  if (kind === StepKind.RUN) return listen(run, step, "attempt");
   if (kind === StepKind.CALL) {
     step.isDormant = true;
     journal.dormant++;
@@ -249,6 +254,7 @@ function restoreSuspension(run: Run): void {
   if (s.jobs.state(row) === JobState.held) s.jobs.setDueMs(row, 0);
   else makePending(s, row);
   s.jobs.setFlag(row, suspendedFlag);
+  indexAwaitedSteps(run);
   resumeOrWait(run);
 }
 
