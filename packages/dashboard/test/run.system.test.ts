@@ -205,3 +205,15 @@ it("shows the root cause of a wait, and lets the user fix it", async () => {
   await root.getByText("no workers").waitFor();
   expect(faults).toEqual([]);
 });
+
+it("deletes the unread signals of one name", async () => {
+  const job = await start("chatty");
+  await job.record([{ name: "payment", wait: { signals: ["paid"] } }], { steps: ["payment"] });
+  for (const name of ["payed", "chat", "chat"]) await server.rest.post("signals", { job_id: job.id, name });
+  const { page, faults } = await open(`${server.url}/ui/jobs/${job.id}`);
+  await page.getByRole("button", { name: "Delete signals" }).click();
+  await page.getByRole("dialog").getByLabel("Name").selectOption({ label: "chat (2)" });
+  await page.getByRole("dialog").getByRole("button", { name: "Delete", exact: true }).click();
+  await page.getByText("1 unread signal: payed").waitFor();
+  expect(faults).toEqual([]);
+});

@@ -57,13 +57,11 @@ export function stepLine(
     jobId,
     fence: Number(args.get("fence") ?? bench.job(jobId)?.fence ?? 0),
     cursor: results.get(jobId)?.cursor,
-    steps: words
-      .slice(1)
-      .map((word) => ({
-        afterVersion: Number(args.get("after") ?? page?.version ?? 0),
-        inserted: args.has("inserted"),
-        ...parseWrite(word),
-      })),
+    steps: words.slice(1).map((word) => ({
+      afterVersion: Number(args.get("after") ?? page?.version ?? 0),
+      inserted: args.has("inserted"),
+      ...parseWrite(word),
+    })),
     hasRunningSteps: args.has("running"),
     furtherSteps: Number(args.get("further") ?? 0),
     lateMs: Number(args.get("late") ?? 0),

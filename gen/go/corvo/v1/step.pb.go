@@ -2091,6 +2091,127 @@ func (x *SignalJobResponse) GetStep() string {
 	return ""
 }
 
+// The parameters of `DeleteSignals`.
+type DeleteSignalsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The ID of the job.
+	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	// The name of the signals to delete.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
+	// get the original response and the request is not executed again.
+	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// Checks the request without executing it. You get the error that the real request would return, or an empty response
+	// if it would succeed.
+	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteSignalsRequest) Reset() {
+	*x = DeleteSignalsRequest{}
+	mi := &file_corvo_v1_step_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteSignalsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteSignalsRequest) ProtoMessage() {}
+
+func (x *DeleteSignalsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_step_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteSignalsRequest.ProtoReflect.Descriptor instead.
+func (*DeleteSignalsRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_step_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *DeleteSignalsRequest) GetJobId() string {
+	if x != nil {
+		return x.JobId
+	}
+	return ""
+}
+
+func (x *DeleteSignalsRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *DeleteSignalsRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+func (x *DeleteSignalsRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+// The result of `DeleteSignals`.
+type DeleteSignalsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of signals that were deleted.
+	Deleted       uint32 `protobuf:"varint,1,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteSignalsResponse) Reset() {
+	*x = DeleteSignalsResponse{}
+	mi := &file_corvo_v1_step_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteSignalsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteSignalsResponse) ProtoMessage() {}
+
+func (x *DeleteSignalsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_step_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteSignalsResponse.ProtoReflect.Descriptor instead.
+func (*DeleteSignalsResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_step_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *DeleteSignalsResponse) GetDeleted() uint32 {
+	if x != nil {
+		return x.Deleted
+	}
+	return 0
+}
+
 var File_corvo_v1_step_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_step_proto_rawDesc = "" +
@@ -2267,7 +2388,15 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"F\n" +
 	"\x11SignalJobResponse\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x12\n" +
-	"\x04step\x18\x02 \x01(\tR\x04step*x\n" +
+	"\x04step\x18\x02 \x01(\tR\x04step\"\xa2\x01\n" +
+	"\x14DeleteSignalsRequest\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x1d\n" +
+	"\x04name\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12&\n" +
+	"\n" +
+	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"9\n" +
+	"\x15DeleteSignalsResponse\x12 \n" +
+	"\adeleted\x18\x01 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\adeleted*x\n" +
 	"\bStepKind\x12\x19\n" +
 	"\x15STEP_KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rSTEP_KIND_RUN\x10\x01\x12\x12\n" +
@@ -2294,7 +2423,7 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x10STEP_ACTION_FAIL\x10\x03\x12\x17\n" +
 	"\x13STEP_ACTION_DISCARD\x10\x04\x12\x1a\n" +
 	"\x16STEP_ACTION_LEASE_LOST\x10\x05\x12\x19\n" +
-	"\x15STEP_ACTION_FAIL_STEP\x10\x062\xdc\x04\n" +
+	"\x15STEP_ACTION_FAIL_STEP\x10\x062\x85\x06\n" +
 	"\vStepService\x12\x96\x01\n" +
 	"\n" +
 	"WriteSteps\x12\x1b.corvo.v1.WriteStepsRequest\x1a\x1c.corvo.v1.WriteStepsResponse\"M\x92\xb5\x18\f2\n" +
@@ -2305,7 +2434,9 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\fPreviewRetry\x12\x1d.corvo.v1.PreviewRetryRequest\x1a\x1e.corvo.v1.PreviewRetryResponse\"B\xa2\xb5\x18\x10\n" +
 	"\x04jobs\x12\x04read\x18\x04 \x03\x82\xd3\xe4\x93\x02%\x12#/api/v1/jobs/{job_id}/retry-preview\x90\x02\x01\x12\x9c\x01\n" +
 	"\tSignalJob\x12\x1a.corvo.v1.SignalJobRequest\x1a\x1b.corvo.v1.SignalJobResponse\"V\x92\xb5\x18\x102\fSIGNAL_ERROR`\x01\xa2\xb5\x18\x14\n" +
-	"\asignals\x12\x05write\x18\x05 \x03\xaa\xb5\x18\f\bp\x12\x06signal \x01\x82\xd3\xe4\x93\x02\x14:\x01*\"\x0f/api/v1/signalsB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
+	"\asignals\x12\x05write\x18\x05 \x03\xaa\xb5\x18\f\bp\x12\x06signal \x01\x82\xd3\xe4\x93\x02\x14:\x01*\"\x0f/api/v1/signals\x12\xa6\x01\n" +
+	"\rDeleteSignals\x12\x1e.corvo.v1.DeleteSignalsRequest\x1a\x1f.corvo.v1.DeleteSignalsResponse\"T\x92\xb5\x18\x0e2\fSIGNAL_ERROR\xa2\xb5\x18\x15\n" +
+	"\asignals\x12\x06delete\x18\x06 \x03\xaa\xb5\x18\x04\bx \x01\x82\xd3\xe4\x93\x02\x1b:\x01*\"\x16/api/v1/signals/deleteB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
 var (
 	file_corvo_v1_step_proto_rawDescOnce sync.Once
@@ -2320,7 +2451,7 @@ func file_corvo_v1_step_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_step_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_corvo_v1_step_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_corvo_v1_step_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_corvo_v1_step_proto_goTypes = []any{
 	(StepKind)(0),                 // 0: corvo.v1.StepKind
 	(StepState)(0),                // 1: corvo.v1.StepState
@@ -2344,40 +2475,42 @@ var file_corvo_v1_step_proto_goTypes = []any{
 	(*PreviewRetryResponse)(nil),  // 19: corvo.v1.PreviewRetryResponse
 	(*SignalJobRequest)(nil),      // 20: corvo.v1.SignalJobRequest
 	(*SignalJobResponse)(nil),     // 21: corvo.v1.SignalJobResponse
-	nil,                           // 22: corvo.v1.ListStepsResponse.GenerationsEntry
-	(*timestamppb.Timestamp)(nil), // 23: google.protobuf.Timestamp
-	(*UsageReport)(nil),           // 24: corvo.v1.UsageReport
-	(*EnqueueRequest)(nil),        // 25: corvo.v1.EnqueueRequest
-	(*LimitReport)(nil),           // 26: corvo.v1.LimitReport
-	(*FrameError)(nil),            // 27: corvo.v1.FrameError
+	(*DeleteSignalsRequest)(nil),  // 22: corvo.v1.DeleteSignalsRequest
+	(*DeleteSignalsResponse)(nil), // 23: corvo.v1.DeleteSignalsResponse
+	nil,                           // 24: corvo.v1.ListStepsResponse.GenerationsEntry
+	(*timestamppb.Timestamp)(nil), // 25: google.protobuf.Timestamp
+	(*UsageReport)(nil),           // 26: corvo.v1.UsageReport
+	(*EnqueueRequest)(nil),        // 27: corvo.v1.EnqueueRequest
+	(*LimitReport)(nil),           // 28: corvo.v1.LimitReport
+	(*FrameError)(nil),            // 29: corvo.v1.FrameError
 }
 var file_corvo_v1_step_proto_depIdxs = []int32{
 	0,  // 0: corvo.v1.StepRecord.kind:type_name -> corvo.v1.StepKind
 	1,  // 1: corvo.v1.StepRecord.state:type_name -> corvo.v1.StepState
-	23, // 2: corvo.v1.StepRecord.started_at:type_name -> google.protobuf.Timestamp
-	23, // 3: corvo.v1.StepRecord.finished_at:type_name -> google.protobuf.Timestamp
-	23, // 4: corvo.v1.StepRecord.deadline:type_name -> google.protobuf.Timestamp
+	25, // 2: corvo.v1.StepRecord.started_at:type_name -> google.protobuf.Timestamp
+	25, // 3: corvo.v1.StepRecord.finished_at:type_name -> google.protobuf.Timestamp
+	25, // 4: corvo.v1.StepRecord.deadline:type_name -> google.protobuf.Timestamp
 	2,  // 5: corvo.v1.StepRecord.trigger:type_name -> corvo.v1.WaitTrigger
-	24, // 6: corvo.v1.StepRecord.usage:type_name -> corvo.v1.UsageReport
+	26, // 6: corvo.v1.StepRecord.usage:type_name -> corvo.v1.UsageReport
 	6,  // 7: corvo.v1.StepWrite.run:type_name -> corvo.v1.StepOutcome
 	7,  // 8: corvo.v1.StepWrite.wait:type_name -> corvo.v1.StepWait
 	8,  // 9: corvo.v1.StepWrite.call:type_name -> corvo.v1.StepCall
-	24, // 10: corvo.v1.StepWrite.settle:type_name -> corvo.v1.UsageReport
-	24, // 11: corvo.v1.StepOutcome.usage:type_name -> corvo.v1.UsageReport
-	23, // 12: corvo.v1.StepWait.deadline:type_name -> google.protobuf.Timestamp
-	25, // 13: corvo.v1.StepCall.job:type_name -> corvo.v1.EnqueueRequest
-	26, // 14: corvo.v1.Suspension.limits:type_name -> corvo.v1.LimitReport
+	26, // 10: corvo.v1.StepWrite.settle:type_name -> corvo.v1.UsageReport
+	26, // 11: corvo.v1.StepOutcome.usage:type_name -> corvo.v1.UsageReport
+	25, // 12: corvo.v1.StepWait.deadline:type_name -> google.protobuf.Timestamp
+	27, // 13: corvo.v1.StepCall.job:type_name -> corvo.v1.EnqueueRequest
+	28, // 14: corvo.v1.Suspension.limits:type_name -> corvo.v1.LimitReport
 	5,  // 15: corvo.v1.StepUpdate.steps:type_name -> corvo.v1.StepWrite
 	9,  // 16: corvo.v1.StepUpdate.suspend:type_name -> corvo.v1.Suspension
 	10, // 17: corvo.v1.WriteStepsRequest.updates:type_name -> corvo.v1.StepUpdate
-	27, // 18: corvo.v1.StepUpdateResult.error:type_name -> corvo.v1.FrameError
+	29, // 18: corvo.v1.StepUpdateResult.error:type_name -> corvo.v1.FrameError
 	4,  // 19: corvo.v1.StepUpdateResult.steps:type_name -> corvo.v1.StepRecord
 	3,  // 20: corvo.v1.StepUpdateResult.action:type_name -> corvo.v1.StepAction
 	12, // 21: corvo.v1.WriteStepsResponse.results:type_name -> corvo.v1.StepUpdateResult
-	23, // 22: corvo.v1.UnreadSignal.sent_at:type_name -> google.protobuf.Timestamp
+	25, // 22: corvo.v1.UnreadSignal.sent_at:type_name -> google.protobuf.Timestamp
 	4,  // 23: corvo.v1.ListStepsResponse.steps:type_name -> corvo.v1.StepRecord
 	15, // 24: corvo.v1.ListStepsResponse.unread_signals:type_name -> corvo.v1.UnreadSignal
-	22, // 25: corvo.v1.ListStepsResponse.generations:type_name -> corvo.v1.ListStepsResponse.GenerationsEntry
+	24, // 25: corvo.v1.ListStepsResponse.generations:type_name -> corvo.v1.ListStepsResponse.GenerationsEntry
 	0,  // 26: corvo.v1.PreviewedStep.kind:type_name -> corvo.v1.StepKind
 	1,  // 27: corvo.v1.PreviewedStep.state:type_name -> corvo.v1.StepState
 	18, // 28: corvo.v1.PreviewRetryResponse.repeated_steps:type_name -> corvo.v1.PreviewedStep
@@ -2386,12 +2519,14 @@ var file_corvo_v1_step_proto_depIdxs = []int32{
 	14, // 31: corvo.v1.StepService.ListSteps:input_type -> corvo.v1.ListStepsRequest
 	17, // 32: corvo.v1.StepService.PreviewRetry:input_type -> corvo.v1.PreviewRetryRequest
 	20, // 33: corvo.v1.StepService.SignalJob:input_type -> corvo.v1.SignalJobRequest
-	13, // 34: corvo.v1.StepService.WriteSteps:output_type -> corvo.v1.WriteStepsResponse
-	16, // 35: corvo.v1.StepService.ListSteps:output_type -> corvo.v1.ListStepsResponse
-	19, // 36: corvo.v1.StepService.PreviewRetry:output_type -> corvo.v1.PreviewRetryResponse
-	21, // 37: corvo.v1.StepService.SignalJob:output_type -> corvo.v1.SignalJobResponse
-	34, // [34:38] is the sub-list for method output_type
-	30, // [30:34] is the sub-list for method input_type
+	22, // 34: corvo.v1.StepService.DeleteSignals:input_type -> corvo.v1.DeleteSignalsRequest
+	13, // 35: corvo.v1.StepService.WriteSteps:output_type -> corvo.v1.WriteStepsResponse
+	16, // 36: corvo.v1.StepService.ListSteps:output_type -> corvo.v1.ListStepsResponse
+	19, // 37: corvo.v1.StepService.PreviewRetry:output_type -> corvo.v1.PreviewRetryResponse
+	21, // 38: corvo.v1.StepService.SignalJob:output_type -> corvo.v1.SignalJobResponse
+	23, // 39: corvo.v1.StepService.DeleteSignals:output_type -> corvo.v1.DeleteSignalsResponse
+	35, // [35:40] is the sub-list for method output_type
+	30, // [30:35] is the sub-list for method input_type
 	30, // [30:30] is the sub-list for extension type_name
 	30, // [30:30] is the sub-list for extension extendee
 	0,  // [0:30] is the sub-list for field type_name
@@ -2411,7 +2546,7 @@ func file_corvo_v1_step_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_step_proto_rawDesc), len(file_corvo_v1_step_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   19,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

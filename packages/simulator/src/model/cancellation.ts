@@ -63,7 +63,7 @@ export function requestCancellation(
   job.dueMs = undefined;
   const reservation = job.holds.find(({ kind }) => kind === "reservation");
   if (reservation) endHold(state, job, reservation);
-  if (job.holds.length === 0) state.makePending(job, "first");
+  if (job.holds.length === 0) state.makePending(job);
 }
 
 export function startCancelling(state: State, job: Job): void {

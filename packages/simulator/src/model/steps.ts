@@ -102,7 +102,7 @@ export function updateSuspension(state: State, job: Job): void {
   const question = isOver ? undefined : job.steps.find((step) => steps.includes(step) && isOpenQuestion(step));
   job.holds = [...job.holds.filter((one) => !isQuestion(one)), ...(question ? [questionHold(question)] : [])];
   if (job.holds.length > 0) job.state = "held";
-  else if (isOver) state.makePending(job, "first");
+  else if (isOver) state.makePending(job);
   else job.state = "scheduled";
 }
 
@@ -166,8 +166,7 @@ export function follows(later: Step, earlier: Step): boolean {
 }
 
 /** Reports whether a step started after the job had handled all the failures that it ever handled. */
-const followsAllHandled = (job: Job, step: Step): boolean =>
-  handledSteps(job).every((other) => follows(step, other));
+const followsAllHandled = (job: Job, step: Step): boolean => handledSteps(job).every((other) => follows(step, other));
 
 /** Of the steps that a cancellation has ended, only the first to be handled counts. */
 const handledSteps = (job: Job): Step[] =>

@@ -9,7 +9,7 @@ import { type Refusal, refuse } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import { readDocument, updateFacts } from "../../core/document.js";
 import type { CancelRequest, Revision } from "../../core/hooks.js";
-import { enterFirst, leave } from "../../core/lists.js";
+import { makePending } from "../../core/lists.js";
 import { liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { encodeUtf8, numericKey } from "../../core/tables/bytes.js";
@@ -147,7 +147,7 @@ function runSoon({ s, row }: Run): void {
     s.jobs.touch(row);
     return s.jobs.setDueMs(row, 0);
   }
-  enterFirst(s, row, leave(s, row));
+  makePending(s, row);
   s.emitJobEvent(EventType.promoted, row);
 }
 

@@ -349,7 +349,7 @@ function limitRefusal(
   if (hasRoom(run, addedSize)) return undefined;
   return refuse(
     "TOO_LARGE",
-    `the job's steps and unread signals would exceed ${limits.stepsBytesMax} bytes. Store large results elsewhere, and return references to them.`,
+    `the job's steps would exceed ${limits.stepsBytesMax} bytes. Store large results elsewhere, and return references to them.`,
     { field: outcome?.result.length ? resultField : undefined },
   );
 }
