@@ -57,7 +57,7 @@ test("a retry says whether a call continues its child, and asks before it starts
   await server.rest.post("steps", {
     updates: [{ ...lease, steps: [{ name: "pay", call: { job: { queue: "pay" } } }] }],
   });
-  await corvo(`cancel ${id}`);
+  await corvo(`cancel ${id} --force`);
   expect((await corvo(`retry ${id} --dry-run`)).out).toContain("Continues its child: pay (cancelled)");
   const child = (await server.rest.get(`jobs/${id}/steps`)).json.steps[0].child_job_id;
   expect((await corvo(`retry ${child}`)).err).toMatch(new RegExp(`hint: .* corvo explain ${child}\n$`));

@@ -66,7 +66,7 @@ test("a retry that would cause a deadlock is neither recommended nor accepted", 
   expect(bulk.err).toContain("skipped: 1");
   expect((await explain(first)).root_cause).toMatchObject({
     job_id: last,
-    reason: { code: "dependency_failed", remedy: `corvo cancel ${last}` },
+    reason: { code: "dependency_failed", remedy: `corvo cancel ${last} --force` },
   });
   for (const line of [`cancel ${last}`, `retry ${middle}`, `retry ${last}`]) expect((await corvo(line)).code).toBe(0);
 

@@ -115,6 +115,24 @@ it("does not let a user retry a refunded order without choosing where it starts"
   await expect.poll(() => stepsOf(job.id)).toEqual([]);
 });
 
+it("asks a job with steps to cancel, and then stops it at once", async () => {
+  const job = await start("refundable");
+  await job.record(
+    [
+      { name: "charge", run: {} },
+      { name: "pause", wait: {} },
+    ],
+    { steps: ["pause"] },
+  );
+  const { page } = await open(`${server.url}/ui/jobs/${job.id}`);
+  const button = (name: string) => page.getByRole("button", { name, exact: true });
+  await button("Cancel").click();
+  await page.getByRole("heading", { name: "This job is being cancelled" }).waitFor();
+  await button("Stop now").click();
+  await button("Stop job").click();
+  await expect.poll(() => server.rest.job(job.id)).toMatchObject({ state: "cancelled" });
+});
+
 it("leads from a child to its parent's step, and draws the children as one node, on a phone", async () => {
   const parent = await start("article");
   await parent.record([0, 1].map((i) => ({ name: `translate/${i}`, call: { job: { queue: "translate" } } })));
@@ -174,7 +192,7 @@ it("shows a reservation on its step and on the budget", async () => {
   const job = await start("model");
   await job.record([{ name: "think", reserve_usd: 1.25 }]);
   const { page } = await open(`${server.url}/ui/jobs/${job.id}`);
-  await page.getByText("running, $1.25 reserved").waitFor();
+  await page.getByText("running a step, $1.25 reserved").waitFor();
   await page.getByRole("link", { name: "Cost and budgets" }).click();
   await page.getByRole("cell", { name: "$1.25" }).waitFor();
 });

@@ -413,7 +413,7 @@ export class Invariants {
       }
       if (command.verb === "cancel" || command.verb === "reject" || command.verb === "delete")
         this.#releaseKey(command.jobId);
-      job.maybe = false;
+      job.maybe &&= command.verb === "move";
       if (["hold", "reject", "approve", "revise"].includes(command.verb))
         job.needsDecision = command.verb === "hold" || command.verb === "reject";
       // Only a finished job restarts at attempt 0. The next lease shows whether it had ended by itself.

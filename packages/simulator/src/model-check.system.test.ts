@@ -114,7 +114,7 @@ test("engine and model agree on limits, groups and sequences", async () => {
 });
 
 /** A small set of programs with durable steps that together have all the outcomes below. */
-const stepSeeds = [1, 2, 3, 4, 5, 6, 7, 8];
+const stepSeeds = [1, 2, 3, 4, 5, 6, 7, 8, 11];
 const stepOutcomes = [
   ...["run completed", "run failed", "run estimated", "run BUDGET_EXCEEDED"],
   ...["wait signal", "wait step", "question answer", "wait timeout", "wait cancelled"],

@@ -658,7 +658,8 @@ type StepWrite struct {
 	// or its lease expires before the function's outcome is recorded, that counts as a failed attempt of the step.
 	Begin bool `protobuf:"varint,11,opt,name=begin,proto3" json:"begin,omitempty"`
 	// Reports that the handler no longer wants the open step of this name, or a function that has no record yet. A cancelled
-	// wait takes no signal, and the child of a cancelled call is cancelled too unless it is detached.
+	// wait takes no signal, and the child of a cancelled call is cancelled too unless it is detached. A failure that the
+	// handler has not received is cancelled as well, so that a retry does not run that step again.
 	Cancel bool `protobuf:"varint,12,opt,name=cancel,proto3" json:"cancel,omitempty"`
 	// Sets aside the signal that has completed this wait, for the reason in this text. The wait then continues until its
 	// original deadline. If a later step has already followed the signal, the update fails with `STEP_CHANGED`.

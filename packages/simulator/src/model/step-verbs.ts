@@ -276,7 +276,8 @@ function cancelStep(state: State, job: Job, step: Step): void {
     chargeStep(state, job, step, undefined);
     finishStep(state, job, step, cancelled);
     alignChild(state, job, step);
-  } else if (step.trigger === "signal" && !isFollowed(job, step)) {
+  } else if (step.state === "failed" && step.handledVersion === 0) changeStep(state, job, step, cancelled);
+  else if (step.trigger === "signal" && !isFollowed(job, step)) {
     const returned = { name: step.triggerName, value: step.result, sentMs: step.finishedAtMs! };
     job.stepsVersion++;
     changeStep(state, job, step, { ...cancelled, ...noSignal });

@@ -360,7 +360,8 @@ export type StepWrite = Message<"corvo.v1.StepWrite"> & {
 
   /**
    * Reports that the handler no longer wants the open step of this name, or a function that has no record yet. A cancelled
-   * wait takes no signal, and the child of a cancelled call is cancelled too unless it is detached.
+   * wait takes no signal, and the child of a cancelled call is cancelled too unless it is detached. A failure that the
+   * handler has not received is cancelled as well, so that a retry does not run that step again.
    *
    * @generated from field: bool cancel = 12;
    */

@@ -28,6 +28,9 @@ export function cancelStep(run: Run, write: CostWrite, step: Step | undefined, s
   else if (step.isOpen) {
     finishStep(run, step, { ...cancelled, ...chargeExecution(run, step, undefined, spending) });
     alignChildLater(run, step);
+  } else if (readStep(step).state === StepState.FAILED && readStep(step).handledVersion === 0) {
+    // The handler has not received this failure, and a retry must not run the loser of a race again.
+    changeStep(run, step, cancelled);
   } else if (readStep(step).trigger === WaitTrigger.SIGNAL && !isFollowed(run, step)) {
     // The signal arrived after the wait had lost its race, but before the handler could say so.
     const { triggerName } = step.load();
