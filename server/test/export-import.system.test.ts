@@ -35,7 +35,7 @@ const jobsIn = async (rest: Rest, queue: string) =>
 const fates: Record<keyof JobRecord, "same" | "related" | "history"> = {
   values: "history",
   lineage: "related",
-  ...{ stepCount: "same", parentStep: "same", suspended: "same" },
+  ...{ stepCount: "same", parentStep: "same", suspended: "same", cancelling: "history" },
   ...{ queue: "same", state: "same", payload: "same", priority: "same", tags: "same", checkpoint: "same" },
   ...{ maxRetries: "same", retryBackoff: "same", retryBaseDelayMs: "same", retryMaxDelayMs: "same", agent: "same" },
   ...{ uniqueKey: "same", callbackUrl: "same", traceparent: "same", scheduledMs: "same", expireMs: "same" },

@@ -69,7 +69,7 @@ export function unlink(s: State, row: number, queue: Queue, list: number): void 
   if (jobs.hasFlag(row, resumesAttempt)) queue.resumed!.remove(jobs, list, row);
 }
 
-/** Makes a job pending and puts it ahead of all other jobs of its priority. It must not be in a list, or have `resumesAttempt`. */
+/** Makes a job pending and puts it ahead of all other jobs of its priority. The job must not be in a list. */
 export function enterFirst(s: State, row: number, queue: Queue): void {
   const { jobs } = s;
   announceLeaseEnd(s, row);
@@ -94,6 +94,7 @@ export function enterFirst(s: State, row: number, queue: Queue): void {
       row,
       head === -1 ? queue.order(list).draw() : queue.order(list).drawBefore(s.queuePositions.of(head)),
     );
+  if (list < priorities && jobs.hasFlag(row, resumesAttempt)) queue.addResumed(list, row);
   entered(s, row, queue, JobState.pending, list);
 }
 

@@ -218,9 +218,9 @@ export class Queue {
     return (this.orders[priority] ??= new QueuePositions());
   }
 
-  /** Call this when a job with `resumesAttempt` was appended to the list of its priority. */
+  /** Call this when a job with `resumesAttempt` was added at either end of the list of its priority. */
   addResumed(priority: number, row: number): void {
-    (this.resumed ??= new ResumedJobs()).add(priority, row);
+    (this.resumed ??= new ResumedJobs()).add(priority, row, this.head[priority] === row);
   }
 
   /** The number of pending jobs that are not parked. Use `grantable` to find out whether any of them can start. */
@@ -288,7 +288,7 @@ export class Queue {
 
 /**
  * Finds the jobs with `resumesAttempt` in a queue's lists, so that they can pass the new jobs that wait for a rate limit.
- * They join a list only at its end, so the search for the next one passes each other job at most once.
+ * They normally join a list at its end, so the search for the next one passes each other job at most once.
  */
 class ResumedJobs {
   /** The row of the first job for each priority, or -1. */
@@ -296,8 +296,8 @@ class ResumedJobs {
   private readonly count = new Int32Array(priorities);
   total = 0;
 
-  add(priority: number, row: number): void {
-    if (this.count[priority]++ === 0) this.first[priority] = row;
+  add(priority: number, row: number, isAtFront: boolean): void {
+    if (this.count[priority]++ === 0 || isAtFront) this.first[priority] = row;
     this.total++;
   }
 
