@@ -56,6 +56,7 @@ export function recordOf(job: Job): JobRecord {
     iterations: [],
     stepCount: job.stepCount,
     suspended: job.suspended,
+    cancelling: job.cancelling,
     batchId: job.batchId,
     scheduleId: job.scheduleId,
     scheduleSlotMs: ms(job.scheduleSlotAt),
