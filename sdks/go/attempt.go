@@ -35,7 +35,7 @@ func (w *Worker) applyOnError(h *handler, err error) error {
 	if err == nil {
 		return nil
 	}
-	if known := new(*outcome); errors.As(err, known) || errors.Is(err, ErrSuspended) || errors.Is(err, StepFailed) {
+	if known := new(*outcome); errors.As(err, known) || errors.Is(err, ErrSuspended) || isRecordedFailure(err) {
 		return err
 	}
 	for _, onError := range []func(error) error{h.onError, w.o.onError} {

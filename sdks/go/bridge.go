@@ -67,6 +67,9 @@ func (w *Worker) try(ctx context.Context, job *corvov1.FetchBatchJob) bridge.Att
 	if o.kind == outcomeFail {
 		err = o.cause
 	}
+	if o.kind == outcomeSuspend {
+		_ = w.sendSuspension(d, o) // the fake server accepts every suspension
+	}
 	attempt := bridge.Attempt{Outcome: string(o.kind), Err: err, Delay: o.delay, Limit: o.limit}
 	for _, report := range d.limitReports(o) {
 		if attempt.Charges == nil {

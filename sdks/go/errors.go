@@ -99,6 +99,8 @@ type Error struct {
 	cause error
 	// afterUnknown is true if the server rejected the last try, but an earlier try may have taken effect.
 	afterUnknown bool
+	// stepAction is what the worker has to do if this error has rejected an update of a job's steps.
+	stepAction corvov1.StepAction
 }
 
 // Error returns the message.

@@ -52,9 +52,11 @@ type Delivery struct {
 	client         *Client
 	checkpoint     string
 	tags           string
-	worker         *Worker // nil for a job from Client.Fetch
-	stepsCursor    string  // empty if the job had no steps when it was fetched
-	attemptsBefore int     // do not count towards MaxAttempts
+	worker         *Worker         // nil for a job from Client.Fetch
+	stepsCursor    string          // empty if the job had no steps when it was fetched
+	attemptsBefore int             // do not count towards MaxAttempts
+	outputPosition string          // describes the text and data of earlier executions
+	handlerContext context.Context // is set before the handler starts
 
 	// The worker's mutex guards these fields.
 	handler   *handler
@@ -73,8 +75,8 @@ type Delivery struct {
 	leaseExpiresAt time.Time
 	execution      *execution    // nil until the job has steps
 	output         *outputBuffer // nil until the handler writes something
-	scope          *scope        // nil unless the handler is running
-	refusals       int           // steps that were called after the execution had halted
+	hasReturned    bool
+	refusals       int // steps that were called after the execution had halted
 	isOutputClosed bool
 }
 
@@ -103,7 +105,7 @@ func newDelivery(c *Client, j *corvov1.FetchBatchJob) *Delivery {
 		Lease: time.Duration(j.LeaseDuration) * time.Second, Agent: decodeIfSet(j.Agent, decodeAgentPosition), RevisionNote: j.RevisionNote,
 		Flow: decodeIfSet(j.Flow, decodeFlow), TimeLimit: time.Duration(j.TimeLimitMs) * time.Millisecond,
 		Traceparent: j.Traceparent, client: c, checkpoint: j.CheckpointJson, tags: j.TagsJson,
-		stepsCursor: j.StepsCursor, attemptsBefore: int(j.AttemptsBefore),
+		stepsCursor: j.StepsCursor, attemptsBefore: int(j.AttemptsBefore), outputPosition: j.OutputPosition,
 	}
 }
 

@@ -37,9 +37,8 @@ type outcome struct {
 	iteration Iteration
 	// isUnstarted marks the release of a job that no handler has seen.
 	isUnstarted bool
-	// suspension is what a suspended job waits for, given the records at stepsCursor.
-	suspension  *corvov1.Suspension
-	stepsCursor string
+	// suspension is the update that suspends the job.
+	suspension *corvov1.StepUpdate
 }
 
 // completed is the outcome of a handler that has returned nil.
@@ -136,7 +135,7 @@ func outcomeOf(err error) *outcome {
 	if errors.Is(err, ErrSuspended) {
 		return &outcome{kind: outcomeSuspend, cause: err}
 	}
-	if errors.Is(err, StepFailed) { // another attempt would get the same recorded failure
+	if isRecordedFailure(err) { // another attempt would get the same recorded failure
 		return &outcome{kind: outcomeDiscard, cause: err}
 	}
 	return &outcome{kind: outcomeFail, cause: err}

@@ -23,8 +23,9 @@ const (
 	unsentOutputBytesMax = 4 << 20
 )
 
-// Write streams text, such as a model's tokens, to the job's output. It does not block. When the handler runs again after a
-// suspension, text is skipped until the handler has passed its recorded steps. Inside a step, use [StepRun.Write].
+// Write streams text, such as a model's tokens, to the job's output. It does not block. When a handler with steps runs
+// again, the text that it has written before is skipped. If that text has changed, readers are told to discard the old text.
+// Inside a step, use [StepRun.Write].
 func (j *Job[P]) Write(text string) { scope{job: j.Delivery}.writeText(text) }
 
 // Data is like [Job.Write], for a value. It fails if the value cannot be encoded as JSON or exceeds 64 KiB.
@@ -32,10 +33,10 @@ func (j *Job[P]) Data(value any) error { return scope{job: j.Delivery}.writeData
 
 // Write streams text, such as a model's tokens, to the job's output. It does not block. If the step runs again, readers are
 // told to discard the text and data that it wrote before.
-func (s *StepRun) Write(text string) { scope{s.execution.job, s}.writeText(text) }
+func (s *StepRun) Write(text string) { scope{s.call.e.job, s}.writeText(text) }
 
 // Data is like [StepRun.Write], for a value. It fails if the value cannot be encoded as JSON or exceeds 64 KiB.
-func (s *StepRun) Data(value any) error { return scope{s.execution.job, s}.writeData(value) }
+func (s *StepRun) Data(value any) error { return scope{s.call.e.job, s}.writeData(value) }
 
 func (s scope) writeText(text string) {
 	for text = validText(text); text != ""; {
@@ -70,18 +71,52 @@ func (s scope) write(entry *corvov1.OutputEntry) {
 	if d == nil || d.worker == nil { // a test has made the job by hand
 		return
 	}
-	if e := d.currentExecution(); s.step == nil && e != nil && e.isReplaying() {
+	isOwnLog := s.step == nil && entry.Kind == corvov1.OutputKind_OUTPUT_KIND_LOG
+	if e := d.currentExecution(); !isOwnLog || e == nil || !e.keepLog(entry) {
+		d.addOutput(entry, s.step)
+	}
+}
+
+// openOutput returns the job's buffer, or nil if the job takes no more output.
+func (d *Delivery) openOutput() *outputBuffer {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.isOutputClosed {
+		return nil
+	}
+	if d.output == nil {
+		d.output = &outputBuffer{job: d, sending: make(chan struct{}, 1), own: newOwnOutput(d.outputPosition)}
+	}
+	return d.output
+}
+
+func (d *Delivery) addOutput(entry *corvov1.OutputEntry, step *StepRun) {
+	b := d.openOutput()
+	if b == nil {
 		return
 	}
-	d.mu.Lock()
-	if d.output == nil && !d.isOutputClosed {
-		// A replay does not repeat the handler's earlier text, so readers must keep it.
-		d.output = &outputBuffer{job: d, sending: make(chan struct{}, 1), hasOutput: d.stepsCursor != ""}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch isLog := entry.Kind == corvov1.OutputKind_OUTPUT_KIND_LOG; {
+	case step != nil:
+		entry.Step, entry.Reset_, step.hasOutput = step.Name, !isLog && !step.hasOutput, step.hasOutput || !isLog
+		b.add(positionedEntry{OutputEntry: entry})
+	case isLog:
+		b.add(positionedEntry{OutputEntry: entry})
+	default:
+		b.own.write(entry, b.add)
 	}
-	output, isClosed := d.output, d.isOutputClosed
-	d.mu.Unlock()
-	if !isClosed {
-		output.add(entry, s.step)
+}
+
+// rewriteOutput replaces the text and data of earlier executions if the handler has ended with less than they wrote.
+func (d *Delivery) rewriteOutput() {
+	if d.outputPosition == "" {
+		return
+	}
+	if b := d.openOutput(); b != nil {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.own.rewrite(b.add)
 	}
 }
 
@@ -93,29 +128,22 @@ type outputBuffer struct {
 	sent       uint32
 	hasDropped bool
 
-	mu        sync.Mutex
-	entries   []*corvov1.OutputEntry
-	bytes     int
-	hasTimer  bool
-	hasOutput bool // text or data has been written outside of steps
+	mu       sync.Mutex
+	entries  []positionedEntry
+	bytes    int
+	hasTimer bool
+	own      ownOutput
 }
 
-func entryBytes(entry *corvov1.OutputEntry) int {
+func entryBytes(entry positionedEntry) int {
 	return bytesPerElement + len(entry.Step) + len(entry.Text) + len(entry.DataJson)
 }
 
-func (b *outputBuffer) add(entry *corvov1.OutputEntry, step *StepRun) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	hasOutput := &b.hasOutput
-	if step != nil {
-		entry.Step, hasOutput = step.Name, &step.hasOutput
-	}
-	if entry.Kind != corvov1.OutputKind_OUTPUT_KIND_LOG {
-		entry.Reset_, *hasOutput = !*hasOutput, true
-	}
+// add appends an entry to the unsent output. The caller holds b.mu.
+func (b *outputBuffer) add(entry positionedEntry) {
 	if last := len(b.entries) - 1; last >= 0 && canJoin(b.entries[last], entry) {
 		b.entries[last].Text += entry.Text
+		b.entries[last].position = entry.position
 		b.bytes += len(entry.Text)
 		return
 	}
@@ -129,7 +157,7 @@ func (b *outputBuffer) add(entry *corvov1.OutputEntry, step *StepRun) {
 	}
 }
 
-func canJoin(last, next *corvov1.OutputEntry) bool {
+func canJoin(last, next positionedEntry) bool {
 	return last.Kind == corvov1.OutputKind_OUTPUT_KIND_TEXT && next.Kind == last.Kind && next.Step == last.Step &&
 		!next.Reset_ && len(last.Text)+len(next.Text) <= joinedBytesMax
 }
@@ -160,13 +188,19 @@ func (b *outputBuffer) send() {
 	b.mu.Unlock()
 	for d, w := b.job, b.job.worker; len(entries) > 0; {
 		count, bytes := batchPrefix(entries, entryBytes)
-		chunk := &corvov1.OutputChunk{JobId: d.ID, Fence: d.Fence, Offset: b.sent, Entries: entries[:count]}
+		chunk := &corvov1.OutputChunk{JobId: d.ID, Fence: d.Fence, Offset: b.sent}
+		var position outputPosition
+		for _, entry := range entries[:count] {
+			chunk.Entries, position = append(chunk.Entries, entry.OutputEntry), cmp.Or(entry.position, position)
+		}
+		chunk.Position = position.String()
 		entries, b.sent = entries[count:], b.sent+uint32(count)
 		result, err := w.outputChunks.do(w.over, chunk, bytes)
 		if result.GetError() != nil {
 			err = frameError(result.Error)
 		}
-		if err != nil && !meansLostLease(err) && !b.hasDropped && w.over.Err() == nil {
+		isLost := err != nil && (err.Reason == StaleFence || err.Reason == WrongState || err.Reason == NotFound)
+		if err != nil && !isLost && !b.hasDropped && w.over.Err() == nil {
 			b.hasDropped = true
 			w.emit(WorkerEvent{Type: EventOutputDropped, Job: d, Err: err})
 		}

@@ -71,8 +71,8 @@ func (w *Worker) work(ctx context.Context, d *Delivery) {
 	}
 	err := errGoexit
 	defer func() { // also runs after runtime.Goexit
-		d.cancel(nil)
 		end, took := endingOf(d, err), time.Since(startedAt)
+		d.endContext(end)
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.prefetch.measured(took)

@@ -5,11 +5,19 @@ package corvo
 import (
 	"container/list"
 	"sync"
+	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 )
 
 const stepCacheBytesMax = 64 << 20
+
+const (
+	kindRun      = corvov1.StepKind_STEP_KIND_RUN
+	kindWait     = corvov1.StepKind_STEP_KIND_WAIT
+	kindCall     = corvov1.StepKind_STEP_KIND_CALL
+	kindQuestion = corvov1.StepKind_STEP_KIND_QUESTION
+)
 
 // stepRecords is a copy of one job's records, as they were at the cursor.
 type stepRecords struct {
@@ -18,12 +26,18 @@ type stepRecords struct {
 	// generations has the generations of the steps' keys, for the steps whose generation is not 0.
 	generations map[string]uint32
 	cursor      string
-	version     uint32
 	bytes       int
+	// The server changes the cursor whenever it changes one of these two.
+	isCancelling bool
+	linger       time.Duration
 }
 
 func newStepRecords(jobID string) *stepRecords {
 	return &stepRecords{jobID: jobID, byName: make(map[string]*corvov1.StepRecord)}
+}
+
+func (r *stepRecords) clear() {
+	r.byName, r.generations, r.bytes = make(map[string]*corvov1.StepRecord), nil, 0
 }
 
 func (r *stepRecords) put(record *corvov1.StepRecord) {
@@ -42,6 +56,13 @@ func recordBytes(r *corvov1.StepRecord) int {
 func isFinished(record *corvov1.StepRecord) bool {
 	return record != nil && record.State != corvov1.StepState_STEP_STATE_OPEN
 }
+
+func isCompleted(record *corvov1.StepRecord) bool {
+	return record.GetState() == corvov1.StepState_STEP_STATE_COMPLETED
+}
+
+// isWithdrawn reports whether the handler has cancelled a step.
+func isWithdrawn(record *corvov1.StepRecord) bool { return record.GetErrorReason() == "STEP_CANCELLED" }
 
 // stepCache evicts the least recently used jobs. A running job takes its records out, so no two deliveries share them.
 type stepCache struct {

@@ -3,8 +3,11 @@ package corvo
 // This file has the durable steps that enqueue child jobs and take their results.
 
 import (
+	"cmp"
 	"context"
-	"fmt"
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
 	"strconv"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
@@ -20,113 +23,212 @@ type Child[R any] struct {
 func (c *Child[R]) addTo(wait *corvov1.StepWait) { wait.Steps = append(wait.Steps, c.step) }
 
 // Result waits for the child without occupying a worker, and returns its result. It returns a [*StepError] if the child is
-// dead, cancelled or deleted.
+// dead, cancelled or deleted. If you cancel the context, the child keeps running.
 func (c *Child[R]) Result(ctx context.Context) (result R, err error) {
-	results, err := childResults[R](ctx, c.step, []string{c.step})
-	if err != nil {
-		return result, err
+	call, err := awaitChild(ctx, c.step)
+	if err == nil {
+		err = call.receive(func() error { return call.decode(call.decisive, &result) })
 	}
-	return results[0], nil
+	return result, err
+}
+
+// WithPayloadMayVary lets [Call], [CallAll], [Start] and [StartDetached] continue with their recorded children although a
+// replay passes other payloads, for example because they contain the current time. CallAll then matches its children by
+// their position in the list. By default, another queue or payload fails the attempt with [StepChanged].
+//
+// Pass it directly to one of those functions. Anywhere else, it fails with [InvalidArgument].
+func WithPayloadMayVary() EnqueueOption { return payloadMayVary{} }
+
+type payloadMayVary struct{}
+
+func (payloadMayVary) applyToJob(*corvov1.EnqueueRequest) error {
+	return invalid("options", "can have WithPayloadMayVary only if you pass it directly to Call, CallAll, Start or StartDetached")
 }
 
 // Start enqueues a child job once, and returns without waiting for it. The child is cancelled if its parent finishes first.
 // It is always a new job, so it cannot have a unique key, an idempotency key, dependencies, a chain or a batch.
+// A replay must pass the same payload, unless you set [WithPayloadMayVary].
 func Start[R any](ctx context.Context, name string, payload Payload, options ...EnqueueOption) (*Child[R], error) {
-	return startChild[R](ctx, name, Add(payload, options...), false)
+	return startChild[R](ctx, name, payload, options, false)
 }
 
 // StartDetached is like [Start], but the child keeps running when its parent finishes.
 func StartDetached[R any](ctx context.Context, name string, payload Payload, options ...EnqueueOption) (*Child[R], error) {
-	return startChild[R](ctx, name, Add(payload, options...), true)
+	return startChild[R](ctx, name, payload, options, true)
 }
 
-// Call enqueues a child job and waits for its result. It combines [Start] and [Child.Result].
+// Call enqueues a child job and waits for its result. It combines [Start] and [Child.Result], except that cancelling
+// the context also cancels the child.
 func Call[R any](ctx context.Context, name string, payload Payload, options ...EnqueueOption) (result R, err error) {
-	child, err := Start[R](ctx, name, payload, options...)
-	if err != nil {
-		return result, err
+	c, err := newCall(ctx, kindCall, name)
+	if err == nil {
+		err = newChildren([]Payload{payload}, options).start(c)
 	}
-	return child.Result(ctx)
+	if err == nil {
+		err = c.receive(func() error { return c.decode(c.decisive, &result) })
+	}
+	return result, err
 }
 
 // CallAll enqueues one child job for each payload, as the steps "name/0", "name/1" and so on. When all of them have finished,
 // it returns their results in the same order, or the [*StepError] of the first child in the list that did not complete.
+//
+// A replay finds each child by its payload, so the list may have another order, as when you build it from a map. It may also
+// gain or lose payloads. If it does both, the attempt fails with [StepChanged].
 func CallAll[R any, P Payload](ctx context.Context, name string, payloads []P, options ...EnqueueOption) ([]R, error) {
-	names, jobs := make([]string, len(payloads)), make([]NewJob, len(payloads))
-	for i, payload := range payloads {
-		names[i], jobs[i] = name+"/"+strconv.Itoa(i), Add(payload, options...)
-	}
-	if _, err := startChildren(ctx, name, names, jobs, false); err != nil {
+	c, err := newCall(ctx, kindCall, name)
+	if err != nil {
 		return nil, err
 	}
-	return childResults[R](ctx, name, names)
+	results := make([]R, len(payloads))
+	list := newChildren(mapList(payloads, func(payload P) Payload { return payload }), options)
+	if problem := list.assignNames(c); problem != nil {
+		return nil, c.fail(problem)
+	}
+	c.skipsTurn = len(payloads) == 0
+	if err = list.start(c); err == nil && !c.skipsTurn {
+		err = c.receive(func() (err error) {
+			for i := 0; i < len(results) && err == nil; i++ {
+				err = c.decode(c.records[i], &results[i])
+			}
+			return err
+		})
+	}
+	if err != nil {
+		return nil, err
+	}
+	return results, nil
 }
 
 // startChild returns a handle even after an error, so that a handler that ignores the error does not panic.
-func startChild[R any](ctx context.Context, name string, job NewJob, detached bool) (*Child[R], error) {
-	id, err := startChildren(ctx, name, []string{name}, []NewJob{job}, detached)
-	return &Child[R]{id, name}, err
+func startChild[R any](ctx context.Context, name string, payload Payload, options []EnqueueOption, detached bool) (*Child[R], error) {
+	child, list := &Child[R]{step: name}, newChildren([]Payload{payload}, options)
+	c, err := newCall(ctx, kindCall, name)
+	if err != nil {
+		return child, err
+	}
+	c.isStart, list.detached = true, detached
+	if err = list.start(c); err == nil {
+		err = c.receive(func() error { child.ID = c.decisive.ChildJobId; return nil })
+	}
+	return child, err
 }
 
-// startChildren enqueues the jobs whose steps are not recorded yet. For a single child, it returns the job ID.
-func startChildren(ctx context.Context, name string, names []string, jobs []NewJob, detached bool) (id string, err error) {
-	e, err := executionOf(ctx, name)
+// awaitChild begins to wait for a child that an earlier call has started.
+func awaitChild(ctx context.Context, name string) (*stepCall, error) {
+	c, err := newCall(ctx, kindCall, name)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	if len(jobs) > stepsMax {
-		const problem = "has %d children, but a job can have only %d steps; give each child more work, or use a batch"
-		return "", e.fail(ctx, misuse(TooLarge, name, fmt.Sprintf(problem, len(jobs), stepsMax)))
-	}
-	err = e.perform(ctx, corvov1.StepKind_STEP_KIND_CALL, names, func() *outcome {
-		writes, o := e.callWrites(ctx, names, jobs, detached)
-		if o == nil {
-			_, o = e.write(name, writes...)
+	c.isRepeated = true
+	return c, c.start(nil)
+}
+
+// children are the jobs that one call asks for.
+type children struct {
+	calls    []*corvov1.StepCall
+	problem  string // why one of them is invalid
+	detached bool
+}
+
+func newChildren(payloads []Payload, options []EnqueueOption) *children {
+	jobOptions := slices.DeleteFunc(slices.Clone(options), func(o EnqueueOption) bool { _, is := o.(payloadMayVary); return is })
+	list := new(children)
+	for _, payload := range payloads {
+		job, err := Add(payload, jobOptions...).request()
+		switch {
+		case err != nil:
+			return &children{problem: "has an invalid child: " + toError(context.Background(), err).Message}
+		case job.UniqueKey != "" || job.IdempotencyKey != "" || len(job.DependsOn) > 0 || job.Chain != nil || job.BatchId != "":
+			return &children{problem: "enqueues a new job, which cannot have a unique key, an idempotency key, dependencies, a chain or a batch"}
 		}
-		record, _ := e.record(name)
-		id = record.GetChildJobId()
-		return o
+		call := &corvov1.StepCall{Job: job}
+		if len(jobOptions) == len(options) {
+			call.Fingerprint = fingerprintOf(job)
+		}
+		list.calls = append(list.calls, call)
+	}
+	return list
+}
+
+// fingerprintOf identifies a job's queue and payload, whatever the order of the payload's keys.
+func fingerprintOf(job *corvov1.EnqueueRequest) string {
+	var payload any
+	_ = unmarshal(cmp.Or(job.PayloadJson, "{}"), &payload) // it has just been encoded
+	sorted, _ := marshal(payload)
+	hash := sha256.Sum256(append([]byte(job.Queue+"\n"), sorted...))
+	return hex.EncodeToString(hash[:8])
+}
+
+// start enqueues the jobs whose steps are not recorded yet.
+func (list *children) start(c *stepCall) error {
+	if list.problem != "" {
+		return c.fail(misuse(InvalidArgument, c.name, list.problem))
+	}
+	c.mismatch = func(i int, record *corvov1.StepRecord) string {
+		if own := list.calls[i].Fingerprint; own == "" || record.Fingerprint == "" || own == record.Fingerprint {
+			return ""
+		}
+		return "was recorded with another queue or payload (compute the payload in an earlier step, or pass corvo.WithPayloadMayVary)"
+	}
+	return c.start(func() *outcome {
+		var writes []*corvov1.StepWrite
+		trace := c.e.job.client.traceparent(c.ctx)
+		for i, call := range list.calls {
+			if c.e.record(c.names[i]) == nil {
+				write := c.write(c.names[i])
+				write.Call, call.Detached, call.Job.Traceparent = call, list.detached, cmp.Or(call.Job.Traceparent, trace)
+				writes = append(writes, write)
+			}
+		}
+		return c.e.write(c.name, writes...)
 	})
-	return id, err
 }
 
-func (e *execution) callWrites(ctx context.Context, names []string, jobs []NewJob, detached bool) (writes []*corvov1.StepWrite, _ *outcome) {
-	trace := e.job.client.traceparent(ctx)
-	for i, name := range names {
-		record, version := e.record(name)
-		if record != nil {
-			continue
-		}
-		job, err := jobs[i].request()
-		if err != nil {
-			return nil, misuse(InvalidArgument, name, "has an invalid child: "+toError(ctx, err).Message)
-		}
-		if job.UniqueKey != "" || job.IdempotencyKey != "" || len(job.DependsOn) > 0 || job.Chain != nil || job.BatchId != "" {
-			const problem = "enqueues a new job, which cannot have a unique key, an idempotency key, dependencies, a chain or a batch"
-			return nil, misuse(InvalidArgument, name, problem)
-		}
-		if job.Traceparent == "" {
-			job.Traceparent = trace
-		}
-		writes = append(writes, &corvov1.StepWrite{Name: name, AfterVersion: version, Call: &corvov1.StepCall{Job: job, Detached: detached}})
+// assignNames gives each job of a CallAll the name of the record with its fingerprint, or else the lowest free index.
+func (list *children) assignNames(c *stepCall) *outcome {
+	e := c.e
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	c.names = make([]string, len(list.calls))
+	if e.outcome != nil || list.problem != "" {
+		return nil
 	}
-	return writes, nil
-}
-
-func childResults[R any](ctx context.Context, name string, names []string) ([]R, error) {
-	e, err := executionOf(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	records, err := e.await(ctx, names...)
-	if err != nil {
-		return nil, err
-	}
-	results := make([]R, len(records))
-	for i, record := range records {
-		if err := e.decode(ctx, record, &results[i]); err != nil {
-			return nil, err
+	var recorded, free []string
+	byFingerprint := make(map[string][]string)
+	for i := 0; ; i++ {
+		name := c.name + "/" + strconv.Itoa(i)
+		record := e.records.byName[name]
+		if i >= len(c.names) && (record == nil || record.Kind != kindCall || e.used[name]) {
+			break
+		}
+		if record == nil {
+			free = append(free, name)
+		} else if i < len(c.names) && (record.Fingerprint == "" || list.calls[i].Fingerprint == "") {
+			c.names[i] = name
+		} else {
+			recorded, byFingerprint[record.Fingerprint] = append(recorded, name), append(byFingerprint[record.Fingerprint], name)
 		}
 	}
-	return results, nil
+	isMatched := make(map[string]bool)
+	for i, call := range list.calls {
+		if names := byFingerprint[call.Fingerprint]; c.names[i] == "" && len(names) > 0 {
+			c.names[i], byFingerprint[call.Fingerprint], isMatched[names[0]] = names[0], names[1:], true
+		}
+	}
+	unmatched := slices.DeleteFunc(recorded, func(name string) bool { return isMatched[name] })
+	for i := range c.names {
+		if c.names[i] == "" && len(unmatched) > 0 {
+			const problem = "was recorded with a payload that is no longer in the list, which has a new payload instead " +
+				"(compute the list in an earlier step, or pass corvo.WithPayloadMayVary)"
+			return stepChanged(unmatched[0], problem)
+		}
+		if c.names[i] == "" {
+			c.names[i], free = free[0], free[1:]
+		}
+	}
+	for _, name := range unmatched { // the replay must not wait for the payloads that the list has lost
+		e.reach(name)
+	}
+	return nil
 }

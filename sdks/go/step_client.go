@@ -42,13 +42,14 @@ type JobSteps struct {
 // StepInfo is the record of one step.
 type StepInfo struct {
 	Name string
-	// Kind is "run", "wait" or "call".
+	// Kind is "run", "wait", "question" or "call".
 	Kind string
 	// State is "open", "completed", "failed" or "cancelled".
 	State string
 	// Result is the function's return value, the signal's value or the child's result, as JSON.
 	Result json.RawMessage
-	// Error and ErrorReason are the Message and the Reason of a failed step's [StepError].
+	// Error and ErrorReason are the Message and the Reason of a failed step's [StepError]. An open function has the error of
+	// its latest attempt here. A cancelled step has the reason [JobCancelled], or STEP_CANCELLED if the handler cancelled it.
 	Error       string
 	ErrorReason Reason
 	// Attempt is the number of the attempt that recorded the step.
@@ -73,6 +74,14 @@ type StepInfo struct {
 	ReservedUSD float64
 	// CostEstimated is true if a whole reservation was charged, because the worker did not report the real cost.
 	CostEstimated bool
+	// Failures is how many attempts of the function have failed. MaxAttempts is its [WithStepAttempts], or 0 if it has none.
+	Failures, MaxAttempts int
+	// Inserted is true if the step started during a replay, which usually means that newer code has added it.
+	Inserted bool
+	// SkippedSignals is how many signals the wait has skipped because they did not fit its type.
+	SkippedSignals int
+	// Fingerprint identifies the queue and the payload of a call. It is empty after [WithPayloadMayVary].
+	Fingerprint string
 }
 
 // UnreadSignal is a signal that no step has received yet.
@@ -130,6 +139,8 @@ func stepInfoOf(r *corvov1.StepRecord) StepInfo {
 		FinishedAt: timeOf(r.FinishedAt), Signals: r.Signals, Steps: r.Steps, Question: r.Question, Deadline: timeOf(r.Deadline),
 		TriggerName: r.TriggerName, Approved: r.Approved, Actor: r.Actor, Note: r.Note, ChildJobID: r.ChildJobId,
 		Detached: r.Detached, ReservedUSD: r.ReservedUsd, CostEstimated: r.CostEstimated, HoldID: r.HoldId,
+		Failures: int(r.Failures), MaxAttempts: int(r.MaxAttempts), Inserted: r.Inserted, SkippedSignals: int(r.SkippedSignals),
+		Fingerprint: r.Fingerprint,
 	}
 	if r.Trigger != corvov1.WaitTrigger_WAIT_TRIGGER_UNSPECIFIED {
 		info.Trigger = enumWord("WAIT_TRIGGER_", r.Trigger)

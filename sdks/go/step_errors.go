@@ -6,8 +6,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-
-	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 )
 
 // ErrSuspended is returned by a step when the job has to wait, for example for a [Sleep] or a child job. Return it from
@@ -17,15 +15,18 @@ var ErrSuspended = errors.New("corvo: the job is suspended until a step finishes
 
 // These reasons appear in the errors of durable steps.
 const (
-	StepFailed    Reason = "STEP_FAILED"    // The step has failed permanently. The error is a *StepError.
-	StepChanged   Reason = "STEP_CHANGED"   // The step's record has another kind or type than the code expects.
-	NestedStep    Reason = "NESTED_STEP"    // A step was called inside the function of another step.
-	DuplicateStep Reason = "DUPLICATE_STEP" // The handler used a step's name twice.
+	StepFailed      Reason = "STEP_FAILED"    // The step has failed permanently. The error is a *StepError.
+	StepChanged     Reason = "STEP_CHANGED"   // The step's record does not fit what the code asks for now.
+	NestedStep      Reason = "NESTED_STEP"    // A step was called inside the function of another step.
+	DuplicateStep   Reason = "DUPLICATE_STEP" // The handler used a step's name twice.
+	JobCancelled    Reason = "JOB_CANCELLED"  // The job was asked to cancel. The error is a *CancelledError.
+	StepTimedOut    Reason = "TIMED_OUT"      // The step's function has exceeded its WithStepTimeout.
+	StepInterrupted Reason = "INTERRUPTED"    // The step's last attempt has ended without an outcome, for example in a crash.
 )
 
 // StepError is the recorded failure of a step: its function has no attempts left or returned [Discard], its child job
-// did not complete, or a budget rejected it. It is the only error of a step after which the handler can run more steps, for
-// example to compensate. Test for it with errors.Is(err, corvo.StepFailed). If the handler returns it, the job is dead at once.
+// did not complete, or a budget rejected it. The handler can then run more steps, for example to
+// compensate. Test for it with errors.Is(err, corvo.StepFailed). If the handler returns it, the job is dead at once.
 //
 // It has only the text of the original error, so that it is the same in every replay.
 type StepError struct {
@@ -33,8 +34,11 @@ type StepError struct {
 	Step string
 	// Message is the error text of the function or the child job.
 	Message string
-	// Reason is CHILD_DEAD, CHILD_CANCELLED, CHILD_DELETED, [TooLarge] or [BudgetExceeded]. It is empty if the function failed.
+	// Reason is CHILD_DEAD, CHILD_CANCELLED, CHILD_DELETED, STEP_CANCELLED, [StepTimedOut], [StepInterrupted], [TooLarge],
+	// [InvalidJSON] or [BudgetExceeded]. It is empty if the function returned an error.
 	Reason Reason
+	// Key is the step's [StepRun].Key. Use it to void an action that may have happened although the step has failed.
+	Key string
 }
 
 // Error implements error.
@@ -43,15 +47,40 @@ func (e *StepError) Error() string { return fmt.Sprintf("step %q failed: %s", e.
 // Is reports whether target is [StepFailed] or the error's Reason.
 func (e *StepError) Is(target error) bool { return target == StepFailed || target == e.Reason }
 
-// failureOf returns the error of a finished step, or nil if it has completed. The caller passes it to the handler.
-func (e *execution) failureOf(record *corvov1.StepRecord) error {
-	if record.State == corvov1.StepState_STEP_STATE_COMPLETED {
+// CancelledError is what a step returns when its job has been asked to cancel, for example with [Client.Cancel]. Test for it
+// with errors.Is(err, corvo.JobCancelled). It is not a [StepFailed], so code that falls back to another step lets it pass.
+//
+// The handler's context stays valid, and its later steps run as usual, so that it can undo its earlier steps. The job is
+// cancelled when the handler returns. [WithForce] cancels a job without any of this.
+type CancelledError struct {
+	// Step is the name of the step that was cancelled.
+	Step string
+	// Key is the step's [StepRun].Key. Use it to void an action that the step's function may have begun.
+	Key string
+}
+
+// Error implements error.
+func (e *CancelledError) Error() string {
+	return fmt.Sprintf("the job was cancelled at step %q", e.Step)
+}
+
+// Is reports whether target is [JobCancelled].
+func (e *CancelledError) Is(target error) bool { return target == JobCancelled }
+
+func isRecordedFailure(err error) bool {
+	return errors.Is(err, StepFailed) || errors.Is(err, JobCancelled)
+}
+
+// failure returns the error of a call that has its turn, or nil if it has succeeded.
+func (c *stepCall) failure() error {
+	switch r := c.decisive; {
+	case c.hasSucceeded():
 		return nil
+	case Reason(r.ErrorReason) == JobCancelled:
+		return &CancelledError{r.Name, c.e.stepKey(r.Name)}
+	default:
+		return &StepError{r.Name, cmp.Or(r.Error, "it was cancelled"), Reason(r.ErrorReason), c.e.stepKey(r.Name)}
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.failures = append(e.failures, record.Name)
-	return &StepError{record.Name, cmp.Or(record.Error, "it was cancelled"), Reason(record.ErrorReason)}
 }
 
 // stepProblem returns an error whose text has the reason, because a job stores only the text.

@@ -14,8 +14,8 @@ import (
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 )
 
-// stepsMax is the number of steps that a job can have.
-const stepsMax = 10_000
+// cancellationGrace is how long a function may go on after its job has been asked to cancel.
+const cancellationGrace = 10 * time.Second
 
 // StepOption is an option of [Step].
 type StepOption func(*StepRun)
@@ -28,6 +28,15 @@ type StepOption func(*StepRun)
 // Report an empty [Usage] if it cost nothing.
 func WithReserveUSD(amount float64) StepOption { return func(s *StepRun) { s.reserveUSD = amount } }
 
+// WithStepAttempts sets how many attempts the step's function has in total, 1 to 1,000, which may be more or fewer than the
+// job has. After the last one, the step returns a [*StepError]. Default: as many as the job.
+func WithStepAttempts(n int) StepOption { return func(s *StepRun) { s.maxAttempts = &n } }
+
+// WithStepTimeout limits each attempt of the step's function to a positive duration. After it, the function's context is done,
+// with the cause [StepTimedOut]. If the function then fails, or has not returned after [WithStuckGrace], the attempt has failed
+// with that reason. A result that still arrives in time is recorded, because the action has happened. Default: no limit.
+func WithStepTimeout(d time.Duration) StepOption { return func(s *StepRun) { s.timeout = &d } }
+
 // StepRun is the argument of a step's function. Its methods are safe for concurrent use.
 type StepRun struct {
 	// Name is the step's name.
@@ -36,11 +45,14 @@ type StepRun struct {
 	// changes only if [WithFromStep] or [WithFromStart] repeats the step after it has completed. It then has "<iteration>.<generation>".
 	Key string
 
-	execution    *execution
-	reserveUSD   float64
-	resultType   reflect.Type
-	afterVersion uint32
-	hasOutput    bool // the mutex of the job's output guards it
+	call        *stepCall
+	reserveUSD  float64
+	maxAttempts *int
+	timeout     *time.Duration
+	resultType  reflect.Type
+	stop        context.CancelCauseFunc // cancels the function's context
+	stopTimer   *time.Timer             // the execution's mutex guards it
+	hasOutput   bool                    // the mutex of the job's output guards it
 
 	mu       sync.Mutex
 	usage    Usage
@@ -63,66 +75,35 @@ func (s *StepRun) Usage(usage Usage) {
 // Step runs a function and records its result, or returns the recorded result if the step has already run. Call it with the
 // context of a handler. The name has 1 to 255 bytes and must be unique within the job. The result goes through JSON, and can
 // be up to 256 KiB. A crash before the result is stored repeats the function, so pass [StepRun].Key to other systems.
-// A result that JSON would lose, such as NaN or a struct without exported fields, makes the job dead with [InvalidJSON].
+// A result that JSON would lose, such as NaN or a struct without exported fields, fails the step with [InvalidJSON].
 //
-// If the function fails or panics and the job has attempts left, the attempt fails whatever the handler does next. After the
-// last attempt or a [Discard], the failure is recorded and Step returns a [*StepError], which you can handle. Return any other
-// error from your handler. The function must not call other steps. You can run steps in parallel from several goroutines.
+// If the function fails or panics and the step has attempts left, the attempt fails whatever the handler does next. After the
+// last attempt or a [Discard], the failure is recorded and Step returns a [*StepError], which you can handle, like a
+// [*CancelledError]. Return any other error from your handler. The function must not call other steps.
+//
+// You can run steps in parallel from several goroutines. If you cancel the context and the function then fails, Step returns
+// the context's error. Once your handler goes on to another step, that function never runs again.
 func Step[T any](
 	ctx context.Context, name string, do func(ctx context.Context, step *StepRun) (T, error), options ...StepOption,
 ) (result T, err error) {
-	e, err := executionOf(ctx, name)
+	c, err := newCall(ctx, kindRun, name)
 	if err != nil {
 		return result, err
 	}
-	record, err := e.run(ctx, name, options, func(ctx context.Context, step *StepRun) (any, error) {
-		step.resultType = reflect.TypeFor[T]()
-		return do(ctx, step)
-	})
-	if err != nil {
-		return result, err
-	}
-	err = e.decode(ctx, record, &result)
-	return result, err
-}
-
-// Patched guards a change to a handler that jobs past this point must skip. It returns false for a job that had already
-// recorded later steps when it first reached this call, and true for all other jobs. The answer is recorded as a step.
-func Patched(ctx context.Context, name string) (bool, error) {
-	return Step(ctx, name, func(_ context.Context, step *StepRun) (bool, error) {
-		step.execution.mu.Lock()
-		defer step.execution.mu.Unlock()
-		return step.execution.unreached <= 0, nil
-	})
-}
-
-type stepFunction func(context.Context, *StepRun) (any, error)
-
-// run returns the finished record of a step, after running its function if necessary.
-func (e *execution) run(ctx context.Context, name string, options []StepOption, do stepFunction) (record *corvov1.StepRecord, err error) {
-	err = e.perform(ctx, corvov1.StepKind_STEP_KIND_RUN, []string{name}, func() *outcome {
-		var version uint32
-		if record, version = e.record(name); isFinished(record) {
-			return nil
-		}
-		if e.job.worker.stopping.Err() != nil { // the shutdown timeout could cut a new function short
-			return &outcome{kind: outcomeRelease, cause: shuttingDown()}
-		}
-		step := &StepRun{Name: name, Key: e.stepKey(name), execution: e, afterVersion: version}
+	err = c.start(func() *outcome {
+		step := &StepRun{Name: name, Key: c.e.stepKey(name), call: c, resultType: reflect.TypeFor[T]()}
 		for _, option := range options {
 			option(step)
 		}
-		isGranted, o := step.reserve()
-		if isGranted {
-			o = step.run(ctx, do)
-		}
-		if record, _ = e.record(name); o == nil && !isFinished(record) {
-			return rejectedStep(name, errIncomplete)
-		}
-		return o
+		return step.run(func(ctx context.Context) (any, error) { return do(ctx, step) })
 	})
-	return record, err
+	if err == nil {
+		err = c.receive(func() error { return c.decode(c.decisive, &result) })
+	}
+	return result, err
 }
+
+type stepFunction func(context.Context) (any, error)
 
 func (e *execution) stepKey(name string) string {
 	d, iteration := e.job, 1
@@ -131,55 +112,203 @@ func (e *execution) stepKey(name string) string {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if generation := e.records.generations[name]; generation > 0 {
+	if generation := e.generations[name]; generation > 0 {
 		return fmt.Sprintf("%s/%d.%d/%s", d.ID, iteration, generation, name)
 	}
 	return fmt.Sprintf("%s/%d/%s", d.ID, iteration, name)
 }
 
-// reserve reports whether the function may run. If not, it returns an outcome, or else a budget has failed the step.
-func (s *StepRun) reserve() (isGranted bool, _ *outcome) {
-	if s.reserveUSD == 0 {
-		return true, nil
+// run calls the function if the server allows it, and records how that went. It returns an outcome if the execution must halt.
+func (s *StepRun) run(do stepFunction) *outcome {
+	c, e := s.call, s.call.e
+	switch {
+	case s.maxAttempts != nil && (*s.maxAttempts < 1 || *s.maxAttempts > 1000):
+		return misuse(InvalidArgument, s.Name, fmt.Sprintf("must have 1 to 1000 attempts, not %d", *s.maxAttempts))
+	case s.timeout != nil && *s.timeout <= 0:
+		return misuse(InvalidArgument, s.Name, fmt.Sprintf("needs a positive timeout, not %v", *s.timeout))
+	case e.job.worker.stopping.Err() != nil: // the shutdown timeout could cut a new function short
+		return &outcome{kind: outcomeRelease, cause: shuttingDown()}
 	}
-	result, o := s.execution.write(s.Name, &corvov1.StepWrite{Name: s.Name, AfterVersion: s.afterVersion, ReserveUsd: s.reserveUSD})
-	record, _ := s.execution.record(s.Name)
-	if o != nil || isFinished(record) {
-		return false, o
+	ctx, stop := context.WithCancelCause(c.ctx)
+	s.stop = stop
+	defer s.end()
+	if mayRun, o := s.begin(); !mayRun {
+		return o
 	}
-	if result.RetryAfterMs == 0 || record.GetReservedUsd() > 0 {
-		return true, nil
+	startedAt := time.Now()
+	value, err := s.awaitFunction(ctx, do)
+	run := &corvov1.StepOutcome{DurationMs: time.Since(startedAt).Milliseconds(), Usage: s.usageReport()}
+	if err == nil {
+		err = s.encode(value, run)
 	}
-	reason := fmt.Sprintf("step %q waits for a budget that other steps have reserved", s.Name)
-	return false, &outcome{kind: outcomeSnooze, delay: time.Duration(result.RetryAfterMs) * time.Millisecond, reason: reason}
+	return s.record(run, err)
 }
 
-// run calls the function and records how it went. If the step stays open, it charges the usage and returns an outcome.
-func (s *StepRun) run(ctx context.Context, do stepFunction) *outcome {
-	e, startedAt := s.execution, time.Now()
-	value, err := s.callFunction(ctx, do)
+func (s *StepRun) write() *corvov1.StepWrite {
+	write := s.call.write(s.Name)
+	if s.maxAttempts != nil {
+		write.MaxAttempts = uint32(*s.maxAttempts)
+	}
+	return write
+}
+
+// begin tells the server about the function if a crash or a cancellation would depend on that, or makes the reservation. Once
+// the server has agreed, the function runs even if the execution halts, because that attempt counts.
+func (s *StepRun) begin() (mayRun bool, _ *outcome) {
+	e, write := s.call.e, s.write()
+	e.mu.Lock()
+	write.ReserveUsd = s.reserveUSD
+	if s.reserveUSD == 0 { // a function that a budget may still reject must not delay the hold
+		write.Begin = len(e.records.byName) == 0 || e.attemptsLeft <= 0 || e.records.isCancelling || s.maxAttempts != nil
+		e.functions[s.Name] = s
+	}
+	e.mu.Unlock()
+	if write.Begin || write.ReserveUsd != 0 {
+		if o := e.write(s.Name, write); o != nil {
+			return false, o
+		}
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	record := e.records.byName[s.Name]
+	if isFinished(record) || (s.reserveUSD != 0 && record.GetReservedUsd() == 0 && e.outcome != nil) {
+		return false, nil
+	}
+	e.functions[s.Name] = s
+	return true, nil
+}
+
+func (s *StepRun) end() {
+	e := s.call.e
+	s.stop(nil)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if delete(e.functions, s.Name); s.stopTimer != nil {
+		s.stopTimer.Stop()
+	}
+}
+
+// stopSoon aborts the function of a job that has been asked to cancel. The caller holds the execution's mutex.
+func (s *StepRun) stopSoon() {
+	if s.stopTimer == nil {
+		s.stopTimer = time.AfterFunc(cancellationGrace, func() {
+			s.stop(&stepTimeout{fmt.Sprintf("the function was still running %v after its job was cancelled", cancellationGrace)})
+		})
+	}
+}
+
+// stepTimeout is the cause with which a function's context is cancelled when its time is over.
+type stepTimeout struct{ message string }
+
+func (t *stepTimeout) Error() string { return t.message }
+func (t *stepTimeout) Is(target error) bool {
+	return target == StepTimedOut || target == context.DeadlineExceeded
+}
+
+// awaitFunction runs the function in a goroutine of its own, so that it can be left behind if it ignores its timeout.
+func (s *StepRun) awaitFunction(ctx context.Context, do stepFunction) (any, error) {
+	if s.timeout != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, *s.timeout, &stepTimeout{fmt.Sprintf("the function did not finish within %v", *s.timeout)})
+		defer cancel()
+	}
+	var value any
+	err, returned := errGoexit, make(chan struct{})
+	go func() {
+		defer close(returned)
+		value, err = s.callFunction(ctx, do)
+	}()
+	select {
+	case <-returned:
+	case <-ctx.Done():
+	}
+	timeout, hasTimedOut := context.Cause(ctx).(*stepTimeout)
+	var graceOver <-chan time.Time
+	if hasTimedOut {
+		graceOver = time.After(s.call.e.job.worker.o.stuckGrace)
+	}
+	select {
+	case <-returned:
+	case <-graceOver:
+		return nil, timeout
+	}
+	if hasTimedOut && err != nil && outcomeOf(err).kind == outcomeFail {
+		return nil, timeout
+	}
+	return value, err
+}
+
+// callFunction calls the application's function. stepCaller looks for its name.
+func (s *StepRun) callFunction(ctx context.Context, do stepFunction) (value any, err error) {
+	d := s.call.e.job
+	err = recoverPanic(func() (err error) {
+		value, err = do(context.WithValue(ctx, scopeKey{}, &scope{d, s}))
+		return err
+	})
+	return value, d.worker.applyOnError(d.handler, err)
+}
+
+func (s *StepRun) usageReport() *corvov1.UsageReport {
 	s.mu.Lock()
-	run := &corvov1.StepOutcome{DurationMs: time.Since(startedAt).Milliseconds()}
-	if s.hasUsage {
-		run.Usage = cmp.Or(s.usage.wire(), new(corvov1.UsageReport))
+	defer s.mu.Unlock()
+	if !s.hasUsage {
+		return nil
 	}
-	s.mu.Unlock()
-	var o *outcome
+	return cmp.Or(s.usage.wire(), new(corvov1.UsageReport))
+}
+
+// encode puts a function's result into its outcome, or returns why the step fails instead.
+func (s *StepRun) encode(value any, run *corvov1.StepOutcome) error {
+	var text string
+	if err := recoverPanic(func() (err error) { text, err = jsonText("result", value); return err }); err != nil {
+		run.ErrorReason = string(InvalidJSON)
+		return Discard(fmt.Errorf("%s: its result cannot be encoded as JSON: %w", run.ErrorReason, cmp.Or(errors.Unwrap(err), err)))
+	}
+	err := s.checkNewResult(text)
+	if err == nil {
+		run.ResultJson = text
+	}
+	return err
+}
+
+// record reports a function's result or error. The server decides whether an error is final.
+func (s *StepRun) record(run *corvov1.StepOutcome, err error) (o *outcome) {
+	c, e, write := s.call, s.call.e, s.write()
 	if err != nil {
-		run.Error, o = s.failure(err)
-	} else if run.ResultJson, err = jsonText("result", value); err != nil {
-		o = misuse(InvalidJSON, s.Name, "has a result that cannot be encoded as JSON: "+errors.Unwrap(err).Error())
-	} else if err = s.checkNewResult(run.ResultJson); err != nil {
-		run.ResultJson = ""
-		run.Error, o = s.failure(err)
+		o = outcomeOf(fmt.Errorf("step %q: %w", s.Name, err))
+		run.Error, run.Retryable = cmp.Or(fit(err.Error()), "the error has no message"), o.kind != outcomeDiscard
+		if _, hasTimedOut := err.(*stepTimeout); hasTimedOut {
+			run.ErrorReason = string(StepTimedOut)
+		}
 	}
-	if o == nil && !e.hasNestedStep() {
-		if _, o = e.write(s.Name, &corvov1.StepWrite{Name: s.Name, AfterVersion: s.afterVersion, Run: run}); o == nil {
+	switch {
+	case errors.Is(e.haltedWith(), NestedStep): // some function may have ignored that error
+	case err != nil && c.isCancelled() && (o.kind == outcomeFail || errors.Is(err, context.Cause(c.ctx))):
+		o = nil // the call is withdrawn
+	case err != nil && (!o.isFailure() || e.job.interruption() != nil):
+	default:
+		write.Run = run
+		rejection := e.tryWrite(write)
+		if rejection != nil && rejection.stepAction == actionFailStep {
+			write = s.write()
+			write.Run = &corvov1.StepOutcome{
+				Error: string(TooLarge) + ": " + rejection.Message, ErrorReason: string(TooLarge), DurationMs: run.DurationMs, Usage: run.Usage,
+			}
+			rejection = e.tryWrite(write)
+		}
+		switch {
+		case rejection != nil:
+			o = rejectedStep(s.Name, rejection)
+		case isFinished(e.record(s.Name)):
 			return nil
+		default:
+			return cmp.Or(o, rejectedStep(s.Name, errIncomplete))
 		}
 	}
 	if run.Usage != nil { // Without a report, the server charges the whole reservation when this attempt ends.
-		e.write(s.Name, &corvov1.StepWrite{Name: s.Name, AfterVersion: s.afterVersion, Settle: run.Usage})
+		write = s.write()
+		write.Settle = run.Usage
+		_ = e.tryWrite(write)
 	}
 	return o
 }
@@ -190,49 +319,21 @@ func (s *StepRun) checkNewResult(text string) error {
 	if err == nil {
 		return nil
 	}
-	d := s.execution.job
+	d := s.call.e.job
 	return d.worker.applyOnError(d.handler, fmt.Errorf("its result cannot be decoded into the type %v: %w", s.resultType, err))
 }
 
-// callFunction calls the application's function. stepCaller looks for its name.
-func (s *StepRun) callFunction(ctx context.Context, do stepFunction) (value any, err error) {
-	d := s.execution.job
-	err = recoverPanic(func() (err error) {
-		value, err = do(context.WithValue(ctx, scopeKey{}, &scope{d, s}), s)
-		return err
-	})
-	// When an errgroup cancels the function, the step shares the fate of the goroutine that failed. If that failure was
-	// recorded, so is this one, because a replay must not run the function after the handler has compensated.
-	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
-		err = context.Cause(ctx)
+// decode reads the result of a completed step into the value that result points to.
+func (c *stepCall) decode(record *corvov1.StepRecord, result any) error {
+	if err := decodeResult(record, result); err != nil {
+		return c.fail(stepChanged(record.Name, "has a result that "+err.Error()))
 	}
-	return value, d.worker.applyOnError(d.handler, err)
+	return nil
 }
 
-// failure returns either the message to record for a function's error, or the attempt's outcome if the step will run again.
-func (s *StepRun) failure(err error) (message string, _ *outcome) {
-	e, o := s.execution, outcomeOf(fmt.Errorf("step %q: %w", s.Name, err))
-	isInterrupted := e.job.interruption() != nil
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	isFinal := o.kind == outcomeDiscard || (o.isFailure() && e.attemptsLeft <= 0 && !isInterrupted)
-	if !isFinal || (e.outcome != nil && errors.Is(err, e.outcome)) {
-		return "", o
-	}
-	return cmp.Or(fit(err.Error()), "the error has no message"), nil
-}
-
-// hasNestedStep reports whether some function has called a step. Its result is not recorded, because it may have ignored the error.
-func (e *execution) hasNestedStep() bool { return errors.Is(e.haltedWith(), NestedStep) }
-
-// decode reads the result of a finished step into the value that result points to, or returns the step's failure.
-func (e *execution) decode(ctx context.Context, record *corvov1.StepRecord, result any) error {
-	if err := e.failureOf(record); err != nil {
-		return err
-	}
+func decodeResult(record *corvov1.StepRecord, result any) error {
 	if err := recoverPanic(func() error { return unmarshal(record.ResultJson, result) }); err != nil {
-		problem := fmt.Sprintf("has a result that does not fit the type %v (%v)", reflect.TypeOf(result).Elem(), err)
-		return e.fail(ctx, stepChanged(record.Name, problem))
+		return fmt.Errorf("does not fit the type %v (%w)", reflect.TypeOf(result).Elem(), err)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
@@ -17,14 +18,17 @@ const MaxWait = 366 * 24 * time.Hour
 
 // Sleep pauses the job for up to [MaxWait], without occupying a worker. The time counts from the first execution of the step.
 // A negative duration does not wait. Like all steps that wait, it returns [ErrSuspended] at first, which your handler must return.
+//
+// Cancelling the context cancels a step that waits. The context must not have a deadline, which could not apply while the job
+// is suspended, or else the job is dead with [InvalidArgument].
 func Sleep(ctx context.Context, name string, d time.Duration) error {
-	_, _, err := waitStep(ctx, name, waitUpTo(d))
+	_, err := waitStep(ctx, name, waitUpTo(d), nil)
 	return err
 }
 
 // SleepUntil is like [Sleep], and waits until a time on the server's clock.
 func SleepUntil(ctx context.Context, name string, until time.Time) error {
-	_, _, err := waitStep(ctx, name, &corvov1.StepWait{Deadline: timestamppb.New(until)})
+	_, err := waitStep(ctx, name, &corvov1.StepWait{Deadline: timestamppb.New(until)}, nil)
 	return err
 }
 
@@ -34,8 +38,8 @@ type Signal string
 // WaitFor waits for a signal and returns its value, or returns false after the timeout. A signal that was sent earlier counts
 // too, and each signal is received once. With a timeout of 0, the step only takes a signal that has already arrived.
 //
-// The signal has the step's name unless you list others, as you must in a loop. If its value does not fit T, the attempt
-// fails with [StepChanged].
+// The signal has the step's name unless you list others, as you must in a loop. A signal whose value does not fit T
+// is skipped with a warning in the job's output, and the wait goes on.
 func WaitFor[T any](ctx context.Context, name string, timeout time.Duration, signals ...Signal) (value T, arrived bool, err error) {
 	wait := waitUpTo(timeout)
 	if len(signals) == 0 {
@@ -44,12 +48,15 @@ func WaitFor[T any](ctx context.Context, name string, timeout time.Duration, sig
 	for _, signal := range signals {
 		signal.addTo(wait)
 	}
-	e, record, err := waitStep(ctx, name, wait)
-	if err != nil || record.Trigger != corvov1.WaitTrigger_WAIT_TRIGGER_SIGNAL {
-		return value, false, err
-	}
-	err = e.decode(ctx, record, &value)
-	return value, err == nil, err
+	record, err := waitStep(ctx, name, wait, func(record *corvov1.StepRecord) error {
+		var decoded T
+		err := decodeResult(record, &decoded)
+		if err == nil {
+			value = decoded
+		}
+		return err
+	})
+	return value, record.GetTrigger() == corvov1.WaitTrigger_WAIT_TRIGGER_SIGNAL, err
 }
 
 // Answer is the result of [Approval].
@@ -71,7 +78,7 @@ func Approval(ctx context.Context, name, question string, timeout time.Duration)
 	if question == "" {
 		return Answer{}, invalidStep(ctx, name, "needs a question")
 	}
-	_, record, err := waitStep(ctx, name, &corvov1.StepWait{Question: validText(question), TimeoutMs: timeoutMs(timeout)})
+	record, err := waitStep(ctx, name, &corvov1.StepWait{Question: validText(question), TimeoutMs: timeoutMs(timeout)}, nil)
 	if err != nil {
 		return Answer{}, err
 	}
@@ -102,8 +109,8 @@ type Winner struct {
 	Value json.RawMessage
 }
 
-// First waits until a child finishes, a signal arrives or the timeout passes. The server records the winner, so unlike a
-// select statement, it is the same in every replay. The other children keep running. If the winner is a child that did not
+// First waits until a child finishes, a signal arrives or the timeout passes. The server records the
+// winner, so it is the same in every replay. The other children keep running. If the winner is a child that did not
 // complete, First returns it together with its [*StepError].
 //
 //	winner, err := corvo.First(ctx, "race", time.Hour, child, corvo.Signal("stop"))
@@ -112,7 +119,7 @@ func First(ctx context.Context, name string, timeout time.Duration, contenders .
 	for _, contender := range contenders {
 		contender.addTo(wait)
 	}
-	e, record, err := waitStep(ctx, name, wait)
+	record, err := waitStep(ctx, name, wait, nil)
 	switch {
 	case err != nil:
 		return Winner{}, err
@@ -121,11 +128,13 @@ func First(ctx context.Context, name string, timeout time.Duration, contenders .
 	case record.Trigger != corvov1.WaitTrigger_WAIT_TRIGGER_STEP:
 		return Winner{Kind: WinnerTimeout}, nil
 	}
-	child, err := e.await(ctx, record.TriggerName)
+	c, err := awaitChild(context.WithoutCancel(ctx), record.TriggerName)
 	if err != nil {
 		return Winner{}, err
 	}
-	return Winner{WinnerChild, record.TriggerName, rawJSON(child[0].ResultJson)}, e.failureOf(child[0])
+	winner := Winner{Kind: WinnerChild, Name: record.TriggerName}
+	err = c.receive(func() error { winner.Value = rawJSON(c.decisive.ResultJson); return nil })
+	return winner, err
 }
 
 func waitUpTo(timeout time.Duration) *corvov1.StepWait {
@@ -137,47 +146,82 @@ func timeoutMs(timeout time.Duration) *int64 {
 	return Ptr(milliseconds(min(max(0, timeout), 2*MaxWait)))
 }
 
-// waitStep starts a wait unless it is recorded, and returns its record when it has completed.
-func waitStep(ctx context.Context, name string, wait *corvov1.StepWait) (*execution, *corvov1.StepRecord, error) {
+// waitStep starts a wait unless it is recorded, and returns its record when it has completed. If readSignal is set, it gets
+// the record of each signal, and returns an error to skip it.
+func waitStep(
+	ctx context.Context, name string, wait *corvov1.StepWait, readSignal func(*corvov1.StepRecord) error,
+) (*corvov1.StepRecord, error) {
 	if wait.GetTimeoutMs() > MaxWait.Milliseconds() {
-		return nil, nil, invalidStep(ctx, name, "can wait for at most 366 days (corvo.MaxWait)")
+		return nil, invalidStep(ctx, name, "can wait for at most 366 days (corvo.MaxWait)")
 	}
-	e, err := executionOf(ctx, name)
+	c, err := newCall(ctx, kindWait, name)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	err = e.perform(ctx, corvov1.StepKind_STEP_KIND_WAIT, []string{name}, func() (o *outcome) {
-		if record, version := e.record(name); record == nil {
-			_, o = e.write(name, &corvov1.StepWrite{Name: name, AfterVersion: version, Wait: wait})
-		} else if was, is := waitKind(record.Question), waitKind(wait.Question); was != is {
-			o = stepChanged(name, fmt.Sprintf("was recorded as %s and is now %s", was, is))
-		} else if record.Question != wait.Question {
-			o = stepChanged(name, "was recorded with another question (values in a question must come from the payload or an earlier step)")
-		}
-		return o
+	if wait.Question != "" {
+		c.kind = kindQuestion
+	}
+	c.isInstant = wait.TimeoutMs != nil && *wait.TimeoutMs == 0
+	c.mismatch = func(_ int, record *corvov1.StepRecord) string { return waitMismatch(wait, record) }
+	err = c.start(func() *outcome {
+		write := c.write(name)
+		write.Wait = wait
+		return c.e.write(name, write)
 	})
-	if err != nil {
-		return nil, nil, err
+	for err == nil {
+		if err = c.awaitTurn(); err != nil {
+			break
+		}
+		if readSignal != nil && c.decisive.Trigger == corvov1.WaitTrigger_WAIT_TRIGGER_SIGNAL {
+			if misfit := readSignal(c.decisive); misfit != nil {
+				c.skipSignal("it " + misfit.Error())
+				continue
+			}
+		}
+		defer c.accept()
+		return c.decisive, c.failure()
 	}
-	records, err := e.await(ctx, name)
-	if err != nil {
-		return nil, nil, err
-	}
-	return e, records[0], e.failureOf(records[0])
+	return nil, err
 }
 
-func waitKind(question string) string {
-	if question != "" {
-		return "an approval"
+func waitMismatch(wait *corvov1.StepWait, record *corvov1.StepRecord) string {
+	set := func(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
+	switch {
+	case record.Question != wait.Question:
+		return "was recorded with another question (values in a question must come from the payload or an earlier step)"
+	case !slices.Equal(set(record.Signals), set(wait.Signals)):
+		return fmt.Sprintf("was recorded as a wait for the signals %q, and now waits for %q", record.Signals, wait.Signals)
+	case !slices.Equal(set(record.Steps), set(wait.Steps)):
+		return fmt.Sprintf("was recorded as a wait for the children %q, and now waits for %q", record.Steps, wait.Steps)
 	}
-	return "a wait"
+	return ""
+}
+
+// skipSignal gives up the call's turn, and lets it wait for another signal. The handler's position stays as it is.
+func (c *stepCall) skipSignal(why string) {
+	e := c.e
+	e.mu.Lock()
+	if e.outcome != nil {
+		e.mu.Unlock()
+		return
+	}
+	e.busy++
+	e.mu.Unlock()
+	o := e.write(c.name, &corvov1.StepWrite{Name: c.name, AfterVersion: c.decisive.FinishedVersion, SkipSignal: fit(why)})
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.busy, e.offered = e.busy-1, nil
+	if e.watch(c); c.isCancelled() {
+		e.withdraw(c)
+	}
+	e.haltLocked(o)
 }
 
 // invalidStep makes the job dead because of an invalid argument.
 func invalidStep(ctx context.Context, name, problem string) error {
-	e, err := executionOf(ctx, name)
+	c, err := newCall(ctx, kindWait, name)
 	if err != nil {
 		return err
 	}
-	return e.fail(ctx, misuse(InvalidArgument, name, problem))
+	return c.fail(misuse(InvalidArgument, name, problem))
 }

@@ -5,13 +5,26 @@ package corvo
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
+	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"google.golang.org/protobuf/proto"
 )
+
+const (
+	actionResend    = corvov1.StepAction_STEP_ACTION_RESEND
+	actionSnooze    = corvov1.StepAction_STEP_ACTION_SNOOZE
+	actionDiscard   = corvov1.StepAction_STEP_ACTION_DISCARD
+	actionLeaseLost = corvov1.StepAction_STEP_ACTION_LEASE_LOST
+	actionFailStep  = corvov1.StepAction_STEP_ACTION_FAIL_STEP
+)
+
+// stepWrites is one step's share of an update.
+type stepWrites struct {
+	writes  []*corvov1.StepWrite
+	further int // new steps that follow in later updates
+}
 
 // sendStepUpdates sends the updates of many jobs, and keeps retrying during an outage.
 func (w *Worker) sendStepUpdates(updates []*corvov1.StepUpdate) ([]*corvov1.StepUpdateResult, *Error) {
@@ -22,59 +35,58 @@ func (w *Worker) sendStepUpdates(updates []*corvov1.StepUpdate) ([]*corvov1.Step
 	return response.Results, nil
 }
 
-// updateSteps sends one job's update. The job keeps its lease and tries again while the server has no room for it.
+// updateSteps sends one job's update, and sends it again for as long as that may help.
 func (w *Worker) updateSteps(ctx context.Context, update *corvov1.StepUpdate) (*corvov1.StepUpdateResult, *Error) {
 	bytes := proto.Size(update) + bytesPerElement*len(update.Steps)
 	for failures := 0; ; failures++ {
 		result, err := w.stepUpdates.do(ctx, update, bytes)
-		if err == nil && result.Error == nil {
+		switch {
+		case err != nil:
+			err = requestRejection(*err, update)
+		case result.Error == nil:
 			return result, nil
-		}
-		if err == nil {
+		default:
 			err = frameError(result.Error)
+			err.stepAction, err.RetryAfter = result.Action, time.Duration(result.RetryAfterMs)*time.Millisecond
 		}
-		isTemporary := err.Retryable() || err.OutcomeUnknown() || err.Reason == MemoryFull || err.Reason == DiskFull
-		if !isTemporary || w.client.life.Err() != nil || !w.retryLater(ctx, "step", err, failures) {
+		if err.stepAction != actionResend || w.client.life.Err() != nil || !w.retryLater(ctx, "step", err, failures) {
 			return nil, err
 		}
 	}
 }
 
-// meansLostLease tells errors about the job itself from those about one of its new children.
-func meansLostLease(err *Error) bool {
-	return (err.Reason == StaleFence || err.Reason == WrongState || err.Reason == NotFound) && !strings.Contains(err.Field, "call")
-}
-
-// suspend gives up a job's lease until the steps that it waits for have finished.
-func (w *Worker) suspend(d *Delivery, o *outcome) {
-	until := &corvov1.Suspension{Steps: o.suspension.Steps, Count: o.suspension.Count}
-	until.Limits, _ = encodeLimitReports(d.limitReports(o)) // Charge has checked them
-	_, err := w.updateSteps(w.over, &corvov1.StepUpdate{JobId: d.ID, Fence: d.Fence, Cursor: o.stepsCursor, Suspend: until})
-	if err != nil && !meansLostLease(err) { // a suspension whose response was lost has already released the lease
-		w.fail(d, outcomeOf(fmt.Errorf("cannot suspend the job: %w", err)))
-		return
+// requestRejection chooses the action for a request that has failed as a whole, so that the server has not named one.
+func requestRejection(err Error, update *corvov1.StepUpdate) *Error {
+	hasResult := slices.ContainsFunc(update.Steps, func(write *corvov1.StepWrite) bool { return write.Run.GetResultJson() != "" })
+	switch {
+	case err.Retryable() || err.OutcomeUnknown() || err.Reason == MemoryFull || err.Reason == DiskFull:
+		err.stepAction = actionResend
+	case hasResult && (err.Reason == TooLarge || err.Reason == PayloadTooLarge):
+		err.stepAction = actionFailStep
+	case err.rejectsContent():
+		err.stepAction = actionDiscard
 	}
-	w.forget(d)
-	w.emit(WorkerEvent{Type: EventSuspended, Job: d})
+	return &err
 }
 
 // load brings the cached records up to date before the handler starts.
 func (e *execution) load() (err *Error) {
 	// An empty update shares its request with other jobs, whereas a read would need one request for each job.
 	if e.cursor() != e.job.stepsCursor {
-		_, err = e.send(nil)
+		_, err = e.writes.do(e.lease, stepWrites{}, 0)
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.unreached = len(e.records.byName)
+	e.beginReplay()
 	return err
 }
 
-// refresh lets waiting calls continue after a heartbeat has shown that the records have changed.
+// refresh reads the records after a heartbeat has shown that they have changed, because a wait may be over or the job may
+// have been cancelled.
 func (e *execution) refresh(cursor string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if len(e.waiters) > 0 && cursor != "" && cursor != e.records.cursor {
+	if e.outcome == nil && len(e.calls) > 0 && cursor != "" && cursor != e.records.cursor {
 		e.startReading()
 	}
 }
@@ -93,17 +105,21 @@ func (e *execution) startReading() {
 	if e.outcome == nil && !e.isReading {
 		e.busy, e.isReading = e.busy+1, true
 		go func() {
-			_, _ = e.writes.do(e.lease, nil, 0) // after an error, the suspension finds the changes
+			_, _ = e.writes.do(e.lease, stepWrites{}, 0) // after an error, the suspension finds the changes
 			e.mu.Lock()
-			e.isReading = false
-			e.mu.Unlock()
-			e.leave(nil)
+			defer e.mu.Unlock()
+			e.busy, e.isReading = e.busy-1, false
+			e.advance()
 		}()
 	}
 }
 
 // write records the changes of the step with this name. If it fails, it returns the outcome for the attempt.
-func (e *execution) write(name string, writes ...*corvov1.StepWrite) (result *corvov1.StepUpdateResult, _ *outcome) {
+func (e *execution) write(name string, writes ...*corvov1.StepWrite) *outcome {
+	return rejectedStep(name, e.tryWrite(writes...))
+}
+
+func (e *execution) tryWrite(writes ...*corvov1.StepWrite) *Error {
 	for len(writes) > 0 {
 		var invalidText error // would fail a request that other jobs share
 		count, bytes := batchPrefix(writes, func(write *corvov1.StepWrite) int {
@@ -112,48 +128,53 @@ func (e *execution) write(name string, writes ...*corvov1.StepWrite) (result *co
 			return len(encoded) + bytesPerElement
 		})
 		if invalidText != nil {
-			return nil, misuse(InvalidArgument, name, "cannot be encoded: "+invalidText.Error())
+			return &Error{Reason: InvalidArgument, Message: invalidText.Error(), stepAction: actionDiscard}
 		}
-		var err *Error
-		if result, err = e.writes.do(e.lease, writes[:count], bytes); err != nil {
-			return nil, rejectedStep(name, err)
+		part := stepWrites{writes: writes[:count]}
+		if writes = writes[count:]; part.writes[0].Call != nil {
+			part.further = len(writes)
 		}
-		writes = writes[count:]
+		if _, err := e.writes.do(e.lease, part, bytes); err != nil {
+			return err
+		}
 	}
-	return result, nil
+	return nil
 }
 
-// reportFailures tells the server which failures the handler has received. A new step must not start before that is stored.
-func (e *execution) reportFailures(name string) *outcome {
-	e.reporting.Lock()
-	defer e.reporting.Unlock()
-	var writes []*corvov1.StepWrite
-	e.mu.Lock()
-	e.failures = slices.DeleteFunc(e.failures, func(failed string) bool { return e.records.byName[failed].GetHandledVersion() > 0 })
-	for _, failed := range e.failures {
-		writes = append(writes, &corvov1.StepWrite{Name: failed, Handled: true})
-	}
-	e.mu.Unlock()
-	_, o := e.write(name, writes...)
-	return o
-}
-
-// rejectedStep makes the job dead if another attempt would be rejected in the same way, and otherwise fails the attempt.
+// rejectedStep returns the outcome that the server has asked for, or nil if there is no error.
 func rejectedStep(name string, err *Error) *outcome {
-	problem := stepProblem(err.Reason, name, "cannot be recorded: "+err.Message)
-	if (err.rejectsContent() && err.Reason != StepChanged) || err.Reason == PayloadTooLarge {
-		return outcomeOf(Discard(problem))
+	if err == nil {
+		return nil
 	}
-	return outcomeOf(problem)
+	problem := stepProblem(err.Reason, name, "cannot be recorded: "+err.Message)
+	switch err.stepAction {
+	case actionSnooze:
+		return &outcome{kind: outcomeSnooze, delay: err.RetryAfter, reason: problem.Message}
+	case actionDiscard, actionFailStep:
+		return &outcome{kind: outcomeDiscard, cause: problem}
+	}
+	return &outcome{kind: outcomeFail, cause: problem}
 }
 
 // send makes one update from the writes of parallel steps, and applies the response.
-func (e *execution) send(writes [][]*corvov1.StepWrite) ([]*corvov1.StepUpdateResult, *Error) {
+func (e *execution) send(parts []stepWrites) ([]struct{}, *Error) {
 	d := e.job
 	d.flushOutput(e.lease)
-	update := &corvov1.StepUpdate{JobId: d.ID, Fence: d.Fence, Steps: slices.Concat(writes...), Cursor: e.cursor()}
+	update := &corvov1.StepUpdate{JobId: d.ID, Fence: d.Fence}
+	for _, part := range parts {
+		update.Steps, update.FurtherSteps = append(update.Steps, part.writes...), update.FurtherSteps+uint32(part.further)
+	}
+	e.mu.Lock()
+	running := len(e.functions)
+	for _, write := range update.Steps {
+		if (write.Run != nil || write.Settle != nil) && e.functions[write.Name] != nil {
+			running--
+		}
+	}
+	update.Cursor, update.HasRunningSteps = e.records.cursor, running > 0
+	e.mu.Unlock()
 	result, err := d.worker.updateSteps(e.lease, update)
-	if (err != nil && meansLostLease(err)) || (err == nil && JobState(result.State) != StateActive) {
+	if (err != nil && err.stepAction == actionLeaseLost) || result.GetAction() == actionLeaseLost {
 		d.worker.lose(d)
 		err = leaseLost()
 	}
@@ -161,8 +182,8 @@ func (e *execution) send(writes [][]*corvov1.StepWrite) ([]*corvov1.StepUpdateRe
 		return nil, err
 	}
 	e.mu.Lock()
-	e.attemptsLeft = int(result.AttemptsLeft)
-	e.apply(result.Steps, result.Cursor, result.Version)
+	e.obey(result)
+	e.apply(result.Steps, result.Cursor)
 	e.mu.Unlock()
 	if result.HasMore {
 		// A read may come from a node that is behind, whereas an update always reflects every earlier write.
@@ -170,7 +191,21 @@ func (e *execution) send(writes [][]*corvov1.StepWrite) ([]*corvov1.StepUpdateRe
 			_, err = e.send(nil)
 		}
 	}
-	return slices.Repeat([]*corvov1.StepUpdateResult{result}, len(writes)), err
+	return make([]struct{}, len(parts)), err
+}
+
+// obey follows the instructions that come with an accepted update. The caller holds e.mu.
+func (e *execution) obey(result *corvov1.StepUpdateResult) {
+	e.attemptsLeft, e.records.isCancelling = int(result.AttemptsLeft), result.Cancelling
+	e.records.linger = time.Duration(result.LingerMs) * time.Millisecond
+	if result.StopFunctions {
+		for _, step := range e.functions {
+			step.stopSoon()
+		}
+	}
+	if result.Action == actionSnooze {
+		e.haltLocked(&outcome{kind: outcomeSnooze, delay: time.Duration(result.RetryAfterMs) * time.Millisecond, reason: "a step waits for a budget"})
+	}
 }
 
 // listChanges reads the records that have changed since the cursor. It applies them together, because a parallel step
@@ -186,26 +221,26 @@ func (e *execution) listChanges() *Error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if changes.Restarted {
-		e.records = newStepRecords(e.job.ID)
+		e.records.clear()
 	}
 	if changes.Generations != nil {
 		e.records.generations = changes.Generations
 		e.records.bytes += 300 * len(changes.Generations)
 	}
-	e.apply(changes.Steps, changes.Cursor, changes.Version)
+	e.apply(changes.Steps, changes.Cursor)
 	return nil
 }
 
-// apply stores changed records, and wakes the calls that wait for them. The caller holds e.mu.
-func (e *execution) apply(records []*corvov1.StepRecord, cursor string, version uint32) {
-	e.records.cursor, e.records.version = cursor, version
+// apply stores changed records, and tells the calls that wait for them. The caller holds e.mu.
+func (e *execution) apply(records []*corvov1.StepRecord, cursor string) {
+	e.records.cursor = cursor
 	for _, record := range records {
 		e.records.put(record)
-		if finished := e.finishes[record.Name]; finished != nil {
-			close(finished)
-			delete(e.finishes, record.Name)
-		}
 	}
+	for _, record := range records {
+		e.recordChanged(record.Name)
+	}
+	e.advance()
 }
 
 func (e *execution) cursor() string {
@@ -214,9 +249,9 @@ func (e *execution) cursor() string {
 	return e.records.cursor
 }
 
-// record returns a step's record or nil, and the version of the job's records. The caller must be a busy step.
-func (e *execution) record(name string) (*corvov1.StepRecord, uint32) {
+// record returns a step's record or nil. The caller must be a busy step.
+func (e *execution) record(name string) *corvov1.StepRecord {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.records.byName[name], e.records.version
+	return e.records.byName[name]
 }

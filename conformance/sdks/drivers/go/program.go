@@ -7,10 +7,14 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"math"
+	"math/rand/v2"
 	"reflect"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"corvo.dev/corvo"
@@ -19,7 +23,14 @@ import (
 type instruction struct {
 	Step, Sleep, WaitFor, Approval, Start, Call, CallAll, First, Patched, Wait, Write, Log string
 
-	SleepUntilStored, Edge, Returns string
+	SleepUntilStored, Edge, Returns, Result, Label, Suffix string
+
+	Group, Settle, Race, Then [][]instruction
+	Finally                   []instruction
+	Pause                     *float64
+	Attempts, FailFirst, Text *int
+
+	Cancellable, Rethrow, Details, Stubborn, PayloadMayVary, Shuffle bool
 
 	Program, Try, Catch   []instruction
 	CatchAll              []instruction
@@ -46,6 +57,13 @@ func (i instruction) timeout() time.Duration {
 	return ms(*i.TimeoutMs)
 }
 
+func (i instruction) childOptions() []corvo.EnqueueOption {
+	if i.PayloadMayVary {
+		return append(i.Options.list(), corvo.WithPayloadMayVary())
+	}
+	return i.Options.list()
+}
+
 var edgeValues = map[string]any{
 	"nan": math.NaN(), "infinity": math.Inf(1), "opaque": struct{ hidden int }{1}, "odd keys": map[[1]int]int{{1}: 1}, "function": func() {},
 }
@@ -60,6 +78,9 @@ func (i *integer) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, i.value)
 }
 
+// plannedFailures counts how often the instruction failFirst was reached, by the key of its step.
+var plannedFailures sync.Map
+
 var logger = slog.New(corvo.NewLogHandler(nil))
 
 // interpreter executes programs for one run of a handler.
@@ -68,6 +89,7 @@ type interpreter struct {
 	worker   string
 	job      *corvo.Delivery
 	children *sync.Map
+	counter  *atomic.Int64
 	// writer is the enclosing step, or else the job.
 	writer interface {
 		Write(string)
@@ -78,7 +100,7 @@ type interpreter struct {
 func (d *driver) addProgramHandler(worker *corvo.Worker, name, queue string, program []instruction, options ...corvo.HandlerOption) {
 	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[any]) error {
 		d.begin(ctx, name, job.Delivery)
-		result, err := interpreter{d, name, job.Delivery, new(sync.Map), job}.run(ctx, program)
+		result, err := interpreter{d, name, job.Delivery, new(sync.Map), new(atomic.Int64), job}.run(ctx, program)
 		return cmp.Or(err, job.SetResult(result))
 	}, options...)
 }
@@ -109,18 +131,7 @@ func (p interpreter) run(ctx context.Context, program []instruction) (any, error
 func (p interpreter) execute(ctx context.Context, i instruction) (any, error) {
 	switch {
 	case i.Step != "":
-		do := func(ctx context.Context, step *corvo.StepRun) (any, error) {
-			p.driver.write(object{"event": "ran", "worker": p.worker, "step": step.Name, "key": step.Key})
-			p.writer = step
-			return p.run(ctx, i.Program)
-		}
-		if i.Returns == "" {
-			return corvo.Step(ctx, i.Step, do, corvo.WithReserveUSD(i.ReserveUsd))
-		}
-		return corvo.Step(ctx, i.Step, func(ctx context.Context, step *corvo.StepRun) (integer, error) {
-			result, err := do(ctx, step)
-			return integer{result}, err
-		}, corvo.WithReserveUSD(i.ReserveUsd))
+		return p.step(ctx, i)
 	case i.SleepUntilStored != "":
 		until, err := corvo.Step(ctx, i.SleepUntilStored+"/time", func(context.Context, *corvo.StepRun) (time.Time, error) { return i.Time, nil })
 		if err != nil {
@@ -137,24 +148,19 @@ func (p interpreter) execute(ctx context.Context, i instruction) (any, error) {
 		if i.Signal != "" {
 			i.Signals = []corvo.Signal{i.Signal}
 		}
-		result, arrived, err := corvo.WaitFor[any](ctx, i.WaitFor, i.timeout(), i.Signals...)
-		if !arrived {
-			result = value(i.OrElse)
+		if i.Returns != "" {
+			return waitFor[int](ctx, i)
 		}
-		return result, err
+		return waitFor[any](ctx, i)
 	case i.Approval != "":
 		answer, err := corvo.Approval(ctx, i.Approval, i.Question, i.timeout())
 		return encoded(answer), err
 	case i.Start != "":
 		return p.start(ctx, i)
 	case i.Call != "":
-		return corvo.Call[any](ctx, i.Call, payload(i.Queue, i.Payload), i.Options.list()...)
+		return corvo.Call[any](ctx, i.Call, payload(i.Queue, i.Payload), i.childOptions()...)
 	case i.CallAll != "":
-		var payloads []corvo.Payload
-		for _, one := range i.Payloads {
-			payloads = append(payloads, payload(i.Queue, one))
-		}
-		return corvo.CallAll[any](ctx, i.CallAll, payloads)
+		return callAll(ctx, i)
 	case i.First != "":
 		return p.first(ctx, i)
 	case i.Patched != "":
@@ -163,7 +169,27 @@ func (p interpreter) execute(ctx context.Context, i instruction) (any, error) {
 		}
 		return p.run(ctx, i.Program)
 	case i.Parallel != nil:
-		return p.parallel(ctx, i.Parallel)
+		values, errs := p.settle(ctx, i.Parallel)
+		return values, errors.Join(errs...)
+	case i.Settle != nil:
+		values, errs := p.settle(ctx, i.Settle)
+		return values, cmp.Or(errs...)
+	case i.Group != nil:
+		return p.group(ctx, i.Group)
+	case i.Race != nil:
+		return p.race(ctx, i)
+	case i.Result != "":
+		child, _ := p.children.Load(i.Result)
+		return child.(*corvo.Child[any]).Result(ctx)
+	case i.Pause != nil:
+		return nil, pause(ctx, i)
+	case i.FailFirst != nil:
+		count, _ := plannedFailures.LoadOrStore(p.writer.(*corvo.StepRun).Key, new(atomic.Int64))
+		if count.(*atomic.Int64).Add(1) <= int64(*i.FailFirst) {
+			return nil, errors.New("planned failure")
+		}
+	case i.Text != nil:
+		return strings.Repeat("x", *i.Text), nil
 	case i.Try != nil:
 		return p.try(ctx, i)
 	case i.CatchAll != nil:
@@ -187,12 +213,75 @@ func (p interpreter) execute(ctx context.Context, i instruction) (any, error) {
 	return nil, nil
 }
 
+func (p interpreter) step(ctx context.Context, i instruction) (any, error) {
+	switch i.Suffix {
+	case "counter":
+		i.Step += fmt.Sprint("-", p.counter.Add(1)-1)
+	case "random":
+		i.Step += fmt.Sprint("-", rand.Uint64())
+	}
+	options := []corvo.StepOption{corvo.WithReserveUSD(i.ReserveUsd)}
+	if i.Attempts != nil {
+		options = append(options, corvo.WithStepAttempts(*i.Attempts))
+	}
+	if i.TimeoutMs != nil {
+		options = append(options, corvo.WithStepTimeout(i.timeout()))
+	}
+	do := func(ctx context.Context, step *corvo.StepRun) (any, error) {
+		p.driver.write(object{"event": "ran", "worker": p.worker, "step": step.Name, "key": step.Key, "label": i.Label})
+		p.writer = step
+		return p.run(ctx, i.Program)
+	}
+	if i.Returns == "" {
+		return corvo.Step(ctx, i.Step, do, options...)
+	}
+	return corvo.Step(ctx, i.Step, func(ctx context.Context, step *corvo.StepRun) (integer, error) {
+		result, err := do(ctx, step)
+		return integer{result}, err
+	}, options...)
+}
+
+func waitFor[T any](ctx context.Context, i instruction) (any, error) {
+	result, arrived, err := corvo.WaitFor[T](ctx, i.WaitFor, i.timeout(), i.Signals...)
+	if !arrived {
+		return value(i.OrElse), err
+	}
+	return result, err
+}
+
+func pause(ctx context.Context, i instruction) error {
+	if i.Stubborn {
+		ctx = context.WithoutCancel(ctx)
+	}
+	select {
+	case <-time.After(ms(*i.Pause)):
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}
+
+func callAll(ctx context.Context, i instruction) (any, error) {
+	payloads, places := make([]corvo.Payload, len(i.Payloads)), rand.Perm(len(i.Payloads))
+	for n, one := range i.Payloads {
+		if !i.Shuffle {
+			places[n] = n
+		}
+		payloads[places[n]] = payload(i.Queue, one)
+	}
+	results, err := corvo.CallAll[any](ctx, i.CallAll, payloads, i.childOptions()...)
+	values := make([]any, len(results))
+	for n := range results {
+		values[n] = results[places[n]]
+	}
+	return values, err
+}
+
 func (p interpreter) start(ctx context.Context, i instruction) (any, error) {
 	start := corvo.Start[any]
 	if i.Detached {
 		start = corvo.StartDetached[any]
 	}
-	child, err := start(ctx, i.Start, payload(i.Queue, i.Payload), i.Options.list()...)
+	child, err := start(ctx, i.Start, payload(i.Queue, i.Payload), i.childOptions()...)
 	p.children.Store(i.Start, child)
 	return child.ID, err
 }
@@ -210,26 +299,77 @@ func (p interpreter) first(ctx context.Context, i instruction) (any, error) {
 	return encoded(winner), err
 }
 
-func (p interpreter) parallel(ctx context.Context, programs [][]instruction) (any, error) {
-	values, errs := make([]any, len(programs)), make([]error, len(programs))
-	var branches sync.WaitGroup
-	branches.Add(len(programs))
-	for n, program := range programs {
-		go func() {
-			defer branches.Done()
-			values[n], errs[n] = p.run(ctx, program)
-		}()
-	}
-	branches.Wait()
-	return values, errors.Join(errs...)
+// branch is how one of several parallel programs has ended.
+type branch struct {
+	index int
+	value any
+	err   error
 }
 
-func (p interpreter) try(ctx context.Context, i instruction) (any, error) {
-	result, err := p.run(ctx, i.Try)
-	var failed *corvo.StepError
-	if !errors.As(err, &failed) {
-		return result, err
+func (p interpreter) fork(ctx context.Context, programs [][]instruction) <-chan branch {
+	ended := make(chan branch, len(programs))
+	for n, program := range programs {
+		go func() {
+			value, err := p.run(ctx, program)
+			ended <- branch{n, value, err}
+		}()
 	}
-	result, err = p.run(ctx, i.Catch)
-	return object{"failed": failed.Step, "value": result}, err
+	return ended
+}
+
+func (p interpreter) settle(ctx context.Context, programs [][]instruction) ([]any, []error) {
+	values, errs, ended := make([]any, len(programs)), make([]error, len(programs)), p.fork(ctx, programs)
+	for range programs {
+		b := <-ended
+		values[b.index], errs[b.index] = b.value, b.err
+	}
+	return values, errs
+}
+
+// group works like errgroup.WithContext.
+func (p interpreter) group(ctx context.Context, programs [][]instruction) (_ any, first error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	values, ended := make([]any, len(programs)), p.fork(ctx, programs)
+	for range programs {
+		b := <-ended
+		if values[b.index] = b.value; b.err != nil && first == nil {
+			first = b.err
+			cancel(first)
+		}
+	}
+	return values, first
+}
+
+func (p interpreter) race(ctx context.Context, i instruction) (any, error) {
+	racing, cancel := context.WithCancel(ctx)
+	winner := <-p.fork(racing, i.Race)
+	cancel()
+	result, err := object{"winner": winner.index, "value": winner.value}, winner.err
+	if err == nil && winner.index < len(i.Then) {
+		result["then"], err = p.run(ctx, i.Then[winner.index])
+	}
+	return result, err
+}
+
+func (p interpreter) try(ctx context.Context, i instruction) (result any, err error) {
+	defer func() {
+		_, finallyErr := p.run(ctx, i.Finally)
+		err = cmp.Or(finallyErr, err)
+	}()
+	result, caught := p.run(ctx, i.Try)
+	var failed *corvo.StepError
+	var cancelled *corvo.CancelledError
+	if i.Cancellable && errors.As(caught, &cancelled) {
+		failed = &corvo.StepError{Step: cancelled.Step, Reason: corvo.JobCancelled, Key: cancelled.Key}
+	} else if !errors.As(caught, &failed) {
+		return result, caught
+	}
+	if result, err = p.run(ctx, i.Catch); err != nil || i.Rethrow {
+		return nil, cmp.Or(err, caught)
+	}
+	if i.Details {
+		return object{"failed": failed.Step, "value": result, "reason": string(failed.Reason), "key": failed.Key}, nil
+	}
+	return object{"failed": failed.Step, "value": result}, nil
 }

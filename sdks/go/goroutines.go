@@ -1,0 +1,138 @@
+package corvo
+
+// This file finds out what a handler's goroutines are doing. Go offers that only through stack traces.
+
+import (
+	"bytes"
+	"runtime"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+type callerKind int
+
+const (
+	callerGoroutine callerKind = iota // a goroutine that the handler has started
+	callerHandler
+	callerStep
+)
+
+const (
+	handlerFrame  = "corvo.(*Worker).callHandler"
+	functionFrame = "corvo.(*StepRun).callFunction"
+)
+
+// stepCaller inspects the stack. The context alone would miss a step's function that passes on the handler's context.
+func stepCaller() callerKind {
+	var stack [128]uintptr
+	for frames := runtime.CallersFrames(stack[:runtime.Callers(3, stack[:])]); ; {
+		switch frame, more := frames.Next(); {
+		case strings.HasSuffix(frame.Function, functionFrame):
+			return callerStep
+		case strings.HasSuffix(frame.Function, handlerFrame):
+			return callerHandler
+		case !more:
+			return callerGoroutine
+		}
+	}
+}
+
+// goroutineID returns the number of the calling goroutine, which is never 0.
+func goroutineID() uint64 {
+	var header [32]byte
+	return max(1, numberAfterGoroutine(header[:runtime.Stack(header[:], false)]))
+}
+
+// numberAfterGoroutine returns the 7 of "goroutine 7 [select]:" or "created by main.f in goroutine 7", and otherwise 0.
+func numberAfterGoroutine(line []byte) uint64 {
+	_, rest, _ := bytes.Cut(line, []byte("goroutine "))
+	digits, _, _ := bytes.Cut(rest, []byte(" "))
+	number, _ := strconv.ParseUint(string(digits), 10, 64)
+	return number
+}
+
+type siblingState int
+
+const (
+	siblingsUnknown siblingState = iota
+	siblingsIdle
+	siblingsAtWork
+)
+
+// stateOfSiblings says whether a goroutine is at work that the same function has started for the same parent as one of the
+// waiting goroutines or their ancestors, as for the members of an errgroup. Background goroutines of libraries do not count.
+func stateOfSiblings(waiting []uint64) siblingState {
+	all := listGoroutines()
+	if all == nil {
+		return siblingsUnknown
+	}
+	isWaiting, origins := make(map[uint64]bool), make(map[string]bool)
+	for _, id := range waiting {
+		for ; all[id].origin != "" && !all[id].isHandler && !isWaiting[id]; id = all[id].parent {
+			isWaiting[id], origins[all[id].origin] = true, true
+		}
+	}
+	for id, g := range all {
+		if origins[g.origin] && !isWaiting[id] && !g.isBlocked {
+			return siblingsAtWork
+		}
+	}
+	return siblingsIdle
+}
+
+type goroutineInfo struct {
+	origin    string // such as "main.f in goroutine 7"
+	parent    uint64
+	isHandler bool
+	// isBlocked is true if the goroutine waits for a single channel, which is usually that of another branch.
+	isBlocked bool
+}
+
+const (
+	// A list of the goroutines stops the process for a few microseconds for each of them. It is therefore not made beyond
+	// this number, and at most for one part in goroutineListShare of the time.
+	goroutinesListedMax = 2_000
+	goroutineListShare  = 100
+)
+
+// goroutineList is shared by all the jobs that ask for it before it is made.
+var goroutineList struct {
+	sync.Mutex
+	byID           map[uint64]goroutineInfo
+	madeAt, nextAt time.Time
+}
+
+// listGoroutines describes the goroutines of the process at some time after the call. It returns nil if there are too many.
+func listGoroutines() map[uint64]goroutineInfo {
+	askedAt, l := time.Now(), &goroutineList
+	l.Lock()
+	defer l.Unlock()
+	if l.madeAt.After(askedAt) {
+		return l.byID
+	}
+	time.Sleep(time.Until(l.nextAt))
+	count := runtime.NumGoroutine()
+	if l.madeAt, l.byID = time.Now(), nil; count > goroutinesListedMax {
+		return nil
+	}
+	traces := make([]byte, (count+32)*4096)
+	startedAt := time.Now()
+	size := runtime.Stack(traces, true)
+	l.nextAt = startedAt.Add(min(goroutineListShare*time.Since(startedAt), time.Second))
+	if size == len(traces) {
+		return nil
+	}
+	l.byID = make(map[uint64]goroutineInfo, count)
+	for trace := range bytes.SplitSeq(traces[:size], []byte("\n\n")) {
+		header, frames, _ := bytes.Cut(trace, []byte("\n"))
+		_, origin, _ := bytes.Cut(frames, []byte("\ncreated by "))
+		origin, _, _ = bytes.Cut(origin, []byte("\n"))
+		l.byID[numberAfterGoroutine(header)] = goroutineInfo{
+			origin: string(origin), parent: numberAfterGoroutine(origin),
+			isHandler: bytes.Contains(frames, []byte(handlerFrame)), isBlocked: bytes.Contains(header, []byte("[chan ")),
+		}
+	}
+	return l.byID
+}

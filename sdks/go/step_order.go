@@ -1,0 +1,300 @@
+package corvo
+
+// This file decides which waiting call gets its result next. Every execution uses the same order, so a replay sees the same
+// winners of races and the same errors as the first execution.
+//
+// Results are delivered one at a time. Go has no event loop that would say when a goroutine has dealt with its result, so a
+// delivery comes with a baton. The next step call hands it back. The goroutine may also just end, so the baton returns by
+// itself after a short time. A handler with one call at a time never waits for it.
+//
+// All methods expect the caller to hold the execution's mutex, except for accept.
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+)
+
+const (
+	batonTime = 2 * time.Millisecond
+	// After this many batons have not come back, the results that have piled up are those of a fan-out whose goroutines
+	// just end. They still get their results in order, but without a pause.
+	batonsLostMax = 3
+	// branchTime is how long a goroutine gets to reach its next step if nothing says that it has one.
+	branchTime = 20 * time.Millisecond
+	// overdueTime is how long a goroutine gets to reach a recorded step, before the code counts as changed.
+	overdueTime = time.Second
+)
+
+// deliveryOrder is a part of an execution.
+type deliveryOrder struct {
+	// position is the highest version that the handler has received, and handled the highest that a report has confirmed.
+	position, handled uint32
+	watchers          map[string][]*stepCall // the calls that wait for an unfinished step, by its name
+	// ready has the calls whose steps have finished, sorted by place. The results of inserted steps have a list of their own,
+	// because they never wait for the replay.
+	ready, readyInserted []*stepCall
+	inserting            int             // inserted steps that are busy
+	unawaited            map[string]bool // children that the handler has started, and is not waiting for
+	offered              *stepCall       // has its turn, and has not yet returned
+	batonDueAt           time.Time       // is zero unless a goroutine has the baton
+	batonsLost           int
+	resultAt             time.Time // when the handler last received a result
+	progressAt           time.Time // when a call last came, ended its busy time or returned
+	ownCalls             int       // the calls from the handler's own goroutine
+	// skipped has the overdue steps that a goroutine has stopped waiting for, with the value of ownCalls at that time.
+	skipped map[string]int
+}
+
+// place is where an outcome stands in the order of deliveries.
+type place struct{ version, behind uint32 }
+
+// lastPlace is behind every outcome.
+var lastPlace = place{math.MaxUint32, math.MaxUint32}
+
+func placeOf(r *corvov1.StepRecord) place {
+	switch {
+	case isCompleted(r):
+		return place{r.FinishedVersion, 0}
+	case r.HandledVersion > 0:
+		return place{r.ReceivedVersion, r.HandledVersion}
+	}
+	return place{lastPlace.version, r.FinishedVersion}
+}
+
+func (p place) compare(other place) int {
+	return cmp.Or(cmp.Compare(p.version, other.version), cmp.Compare(p.behind, other.behind))
+}
+
+func byPlace(a, b *stepCall) int { return a.place.compare(b.place) }
+
+// arrive takes the baton back, because the handler has made its next call.
+func (e *execution) arrive(c *stepCall) {
+	c.calledAt, c.after = time.Now(), e.position
+	e.progressAt, e.batonDueAt = c.calledAt, time.Time{}
+	if c.goroutine == 0 {
+		e.ownCalls++
+	}
+	if c.goroutine == 0 || len(e.ready) == 0 {
+		e.batonsLost = 0
+	}
+	e.mayHaveBranches = e.mayHaveBranches || c.goroutine != 0 || c.isCancellable
+}
+
+// watch makes a call wait for its steps. It starts before they are written, so that no later result can overtake them.
+func (e *execution) watch(c *stepCall) {
+	e.calls[c], c.decisive = true, nil
+	for _, name := range c.names {
+		if delete(e.unawaited, name); !c.hasOutcome(e.records.byName[name]) {
+			e.watchers[name] = append(e.watchers[name], c)
+			c.open++
+		}
+	}
+	if c.open == 0 {
+		e.enqueue(c)
+	}
+}
+
+func (c *stepCall) hasOutcome(r *corvov1.StepRecord) bool {
+	return isFinished(r) || (c.isStart && r != nil)
+}
+
+// hasSucceeded reports whether a call that has its outcome returns a result.
+func (c *stepCall) hasSucceeded() bool {
+	return isCompleted(c.decisive) || (c.isStart && c.decisive.ChildJobId != "")
+}
+
+// recordChanged tells the calls that wait for a step if it has the outcome that they need.
+func (e *execution) recordChanged(name string) {
+	if calls := e.watchers[name]; len(calls) == 0 || !calls[0].hasOutcome(e.records.byName[name]) {
+		return
+	}
+	for _, c := range e.watchers[name] {
+		if c.open--; c.open == 0 && e.calls[c] {
+			e.enqueue(c)
+		}
+	}
+	delete(e.watchers, name)
+}
+
+// enqueue gives a call its place once all of its steps have finished. A step that the handler has cancelled gets none,
+// because it waits to be cancelled again.
+func (e *execution) enqueue(c *stepCall) {
+	c.records = mapList(c.names, func(name string) *corvov1.StepRecord { return e.records.byName[name] })
+	c.decisive = slices.MaxFunc(c.records, func(a, b *corvov1.StepRecord) int { return cmp.Compare(weightOf(a), weightOf(b)) })
+	if c.place = placeOf(c.decisive); c.isStart && c.hasSucceeded() {
+		c.place = place{c.decisive.CreatedVersion, 0}
+	}
+	switch {
+	case c.hasSucceeded() && c.isInserted():
+		e.readyInserted = insertByPlace(e.readyInserted, c)
+	case c.hasSucceeded() || !isWithdrawn(c.decisive):
+		e.ready = insertByPlace(e.ready, c)
+	}
+}
+
+// weightOf says which record of several decides what a call returns. Among equals, it is the first in the list.
+func weightOf(r *corvov1.StepRecord) int64 {
+	switch {
+	case isCompleted(r):
+		return int64(r.FinishedVersion)
+	case r.HandledVersion > 0:
+		return math.MaxInt64
+	case isWithdrawn(r):
+		return math.MaxInt64 - 1
+	case Reason(r.ErrorReason) == JobCancelled:
+		return math.MaxInt64 - 2
+	}
+	return math.MaxInt64 - 3
+}
+
+func insertByPlace(calls []*stepCall, c *stepCall) []*stepCall {
+	i, _ := slices.BinarySearchFunc(calls, c, byPlace)
+	return slices.Insert(calls, i, c)
+}
+
+func (c *stepCall) isInserted() bool { return c.inserted || c.decisive.GetInserted() }
+
+// deliverNext gives a call its turn, or suspends the job, if the time has come. It returns how soon to try again, or 0 if only
+// another change can help.
+func (e *execution) deliverNext(now time.Time) time.Duration {
+	if e.offered == nil && len(e.calls) > 0 && !e.batonDueAt.IsZero() {
+		if now.Before(e.batonDueAt) {
+			return e.batonDueAt.Sub(now)
+		}
+		e.batonDueAt, e.batonsLost = time.Time{}, e.batonsLost+1
+	}
+	for e.offered == nil && len(e.calls) > 0 {
+		c, wait := e.takeReady(now)
+		switch {
+		case c == nil && (wait > 0 || e.busy > 0):
+			return wait
+		case c == nil:
+			return e.idle(now)
+		case !c.isCancelled() || !e.withdraw(c):
+			e.offer(c)
+		}
+	}
+	if len(e.calls) > 1 { // starting the timer now keeps that work away from the goroutine that gets the baton
+		return batonTime
+	}
+	return 0
+}
+
+// takeReady removes and returns the next call that may have its result. If there is none, it says how soon to try again.
+func (e *execution) takeReady(now time.Time) (c *stepCall, wait time.Duration) {
+	if len(e.ready) > 0 && (len(e.readyInserted) == 0 || byPlace(e.ready[0], e.readyInserted[0]) < 0) {
+		c = e.ready[0]
+		if c.place.version == lastPlace.version { // a new failure comes last
+			if e.busy > 0 {
+				return nil, 0
+			}
+			if c.goroutine != 0 {
+				wait = branchTime - now.Sub(e.resultAt)
+			}
+		}
+		if wait = max(wait, e.timeForExpected(c, c.place, now), e.timeForChildren(c, now)); wait == 0 {
+			e.ready = e.ready[1:]
+			return c, 0
+		}
+	}
+	if len(e.readyInserted) == 0 {
+		return nil, wait
+	}
+	c, e.readyInserted = e.readyInserted[0], e.readyInserted[1:]
+	return c, 0
+}
+
+// timeForExpected returns how long a call still has to wait for the recorded steps that started before a place.
+func (e *execution) timeForExpected(c *stepCall, at place, now time.Time) time.Duration {
+	if c.isInserted() {
+		return 0
+	}
+	own, waited := cmp.Or(c.decisive, e.records.byName[c.names[0]]), now.Sub(e.progressAt)
+	for r := e.nextExpected(); r != nil && (place{r.AfterVersion, 0}).compare(at) < 0; r = e.nextExpected() {
+		wait := overdueTime + e.records.linger - waited
+		switch wasEarlier := isFinished(r) && r.FinishedVersion <= own.GetAfterVersion(); {
+		case wasEarlier && c.goroutine == 0: // it has been removed or moved
+			wait = 0
+		case wasEarlier: // or else its goroutine has not been scheduled yet
+			wait = 5*branchTime - waited
+		case e.inserting > 0:
+			wait = overdueTime
+		case wait <= 0 && c.goroutine != 0:
+			if wait = e.timeForSiblings(now); wait == 0 {
+				e.skip(r.Name)
+			}
+		}
+		if wait > 0 {
+			return wait
+		}
+		e.expected = e.expected[1:]
+	}
+	return 0
+}
+
+// timeForChildren returns how long a call still has to wait for a goroutine that may be about to take an earlier result from
+// Child.Result. Such a call has no record, which would show that it is coming.
+func (e *execution) timeForChildren(c *stepCall, now time.Time) (wait time.Duration) {
+	if c.goroutine == 0 || c.isStart || c.isInserted() || len(e.unawaited) > scanMax {
+		return 0
+	}
+	for name := range e.unawaited {
+		if r := e.records.byName[name]; isFinished(r) && placeOf(r).compare(c.place) < 0 {
+			patience := 2 * batonTime
+			if e.wasReceived(r) {
+				patience = overdueTime + e.records.linger
+			}
+			if wait = max(wait, patience-now.Sub(c.calledAt)); wait == 0 && e.wasReceived(r) {
+				delete(e.unawaited, name)
+			}
+		}
+	}
+	return wait
+}
+
+func (e *execution) skip(name string) {
+	if e.skipped == nil {
+		e.skipped = make(map[string]int)
+	}
+	e.skipped[name] = e.ownCalls
+}
+
+// wasLeftBehind reports whether the handler has gone on without a branch that was only slow. The branch had reached this step
+// before another one got its result, so a race between the two may now have another winner.
+func (e *execution) wasLeftBehind(c *stepCall, name string) bool {
+	ownCalls, wasSkipped := e.skipped[name]
+	return wasSkipped && c.goroutine != 0 && (e.ownCalls > ownCalls || c.isCancelled())
+}
+
+func (e *execution) offer(c *stepCall) {
+	e.offered = c
+	c.turn <- nil
+}
+
+// accept completes a delivery just before the call returns, and starts the baton's time.
+func (c *stepCall) accept() {
+	e, r := c.e, c.decisive
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	delete(e.calls, c)
+	e.offered, e.progressAt = nil, time.Now()
+	switch {
+	case c.hasSucceeded():
+		e.position, e.resultAt = max(e.position, c.place.version), e.progressAt
+		if c.isStart {
+			e.unawaited[c.name] = true
+		}
+	case r.HandledVersion > 0:
+		e.position = max(e.position, r.HandledVersion)
+	default:
+		e.reports = append(e.reports, &corvov1.StepWrite{Name: r.Name, AfterVersion: e.position, Handled: true})
+	}
+	if e.batonsLost < batonsLostMax {
+		e.batonDueAt = e.progressAt.Add(batonTime)
+	}
+	e.advance()
+}
