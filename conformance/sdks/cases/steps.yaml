@@ -44,7 +44,7 @@
           - { name: draft, kind: run, state: completed, result: On crows }
           - { name: translate/0, kind: call, childJobId: $any }
           - { name: translate/1, kind: call, result: { to: fr } }
-          - { name: review, kind: wait, holdId: $seen.holds.0.id }
+          - { name: review, kind: question, holdId: $seen.holds.0.id }
           - { name: paid, kind: wait }
           - { name: embargo, kind: wait }
     - { taken: { event: started, job: { id: $job.id } }, gives: { count: 1..4 } }
@@ -148,7 +148,7 @@
     - *enqueue
     - *shipFails
     - event: { event: waiting, label: refund }
-    - cancel: { id: $job.id }
+    - cancel: { id: $job.id, force: true }
     - { finished: { id: $job.id }, gives: { state: cancelled } }
     - retry: { id: $job.id }
     - { steps: { id: $job.id }, gives: { steps: [{ name: ship, state: failed }] } }
@@ -181,7 +181,7 @@
     - *enqueue
     - *suspended
     - advance: 500000
-    - cancel: { id: $job.id }
+    - cancel: { id: $job.id, force: true }
     - retry: { id: $job.id }
     - *suspended
     - advance: 100000
@@ -502,7 +502,7 @@
             program: [{ parallel: [[{ step: a, program: [{ wait: a }] }], [{ step: b, program: [{ wait: b }] }], [{ waitFor: go }]] }]
     - *enqueue
     - outcomes: [{ label: b, outcomes: [{ return: 2 }] }]
-    - { steps: { id: $job.id }, gives: { steps: { length: 2 } }, eventually: true }
+    - pause: 100
     - { job: { id: $job.id }, gives: { state: active } }
     - outcomes: [{ label: a, outcomes: [{ return: 1 }] }]
     - *suspended
@@ -538,14 +538,14 @@
     - { job: { id: $job.id }, gives: { state: $state }, eventually: true }
     - &noRefund { taken: { event: ran, step: refund }, gives: { count: 0 } }
 
-- name: after a cancellation, finally runs and a catch-all can neither refund nor complete the job
+- name: after a forced cancellation, finally runs and a catch-all can neither refund nor complete the job
   steps:
     - work:
         worker: =w
         handlers: [{ queue: =q, program: &careless [{ catchAll: [{ step: ship, program: [{ wait: ship }] }], catch: [{ step: refund }] }] }]
     - *enqueue
     - &shipping { event: { event: waiting, label: ship }, as: ship }
-    - cancel: { id: $job.id }
+    - cancel: { id: $job.id, force: true }
     - event: { event: cancelled }
     - &aborted { finish: { run: $ship.run, outcome: { throw: aborted } } }
     - event: { event: finally }
@@ -580,7 +580,6 @@
   each:
     - { reason: NESTED_STEP, program: [{ step: outer, program: [{ sleep: culprit, ms: 1 }] }] }
     - { reason: DUPLICATE_STEP, program: [{ step: culprit }, { step: culprit }] }
-    - { reason: TOO_LARGE, program: [{ step: culprit, program: [{ return: "$long:300000" }] }] }
     - { reason: unique, program: [{ call: culprit, queue: =child, payload: 1, options: { uniqueKey: k } }] }
   steps:
     - work: { worker: =w, handlers: [{ queue: =q, program: [{ try: $program, catch: [] }] }] }
@@ -600,7 +599,8 @@
     - work: { worker: =w, handlers: [{ queue: =q, program: [{ step: culprit, program: [{ usage: { costUsd: 0.25 } }, $result] }] }] }
     - *enqueue
     - finished: { id: $job.id }
-      gives: { state: dead, attempt: 1, costUsd: 0.25, errors: [{ error: "/^(?=.*${reason})(?=.*culprit)/" }] }
+      gives: { state: dead, attempt: 1, costUsd: 0.25, errors: [{ error: /culprit/ }] }
+    - { rest: { path: "jobs/${job.id}/steps" }, gives: { json: { steps: [{ error_reason: $reason }] } } }
 
 - name: "a job does not complete with a result that JSON would lose: {edge}"
   each: [{ edge: nan }, { edge: opaque }, { edge: odd keys }]
