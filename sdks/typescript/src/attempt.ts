@@ -4,7 +4,7 @@ import { scopes } from "./job-scope.js";
 import { type Middleware, through } from "./middleware.js";
 import { Outcome, type Verdict, verdictOn } from "./outcome.js";
 import { type StandardSchema, validated } from "./schema.js";
-import { StepFailed } from "./step-api.js";
+import { JobCancelled, StepFailed } from "./step-api.js";
 import { inTrace, isTracing } from "./trace.js";
 
 /**
@@ -86,7 +86,8 @@ export async function verdictOnError(
   }
 }
 
-/** A step that has failed for good would fail in every further attempt too. */
+/** A step that has failed for good, or was cancelled, would fail in every further attempt too. */
 function failed(thrown: unknown): Verdict {
-  return { call: "fail", thrown, how: thrown instanceof StepFailed ? { final: true } : {} };
+  const isFinal = thrown instanceof StepFailed || thrown instanceof JobCancelled;
+  return { call: "fail", thrown, how: isFinal ? { final: true } : {} };
 }

@@ -1,9 +1,7 @@
 // Merges the updates of many jobs into few requests, like a database's group commit. An update is sent in the next turn
 // of the event loop if fewer than two requests are in flight, and otherwise with the next request.
 import { setImmediate } from "node:timers";
-import type { FrameError } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type CorvoError, isAboutContent } from "./errors.js";
-import { errorOf } from "./frames.js";
 import { outsideOfJobs } from "./job-scope.js";
 
 const requestsInFlightMax = 2;
@@ -35,7 +33,7 @@ interface Queued<Update, Result> {
   reject(error: CorvoError): void;
 }
 
-export class Batcher<Update, Result extends { error?: FrameError }> {
+export class Batcher<Update, Result> {
   private readonly queue: Queued<Update, Result>[] = [];
   private inFlight = 0;
   private isScheduled = false;
@@ -43,7 +41,7 @@ export class Batcher<Update, Result extends { error?: FrameError }> {
   /** `request` returns one result for each update, or rejects with a `CorvoError`. */
   constructor(private readonly request: (updates: Update[]) => Promise<Result[]>) {}
 
-  /** Sends an update of at most `bytes`. Rejects with a `CorvoError` if the server rejects it. */
+  /** Sends an update of at most `bytes`. Rejects with a `CorvoError` if the server rejects the whole request. */
   submit(update: Update, bytes: number): Promise<Result> {
     this.schedule();
     return new Promise((resolve, reject) => this.queue.push({ update, bytes, resolve, reject }));
@@ -70,11 +68,7 @@ export class Batcher<Update, Result extends { error?: FrameError }> {
   private async send(batch: Queued<Update, Result>[]): Promise<void> {
     try {
       const results = await this.request(batch.map(({ update }) => update));
-      for (const [i, { resolve, reject }] of batch.entries()) {
-        const { error } = results[i];
-        if (error) reject(errorOf(error));
-        else resolve(results[i]);
-      }
+      for (const [i, { resolve }] of batch.entries()) resolve(results[i]);
     } catch (thrown) {
       const error = thrown as CorvoError;
       if (batch.length > 1 && (isAboutContent(error) || ["permission_denied", "not_found"].includes(error.code))) {

@@ -1,24 +1,24 @@
 // The jobs that a worker holds. Each waits for a slot, runs, or has finished and is being reported to the server.
 import { AsyncResource } from "node:async_hooks";
 import { setMaxListeners } from "node:events";
+import { StepAction } from "@corvo/gen/corvo/v1/step_pb.js";
 import type { FetchBatchJob } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { AckFields } from "./agent.js";
 import { attempt, type Handling, verdictOnError } from "./attempt.js";
 import type { CorvoClient } from "./client.js";
 import { Delivery } from "./delivery.js";
-import { CorvoError, isAboutContent, isLeaseLost, toCorvoError } from "./errors.js";
+import { CorvoError, isAboutContent, toCorvoError } from "./errors.js";
 import { describe } from "./failure.js";
 import { FetchedJob } from "./fetched-job.js";
 import type { WorkerCounters } from "./health.js";
 import type { LeaseKeeper } from "./lease-keeper.js";
-import { encodeReports } from "./limit-reports.js";
-import { bytesAtMost } from "./message-size.js";
 import type { Middleware } from "./middleware.js";
 import type { Verdict } from "./outcome.js";
 import { Prefetch } from "./prefetch.js";
 import { newRequestId } from "./requests.js";
 import { jitteredMs, pause } from "./retry.js";
 import { StepBackend } from "./step-backend.js";
+import { actionOf } from "./step-errors.js";
 import type { ReleaseOptions } from "./work-calls.js";
 import type { ResolvedWorkerOptions, WorkerEvent } from "./worker-options.js";
 
@@ -269,14 +269,12 @@ export class Deliveries {
 
   /** Gives up the lease until `count` of the steps have finished. Never rejects. */
   private async suspend(delivery: Delivery, steps: string[], count: number): Promise<void> {
-    const { job, limitReports, execution } = delivery;
-    const suspend = { steps, count, limits: encodeReports(limitReports) };
-    const update = { jobId: job.id, fence: BigInt(job.fence), cursor: execution?.journal.records.cursor, suspend };
+    const { job, execution } = delivery;
     try {
-      await this.counted(this.backend.write(update, bytesAtMost(update)));
+      await this.counted(execution!.branches.suspend(steps, count));
     } catch (thrown) {
       // After a lost response, the server rejects the retry because the job is already suspended.
-      if (!isLeaseLost(thrown)) return this.fail(delivery, thrown);
+      if (actionOf(thrown as CorvoError) !== StepAction.LEASE_LOST) return this.fail(delivery, thrown);
     }
     this.forget(delivery, { type: "suspended", job });
   }

@@ -1,4 +1,5 @@
 // A job while a worker holds it, which is also the context that its handler receives.
+import { getEventListeners } from "node:events";
 import type { Usage } from "./agent.js";
 import type { Handler, Handling } from "./attempt.js";
 import type { CommitOptions, Committed } from "./commit.js";
@@ -11,7 +12,8 @@ import { Output, OutputWriter } from "./output-writer.js";
 import type { OutputCalls, StepCalls } from "./step-api.js";
 import type { StepBackend } from "./step-backend.js";
 import * as calls from "./step-calls.js";
-import { Execution } from "./step-execution.js";
+import * as children from "./step-children.js";
+import { type Call, Execution } from "./step-execution.js";
 
 /** The second argument of a handler: the job's details, its abort signal, and functions that report to the server. */
 export interface JobContext<Payload = unknown> extends StepCalls, OutputCalls {
@@ -30,8 +32,10 @@ export interface JobContext<Payload = unknown> extends StepCalls, OutputCalls {
    * `signal.reason` is a `CorvoError`. Its `reason` is `LEASE_LOST` if the job was cancelled or its lease expired,
    * `TIMEOUT` after the job's `timeLimitMs` or the handler's `handlerTimeoutMs`, or `SHUTDOWN` after the worker's
    * `shutdownTimeoutMs`. After `SHUTDOWN`, you have 2 seconds to save a checkpoint before the job is released to another
-   * worker. The reason is `SUSPENDED` when the job leaves the worker to wait for a step, and `INTERRUPTED` when a step
-   * has ended the attempt in another way.
+   * worker. The reason is `INTERRUPTED` when a step has ended the attempt.
+   *
+   * A suspension does not abort the signal, so that a parallel branch can finish its read and reach its next step. Nor
+   * does a plain cancellation of a job with steps, which reaches the handler as `JobCancelled`.
    */
   readonly signal: AbortSignal;
   /**
@@ -96,7 +100,7 @@ export class Delivery implements JobContext {
   private resolveRun: ((result: unknown) => void) | undefined;
   private abort: AbortController | undefined;
   /** Why its signal has fired. */
-  private stoppedBy: CorvoError | undefined;
+  stoppedBy: CorvoError | undefined;
   /** Why nothing more can be reported about it. */
   lostBy: CorvoError | undefined;
 
@@ -137,7 +141,7 @@ export class Delivery implements JobContext {
   }
 
   private afterHandler(settle: (value: unknown) => void, value: unknown): void {
-    if (this.execution) this.execution.drain(() => this.leaveHandler(settle, value));
+    if (this.execution) this.execution.drain(() => this.leaveHandler(settle, value), value);
     else this.leaveHandler(settle, value);
   }
 
@@ -155,6 +159,7 @@ export class Delivery implements JobContext {
   /** Marks the attempt as over, and caches the job's records if it will probably run again. */
   conclude(verdict: Verdict): Verdict {
     this.phase = "over";
+    this.output?.replay.end();
     if (this.execution && verdict.call !== "ack" && !this.lostBy)
       this.backend.cache.put(this.job.id, this.execution.journal.records);
     return verdict;
@@ -185,13 +190,13 @@ export class Delivery implements JobContext {
     return this.stepCall(calls.approval);
   }
   get start(): StepCalls["start"] {
-    return this.stepCall(calls.start);
+    return this.stepCall(children.start);
   }
   get call(): StepCalls["call"] {
-    return this.stepCall(calls.callOne);
+    return this.stepCall(children.callOne);
   }
   get callAll(): StepCalls["callAll"] {
-    return this.stepCall(calls.callAll);
+    return this.stepCall(children.callAll);
   }
   get first(): StepCalls["first"] {
     return this.stepCall(calls.first);
@@ -210,11 +215,9 @@ export class Delivery implements JobContext {
   }
 
   /** Results come from JSON, so their type is whatever `StepCalls` promises. */
-  private stepCall<Args extends unknown[]>(body: (call: calls.Call, ...args: Args) => Promise<unknown>) {
-    return (name: string, ...args: Args) => {
-      const execution = this.openExecution();
-      return execution.call(name, (until) => body({ execution, name, until }, ...args)) as Promise<never>;
-    };
+  private stepCall<Args extends unknown[]>(body: (call: Call, ...args: Args) => Promise<unknown>) {
+    return (name: string, ...args: Args) =>
+      this.openExecution().call(name, (call) => body(call, ...args)) as Promise<never>;
   }
 
   /** Created on first use, because most handlers of short jobs never read it. */
@@ -224,6 +227,11 @@ export class Delivery implements JobContext {
       if (this.stoppedBy) this.abort.abort(this.stoppedBy);
     }
     return this.abort.signal;
+  }
+
+  /** How many operations and other listeners are waiting for `signal` to be aborted. */
+  get signalListeners(): number {
+    return this.abort ? getEventListeners(this.abort.signal, "abort").length : 0;
   }
 
   /** A getter, so that handlers can destructure it and jobs without limits do not pay for a function. */
@@ -253,6 +261,7 @@ export class Delivery implements JobContext {
   interrupt(by: CorvoError): void {
     this.stoppedBy ??= by;
     this.abort?.abort(this.stoppedBy);
+    for (const step of this.execution?.functions ?? []) step.abort(this.stoppedBy);
   }
 
   /** Finishes the attempt although its handler is still running. */
@@ -281,7 +290,7 @@ export class Delivery implements JobContext {
   /** A replay reports nothing, because the job's progress would go backwards. */
   get progress(): JobContext["progress"] {
     return (progress) =>
-      this.execution?.isReplaying && currentStep(this) === ""
+      this.execution?.replay.isOver === false && currentStep(this) === ""
         ? Promise.resolve()
         : this.track(this.update({ progress }));
   }
@@ -303,6 +312,7 @@ export class Delivery implements JobContext {
   }
 
   private async sendCommit<Payloads extends readonly unknown[]>(commit: CommitOptions<Payloads>): Promise<Committed> {
+    if (!commit?.keep) this.output?.replay.end();
     if (this.output) await this.output.flush();
     if (this.lostBy) throw this.lostBy;
     if (!commit?.keep || commit.jobs?.length) this.execution?.checkNotHalted();

@@ -22,6 +22,8 @@ export class FetchedJob<Payload = unknown> {
   readonly attemptsLeft: number;
   /** @internal Identifies the state of the job's steps. It is empty if the job has none. */
   readonly stepsCursor: string;
+  /** @internal Describes the text and data that earlier executions have written outside of steps. */
+  readonly outputPosition: string;
   readonly leaseSeconds: number;
   /** The fencing token, which increases with every delivery. Pass it to `ack`, `fail` and `heartbeat`. */
   readonly fence: number;
@@ -53,6 +55,7 @@ export class FetchedJob<Payload = unknown> {
     this.maxAttempts = job.maxRetries;
     this.attemptsLeft = Math.max(0, job.maxRetries - job.attempt + job.attemptsBefore);
     this.stepsCursor = job.stepsCursor;
+    this.outputPosition = job.outputPosition;
     this.leaseSeconds = job.leaseDuration;
     this.fence = Number(job.fence);
     this.payloadJson = job.payloadJson;

@@ -8,6 +8,7 @@ import { describe } from "./failure.js";
 import type { LogLevel } from "./job-records.js";
 import { currentStep } from "./job-scope.js";
 import { jsonText } from "./json.js";
+import { OutputReplay } from "./output-replay.js";
 import type { OutputCalls } from "./step-api.js";
 import { isServerFull } from "./step-backend.js";
 
@@ -16,16 +17,19 @@ const entryBytesMax = 64 * 1024;
 const textLengthMax = 20_000;
 const bufferBytesMax = 8 * 1024 * 1024;
 
-interface Entry {
+export interface Entry {
   kind: OutputKind;
   step: string;
   text: string;
   dataJson?: string;
   level?: LogLevel;
   reset?: boolean;
+  /** Describes the text and data outside of steps, up to and including this entry. */
+  position?: string;
 }
 
 export class Output {
+  readonly replay: OutputReplay;
   private buffer: { entry: Entry; bytes: number }[] = [];
   private bufferBytes = 0;
   private isOverflowing = false;
@@ -39,8 +43,7 @@ export class Output {
   private hasWarned = false;
 
   constructor(private readonly delivery: Delivery) {
-    // A replay does not repeat the text outside of steps, so readers have to keep it.
-    if (delivery.job.stepsCursor !== "") this.started.add("");
+    this.replay = new OutputReplay(delivery, (entry) => this.accept(entry));
   }
 
   write(step: string, text: string): void {
@@ -88,8 +91,13 @@ export class Output {
   }
 
   private add(entry: Entry): void {
-    const { state, acknowledged, execution, backend } = this.delivery;
-    if (state !== "running" || acknowledged || (entry.step === "" && execution?.isReplaying)) return;
+    if (entry.step === "") this.replay.add(entry);
+    else this.accept(entry);
+  }
+
+  private accept(entry: Entry): void {
+    const { state, acknowledged, backend } = this.delivery;
+    if (state !== "running" || acknowledged) return;
     backend.flushSoon(this);
     if (this.bufferBytes < bufferBytesMax) return this.push(entry);
     const text = "Some output was dropped, because the job wrote it faster than the worker could send it.";
@@ -104,9 +112,11 @@ export class Output {
       entry.kind === OutputKind.TEXT && last?.entry.kind === entry.kind && last.entry.step === entry.step;
     if (continues && last.bytes + bytes <= entryBytesMax) {
       last.entry.text += entry.text;
+      last.entry.position = entry.position;
       last.bytes += bytes;
     } else {
-      entry.reset = entry.kind !== OutputKind.LOG && !this.started.has(entry.step);
+      const hasStarted = this.started.has(entry.step) || (entry.step === "" && this.replay.isContinuing);
+      entry.reset = entry.kind !== OutputKind.LOG && !hasStarted;
       if (entry.reset) this.started.add(entry.step);
       bytes += itemBytesMin + 3 * entry.step.length;
       this.buffer.push({ entry, bytes });
@@ -123,7 +133,8 @@ export class Output {
     while (unsent.length > 0) {
       const batch = takeBatch(unsent);
       const entries = batch.map(({ entry }) => entry);
-      const chunk = { jobId: job.id, fence: BigInt(job.fence), offset: this.offset, entries };
+      const position = entries.findLast((entry) => entry.position)?.position;
+      const chunk = { jobId: job.id, fence: BigInt(job.fence), offset: this.offset, entries, position };
       this.offset += entries.length;
       await backend.append(chunk, totalBytes(batch)).catch((error) => this.warn(error));
     }

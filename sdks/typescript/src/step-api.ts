@@ -11,7 +11,10 @@ import type { StandardSchema } from "./schema.js";
  * failure, the handler runs again from the top, and every finished step returns its stored result.
  *
  * When a job has to wait, it is suspended and frees its worker. The call then rejects with `Interrupted`, so that your
- * `finally` blocks run. Misuse, such as a duplicate name or an invalid option, makes the job dead.
+ * `finally` blocks run. When the job is cancelled, a call rejects with `JobCancelled`, so that you can undo earlier steps.
+ *
+ * Every run gets the results in the same order, so `Promise.all` and `Promise.race` are safe to use with steps. A failure
+ * arrives only after the functions of all parallel steps have finished. Misuse, such as a duplicate name or an invalid option, makes the job dead.
  */
 export interface StepCalls {
   /** Runs a step whose result is parsed by a schema, which can restore types such as `Date`. */
@@ -19,10 +22,10 @@ export interface StepCalls {
   /**
    * Runs a function and stores its result (up to 256 KiB as JSON), or returns the result that is already stored. The
    * function runs again if the worker crashes before the result is stored, so use `step.key` to make it idempotent.
-   * A result that JSON would lose, such as `NaN`, a `Set` or a `Response`, makes the job dead with `INVALID_JSON`.
+   * A result that JSON would lose, such as `NaN`, a `Set` or a `Response`, or that is too large, fails the step for good.
    *
-   * If the function throws, the attempt fails and is retried, and the call rejects with `Interrupted`. After the last
-   * attempt, or if the function throws `outcome.discard()`, the call rejects with `StepFailed`.
+   * If the function throws, the attempt fails and is retried, and the call rejects with `Interrupted`. After the step's
+   * last attempt, or if the function throws `outcome.discard()`, the call rejects with `StepFailed`.
    */
   step<T>(name: string, run: (step: StepRun) => T, options?: StepOptions): Promise<AfterJson<Awaited<T>>>;
   /** Waits for `ms` milliseconds (up to 366 days), counted from the first time that the job reached this step. A negative duration does not wait. */
@@ -34,7 +37,8 @@ export interface StepCalls {
   sleepUntil(name: string, time: Date | string): Promise<void>;
   /**
    * Waits for a signal from `client.signal` and returns its value, or undefined after the timeout. It also receives a
-   * signal that was sent before the job reached this step.
+   * signal that was sent before the job reached this step. A signal that does not match `schema`, or that has an integer
+   * which JavaScript would round, is skipped with a line in the job's log, and the wait goes on.
    */
   waitFor<T = unknown>(name: string, options?: WaitForOptions<T>): Promise<T | undefined>;
   /**
@@ -58,7 +62,8 @@ export interface StepCalls {
   ): Promise<Result>;
   /**
    * Enqueues a child job for each payload, as the steps `name/0`, `name/1` and so on. When all have finished, it returns
-   * their results in order, or rejects with `StepFailed` for the first child in the list that failed.
+   * their results in order, or rejects with `StepFailed` for the first child in the list that failed. A replay finds
+   * each child by its payload, so the list may change its order, grow or shrink.
    */
   callAll<Payload, Result = unknown>(
     name: string,
@@ -67,11 +72,14 @@ export interface StepCalls {
     options?: ChildOptions,
   ): Promise<Result[]>;
   /**
-   * Waits for the first of several children and signals. Use it instead of `Promise.race`, which can choose another
-   * winner when the handler runs again. Rejects with `StepFailed` if the first child to finish has failed.
+   * Waits for the first of several children and signals. Unlike the losers of `Promise.race`, the other signals stay
+   * unread. Rejects with `StepFailed` if the first child to finish has failed.
    */
   first<Result = unknown>(name: string, options: FirstOptions<Result>): Promise<Winner<Result>>;
-  /** Guards new code. It returns false for jobs that had passed this point before you added the call, and true otherwise. */
+  /**
+   * Guards new code. It returns false for jobs that had passed this point before you added the call, and true otherwise.
+   * If you have also removed all steps that a job had recorded after this point, its attempt fails with `STEP_CHANGED`.
+   */
   patched(name: string): Promise<boolean>;
 }
 
@@ -94,6 +102,11 @@ export interface StepRun extends OutputCalls {
    * if `fromStep` or `fromStart` repeats the step after it has completed. It then has `<iteration>.<generation>`.
    */
   readonly key: string;
+  /**
+   * Aborted when the function should stop. Pass it to `fetch` and other slow calls. It is aborted together with the job's
+   * `signal`, and with the reason `TIMEOUT` after the step's `timeoutMs` or 10 seconds after the job was cancelled.
+   */
+  readonly signal: AbortSignal;
   /** Reports tokens and cost, even if the function then fails. Several calls add up, under the last model that you name. */
   usage(usage: Usage): void;
 }
@@ -106,6 +119,14 @@ export interface StepOptions {
    * nothing, or tokens without a cost, the whole amount is charged, even if it throws. Default: 0.
    */
   reserveUsd?: number;
+  /** How many attempts the function has in total, from 1 to 1,000. Default: the job's `maxAttempts`. */
+  maxAttempts?: number;
+  /**
+   * How long each attempt of the function may run, in ms. Then `step.signal` is aborted. If the function throws, or has not
+   * returned after the worker's `stuckGraceMs`, that attempt fails with the reason `TIMED_OUT`. A result that arrives
+   * before then is stored. Default: no limit.
+   */
+  timeoutMs?: number;
 }
 
 interface ParsedBy<T> {
@@ -123,7 +144,9 @@ export interface WaitOptions {
 }
 
 /** The options of `job.waitFor`. */
-export interface WaitForOptions<T = unknown> extends WaitOptions, Partial<ParsedBy<T>> {
+export interface WaitForOptions<T = unknown> extends WaitOptions {
+  /** Parses the signal's value. A signal that does not match is skipped, and the wait goes on. */
+  schema?: StandardSchema<unknown, T>;
   /** The name of the signal. Default: the name of the step. */
   signal?: string;
 }
@@ -157,6 +180,11 @@ export interface ChildOptions
   extends Omit<EnqueueOptions, "uniqueKey" | "idempotencyKey" | "dependsOn" | "chain" | "batchId" | "parentId"> {
   /** Lets the child keep running when this job finishes. By default, an unfinished child is then cancelled. */
   detached?: boolean;
+  /**
+   * Lets a replay use the recorded child although its queue or payload differs, for example because the payload has a
+   * timestamp. `callAll` then matches children by their position. By default, the attempt fails with `STEP_CHANGED`.
+   */
+  payloadMayVary?: boolean;
 }
 
 /** A child job that `job.start` has enqueued. */
@@ -183,16 +211,19 @@ export type AfterJson<T> = T extends Json
  * The error of a step that has failed for good. Catch it to compensate. If you do not catch it, the job is dead.
  *
  * `reason` is `STEP_FAILED` if the step's function threw, and otherwise `CHILD_DEAD`, `CHILD_CANCELLED`, `CHILD_DELETED`,
- * `TOO_LARGE` or `BUDGET_EXCEEDED`. For a child, `job` is its ID.
+ * `TIMED_OUT`, `INTERRUPTED` (its worker crashed or ran out of time), `TOO_LARGE`, `INVALID_JSON` or `BUDGET_EXCEEDED`.
+ * For a child, `job` is its ID.
  */
 export class StepFailed extends CorvoError {
   /** The name of the step. */
   readonly step: string;
   /** The message of the original error. The error object itself is not stored. */
   readonly error: string;
+  /** The step's idempotency key. Use it to void an action whose outcome you do not know, for example after a timeout. */
+  readonly key: string;
 
   /** @internal */
-  constructor(record: { name: string; error: string; errorReason: string; childJobId: string }) {
+  constructor(record: { name: string; error: string; errorReason: string; childJobId: string }, key: string) {
     super(`Step "${record.name}" failed: ${record.error || "it was cancelled"}`, {
       code: "aborted",
       reason: record.errorReason || "STEP_FAILED",
@@ -201,6 +232,28 @@ export class StepFailed extends CorvoError {
     this.name = "StepFailed";
     this.step = record.name;
     this.error = record.error;
+    this.key = key;
+  }
+}
+
+/**
+ * The error of a step call after the job has been asked to cancel. Catch it to undo earlier steps: the steps that you
+ * start afterwards run as usual. The job is then cancelled, whether your handler returns or rethrows this error.
+ *
+ * It is not a `StepFailed`, so a fallback for a failed step does not keep a cancelled job going.
+ */
+export class JobCancelled extends CorvoError {
+  /** The name of the step that was cancelled. */
+  readonly step: string;
+  /** That step's idempotency key. Use it to void its action if its function may have been running. */
+  readonly key: string;
+
+  /** @internal */
+  constructor(step: string, key: string) {
+    super(`The job was cancelled at step "${step}".`, { code: "aborted", reason: "JOB_CANCELLED" });
+    this.name = "JobCancelled";
+    this.step = step;
+    this.key = key;
   }
 }
 
@@ -215,7 +268,7 @@ export class Interrupted extends CorvoError {
   /** @internal */
   constructor(isSuspended: boolean, cause?: unknown) {
     const what = isSuspended ? "The job has left this worker to wait for a step" : "This run of the handler is over";
-    super(`${what}. Rethrow this error, and catch only StepFailed to undo steps.`, {
+    super(`${what}. Rethrow this error, and catch only StepFailed and JobCancelled to undo steps.`, {
       code: "aborted",
       reason: isSuspended ? "SUSPENDED" : "INTERRUPTED",
       cause,

@@ -6,6 +6,7 @@ import { type CallOptions, type Client, createClient } from "@connectrpc/connect
 import { type OutputChunkSchema, OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
 import {
   type ListStepsResponse,
+  StepAction,
   StepService,
   type StepUpdateResult,
   type StepUpdateSchema,
@@ -13,11 +14,13 @@ import {
 import { Batcher } from "./batcher.js";
 import type { CorvoClient } from "./client.js";
 import { CorvoError, toCorvoError } from "./errors.js";
+import { errorOf } from "./frames.js";
 import { outsideOfJobs } from "./job-scope.js";
 import { jitteredMs, pause } from "./retry.js";
+import { Rejection } from "./step-errors.js";
 import { RecordCache } from "./step-records.js";
 
-type Update = MessageInitShape<typeof StepUpdateSchema>;
+export type Update = MessageInitShape<typeof StepUpdateSchema>;
 type Chunk = MessageInitShape<typeof OutputChunkSchema>;
 
 const requestTimeoutMs = 30_000;
@@ -38,6 +41,8 @@ export class StepBackend {
   stuckGraceMs = 1_000;
   /** True once the worker has begun to shut down, after which no step's function starts. */
   isStopping = false;
+  /** For each queue, how many listeners its handler leaves on the job's signal while no branch is at work. */
+  readonly permanentListeners = new Map<string, number>();
   private readonly steps: Client<typeof StepService>;
   private readonly output: Client<typeof OutputService>;
   private readonly updates = new Batcher((updates: Update[]) =>
@@ -62,14 +67,25 @@ export class StepBackend {
     return this.request((options) => this.steps.listSteps({ jobId, cursor }, options));
   }
 
-  /** Sends a job's update. While the server is full, it keeps trying for as long as `isWanted` returns true. */
+  /** Sends a job's update. If the server asks for it again, it is resent for as long as `isWanted` returns true. */
   write(update: Update, bytes: number, isWanted = () => true): Promise<StepUpdateResult> {
-    const mayRetry = (error: CorvoError) => isWanted() && (isTransient(error) || isServerFull(error));
-    return this.retry(() => this.updates.submit(update, bytes), mayRetry);
+    const send = async () => {
+      const result = await this.updates.submit(update, bytes);
+      if (!result.error) return result;
+      const error = errorOf(result.error);
+      throw result.action ? new Rejection(error, result.action, result.retryAfterMs) : error;
+    };
+    const mayRetry = (error: CorvoError) =>
+      error instanceof Rejection ? error.action === StepAction.RESEND : isTransient(error) || isServerFull(error);
+    return this.retry(send, (error) => isWanted() && mayRetry(error));
   }
 
-  append(chunk: Chunk, bytes: number): Promise<unknown> {
-    return this.retry(() => this.chunks.submit(chunk, bytes), isTransient);
+  append(chunk: Chunk, bytes: number): Promise<void> {
+    const send = async () => {
+      const { error } = await this.chunks.submit(chunk, bytes);
+      if (error) throw errorOf(error);
+    };
+    return this.retry(send, isTransient);
   }
 
   /** Flushes a job's output within 100 ms. One timer serves all jobs, so that they share a request. */

@@ -1,20 +1,18 @@
-// Implements the step calls of a handler. Each call claims its name, writes a record unless an earlier execution has
-// written it, waits until the record has finished, and returns what the record says.
+// Implements the step calls that run a function or wait. Each call claims its name, writes a record unless an earlier
+// execution has written it, waits until the record has finished, and returns what the record says.
 import { timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { StepKind, type StepRecord, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
-import { checkedDelayMs, checkedList, checkedText, checkedType, validDate } from "./conversions.js";
+import { checkedDelayMs, checkedInteger, checkedList, checkedText, validDate } from "./conversions.js";
 import { CorvoError } from "./errors.js";
-import type { AnyJob } from "./job.js";
-import { enqueueOptionNames } from "./job-options.js";
+import { describe } from "./failure.js";
 import { parseExactly } from "./json.js";
 import { checkOptions } from "./option-names.js";
-import { checkedRequests } from "./requests.js";
+import { checkedMs } from "./retry.js";
 import { type StandardSchema, validated } from "./schema.js";
 import {
   type Approval,
-  type Child,
-  type ChildOptions,
   type FirstOptions,
+  JobCancelled,
   StepFailed,
   type StepOptions,
   type StepRun,
@@ -22,19 +20,10 @@ import {
   type WaitOptions,
   type Winner,
 } from "./step-api.js";
-import { type Execution, stepChanged, stepsMax, type Until } from "./step-execution.js";
+import { stepChanged } from "./step-errors.js";
+import type { Call } from "./step-execution.js";
 import { runStep } from "./step-function.js";
 import type { StepWrite } from "./step-journal.js";
-import { traced } from "./work-calls.js";
-
-/** What the body of a step call works with. */
-export interface Call {
-  readonly execution: Execution;
-  readonly name: string;
-  readonly until: Until;
-}
-
-const childOptionNames = { ...enqueueOptionNames, detached: true } as const;
 
 export async function step(
   call: Call,
@@ -42,31 +31,44 @@ export async function step(
   options: StepOptions & { schema?: StandardSchema } = {},
 ): Promise<unknown> {
   const { execution, name } = call;
-  execution.claim(name, StepKind.RUN);
-  checkOptions("step", options, { reserveUsd: true, schema: true });
-  const { reserveUsd = 0, schema } = options;
+  const stored = execution.claim(name, StepKind.RUN);
+  checkOptions("step", options, { reserveUsd: true, maxAttempts: true, timeoutMs: true, schema: true });
+  const { reserveUsd = 0, maxAttempts, timeoutMs, schema } = options;
   if (typeof run !== "function") throw new TypeError("Pass the step's function as the second argument.");
   if (!Number.isFinite(reserveUsd) || reserveUsd < 0)
     throw new RangeError(`Invalid reserveUsd ${reserveUsd}: use a number that is 0 or more.`);
-  if (!execution.journal.records.isFinished(name)) {
-    execution.releaseIfStopping();
-    await runStep(execution, name, run, { reserveUsd, schema });
-  }
-  return parsed(resultOf(call), schema);
+  if (maxAttempts !== undefined) checkedInteger("maxAttempts", maxAttempts, 1, 1_000);
+  if (timeoutMs !== undefined) checkedMs("timeoutMs", timeoutMs);
+  const backtrace = execution.journal.records.isFinished(name) ? "" : await runStep(call, stored, run, options);
+  const record = (call.place = recordOf(call));
+  if (record.state !== StepState.COMPLETED) throw failureOf(call, record, backtrace);
+  const result = resultOf(call, record);
+  if (!schema) return result;
+  return execution.hold(validated(schema, result, "result")).catch((error: Error) => {
+    throw stepChanged(`Its stored result does not match its schema (${error.message}).`);
+  });
 }
 
 export async function patched(call: Call): Promise<boolean> {
-  const { unreached, isReplaying } = call.execution;
-  const stored = step(call, () => unreached === 0);
-  // A job that skips the new code goes on repeating old code.
-  call.execution.isReplaying = isReplaying && call.execution.unreached > 0;
-  const result = await stored;
-  if (typeof result === "boolean") return result;
+  const { execution, name } = call;
+  const stored = execution.claim(name, StepKind.RUN);
+  if (!stored && !execution.replay.isOver) {
+    execution.skipPatch(name);
+    return false;
+  }
+  if (!execution.journal.records.isFinished(name))
+    await execution.journal.write({ name, ...(await execution.startStep(stored)), run: { resultJson: "true" } });
+  const record = recordOf(call);
+  // The old code had no step here, so a false has no place in the order.
+  if (record.resultJson === "false") return false;
+  call.place = record;
+  const result = resultOf(call, record);
+  if (result === true) return true;
   throw stepChanged(`Its stored result has the type ${typeof result}, but patched() needs a boolean.`);
 }
 
 export async function sleep(call: Call, ms: number): Promise<void> {
-  await wait(call, () => ({ timeoutMs: waitMs("duration", ms) }));
+  await wait(call, {}, () => ({ timeoutMs: waitMs("duration", ms) }));
 }
 
 export async function sleepUntil(call: Call, time: Date | string): Promise<void> {
@@ -74,14 +76,14 @@ export async function sleepUntil(call: Call, time: Date | string): Promise<void>
   if (typeof time === "string" && !/T.*(Z|[+-]\d\d:?\d\d)$/.test(time))
     throw new RangeError(`Invalid time "${time}": use a Date, or an ISO 8601 time with a time zone.`);
   const date = typeof time === "string" ? new Date(time) : time;
-  await wait(call, () => ({ deadline: timestampFromDate(validDate("time", date)) }));
+  await wait(call, {}, () => ({ deadline: timestampFromDate(validDate("time", date)) }));
 }
 
 export async function waitFor(call: Call, options: WaitForOptions = {}): Promise<unknown> {
   checkOptions("waitFor", options, { signal: true, timeoutMs: true, schema: true });
   const signals = [checkedText(options.signal ?? call.name, "signal")];
-  const { trigger } = await wait(call, () => ({ signals, timeoutMs: timeoutOf(options) }));
-  return trigger === WaitTrigger.TIMEOUT ? undefined : parsed(resultOf(call), options.schema);
+  await wait(call, { signals }, () => timeoutOf(options));
+  return (await fittingSignal(call, options.schema))?.value;
 }
 
 export async function approval(call: Call, question: string, options: WaitOptions = {}): Promise<Approval> {
@@ -89,7 +91,7 @@ export async function approval(call: Call, question: string, options: WaitOption
   if (checkedText(question, "question") === "")
     throw new RangeError("The question is empty. Say what is to be approved.");
   const asked = Buffer.from(question).toString(); // This replaces lone surrogates, as sending the question does.
-  const { approved, trigger, actor, note } = await wait(call, () => ({ timeoutMs: timeoutOf(options) }), asked);
+  const { approved, trigger, actor, note } = await wait(call, { question: asked }, () => timeoutOf(options));
   return { approved, timedOut: trigger === WaitTrigger.TIMEOUT, actor, note };
 }
 
@@ -101,95 +103,59 @@ export async function first(call: Call, options: FirstOptions = {}): Promise<Win
     throw new TypeError("Invalid children: pass the values that `await job.start()` returns.");
   if (steps.length + signals.length === 0 && options.timeoutMs === undefined)
     throw new RangeError("There is nothing to wait for. Pass children, signals or timeoutMs.");
-  const { trigger, triggerName: name } = await wait(call, () => ({ steps, signals, timeoutMs: timeoutOf(options) }));
+  await wait(call, { steps, signals }, () => timeoutOf(options));
+  const signal = await fittingSignal(call);
+  const { trigger, triggerName: name } = recordOf(call);
+  if (signal) return { kind: "signal", name, value: signal.value };
   if (trigger === WaitTrigger.TIMEOUT) return { kind: "timeout" };
-  if (trigger === WaitTrigger.SIGNAL) return { kind: "signal", name, value: resultOf(call) };
-  return { kind: "child", name, value: resultOf(call, name) };
+  return { kind: "child", name, value: resultOf(call, recordOf(call, name)) };
 }
 
-export async function start(call: Call, job: AnyJob, payload: unknown, options?: ChildOptions): Promise<Child> {
+/** `timeLimit` is called only for a new step, because a replay uses the recorded deadline. */
+async function wait(
+  call: Call,
+  { signals = [], steps = [], question = "" }: { signals?: string[]; steps?: string[]; question?: string },
+  timeLimit: () => Pick<NonNullable<StepWrite["wait"]>, "timeoutMs" | "deadline">,
+): Promise<StepRecord> {
   const { execution, name } = call;
-  await enqueueChildren(call, [name], job, [payload], options);
-  const result = () => execution.call(name, (until) => childResult({ execution, name, until }));
-  return { id: recordOf(call).childJobId, name, result };
-}
-
-export async function callOne(call: Call, job: AnyJob, payload: unknown, options?: ChildOptions): Promise<unknown> {
-  await enqueueChildren(call, [call.name], job, [payload], options);
-  return childResult(call);
-}
-
-export async function callAll(call: Call, job: AnyJob, payloads: readonly unknown[], options?: ChildOptions) {
-  const prefix = checkedText(call.name, "name");
-  const names = checkedList("payloads", payloads).map((_, i) => `${prefix}/${i}`);
-  await enqueueChildren(call, names, job, payloads, options);
-  await call.until(names);
-  return names.map((name) => resultOf(call, name));
-}
-
-async function childResult(call: Call): Promise<unknown> {
-  await call.until([call.name]);
-  return resultOf(call);
-}
-
-/** Enqueues the children that no earlier execution has enqueued. */
-async function enqueueChildren(
-  { execution }: Call,
-  names: readonly string[],
-  job: AnyJob,
-  payloads: readonly unknown[],
-  given: ChildOptions = {},
-): Promise<void> {
-  checkOptions("a child job", given, childOptionNames);
-  const { detached = false, ...options } = given;
-  checkedType("detached", detached, "boolean");
-  const { journal } = execution;
-  const children = names.map((name, i) => ({ name, payload: payloads[i] }));
-  const missing = children.filter(({ name }) => !execution.claim(name, StepKind.CALL));
-  // A long list takes several updates, so the server would notice this only after it has started many children.
-  if (journal.records.byName.size + missing.length > stepsMax) {
-    const message = "A job can have at most 10,000 steps. Split the work over several levels of child jobs.";
-    throw new CorvoError(message, { code: "invalid_argument", reason: "TOO_LARGE" });
-  }
-  const reported = missing.length > 0 && execution.reportFailures();
-  if (reported) await reported;
-  const afterVersion = journal.records.version;
-  const requests = traced(await checkedRequests(missing.map(({ payload }) => ({ job, payload, options }))));
-  const writes = missing.map(({ name }, i) =>
-    journal
-      .write({ name, afterVersion, call: { job: requests[i], detached } })
-      .catch((thrown) => execution.halt ?? execution.fail(name, thrown)),
-  );
-  await Promise.all(writes);
-}
-
-/** `condition` is called only for a new step, because a replay uses the recorded deadline. */
-async function wait(call: Call, condition: () => StepWrite["wait"], question = ""): Promise<StepRecord> {
-  const { execution, name } = call;
-  const { journal } = execution;
-  const stored = execution.claim(name, StepKind.WAIT);
-  const reported = !stored && execution.reportFailures();
-  if (reported) await reported;
-  if (!stored)
-    await journal.write({
-      name,
-      afterVersion: journal.records.version,
-      wait: { ...condition(), question },
-    } as StepWrite);
-  else if ((stored.question !== "") !== (question !== ""))
-    throw stepChanged(
-      `It was recorded as ${question ? "a wait, but is now an approval" : "an approval, but is now a wait"}.`,
-    );
-  else if (stored.question !== question)
+  const stored = execution.claim(name, question === "" ? StepKind.WAIT : StepKind.QUESTION);
+  if (!stored) {
+    const wait = { signals, steps, question, ...timeLimit() };
+    await execution.journal.write({ name, ...(await execution.startStep()), wait });
+  } else if (stored.question !== question)
     throw stepChanged(
       "It was recorded with another question, so its answer does not apply. Values in a question must come from the payload or an earlier step.",
     );
-  await call.until([name]);
-  return completed(recordOf(call));
+  else if (targetsOf(stored) !== targetsOf({ signals, steps }))
+    throw stepChanged(
+      `It was recorded as a wait for ${targetsOf(stored)}, but now waits for ${targetsOf({ signals, steps })}.`,
+    );
+  return finished(call);
 }
 
-function timeoutOf({ timeoutMs }: WaitOptions): bigint | undefined {
-  return timeoutMs === undefined ? undefined : waitMs("timeoutMs", timeoutMs);
+/** Describes what a wait waits for, in a way that does not depend on the order of the names. */
+function targetsOf({ signals, steps }: Pick<StepRecord, "signals" | "steps">): string {
+  const targets = [...signals.map((name) => `the signal "${name}"`), ...steps.map((name) => `the step "${name}"`)];
+  return [...new Set(targets)].sort().join(" or ") || "a time";
+}
+
+/** Returns the value of the signal that has completed a wait, if any. It skips signals that do not fit, and waits on. */
+async function fittingSignal(call: Call, schema?: StandardSchema): Promise<{ value: unknown } | undefined> {
+  const { execution, name } = call;
+  for (let record = recordOf(call); record.trigger === WaitTrigger.SIGNAL; record = await finished(call)) {
+    try {
+      const value = record.resultJson === "" ? undefined : parseExactly(record.resultJson, "signal");
+      return { value: schema ? await execution.hold(validated(schema, value, "signal")) : value };
+    } catch (thrown) {
+      const skipSignal = describe(thrown).error || "The signal does not match the schema.";
+      await execution.journal.write({ name, afterVersion: record.finishedVersion, skipSignal });
+    }
+  }
+  return undefined;
+}
+
+function timeoutOf({ timeoutMs }: WaitOptions): { timeoutMs?: bigint } {
+  return timeoutMs === undefined ? {} : { timeoutMs: waitMs("timeoutMs", timeoutMs) };
 }
 
 /** A duration that is computed from the clock can be negative, and then does not wait. */
@@ -197,25 +163,29 @@ function waitMs(name: string, ms: number): bigint {
   return BigInt(checkedDelayMs(name, ms < 0 ? 0 : ms));
 }
 
-function recordOf(call: Call, name = call.name): StepRecord {
+export function recordOf(call: Call, name = call.name): StepRecord {
   const record = call.execution.journal.records.byName.get(name);
   if (record) return record;
   throw new CorvoError(`The server did not return the record "${name}".`, { code: "internal", reason: "INTERNAL" });
 }
 
-function completed(record: StepRecord): StepRecord {
+/** Waits until the call's own step has finished, and returns its record. Rejects unless the step has completed. */
+export async function finished(call: Call): Promise<StepRecord> {
+  await call.until([call.name]);
+  const record = (call.place = recordOf(call));
   if (record.state === StepState.COMPLETED) return record;
-  throw new StepFailed(record);
+  throw failureOf(call, record);
 }
 
-function resultOf(call: Call, name = call.name): unknown {
-  const { resultJson } = completed(recordOf(call, name));
-  return resultJson === "" ? undefined : parseExactly(resultJson, "result");
+export function resultOf(call: Call, record: StepRecord): unknown {
+  if (record.state !== StepState.COMPLETED) throw failureOf(call, record);
+  return record.resultJson === "" ? undefined : parseExactly(record.resultJson, "result");
 }
 
-function parsed(value: unknown, schema: StandardSchema | undefined): unknown {
-  if (!schema) return value;
-  return validated(schema, value, "result").catch((error: Error) => {
-    throw stepChanged(`Its stored result does not match its schema (${error.message}).`);
-  });
+/** `backtrace` is that of the original error, which only the execution that ran the function has. */
+export function failureOf({ execution }: Call, record: StepRecord, backtrace = ""): StepFailed | JobCancelled {
+  const key = execution.keyOf(record.name);
+  const error = record.errorReason === "JOB_CANCELLED" ? new JobCancelled(record.name, key) : new StepFailed(record, key);
+  if (backtrace) error.stack = `${error}\nCaused by: ${backtrace}`;
+  return error;
 }

@@ -1,24 +1,30 @@
-// One run of a handler that uses steps. It tracks the calls of all parallel branches, and decides when the handler
-// cannot continue: because every branch waits, a step has failed, or the lease is lost. The execution then halts: no
-// step starts, and the attempt's outcome is fixed. Once no step is running, so that no finished work is lost, the handler is
-// unwound, which means that its open and later calls reject with `Interrupted`.
+// One run of a handler that uses steps, by the rules in conformance/sdks/STEPS.md. It tracks the calls of all parallel
+// branches, gives them their results one at a time, and decides when the handler cannot continue: because every branch
+// waits, a step will be retried, or the lease is lost. The execution then halts: no step starts, and the attempt's outcome
+// is fixed. Once no step is running, so that no finished work is lost, the handler is unwound, which means that its open
+// and later calls reject with `Interrupted`.
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import { timestampMs } from "@bufbuild/protobuf/wkt";
-import { StepKind, type StepRecord, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { type StepKind, type StepRecord, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import type { Delivery } from "./delivery.js";
-import { CorvoError, isAboutContent } from "./errors.js";
-import { describe } from "./failure.js";
+import type { CorvoError } from "./errors.js";
 import { currentStep } from "./job-scope.js";
+import { afterMicrotasks } from "./microtasks.js";
 import type { Verdict } from "./outcome.js";
-import { Interrupted, StepFailed } from "./step-api.js";
-import { ignoreUnhandledInterruptions } from "./step-interruption.js";
+import { Interrupted, JobCancelled, StepFailed } from "./step-api.js";
+import { SlowBranches } from "./step-branches.js";
+import { misuse, stepChanged, verdictOnCallError } from "./step-errors.js";
+import type { RunningStep } from "./step-function.js";
+import { ignoreUnhandledInterruptions, isInterruption } from "./step-interruption.js";
 import { Journal } from "./step-journal.js";
+import { isNewFailure, Order, type Place } from "./step-order.js";
+import { Replay } from "./step-replay.js";
 
-/** The number of steps that a job can have. */
-export const stepsMax = 10_000;
 /** The bounds of the time between two reads for one deadline. */
 const refreshMsMin = 25;
 const refreshMsMax = 3_600_000;
+/** How long a result waits for a recorded step that the handler has not reached, in addition to `lingerMs`. */
+const overdueMs = 1_000;
 
 /** Why an execution has halted. */
 interface Halt {
@@ -27,7 +33,17 @@ interface Halt {
   readonly stepError?: { readonly thrown: unknown };
 }
 
-/** The result of a step call. It knows whether it is awaited, because only then may its wait suspend the job. */
+/** What the body of a step call works with. */
+export interface Call {
+  readonly execution: Execution;
+  readonly name: string;
+  /** Waits until all of these steps have finished. */
+  until(names: readonly string[]): Promise<void> | undefined;
+  /** The body sets this to the place of its result in the order. A result without a place is delivered at once. */
+  place?: Place;
+}
+
+/** The result of a step call. Only if it is awaited is it delivered, and may its wait suspend the job. */
 class StepPromise<T> extends Promise<T> {
   static override readonly [Symbol.species] = Promise;
   isAwaited = false;
@@ -38,8 +54,9 @@ class StepPromise<T> extends Promise<T> {
     onValue?: ((value: T) => A | PromiseLike<A>) | null,
     onError?: ((error: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
+    const wasAwaited = this.isAwaited;
     this.isAwaited = true;
-    this.onAwaited?.();
+    if (!wasAwaited) this.onAwaited?.();
     return super.then(onValue, onError);
   }
 }
@@ -51,24 +68,26 @@ interface Waiter {
   resume(): void;
 }
 
-/** Waits until all of these steps have finished. */
-export type Until = (names: readonly string[]) => Promise<void> | undefined;
-
 export class Execution {
   readonly journal: Journal;
+  readonly branches: SlowBranches;
+  /** The steps whose functions are running. */
+  readonly functions = new Set<RunningStep>();
+  replay = new Replay(new Map());
   halt: Halt | undefined;
-  /** How many of the records from earlier executions the handler has not reached yet. */
-  unreached = 0;
-  /** True while the handler repeats code that an earlier execution has run. */
-  isReplaying = false;
-  private readonly names = new Set<string>();
+  private order = new Order(this.replay.unreached);
   /** The waiting calls, by the names of their open steps. */
   private readonly waiters = new Map<string, Waiter[]>();
   private readonly deadlineTimers = new Map<string, NodeJS.Timeout>();
-  /** The calls that have rejected with a step's failure. The handler has received those that it awaits. */
-  private failures: { name: string; promise: { readonly isAwaited: boolean }; report?: Promise<void> }[] = [];
+  /** The failures that the handler has received, with its position at the time, until they are recorded as handled. */
+  private readonly received = new Map<string, { afterVersion: number; report?: Promise<number> }>();
+  /** The calls of `patched` that have returned false, until a recorded step shows that this was right. */
+  private readonly patches: { name: string; afterVersion: number }[] = [];
   /** The number of calls that are running a function or talking to the server. */
   private busy = 0;
+  /** The number of tasks that may be about to add an earlier result, so that no result can be delivered yet. */
+  private holds = 0;
+  private isDeliveryScheduled = false;
   private isCheckScheduled = false;
   private isRefreshing = false;
   /** Set when the handler has returned or thrown. */
@@ -78,21 +97,21 @@ export class Execution {
   /** Set when the handler is unwound. */
   private interruption: Interrupted | undefined;
   /** How many more calls are rejected after that. A handler that needs more is catching them in an endless loop. */
-  private rejectionsLeft = stepsMax;
-  /** True in the turn of the event loop in which calls are rejected, when `catch` and `finally` blocks make their calls. */
+  private rejectionsLeft = 10_000;
+  /** True right after calls were rejected, when `catch` and `finally` blocks make their calls. */
   private isRejecting = false;
-  private hasWarned = false;
   private graceTimer: NodeJS.Timeout | undefined;
   private isOver = false;
 
   constructor(readonly delivery: Delivery) {
-    this.journal = new Journal(delivery, (record) => this.wake(record));
+    this.journal = new Journal(this);
+    this.branches = new SlowBranches(delivery, () => this.proceed());
   }
 
   async load(): Promise<void> {
     await this.journal.load();
-    this.unreached = this.journal.records.byName.size;
-    this.isReplaying = this.unreached > 0;
+    this.replay = new Replay(this.journal.records.byName);
+    this.order = new Order(this.replay.unreached);
   }
 
   /** True if the handler is no longer given results, and can start no more steps. */
@@ -100,8 +119,15 @@ export class Execution {
     return this.halt !== undefined || this.onIdle !== undefined;
   }
 
-  /** Runs the body of a step call. The handler sees its result or a `StepFailed`, and any other error halts it. */
-  call<T>(name: string, body: (until: Until) => Promise<T>): Promise<T> {
+  /** Returns the idempotency key of a step. */
+  keyOf(name: string): string {
+    const { id, agent } = this.delivery.job;
+    const generation = this.journal.records.generations.get(name);
+    return `${id}/${agent?.iteration || 1}${generation ? `.${generation}` : ""}/${name}`;
+  }
+
+  /** Runs the body of a step call. The handler sees its result, `StepFailed` or `JobCancelled`. Other errors halt it. */
+  call<T>(name: string, body: (call: Call) => Promise<T>): Promise<T> {
     const isAdmitted = this.admit(name);
     let resolve!: (value: T) => void;
     let rejectNow!: (error: unknown) => void;
@@ -117,17 +143,34 @@ export class Execution {
       else if (this.isOver) this.unwind();
       return promise;
     }
-    const settle = <Value>(how: (value: Value) => void, value: Value) => {
-      if (!this.isClosing && this.unsettled.delete(reject)) how(value);
+    let offer: (() => void) | undefined;
+    promise.onAwaited = () => {
+      if (this.interruption) return this.noteActivity();
+      offer?.();
+      this.proceed();
+    };
+    const call: Call = { execution: this, name, until: (names) => this.wait(names, promise) };
+    const finish = (settle: () => void, failure?: StepRecord) => {
+      const deliver = () => {
+        if (this.isClosing || !this.unsettled.delete(reject)) return;
+        if (failure?.handledVersion === 0 && !this.received.has(failure.name))
+          this.received.set(failure.name, { afterVersion: this.order.position });
+        settle();
+      };
+      const { place } = call;
+      offer = place ? () => this.order.add({ place, failure, deliver }) : deliver;
+      if (promise.isAwaited) offer();
       this.leave();
     };
     this.busy++;
-    body((names) => this.wait(names, promise)).then(
-      (value) => settle(resolve, value),
+    this.branches.stopWaiting();
+    body(call).then(
+      (value) => finish(() => resolve(value)),
       (thrown) => {
-        if (!(thrown instanceof StepFailed)) this.fail(name, thrown);
-        else this.failures.push({ name: thrown.step, promise });
-        settle(reject, thrown);
+        if (thrown instanceof StepFailed || thrown instanceof JobCancelled)
+          return finish(() => reject(thrown), this.journal.records.byName.get(thrown.step));
+        this.fail(name, thrown);
+        this.leave();
       },
     );
     return promise;
@@ -154,27 +197,91 @@ export class Execution {
     return !interrupted;
   }
 
+  /** Marks a name as used, and returns its record from an earlier execution if there is one. */
+  claim(name: string, kind: StepKind): StepRecord | undefined {
+    const record = this.replay.claim(name, kind);
+    if (!record) return undefined;
+    this.delivery.output?.replay.dropLogs();
+    for (const patch of this.patches.splice(0))
+      void this.inBackground(patch.name, this.journal.write({ ...patch, inserted: true, run: { resultJson: "false" } }));
+    return record;
+  }
+
+  /** Notes that `patched` has returned false. */
+  skipPatch(name: string): void {
+    this.patches.push({ name, afterVersion: this.order.position });
+  }
+
+  /** Halts and returns true if the handler has left the recorded path after `patched` has returned false. */
+  private failOpenPatch(): boolean {
+    if (this.patches.length === 0) return false;
+    const difference =
+      "The handler reached no recorded step after this call of patched(), so it is unknown whether the job had passed it.";
+    const remedy = "Restore the step that followed it until such jobs have finished, or retry the job from that step.";
+    this.fail(this.patches[0].name, stepChanged(difference, remedy));
+    return true;
+  }
+
+  /**
+   * Call it before a step starts, or before its function runs again. It waits until the server has stored which failures
+   * the handler has received, and returns the fields that all writes of the step have.
+   */
+  async startStep(record?: StepRecord): Promise<{ afterVersion: number; inserted: boolean }> {
+    if (this.failOpenPatch()) throw new Interrupted(false);
+    this.delivery.output?.replay.writeLogs();
+    const { position } = this.order;
+    const inserted = record ? record.inserted : !this.replay.isOver;
+    if (this.received.size === 0) return { afterVersion: position, inserted };
+    // Parallel steps share the reports that are in flight.
+    const reports = Array.from(this.received, ([name, one]) => (one.report ??= this.report(name, one.afterVersion)));
+    return { afterVersion: Math.max(position, ...(await Promise.all(reports))), inserted };
+  }
+
+  private async report(name: string, afterVersion: number): Promise<number> {
+    await this.journal.write({ name, afterVersion, handled: true });
+    const { handledVersion } = this.journal.records.byName.get(name)!;
+    this.received.delete(name);
+    this.order.advanceTo(handledVersion);
+    return handledVersion;
+  }
+
+  /** Delivers no result until this task has finished. */
+  async hold<T>(task: Promise<T>): Promise<T> {
+    this.holds++;
+    try {
+      return await task;
+    } finally {
+      this.holds--;
+      this.proceed();
+    }
+  }
+
+  private async inBackground(name: string, write: Promise<void>): Promise<void> {
+    this.busy++;
+    await write.catch((thrown) => this.fail(name, thrown));
+    this.leave();
+  }
+
   /** Rejects a call of an unwound handler in the next turn, so that a loop around it cannot block the event loop. */
   private refuse(name: string, reject: (error: unknown) => void): void {
     if (this.rejectionsLeft-- <= 0) {
       this.unsettled.delete(reject);
       return this.abandon(`it keeps calling steps such as "${name}"`);
     }
-    if (this.halt?.verdict.call === "suspend" && !this.isRejecting && !this.hasWarned) {
-      this.hasWarned = true;
-      process.emitWarning(
-        `Job ${this.delivery.job.id} was suspended before it reached step "${name}". If a parallel branch awaits something other than a step, wrap that work in job.step().`,
-        "CorvoWarning",
-      );
-    }
+    this.noteActivity();
     setImmediate(() => this.rejectCalls());
+  }
+
+  /** Call it when an unwound handler goes on. Unless it is reacting to a rejected call, that is a slow branch. */
+  private noteActivity(): void {
+    if (this.halt?.verdict.call === "suspend" && !this.isRejecting) this.branches.reportLate();
   }
 
   private rejectCalls(): void {
     if (this.unsettled.size === 0) return;
     ignoreUnhandledInterruptions();
     this.isRejecting = true;
-    setImmediate(() => (this.isRejecting = false));
+    afterMicrotasks(() => (this.isRejecting = false));
     for (const reject of this.unsettled) reject(this.interruption);
     this.unsettled.clear();
   }
@@ -187,12 +294,14 @@ export class Execution {
     this.interruption = new Interrupted(verdict?.call === "suspend", cause);
     this.waiters.clear();
     this.rejectCalls();
-    if (verdict) this.delivery.interrupt(this.interruption);
+    // A suspension leaves the signal alone. A slow branch would stop without reaching its step, and nobody would know.
+    if (verdict && verdict.call !== "suspend") this.delivery.interrupt(this.interruption);
   }
 
   /** Throws if the handler may no longer finish the job or add children to it. */
   checkNotHalted(): void {
     if (!this.halt) return;
+    this.noteActivity();
     ignoreUnhandledInterruptions();
     throw this.interruption ?? new Interrupted(false);
   }
@@ -212,48 +321,14 @@ export class Execution {
     this.isOver = true;
     clearTimeout(this.graceTimer);
     for (const timer of this.deadlineTimers.values()) clearTimeout(timer);
+    if (this.halt?.verdict.call !== "suspend") this.branches.stopWaiting();
     if (this.halt) this.delivery.leaveHalted(this.halt.verdict, this.halt.stepError);
     else this.onIdle?.();
   }
 
-  /** Marks a name as used, and returns its record from an earlier execution if there is one. */
-  claim(name: string, kind: StepKind): StepRecord | undefined {
-    // A lone surrogate would come back from the server as a different name.
-    if (typeof name !== "string" || name === "" || Buffer.byteLength(name) > 255 || /\p{Surrogate}/u.test(name))
-      throw new TypeError("A step's name must be valid text of 1 to 255 bytes.");
-    if (this.names.has(name))
-      throw misuse(
-        "DUPLICATE_STEP",
-        "The job has already used this name. In a loop, add an index or an ID to the name.",
-      );
-    this.names.add(name);
-    const record = this.journal.records.byName.get(name);
-    if (!record || --this.unreached === 0) this.isReplaying = false;
-    if (!record || record.kind === kind) return record;
-    const [before, now] = [record.kind, kind].map((one) => StepKind[one].toLowerCase());
-    throw stepChanged(`It was recorded with the kind "${before}", but now has the kind "${now}".`);
-  }
-
-  /** Tells the server which failures the handler has received. A new step must not start before that is stored. */
-  reportFailures(): Promise<unknown> | undefined {
-    if (this.failures.length === 0) return undefined;
-    const { byName } = this.journal.records;
-    this.failures = this.failures.filter(({ name }) => byName.get(name)?.handledVersion === 0);
-    const received = this.failures.filter(({ promise }) => promise.isAwaited);
-    if (received.length === 0) return undefined;
-    // Parallel steps share the reports that are in flight.
-    return Promise.all(received.map((one) => (one.report ??= this.journal.write({ name: one.name, handled: true }))));
-  }
-
   /** Halts the handler because of an error in a step call, as opposed to an error in a step's function. */
   fail(name: string, cause: unknown): void {
-    const error = cause instanceof CorvoError ? cause : misuse("INVALID_VALUE", describe(cause).error);
-    const message = `${error.reason} in step "${String(name).slice(0, 255)}": ${error.message}`;
-    const delayMs = error.retryAfterMs ?? (error.reason === "QUEUE_FULL" ? 1_000 : undefined);
-    if (delayMs !== undefined) return this.stop({ verdict: { call: "release", how: { delayMs, reason: message } } });
-    const thrown = new CorvoError(message, { ...error, cause });
-    const final = error.reason !== "STEP_CHANGED" && isAboutContent(error);
-    this.stop({ verdict: { call: "fail", thrown, how: { final } } });
+    if (!this.halt) this.stop({ verdict: verdictOnCallError(name, cause) });
   }
 
   /** Halts the execution, and unwinds the handler as soon as no step is running. The first reason counts. */
@@ -271,10 +346,11 @@ export class Execution {
 
   /** Call it when the lease is gone. A handler that is doing other work keeps its slot until its next step call. */
   onLeaseLost(thrown: CorvoError): void {
-    if (this.busy > 0 || this.waiters.size > 0) this.stop({ verdict: { call: "fail", thrown, how: {} } });
+    if (this.busy > 0 || this.waiters.size > 0 || this.order.next)
+      this.stop({ verdict: { call: "fail", thrown, how: {} } });
   }
 
-  /** Reads the latest records if a heartbeat shows that a waiting branch may be able to continue. */
+  /** Reads the latest records if a heartbeat shows that a wait may be over, or that the job may have been cancelled. */
   onCursor(cursor: string): void {
     if (cursor !== this.journal.records.cursor) this.refresh();
   }
@@ -296,29 +372,28 @@ export class Execution {
   }
 
   private refresh(): void {
-    if (this.isClosing || this.waiters.size === 0 || this.isRefreshing) return;
-    const [name] = this.waiters.keys();
-    this.busy++;
+    if (this.isRefreshing || this.journal.isLoading || this.delivery.acknowledged) return;
+    if (this.isClosing && this.functions.size === 0) return;
+    const [running] = this.functions;
+    const [name = running?.name] = this.waiters.keys();
     this.isRefreshing = true;
-    void this.journal
-      .write()
-      .catch((thrown) => this.fail(name, thrown))
-      .then(() => {
-        this.isRefreshing = false;
-        this.leave();
-      });
+    void this.inBackground(name ?? "", this.journal.write()).then(() => (this.isRefreshing = false));
   }
 
-  /** Call it when the handler has returned or thrown. `onIdle` is called after the running steps, unless they halt it. */
-  drain(onIdle: () => void): void {
+  /**
+   * Call it with what the handler has returned or thrown. `onIdle` is called after the running steps, unless they halt
+   * the execution.
+   */
+  drain(onIdle: () => void, ending?: unknown): void {
+    if (!isInterruption(ending)) this.noteActivity();
+    this.failOpenPatch();
     this.onIdle = onIdle;
     this.check();
   }
 
-  private wait(names: readonly string[], promise: Pick<StepPromise<unknown>, "isAwaited" | "onAwaited">) {
+  private wait(names: readonly string[], promise: Waiter["promise"]) {
     const open = new Set(names.filter((name) => !this.journal.records.isFinished(name)));
     if (open.size === 0) return undefined;
-    promise.onAwaited = () => this.scheduleCheck();
     return new Promise<void>((resume) => {
       const waiter = { open, promise, resume };
       for (const name of open) this.waiters.set(name, [...(this.waiters.get(name) ?? []), waiter]);
@@ -327,7 +402,8 @@ export class Execution {
     });
   }
 
-  private wake({ name, state }: StepRecord): void {
+  /** Resumes the calls that were waiting only for this record. */
+  onChange({ name, state }: StepRecord): void {
     const waiters = this.waiters.get(name);
     if (!waiters || state === StepState.OPEN) return;
     this.waiters.delete(name);
@@ -340,10 +416,35 @@ export class Execution {
   }
 
   private leave(): void {
-    if (--this.busy === 0 && (this.isClosing || this.waiters.size > 0)) this.scheduleCheck();
+    this.busy--;
+    this.proceed();
   }
 
-  /** The check waits for the next turn of the event loop, by which every branch has made its next call. */
+  /** Delivers the next result as soon as every branch has run up to its next step call. */
+  private proceed(): void {
+    if (this.isDeliveryScheduled) return;
+    this.isDeliveryScheduled = true;
+    afterMicrotasks(() => {
+      this.isDeliveryScheduled = false;
+      const { next } = this.order;
+      if (next && !this.isClosing && !isNewFailure(next)) this.deliver();
+      else if (this.busy === 0 && (next || this.isClosing || this.waiters.size > 0)) this.scheduleCheck();
+    });
+  }
+
+  private deliver(): void {
+    const { order, branches } = this;
+    if (this.holds > 0) return;
+    if (order.overtakes(order.next!)) {
+      if (branches.mayArrive(overdueMs + this.journal.records.lingerMs)) return;
+      order.skipOverdue();
+    }
+    branches.stopWaiting();
+    order.deliverNext();
+    this.proceed();
+  }
+
+  /** What is left to do when nothing is running waits for the next turn of the event loop, in case a branch goes on. */
   private scheduleCheck(): void {
     if (this.isCheckScheduled) return;
     this.isCheckScheduled = true;
@@ -355,6 +456,7 @@ export class Execution {
 
   private check(): void {
     if (this.busy > 0 || this.isOver) return;
+    if (!this.isClosing && this.order.next) return this.deliver();
     const { reports, lostBy } = this.delivery;
     if (reports?.size && !lostBy) return void Promise.allSettled(reports).then(() => this.scheduleCheck());
     if (!this.isClosing) this.halt = this.suspension();
@@ -378,16 +480,7 @@ export class Execution {
         steps.add(name);
         count = Math.min(count, open.size);
       }
-    return steps.size > 0 ? { verdict: { call: "suspend", steps: [...steps], count } } : undefined;
+    if (steps.size === 0 || this.branches.mayArrive(this.journal.records.lingerMs)) return undefined;
+    return { verdict: { call: "suspend", steps: [...steps], count } };
   }
-}
-
-function misuse(reason: string, message: string): CorvoError {
-  return new CorvoError(message, { code: "invalid_argument", reason });
-}
-
-/** Returns the error for a record that does not fit the handler's current code. */
-export function stepChanged(difference: string): CorvoError {
-  const message = `${difference} Give the step a new name, restore the old code, or retry the job from this step.`;
-  return new CorvoError(message, { code: "failed_precondition", reason: "STEP_CHANGED" });
 }

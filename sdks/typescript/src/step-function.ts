@@ -1,8 +1,10 @@
-// Runs the function of one step: it reserves the step's budget, calls the function, and records what happened.
+// Runs the function of one step: it tells the server if necessary, calls the function, and reports what happened. The
+// server decides whether a failure is final.
+import { clearTimeout, setTimeout } from "node:timers";
+import { StepAction, type StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
 import { type Usage, usageReport } from "./agent.js";
 import { verdictOnError } from "./attempt.js";
 import { parseJson } from "./conversions.js";
-import type { Delivery } from "./delivery.js";
 import { CorvoError } from "./errors.js";
 import { describe } from "./failure.js";
 import { scopes } from "./job-scope.js";
@@ -11,20 +13,83 @@ import { checkOptions } from "./option-names.js";
 import { Outcome } from "./outcome.js";
 import { OutputWriter } from "./output-writer.js";
 import { type StandardSchema, validated } from "./schema.js";
-import { StepFailed, type StepRun } from "./step-api.js";
-import type { Execution } from "./step-execution.js";
+import { Interrupted, type StepOptions, type StepRun } from "./step-api.js";
+import { actionOf } from "./step-errors.js";
+import type { Call, Execution } from "./step-execution.js";
+import type { StepWrite } from "./step-journal.js";
 
+/** How long a running function has to finish after its job was asked to cancel. */
+const cancellationGraceMs = 10_000;
 const amounts = ["inputTokens", "outputTokens", "cacheCreationTokens", "cacheReadTokens", "costUsd"] as const;
 const usageNames = Object.fromEntries([...amounts, "model", "provider"].map((name) => [name, true] as const));
 
-class RunningStep extends OutputWriter implements StepRun {
+export class RunningStep extends OutputWriter implements StepRun {
   readonly key: string;
   used: Usage | undefined;
+  /** Set when the function's time is up. */
+  timeout: CorvoError | undefined;
+  readonly #execution: Execution;
+  #abort: AbortController | undefined;
+  #timers: NodeJS.Timeout[] = [];
+  #isStopping = false;
+  #giveUp: ((error: unknown) => void) | undefined;
 
-  constructor(delivery: Delivery, name: string, generation: number | undefined) {
-    super(delivery, name);
-    const { id, agent } = delivery.job;
-    this.key = `${id}/${agent?.iteration || 1}${generation ? `.${generation}` : ""}/${name}`;
+  constructor(
+    execution: Execution,
+    readonly name: string,
+  ) {
+    super(execution.delivery, name);
+    this.#execution = execution;
+    this.key = execution.keyOf(name);
+  }
+
+  /** Created on first use, because most functions never read it. */
+  get signal(): AbortSignal {
+    if (!this.#abort) {
+      this.#abort = new AbortController();
+      const reason = this.timeout ?? this.#execution.delivery.stoppedBy;
+      if (reason) this.abort(reason);
+    }
+    return this.#abort.signal;
+  }
+
+  abort(reason: CorvoError): void {
+    this.#abort?.abort(reason);
+  }
+
+  /** Calls the function. Rejects without waiting for it if it ignores its timeout for the grace period. */
+  async run(run: (step: StepRun) => unknown, timeoutMs: number | undefined): Promise<unknown> {
+    const { delivery, functions } = this.#execution;
+    const scope = { delivery, step: this.name };
+    functions.add(this);
+    if (timeoutMs) this.#expireAfter(timeoutMs, `did not finish within its time limit of ${timeoutMs} ms (timeoutMs)`);
+    try {
+      return await new Promise((resolve, reject) => {
+        this.#giveUp = reject;
+        Promise.resolve(scopes.storage.run(scope, run, this)).then(resolve, reject);
+      });
+    } finally {
+      scope.step = "";
+      for (const timer of this.#timers) clearTimeout(timer);
+      this.#giveUp = undefined;
+    }
+  }
+
+  /** Call it when the job has been asked to cancel. */
+  stopSoon(): void {
+    if (this.#isStopping || !this.#giveUp) return;
+    this.#isStopping = true;
+    this.#expireAfter(cancellationGraceMs, "was stopped, because its job has been cancelled");
+  }
+
+  #expireAfter(ms: number, what: string): void {
+    const expire = () => {
+      this.timeout ??= new CorvoError(`Step "${this.name}" ${what}.`, { code: "deadline_exceeded", reason: "TIMEOUT" });
+      const { stuckGraceMs } = this.#execution.delivery.backend;
+      this.#timers.push(setTimeout(() => this.#giveUp?.(this.timeout), stuckGraceMs));
+      this.abort(this.timeout);
+    };
+    this.#timers.push(setTimeout(expire, ms));
   }
 
   get usage(): StepRun["usage"] {
@@ -42,63 +107,83 @@ class RunningStep extends OutputWriter implements StepRun {
   }
 }
 
-/** Resolves when the step has a finished record. Rejects if its function has failed, or could not run. */
+type StepOutcome = Omit<NonNullable<StepWrite["run"]>, "$typeName">;
+
+/**
+ * Resolves when the step has a finished record, with the backtrace of the function's error if it threw one. Otherwise
+ * the execution halts, and this rejects.
+ */
 export async function runStep(
-  execution: Execution,
-  name: string,
+  { execution, name }: Call,
+  stored: StepRecord | undefined,
   run: (step: StepRun) => unknown,
-  { reserveUsd, schema }: { reserveUsd: number; schema: StandardSchema | undefined },
-) {
+  { reserveUsd = 0, maxAttempts, timeoutMs, schema }: StepOptions & { schema?: StandardSchema },
+): Promise<string> {
   const { journal, delivery } = execution;
-  const reported = execution.reportFailures();
-  if (reported) await reported;
-  const afterVersion = journal.records.version;
-  if (reserveUsd > 0 && !(await reserve(execution, name, reserveUsd))) return;
-  const step = new RunningStep(delivery, name, journal.records.generations.get(name));
+  execution.releaseIfStopping();
+  const common = { name, maxAttempts, ...(await execution.startStep(stored)) };
+  if (reserveUsd > 0 || maxAttempts !== undefined || journal.needsBegin) {
+    await journal.write(reserveUsd > 0 ? { ...common, reserveUsd } : { ...common, begin: true });
+    if (journal.records.isFinished(name)) return "";
+    // The response's action has halted the execution if a budget has denied the reservation.
+    if (reserveUsd > 0 && !journal.records.byName.get(name)?.reservedUsd) throw new Interrupted(false);
+  }
+  const step = new RunningStep(execution, name);
   const startMs = performance.now();
-  const record = (resultJson: string, error: string) => {
+  const record = (outcome: StepOutcome) => {
+    execution.functions.delete(step);
     const durationMs = BigInt(Math.max(0, Math.round(performance.now() - startMs)));
-    return journal.write({ name, afterVersion, run: { resultJson, error, durationMs, usage: usageReport(step.used) } });
+    return journal.write({ ...common, run: { ...outcome, durationMs, usage: usageReport(step.used) } });
   };
-  const scope = { delivery, step: name };
   // Without a report, the server charges the whole reservation when this attempt ends.
-  const settle = () => step.used && journal.write({ name, afterVersion, settle: usageReport(step.used) });
-  let resultJson: string;
+  const settle = async () => {
+    execution.functions.delete(step);
+    // The execution has a better reason to halt than an error of this write.
+    if (step.used) await journal.write({ ...common, settle: usageReport(step.used) }).catch(() => {});
+  };
+  let outcome: StepOutcome;
   try {
     if (delivery.interrupted) {
       if (reserveUsd > 0) step.used = {}; // A function that never started has cost nothing.
       throw delivery.signal.reason;
     }
-    const result = await scopes.storage.run(scope, run, step);
+    const result = await step.run(run, timeoutMs);
     if (result instanceof Outcome) throw result;
-    resultJson = encoded(execution, name, result);
-    if (schema) await checkNewResult(name, resultJson, schema);
-  } catch (thrown) {
-    const failure = await finalFailure(execution, name, thrown);
-    if (failure) await record("", failure.error);
-    else await settle();
-    throw failure ?? thrown;
-  } finally {
-    scope.step = "";
+    outcome = outcomeOf(result);
+    if (schema && outcome.resultJson !== undefined) await checkNewResult(name, outcome.resultJson, schema);
+  } catch (cause) {
+    const thrown = cause instanceof Outcome ? cause : (step.timeout ?? cause);
+    const isMisuse = thrown instanceof CorvoError && thrown.reason === "NESTED_STEP";
+    const verdict = isMisuse ? execution.halt!.verdict : await verdictOnError(thrown, delivery, delivery.handling);
+    // A snooze is not an error, and an error that a shutdown has caused is not the step's fault.
+    if (verdict.call !== "fail" || isMisuse || delivery.interrupted) {
+      execution.stop({ verdict, stepError: { thrown } });
+      await settle();
+      throw new Interrupted(false);
+    }
+    const { error, backtrace } = describe(verdict.thrown);
+    const errorReason = step.timeout && thrown === step.timeout ? "TIMED_OUT" : "";
+    await record({ error: error || "The function threw an empty error.", errorReason, retryable: !verdict.how.final });
+    if (journal.records.isFinished(name)) return backtrace;
+    execution.stop({ verdict, stepError: { thrown } });
+    throw new Interrupted(false);
   }
-  await record(resultJson, "").catch(async (rejection) => {
-    await settle()?.catch(() => {}); // The first error says what is wrong.
+  await record(outcome).catch(async (rejection: CorvoError) => {
+    if (actionOf(rejection) === StepAction.FAIL_STEP) return record({ error: rejection.message, errorReason: "TOO_LARGE" });
+    await settle();
     throw rejection;
   });
+  return "";
 }
 
-/** A result without a JSON form makes the job dead, because another attempt would only repeat the function's work. */
-function encoded(execution: Execution, name: string, result: unknown): string {
+/** A result without a JSON form is a final failure, because another attempt would only repeat the function's work. */
+function outcomeOf(result: unknown): StepOutcome {
   try {
-    return jsonText(result, "result");
+    return { resultJson: jsonText(result, "result") };
   } catch (cause) {
-    const error = new Unstorable(describe(cause).error, { code: "invalid_argument", reason: "INVALID_JSON" });
-    execution.fail(name, error);
-    throw error;
+    return { error: describe(cause).error || "The result cannot be serialized.", errorReason: "INVALID_JSON" };
   }
 }
-
-class Unstorable extends CorvoError {}
 
 /** Checks the value that a replay would read, so that a result which does not fit is never stored. */
 async function checkNewResult(name: string, resultJson: string, schema: StandardSchema): Promise<void> {
@@ -107,33 +192,4 @@ async function checkNewResult(name: string, resultJson: string, schema: Standard
       cause,
     });
   });
-}
-
-/** Returns false if a budget has failed the step. Rejects, which snoozes the job, if other reservations are in the way. */
-async function reserve({ journal }: Execution, name: string, reserveUsd: number): Promise<boolean> {
-  await journal.write({ name, afterVersion: journal.records.version, reserveUsd });
-  if (journal.records.isFinished(name)) return false;
-  if (journal.records.byName.get(name)?.reservedUsd) return true;
-  throw new CorvoError("Other steps have reserved the rest of the budget.", {
-    code: "resource_exhausted",
-    reason: "BUDGET_EXCEEDED",
-    retryAfterMs: journal.retryAfterMs,
-  });
-}
-
-/** Returns the failure to record if the step will not be tried again. Otherwise it halts the handler. */
-async function finalFailure(execution: Execution, name: string, thrown: unknown): Promise<StepFailed | undefined> {
-  const { delivery, journal } = execution;
-  if (thrown instanceof Unstorable || (thrown instanceof CorvoError && thrown.reason === "NESTED_STEP"))
-    return undefined;
-  const verdict = await verdictOnError(thrown, delivery, delivery.handling);
-  // An error that a shutdown has caused is not the step's fault, even on the last attempt.
-  if (verdict.call !== "fail" || delivery.interrupted || !(verdict.how.final || journal.attemptsLeft <= 0))
-    return void execution.stop({ verdict, stepError: { thrown } });
-  const { error, backtrace } = describe(verdict.thrown);
-  // The server would truncate a longer message, and a replay has to see the same error as this execution.
-  const stored = Buffer.from(error).toString("utf8", 0, 4_000) || "The function threw an empty error.";
-  const failure = new StepFailed({ name, error: stored, errorReason: "", childJobId: "" });
-  if (backtrace) failure.stack = `${failure}\nCaused by: ${backtrace}`;
-  return failure;
 }

@@ -25,7 +25,7 @@ export function ignoreUnhandledInterruptions(): void {
 }
 
 /** Also recognizes an interruption that `Promise.any` or the application has wrapped in another error. */
-function isInterruption(thrown: unknown, depth = 0): boolean {
+export function isInterruption(thrown: unknown, depth = 0): boolean {
   if (thrown instanceof Interrupted) return true;
   if (!(thrown instanceof Error) || depth > 5) return false;
   const causes: unknown[] = thrown instanceof AggregateError ? thrown.errors : [thrown.cause];

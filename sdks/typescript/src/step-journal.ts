@@ -1,11 +1,13 @@
 // Keeps one delivery's step records in sync with the server. Only one request is in flight at a time, so responses apply
 // in order, and the writes of parallel branches that queue up meanwhile share the next update.
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { StepRecord, StepWriteSchema } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepAction, type StepUpdateResult, type StepWriteSchema } from "@corvo/gen/corvo/v1/step_pb.js";
 import { itemBytesMin, takeBatch, totalBytes } from "./batcher.js";
-import type { Delivery } from "./delivery.js";
-import { CorvoError, isLeaseLost } from "./errors.js";
+import { CorvoError } from "./errors.js";
 import { bytesAtMost } from "./message-size.js";
+import { afterMicrotasks } from "./microtasks.js";
+import { actionOf } from "./step-errors.js";
+import type { Execution } from "./step-execution.js";
 import { type Changes, Records } from "./step-records.js";
 
 export type StepWrite = MessageInitShape<typeof StepWriteSchema> & { name: string };
@@ -18,28 +20,30 @@ interface Queued {
   reject(error: unknown): void;
 }
 
+const hasOutcome = ({ write }: Queued): boolean => Boolean(write?.run || write?.settle);
+
 export class Journal {
   records = new Records();
   /** How many more attempts the job has if this attempt fails. */
-  attemptsLeft: number;
-  /** How long to wait after the latest reservation that was not granted. */
-  retryAfterMs = 1_000;
+  private attemptsLeft: number;
   private readonly queue: Queued[] = [];
   private isSending = false;
-  private isLoading = false;
+  isLoading = false;
   /** The first error. After it, only the outcomes of functions that have already run are still written. */
   private failure: unknown;
 
-  constructor(
-    private readonly delivery: Delivery,
-    private readonly onChange: (record: StepRecord) => void,
-  ) {
-    this.attemptsLeft = delivery.job.attemptsLeft;
+  constructor(private readonly execution: Execution) {
+    this.attemptsLeft = execution.delivery.job.attemptsLeft;
+  }
+
+  /** True if the server has to know which function is running, so that a crash or a cancellation reaches the handler. */
+  get needsBegin(): boolean {
+    return this.records.byName.size === 0 || this.attemptsLeft <= 0 || this.records.cancelling;
   }
 
   /** Reads the records of the job's earlier executions. */
   async load(): Promise<void> {
-    const { job, backend } = this.delivery;
+    const { job, backend } = this.execution.delivery;
     this.records = backend.cache.take(job.id) ?? this.records;
     this.isLoading = true;
     // An empty update shares its request with other jobs, whereas a read would need one request for each job.
@@ -57,10 +61,12 @@ export class Journal {
 
   private async sendQueue(): Promise<void> {
     this.isSending = true;
-    await undefined; // Lets the caller add more writes to the first update.
+    const { delivery } = this.execution;
     while (this.queue.length > 0) {
+      // Parallel branches add their writes meanwhile, and start the functions that the last response has allowed.
+      await new Promise<void>(afterMicrotasks);
       const batch = takeBatch(this.queue);
-      if (this.delivery.output) await this.delivery.output.flush();
+      if (delivery.output) await delivery.output.flush();
       await this.send(batch);
     }
     this.isSending = false;
@@ -68,7 +74,7 @@ export class Journal {
 
   /** An update is atomic, so a rejected update is split to find the step that is to blame and to save the others. */
   private async send(batch: Queued[]): Promise<void> {
-    if (this.failure && !batch.some(({ write }) => write?.run || write?.settle)) {
+    if (this.failure && !batch.some(hasOutcome)) {
       for (const { reject } of batch) reject(this.failure);
       return;
     }
@@ -76,39 +82,57 @@ export class Journal {
       await this.update(batch);
       for (const { resolve } of batch) resolve();
     } catch (thrown) {
-      if (batch.length > 1 && !this.delivery.lostBy) {
-        await this.send(batch.slice(0, batch.length >> 1));
-        return this.send(batch.slice(batch.length >> 1));
+      if (batch.length > 1 && !this.execution.delivery.lostBy) {
+        this.queue.unshift(...batch.splice(batch.length >> 1));
+        return this.send(batch);
       }
-      this.failure ??= thrown;
+      const failsOnlyStep = batch[0].write?.run && actionOf(thrown as CorvoError) === StepAction.FAIL_STEP;
+      if (!failsOnlyStep) this.failure ??= thrown;
       for (const { reject } of batch) reject(thrown);
     }
   }
 
   private async update(batch: Queued[]): Promise<void> {
-    const { delivery } = this;
+    const { delivery, functions } = this.execution;
     if (delivery.lostBy) throw delivery.lostBy;
-    const steps = batch.map(({ write }) => write).filter((write) => write !== undefined);
-    const update = { jobId: delivery.job.id, fence: BigInt(delivery.job.fence), cursor: this.records.cursor, steps };
+    const update = {
+      jobId: delivery.job.id,
+      fence: BigInt(delivery.job.fence),
+      cursor: this.records.cursor,
+      steps: batch.map(({ write }) => write).filter((write) => write !== undefined),
+      hasRunningSteps: functions.size > 0 || this.queue.some(hasOutcome),
+      furtherSteps: this.queue.filter(({ write }) => write?.call).length,
+    };
     try {
       const result = await delivery.backend.write(update, totalBytes(batch), () => !delivery.lostBy);
-      if (result.state !== "active")
-        throw new CorvoError(`A budget has stopped the job.`, { code: "aborted", reason: "WRONG_STATE" });
-      this.attemptsLeft = result.attemptsLeft;
-      this.retryAfterMs = result.retryAfterMs || this.retryAfterMs;
+      this.obey(result);
       this.apply(result);
-      if (!result.hasMore) return;
-      await this.list();
+      // A result on a later page may come first in the order. A read may also come from a node that is behind, whereas
+      // an update always reflects every earlier write.
+      if (result.hasMore) await this.execution.hold(this.list().then(() => this.update([])));
     } catch (thrown) {
-      if (isLeaseLost(thrown)) delivery.lose();
+      if (actionOf(thrown as CorvoError) === StepAction.LEASE_LOST) delivery.lose();
       throw thrown;
     }
-    // A read may come from a node that is behind, whereas an update always reflects every earlier write.
-    await this.update([]);
+  }
+
+  /** Does what the response to an accepted update says. */
+  private obey({ action, retryAfterMs, attemptsLeft, cancelling, stopFunctions, lingerMs }: StepUpdateResult): void {
+    const { execution } = this;
+    if (action === StepAction.LEASE_LOST)
+      throw new CorvoError("A budget has stopped the job.", { code: "aborted", reason: "WRONG_STATE" });
+    if (action === StepAction.SNOOZE) {
+      const reason = "The job has to wait for room in a budget.";
+      execution.stop({ verdict: { call: "release", how: { delayMs: retryAfterMs, reason } } });
+    }
+    if (stopFunctions) for (const step of execution.functions) step.stopSoon();
+    this.attemptsLeft = attemptsLeft;
+    this.records.cancelling = cancelling;
+    this.records.lingerMs = lingerMs;
   }
 
   private async list(): Promise<void> {
-    const { job, backend } = this.delivery;
+    const { job, backend } = this.execution.delivery;
     for (let hasMore = true; hasMore; ) {
       const page = await backend.list(job.id, this.records.cursor);
       if (page.restarted && this.records.cursor !== "") {
@@ -128,6 +152,6 @@ export class Journal {
 
   private apply(changes: Changes): void {
     this.records.apply(changes);
-    for (const record of changes.steps) this.onChange(record);
+    for (const record of changes.steps) this.execution.onChange(record);
   }
 }

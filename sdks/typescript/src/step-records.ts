@@ -6,7 +6,6 @@ import { type StepRecord, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 export interface Changes {
   readonly steps: readonly StepRecord[];
   readonly cursor: string;
-  readonly version: number;
   readonly generations?: Readonly<Record<string, number>>;
 }
 
@@ -16,11 +15,13 @@ export class Records {
   /** The generations of the steps' keys, for the steps whose generation is not 0. */
   readonly generations = new Map<string, number>();
   cursor = "";
-  version = 0;
+  /** These two come from the latest update. The server changes the cursor whenever they change. */
+  cancelling = false;
+  lingerMs = 0;
   /** An estimate of the memory that this object uses. */
   bytes = 400;
 
-  apply({ steps, cursor, version, generations = {} }: Changes): void {
+  apply({ steps, cursor, generations = {} }: Changes): void {
     for (const [name, generation] of Object.entries(generations)) this.generations.set(name, generation);
     this.bytes += 600 * Object.keys(generations).length;
     for (const record of steps) {
@@ -28,7 +29,6 @@ export class Records {
       this.byName.set(record.name, record);
     }
     this.cursor = cursor;
-    this.version = Math.max(this.version, version);
   }
 
   isFinished(name: string): boolean {

@@ -1,11 +1,15 @@
 // Executes the programs of DRIVER.md with the SDK's durable steps.
-import { type Child, type JobContext, Outcome, type StandardSchema, StepFailed, type StepRun } from "@corvo/sdk";
+import { randomUUID } from "node:crypto";
+import { setTimeout } from "node:timers/promises";
+import { type Child, JobCancelled, type JobContext, Outcome, type StandardSchema, StepFailed, type StepRun } from "@corvo/sdk";
 import { type Args, optionsOf } from "./client-verbs.js";
 
 interface Environment {
   job: JobContext;
   step?: StepRun;
   children: Map<string, Child>;
+  /** Numbers the steps of one run of the handler that have `suffix: counter`. */
+  counter: { next: number };
   report(event: object): void;
   /** Reports `waiting`, and resolves with the outcome that the case chooses. */
   wait(label: string): Promise<Args>;
@@ -29,39 +33,72 @@ const integer: StandardSchema = {
   },
 };
 
+/** How often `failFirst` has been reached, by the key of its step. */
+const arrivals = new Map<string | undefined, number>();
+
+const branches = (programs: Args[][], env: Environment) => programs.map((program) => execute(program, env));
+
 const instructions: Record<string, (args: Args, env: Environment) => unknown> = {
-  step({ step: name, program, reserveUsd, returns }, env) {
+  step({ step: prefix, suffix, label, program, reserveUsd, attempts: maxAttempts, timeoutMs, returns }, env) {
+    const name = suffix ? `${prefix}-${suffix === "counter" ? env.counter.next++ : randomUUID()}` : prefix;
     const run = (step: StepRun) => {
-      env.report({ event: "ran", step: name, key: step.key });
+      env.report({ event: "ran", step: name, key: step.key, label });
       return execute(program, { ...env, step });
     };
-    return env.job.step(name, run, { reserveUsd, ...(returns && { schema: integer }) });
+    return env.job.step(name, run, { reserveUsd, maxAttempts, timeoutMs, ...(returns && { schema: integer }) });
   },
   sleep: ({ sleep, ms, until }, { job }) => (until ? job.sleepUntil(sleep, new Date(until)) : job.sleep(sleep, ms)),
   sleepUntilStored: async ({ sleepUntilStored: name, time }, { job }) =>
     job.sleepUntil(name, await job.step(`${name}/time`, () => new Date(time))),
-  async waitFor({ waitFor, orElse, ...options }, { job }) {
-    const value = await job.waitFor(waitFor, options);
+  async waitFor({ waitFor, orElse, returns, ...options }, { job }) {
+    const value = await job.waitFor(waitFor, { ...options, schema: returns && integer });
     return value === undefined ? orElse : value;
   },
   edge: ({ edge }) => edgeValues[edge],
   approval: ({ approval, question, ...options }, { job }) => job.approval(approval, question, options),
-  async start({ start, queue, payload, options, detached }, { job, children }) {
-    const child = await job.start(start, queue, payload, { ...optionsOf(options), detached });
+  async start({ start, queue, payload, options, detached, payloadMayVary }, { job, children }) {
+    const child = await job.start(start, queue, payload, { ...optionsOf(options), detached, payloadMayVary });
     children.set(start, child);
     return child.id;
   },
-  call: ({ call, queue, payload, options }, { job }) => job.call(call, queue, payload, optionsOf(options)),
-  callAll: ({ callAll, queue, payloads }, { job }) => job.callAll(callAll, queue, payloads),
+  result: ({ result }, { children }) => children.get(result)!.result(),
+  call: ({ call, queue, payload, options, payloadMayVary }, { job }) =>
+    job.call(call, queue, payload, { ...optionsOf(options), payloadMayVary }),
+  async callAll({ callAll, queue, payloads, options, payloadMayVary, shuffle }, { job }) {
+    const ranks = (payloads as unknown[]).map((_, i) => (shuffle ? Math.random() : i));
+    const order = [...ranks.keys()].sort((a, b) => ranks[a] - ranks[b]);
+    const shuffled = order.map((i) => payloads[i]);
+    const results = await job.callAll(callAll, queue, shuffled, { ...optionsOf(options), payloadMayVary });
+    return ranks.map((_, i) => results[order.indexOf(i)]);
+  },
   first: ({ first, children, ...options }, env) =>
     env.job.first(first, { ...options, children: children?.map((name: string) => env.children.get(name)) }),
   patched: async ({ patched, program }, env) => (await env.job.patched(patched)) && execute(program, env),
-  parallel: ({ parallel }, env) => Promise.all(parallel.map((program: Args[]) => execute(program, env))),
-  try: (args, env) =>
-    execute(args.try, env).catch(async (thrown) => {
-      if (!(thrown instanceof StepFailed)) throw thrown;
-      return { failed: thrown.step, value: await execute(args.catch, env) };
-    }),
+  parallel: ({ parallel }, env) => Promise.all(branches(parallel, env)),
+  group: ({ group }, env) => Promise.all(branches(group, env)),
+  async settle({ settle }, env) {
+    const running = branches(settle, env);
+    for (const result of await Promise.allSettled(running)) if (result.status === "rejected") throw result.reason;
+    return Promise.all(running);
+  },
+  async race(args, env) {
+    const won = await Promise.race(branches(args.race, env).map(async (one, winner) => ({ winner, value: await one })));
+    const next = args.then?.[won.winner];
+    // biome-ignore lint/suspicious/noThenProperty: this is the protocol's name, and its value is never a function
+    return { ...won, then: next ? await execute(next, env) : null };
+  },
+  async try(args, env) {
+    try {
+      return await execute(args.try, env);
+    } catch (thrown) {
+      if (!(thrown instanceof StepFailed || (args.cancellable && thrown instanceof JobCancelled))) throw thrown;
+      const value = await execute(args.catch, env);
+      if (args.rethrow) throw thrown;
+      return { failed: thrown.step, value, ...(args.details && { reason: thrown.reason, key: thrown.key }) };
+    } finally {
+      if (args.finally) await execute(args.finally, env);
+    }
+  },
   async catchAll(args, env) {
     try {
       return await execute(args.catchAll, env);
@@ -71,6 +108,14 @@ const instructions: Record<string, (args: Args, env: Environment) => unknown> = 
       env.report({ event: "finally" });
     }
   },
+  pause: ({ pause, stubborn }, { step, job }) =>
+    setTimeout(pause, undefined, { signal: stubborn ? undefined : (step ?? job).signal }),
+  failFirst({ failFirst }, { step }) {
+    const count = (arrivals.get(step?.key) ?? 0) + 1;
+    arrivals.set(step?.key, count);
+    if (count <= failFirst) throw new Error("planned failure");
+  },
+  text: ({ text }) => "x".repeat(text),
   write: ({ write }, { step, job }) => (step ?? job).write(write),
   data: ({ data }, { step, job }) => (step ?? job).data(data),
   usage: ({ usage }, { step }) => step?.usage(usage),

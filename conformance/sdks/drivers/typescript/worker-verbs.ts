@@ -52,8 +52,10 @@ export function workerVerbs(say: (line: object) => void): Record<string, (args: 
     (worker: string, echo = false, program?: Args[]) =>
     async (payload: unknown, context: JobContext) => {
       const { run, wanted } = newRun(context);
-      context.signal.addEventListener("abort", () =>
-        say({ event: "cancelled", worker, run, reason: (context.signal.reason as { reason?: string }).reason }),
+      // The SDK takes a listener on the job's own signal for a slow branch, and would wait for it before a suspension.
+      const signal = AbortSignal.any([context.signal]);
+      signal.addEventListener("abort", () =>
+        say({ event: "cancelled", worker, run, reason: (signal.reason as { reason?: string }).reason }),
       );
       say({ event: "started", worker, run, job: delivery(context.job) });
       if (program) {
@@ -63,7 +65,7 @@ export function workerVerbs(say: (line: object) => void): Record<string, (args: 
           report({ event: "waiting", label, run: waiting.run });
           return waiting.wanted;
         };
-        return execute(program, { job: context, children: new Map(), report, wait, ended });
+        return execute(program, { job: context, children: new Map(), counter: { next: 0 }, report, wait, ended });
       }
       return echo && (payload as Args | null)?.wait !== true ? payload : ended(await wanted);
     };
