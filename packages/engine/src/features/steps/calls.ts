@@ -28,6 +28,7 @@ import { textBytes } from "../../lifecycle/fetch.js";
 import { cancelJob } from "../../lifecycle/finish.js";
 import { Inheritance } from "../../lifecycle/inheritance.js";
 import { joinsSequenceOf } from "../sequences/index.js";
+import type { CostWrite } from "./costs.js";
 import { finishStep } from "./finish.js";
 import { stopListening } from "./listeners.js";
 import { addStep, changeStep, countedSize, findStep, hasRoom, readStep, workOfRow } from "./records.js";
@@ -77,13 +78,14 @@ export function callsRefusal(s: State, row: number, calls: ReadonlyMap<string, C
 }
 
 /** Records a new call, and enqueues its child, which `callsRefusal` has accepted. */
-export function startCall(run: Run, name: string, afterVersion: number, call: Call, inheritance: Inheritance): void {
+export function startCall(run: Run, write: CostWrite, call: Call, inheritance: Inheritance): void {
+  const { name, afterVersion, inserted } = write;
   const { s } = run;
   inheritance.putChild(w.reset(), call.job);
   const child = insertPrevalidated(s, request.read(w.view()));
   const childJobId = isRefusal(child) ? "" : formatJobId(child.createdMs, child.seq);
   const { detached, fingerprint } = call;
-  const step = addStep(run, name, { kind: StepKind.CALL, afterVersion, childJobId, detached, fingerprint });
+  const step = addStep(run, name, { kind: StepKind.CALL, afterVersion, inserted, childJobId, detached, fingerprint });
   // Validation rejects the options that lead here, but a bad log entry must not leave the parent waiting.
   if (isRefusal(child) || child.outcome > EnqueueOutcome.scheduled)
     return finishStep(run, step, failed("CHILD_DELETED", "The child job was not enqueued."));

@@ -16,6 +16,7 @@ import { findTargetJob, jobNotFound } from "../../lifecycle/job-commands.js";
 import { appendQuestion } from "../output/entries.js";
 import { holderOfKey } from "../unique-keys/index.js";
 import { takeDeadlineMs } from "./carry-over.js";
+import type { CostWrite } from "./costs.js";
 import { finishStep, timedOut, triggeredByStep } from "./finish.js";
 import { listen, waitForSignal } from "./listeners.js";
 import {
@@ -42,13 +43,13 @@ export interface Wait {
 const unread = new UnreadSignalReader();
 
 /** Records a new wait, which completes at once if what it waits for has already happened. */
-export function startWait(run: Run, name: string, afterVersion: number, wait: Wait): void {
+export function startWait(run: Run, { name, afterVersion, inserted }: CostWrite, wait: Wait): void {
   const { signals, steps, question } = wait;
   const deadlineMs = takeDeadlineMs(run, name) || wait.deadlineMs;
   const deadline = toTimestamp(deadlineMs);
   const holdId = question && newHoldId(run.s, run.row);
   const kind = question === "" ? StepKind.WAIT : StepKind.QUESTION;
-  const step = addStep(run, name, { kind, afterVersion, signals, steps, question, holdId, deadline });
+  const step = addStep(run, name, { kind, afterVersion, inserted, signals, steps, question, holdId, deadline });
   awaitOutcome(run, step, { ...wait, deadlineMs });
   if (question !== "" && step.isOpen) appendQuestion(run.s, run.row, name, question, holdId);
 }

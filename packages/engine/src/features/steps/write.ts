@@ -374,8 +374,8 @@ function applyWrite(run: Run, write: Write, spending: Spending, inheritance: Inh
   if (verb === "cancel") return cancelStep(run, write, known, spending);
   if (verb === "skip") return skipSignal(run, write, write.why!);
   if (known !== undefined && !isOpenRun(known)) return;
-  if (wait !== undefined) startWait(run, name, afterVersion, wait);
-  else if (call !== undefined) startCall(run, name, afterVersion, call, inheritance!);
+  if (wait !== undefined) startWait(run, write, wait);
+  else if (call !== undefined) startCall(run, write, call, inheritance!);
   else if (outcome !== undefined) recordOutcome(run, write, outcome, known, spending);
   else if (verb === "begin") beginFunction(run, write, known);
   else if (write.reserveUsd > 0) reserveStep(run, write, known, spending);
