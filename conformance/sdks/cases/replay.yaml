@@ -267,6 +267,25 @@
     - { finished: { id: $job.id }, gives: { state: completed, attempt: 1 } }
     - { taken: { event: ran, step: check }, gives: { count: 1 } }
 
+- name: "a patch stays out of a job that has passed it, although {what} was added before it"
+  each: [{ what: a sleep, added: { sleep: added, ms: 0 } }, { what: a child, added: { start: added, queue: =child, payload: 1 } }]
+  steps:
+    - work: { worker: =old, handlers: [{ queue: =q, program: [{ waitFor: go }] }] }
+    - *enqueue
+    - *suspended
+    - *stop
+    - *stopped
+    - work: { worker: =old, handlers: [{ queue: =q, program: [$added, { waitFor: go }, { step: ship, program: [{ snooze: { delayMs: 1000 } }] }] }] }
+    - *go
+    - event: { event: ran, step: ship }
+    - *suspended
+    - *stop
+    - *stopped
+    - advance: 1000
+    - work: { worker: =w, handlers: [{ queue: =q, program: [$added, { patched: fraud, program: [{ step: check }] }, { waitFor: go }] }] }
+    - { finished: { id: $job.id }, gives: { state: completed, attempt: 1 } }
+    - *nothingElseRan
+
 - name: a step with a random name does not give a failing step new attempts
   steps:
     - work: { worker: =w, handlers: [{ queue: =q, program: [{ step: id, suffix: random }, { step: ship, program: [{ throw: broken }] }] }] }

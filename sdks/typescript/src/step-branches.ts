@@ -16,6 +16,8 @@ export class SlowBranches {
   /** When the execution began to wait, or undefined if the handler has moved since then. */
   private sinceMs: number | undefined;
   private timer: NodeJS.Timeout | undefined;
+  /** When the time that the server had advised was up. */
+  private dueMs = 0;
   /** The longest delay of a branch that has been noted. */
   private lateMs = 0;
   /** The update that suspends the job, once it has been sent. */
@@ -29,7 +31,8 @@ export class SlowBranches {
   /** Returns true, and calls `onTimeout` later, if the execution should keep waiting. It waits for at least `minMs`. */
   mayArrive(minMs: number): boolean {
     const nowMs = performance.now();
-    const leftMs = (this.sinceMs ??= nowMs) + minMs - nowMs;
+    this.dueMs = (this.sinceMs ??= nowMs) + minMs;
+    const leftMs = this.dueMs - nowMs;
     if (leftMs <= 0 && !this.hasListeners(-leftMs)) return false;
     clearTimeout(this.timer);
     this.timer = setTimeout(this.onTimeout, leftMs > 0 ? leftMs : listenerPollMs);
@@ -58,7 +61,7 @@ export class SlowBranches {
 
   /** Tells the server that a branch has gone on after the handler was unwound for a suspension. */
   reportLate(): void {
-    const lateMs = Math.max(1, Math.ceil(performance.now() - this.sinceMs!));
+    const lateMs = Math.max(1, Math.ceil(performance.now() - this.dueMs));
     // The first report may have come from a `finally` block, so a much later branch is reported too.
     if (lateMs <= 2 * this.lateMs) return;
     this.lateMs = lateMs;

@@ -321,7 +321,7 @@ export class Execution {
     this.isOver = true;
     clearTimeout(this.graceTimer);
     for (const timer of this.deadlineTimers.values()) clearTimeout(timer);
-    if (this.halt?.verdict.call !== "suspend") this.branches.stopWaiting();
+    this.branches.stopWaiting();
     if (this.halt) this.delivery.leaveHalted(this.halt.verdict, this.halt.stepError);
     else this.onIdle?.();
   }
@@ -435,10 +435,13 @@ export class Execution {
   private deliver(): void {
     const { order, branches } = this;
     if (this.holds > 0) return;
+    const { lingerMs } = this.journal.records;
     if (order.overtakes(order.next!)) {
-      if (branches.mayArrive(overdueMs + this.journal.records.lingerMs)) return;
+      if (branches.mayArrive(overdueMs + lingerMs)) return;
       order.skipOverdue();
     }
+    // A slow branch may be about to start a step, which a `catch` block would then have to undo too.
+    if (isNewFailure(order.next!) && branches.mayArrive(0)) return;
     branches.stopWaiting();
     order.deliverNext();
     this.proceed();

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
-import { StepKind, type StepService, StepState, type StepUpdate } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepAction, StepKind, type StepService, StepState, type StepUpdate, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { expect, test, vi } from "vitest";
 import { Interrupted, type JobContext, outcome, type WorkerOptions } from "./index.js";
 import { during, gate } from "./testing/events.js";
@@ -14,11 +14,13 @@ const finished = (name: string, kind = StepKind.RUN) => ({ name, kind, state: St
 const stored = ({ steps }: StepUpdate) => ({
   state: "active",
   attemptsLeft: 2,
-  steps: steps.map(({ name, run }) => (run ? finished(name) : { name, kind: StepKind.WAIT, state: StepState.OPEN })),
+  steps: steps.map(({ name, run, begin }) =>
+    run ? finished(name) : { name, kind: begin ? StepKind.RUN : StepKind.WAIT, state: StepState.OPEN },
+  ),
 });
 
 /** The result of an update for a job whose step "a" finished in an earlier execution. */
-const replayed = (): object => ({ state: "active", cursor: "1", steps: [finished("a")] });
+const replayed = (): object => ({ state: "active", attemptsLeft: 2, cursor: "1", steps: [finished("a")] });
 
 interface Setup extends WorkerOptions {
   jobs?: object[];
@@ -49,7 +51,8 @@ function start(
   );
   worker.handle("q", (_, job) => program(job));
   const until: typeof events.until = (type, count) => during(worker, () => events.until(type, count));
-  return { events, requests, until };
+  const writes = () => requests.flat().flatMap(({ steps }) => steps);
+  return { worker, events, requests, writes, until };
 }
 
 test("jobs share a request, and an invalid update fails only its own job", async () => {
@@ -70,10 +73,10 @@ test("an update is resent unchanged after an outage and while memory is full", a
   respond.mockImplementationOnce(() => {
     throw new ConnectError("down", Code.Unavailable);
   });
-  respond.mockReturnValueOnce({ error: { code: "resource_exhausted", reason: "MEMORY_FULL" } });
+  respond.mockReturnValueOnce({ error: { reason: "MEMORY_FULL" }, action: StepAction.RESEND });
   const { requests, until } = start((job) => job.step("a", Math.random), { respond });
   await until("acked");
-  expect(requests).toEqual(Array(3).fill(requests[0]));
+  expect(requests.slice(0, 3)).toEqual(Array(3).fill(requests[0]));
 });
 
 test("a lost lease frees the slot, and the handler cannot mistake it for a failed step", async () => {
@@ -147,24 +150,32 @@ test.each([
   ["a shutdown", {}, "started", "released"],
   ["the job's time limit", { timeLimitMs: 5n }, "lease_lost", "lease_lost"],
 ] as const)("an error that %s causes is not recorded, even on the last attempt", async (_, job, stopAfter, last) => {
-  const { events, requests, until } = start(
-    ({ step, signal }) => step("a", () => once(signal, "abort").then(() => signal.throwIfAborted())),
+  const { events, writes, until } = start(
+    ({ step }) =>
+      step("a", async ({ signal }) => {
+        if (!signal.aborted) await once(signal, "abort");
+        signal.throwIfAborted();
+      }),
     { jobs: [leased(1, { attempt: 3, ...job })], shutdownTimeoutMs: 0 },
   );
   await until(stopAfter);
-  expect([events.aboutJobs, requests]).toEqual([["started", last], []]);
+  expect([events.aboutJobs, writes().filter(({ run }) => run)]).toEqual([["started", last], []]);
 });
 
 test("a step that finishes during a shutdown is recorded, and the job is released before the next step", async () => {
-  const { events, requests, until } = start(
+  const running = gate();
+  const { events, writes, worker } = start(
     async ({ step, signal }) => {
-      await step("a", () => once(signal, "abort").then(() => 1));
+      await step("a", () => Promise.all([running.open(), once(signal, "abort")]).then(() => 1));
       await step("b", () => 1);
     },
     { shutdownTimeoutMs: 0 },
   );
-  await until("started");
-  expect([events.aboutJobs, requests]).toMatchObject([["started", "released"], [[{ steps: [{ name: "a" }] }]]]);
+  await during(worker, () => running.promise);
+  expect([events.aboutJobs, writes()]).toMatchObject([
+    ["started", "released"],
+    [{ begin: true }, { name: "a", run: { resultJson: "1" } }],
+  ]);
 });
 
 test("a sleep beside a running step continues at its deadline, without a heartbeat", async () => {
@@ -189,18 +200,62 @@ test("parallel steps report each handled failure once", async () => {
   const { requests, until } = start(
     (job) => each(job, "book", () => outcome.discard()).then(() => void each(job, "undo", () => 1)),
     {
-      respond: ({ steps }) => ({
-        state: "active",
-        steps: steps.map(({ name, run, handled }) =>
+      respond: (update) => ({
+        ...stored(update),
+        steps: update.steps.map(({ name, run, handled }, i) =>
           run?.error || handled
             ? { name, kind: StepKind.RUN, state: StepState.FAILED, handledVersion: Number(handled) }
-            : finished(name),
+            : stored(update).steps[i],
         ),
       }),
     },
   );
   await until("acked");
   expect(requests.flat().flatMap(({ steps }) => steps.filter(({ handled }) => handled))).toHaveLength(3);
+});
+
+test("a wait skips a signal with an integer that would be rounded", async () => {
+  const { writes, until } = start((job) => job.waitFor("paid"), {
+    respond(update) {
+      const signal = { trigger: WaitTrigger.SIGNAL, finishedVersion: 2, resultJson: "9007199254740993" };
+      return update.steps[0]?.wait ? { steps: [{ ...finished("paid", StepKind.WAIT), ...signal }] } : stored(update);
+    },
+  });
+  await until("suspended");
+  expect(writes()[1]).toMatchObject({ afterVersion: 2, skipSignal: expect.stringContaining("9007199254740993") });
+});
+
+test("a branch whose read uses the signal is reported as late, even if the suspension did not wait for it", async () => {
+  const [read, reported] = [gate(), gate<StepUpdate>()];
+  const branch = async ({ step, signal }: JobContext) => {
+    await read.promise;
+    signal.throwIfAborted();
+    await step("send", () => 1);
+  };
+  const { worker, events } = start((job) => Promise.all([job.waitFor("reply"), branch(job)]), {
+    respond(update) {
+      if (update.lateMs > 0) reported.open(update);
+      return stored(update);
+    },
+  });
+  await during(worker, async () => {
+    await events.until("suspended");
+    read.open();
+    expect(await reported.promise).toMatchObject({ steps: [], fence: 1n });
+  });
+});
+
+test.each([
+  [StepAction.SNOOZE, "released", {}],
+  [StepAction.FAIL, "failed", { status: "retrying" }],
+  [StepAction.DISCARD, "failed", { status: "dead" }],
+  [StepAction.LEASE_LOST, "lease_lost", {}],
+] as const)("the action %d of a rejected update counts, whatever its reason", async (action, event, fields) => {
+  const { events, until } = start((job) => job.sleep("a", 1), {
+    respond: () => ({ error: { code: "unavailable", reason: "SOMETHING_NEW" }, action }),
+  });
+  await until(event);
+  expect(events.of(event)).toMatchObject([fields]);
 });
 
 test("a failure is reported as handled only after the handler has awaited it, and before the next step runs", async () => {

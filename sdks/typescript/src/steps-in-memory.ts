@@ -3,7 +3,9 @@
 import { create } from "@bufbuild/protobuf";
 import { timestampFromMs, timestampMs } from "@bufbuild/protobuf/wkt";
 import {
+  StepAction,
   StepKind,
+  type StepOutcome,
   type StepRecord,
   StepRecordSchema,
   StepState,
@@ -17,6 +19,7 @@ import type { EnqueueRequest, UsageReport } from "@corvo/gen/corvo/v1/worker_pb.
 import { checkedList } from "./conversions.js";
 import { decodeSteps, type JobSteps } from "./job-records.js";
 import { jsonText } from "./json.js";
+import { checkedMs } from "./retry.js";
 
 /** What a job under test receives from the outside world. */
 export interface StepInputs {
@@ -26,9 +29,19 @@ export interface StepInputs {
   answers?: Record<string, boolean | { approved: boolean; actor?: string; note?: string }>;
   /**
    * The results of child jobs, by the name of the step: `{ "translate/0": "Hallo" }`. An `Error` makes the child dead.
-   * A child that is not listed gets one attempt in the worker's own handler, if the worker has one.
+   * A child that is not listed runs in the worker's own handler, if the worker has one.
    */
   children?: Record<string, unknown>;
+  /**
+   * Cancels the job when it reaches the step with this name, so that the call rejects with `JobCancelled`. The outcome is
+   * `cancel` if the handler then undoes its steps without an error. `work` rejects if the job never reaches the step.
+   */
+  cancelAt?: string;
+  /**
+   * How long to wait before each suspension, in ms, for a parallel branch that is busy outside of steps and does not use
+   * `job.signal`. A server wakes the job for such a branch, but a test would be over by then. Default: 0.
+   */
+  lingerMs?: number;
 }
 
 interface Host {
@@ -49,6 +62,13 @@ export class InMemorySteps {
   private readonly unread: UnreadSignal[];
   private readonly unstarted = new Map<string, EnqueueRequest>();
   private nowMs = Date.now();
+  private lingerMs: number;
+  /** True if a late branch has woken the job. */
+  private isWoken = false;
+  /** How far the cancellation has come. It is raised once a step has got it, and handled once another step follows. */
+  cancellation: "none" | "requested" | "raised" | "handled" = "none";
+  /** How many more steps are safe from a cancellation, because they probably undo work after a failure. */
+  private protectedSteps = 0;
 
   constructor(
     private readonly inputs: StepInputs,
@@ -56,6 +76,7 @@ export class InMemorySteps {
     private readonly job: { attempt: number; maxRetries: number; attemptsBefore: number; stepsCursor: string },
     private readonly host: Host,
   ) {
+    this.lingerMs = checkedMs("lingerMs", inputs.lingerMs ?? 0, 0);
     this.unread = Object.entries(inputs.signals ?? {}).flatMap(([name, values]) =>
       checkedList(`signals.${name}`, values).map((value = true) =>
         create(UnreadSignalSchema, { name, valueJson: jsonText(value, "signal") }),
@@ -72,19 +93,54 @@ export class InMemorySteps {
     return { steps, cursor: this.job.stepsCursor, version: this.changes.length };
   }
 
-  update({ steps, cursor }: StepUpdate) {
-    const tooLarge = (message: string) => ({ error: { code: "invalid_argument", reason: "TOO_LARGE", message } });
+  /** True if the job gets another attempt after this one has failed. An open step may have more than the job. */
+  get hasAttemptsLeft(): boolean {
+    return this.open().some(({ maxAttempts }) => this.attempts < maxAttempts) || this.attempts < this.job.maxRetries;
+  }
+
+  /** True if the handler has received its cancellation, and none of the steps that it started afterwards has failed. */
+  get isUndone(): boolean {
+    const records = [...this.records.values()];
+    const cancelled = records.findLastIndex(({ errorReason }) => errorReason === "JOB_CANCELLED");
+    return cancelled >= 0 && !records.slice(cancelled).some(({ state }) => state === StepState.FAILED);
+  }
+
+  /** The number of attempts since the job's last progress. */
+  private get attempts(): number {
+    return this.job.attempt - this.job.attemptsBefore;
+  }
+
+  update({ steps, cursor, furtherSteps, lateMs }: StepUpdate) {
+    const tooLarge = (action: StepAction, message: string) => ({
+      action,
+      error: { code: "invalid_argument", reason: "TOO_LARGE", message },
+    });
     if (steps.some(({ run }) => Buffer.byteLength(run?.resultJson ?? "") > resultBytesMax))
-      return tooLarge(`A step's result can have at most ${resultBytesMax} bytes.`);
-    if (this.records.size + steps.filter(({ name }) => !this.records.has(name)).length > stepsMax)
-      return tooLarge(`A job can have at most ${stepsMax} steps.`);
+      return tooLarge(StepAction.FAIL_STEP, `A step's result can have at most ${resultBytesMax} bytes.`);
+    if (this.records.size + steps.filter(({ name }) => !this.records.has(name)).length + furtherSteps > stepsMax)
+      return tooLarge(StepAction.DISCARD, `A job can have at most ${stepsMax} steps.`);
     for (const write of steps) this.write(write);
-    const { maxRetries, attempt, attemptsBefore } = this.job;
-    return { ...this.list(cursor), state: "active", attemptsLeft: maxRetries - attempt + attemptsBefore };
+    if (lateMs > 0 && 2 * lateMs + 1000 > 1.5 * this.lingerMs) {
+      this.lingerMs += 2 * lateMs + 1000;
+      this.isWoken = true;
+      this.change(this.changes[0], {}); // A new cursor makes the worker read the new time.
+    }
+    return {
+      ...this.list(cursor),
+      state: "active",
+      attemptsLeft: Math.max(0, this.job.maxRetries - this.attempts),
+      // The worker then asks before each function, so the cancellation can arrive exactly at its step.
+      cancelling: this.inputs.cancelAt !== undefined,
+      lingerMs: this.lingerMs,
+    };
   }
 
   /** Lets things happen until `count` of the named steps have finished. Returns false if they never will. */
   async advance(names: readonly string[], count: number): Promise<boolean> {
+    if (this.cancellation === "requested") this.raiseCancellation();
+    const { isWoken } = this;
+    this.isWoken = false;
+    if (isWoken) return true;
     for (const record of this.open()) await this.deliver(record);
     for (;;) {
       for (const record of this.open()) this.poll(record);
@@ -99,25 +155,81 @@ export class InMemorySteps {
     return [...this.records.values()].filter(({ state }) => state === StepState.OPEN);
   }
 
-  private write({ name, afterVersion, run, wait, call, reserveUsd, settle, handled }: StepWrite): void {
-    if (handled) return this.change(this.records.get(name)!, { handledVersion: this.changes.length + 1 });
-    const kind = wait ? StepKind.WAIT : call ? StepKind.CALL : StepKind.RUN;
-    const origin = { createdVersion: this.changes.length + 1, startedAt: timestampFromMs(this.nowMs), afterVersion };
-    const record = this.records.get(name) ?? create(StepRecordSchema, { name, kind, state: StepState.OPEN, ...origin });
+  private write(write: StepWrite): void {
+    const { name, afterVersion, run, wait, call, reserveUsd, settle, handled, skipSignal } = write;
+    const known = this.records.get(name);
+    if (handled) return this.markHandled(known!, afterVersion);
+    if (skipSignal) return this.skipSignal(known!, skipSignal);
+    const record = known ?? this.add(write);
+    if (!known && this.isCancelled(write)) return this.raiseCancellation(record);
+    const usage = run?.usage ?? settle;
+    this.change(record, { reservedUsd: reserveUsd, attempt: this.job.attempt, usage: usage ?? record.usage });
+    this.host.charge(usage);
+    if (run) this.recordOutcome(record, run);
+    if (wait) this.poll(record);
+    if (!call?.job) return;
+    this.change(record, { childJobId: this.host.add(call.job) });
+    this.unstarted.set(name, call.job);
+  }
+
+  private add({ name, afterVersion, inserted, maxAttempts, wait, call }: StepWrite): StepRecord {
+    const kind = call ? StepKind.CALL : !wait ? StepKind.RUN : wait.question ? StepKind.QUESTION : StepKind.WAIT;
+    const { signals, steps, question, timeoutMs } = wait ?? {};
+    const record = create(StepRecordSchema, {
+      ...{ name, kind, afterVersion, inserted, maxAttempts, signals, steps, question },
+      state: StepState.OPEN,
+      createdVersion: this.changes.length + 1,
+      startedAt: timestampFromMs(this.nowMs),
+      deadline: timeoutMs === undefined ? wait?.deadline : timestampFromMs(this.nowMs + Number(timeoutMs)),
+      detached: call?.detached,
+      fingerprint: call?.fingerprint,
+    });
     this.records.set(name, record);
-    this.change(record, { reservedUsd: reserveUsd, attempt: this.job.attempt, usage: run?.usage ?? settle });
-    this.host.charge(record.usage);
-    if (run) this.finish(record, { resultJson: run.resultJson, error: run.error });
-    if (call?.job) {
-      this.change(record, { childJobId: this.host.add(call.job), detached: call.detached });
-      this.unstarted.set(name, call.job);
-    }
-    if (wait) {
-      const { signals, steps, question, timeoutMs } = wait;
-      const deadline = timeoutMs === undefined ? wait.deadline : timestampFromMs(this.nowMs + Number(timeoutMs));
-      this.change(record, { signals, steps, question, deadline });
-      this.poll(record);
-    }
+    return record;
+  }
+
+  private recordOutcome(record: StepRecord, { resultJson, error, errorReason, retryable }: StepOutcome): void {
+    const { maxRetries } = this.job;
+    const failures = record.failures + Number(error !== "");
+    const hasAttemptsLeft =
+      failures < (record.maxAttempts || maxRetries) && this.attempts < Math.max(record.maxAttempts, maxRetries);
+    if (retryable && hasAttemptsLeft) this.change(record, { error, errorReason, failures });
+    else this.finish(record, { resultJson, error, errorReason, failures });
+  }
+
+  private markHandled(record: StepRecord, receivedVersion: number): void {
+    this.change(record, { handledVersion: this.changes.length + 1, receivedVersion });
+    if (record.errorReason === "JOB_CANCELLED") this.cancellation = "handled";
+    else this.protectedSteps = this.records.size + 1;
+  }
+
+  private skipSignal(record: StepRecord, why: string): void {
+    this.change(record, {
+      ...{ state: StepState.OPEN, finishedVersion: 0, finishedAt: undefined },
+      ...{ trigger: WaitTrigger.UNSPECIFIED, triggerName: "", resultJson: "" },
+      error: `The step skipped the signal "${record.triggerName}": ${why}`,
+      skippedSignals: record.skippedSignals + 1,
+    });
+    this.poll(record);
+  }
+
+  /** Returns whether a new step gets the job's cancellation instead of starting. */
+  private isCancelled({ name, wait, run, inserted }: StepWrite): boolean {
+    const { cancelAt } = this.inputs;
+    if (this.cancellation === "none" && cancelAt !== undefined && [cancelAt, `${cancelAt}/0`].includes(name))
+      this.cancellation = "requested";
+    if (wait) this.protectedSteps = 0;
+    const isProtected = this.protectedSteps-- > 0 || inserted || run !== undefined;
+    return !isProtected && (this.cancellation === "requested" || this.cancellation === "raised");
+  }
+
+  /** Cancels a step that was about to start, and everything that the job is waiting for. */
+  private raiseCancellation(starting?: StepRecord): void {
+    this.cancellation = "raised";
+    this.unstarted.clear();
+    for (const record of this.open())
+      if (record === starting || record.kind !== StepKind.RUN)
+        this.finish(record, { state: StepState.CANCELLED, error: "The job was cancelled.", errorReason: "JOB_CANCELLED" });
   }
 
   /** Answers a question, or finishes a child. */
@@ -151,10 +263,10 @@ export class InMemorySteps {
   }
 
   private finish(record: StepRecord, fields: Partial<StepRecord>): void {
-    const state = fields.error ? StepState.FAILED : StepState.COMPLETED;
+    const state = fields.state ?? (fields.error ? StepState.FAILED : StepState.COMPLETED);
     const finishedAt = timestampFromMs(this.nowMs);
     this.change(record, { ...fields, state, finishedVersion: this.changes.length + 1, finishedAt });
-    this.job.attemptsBefore = this.job.attempt - 1;
+    if (!record.inserted) this.job.attemptsBefore = this.job.attempt - 1;
   }
 
   private change(record: StepRecord, fields: Partial<StepRecord>): void {

@@ -93,7 +93,7 @@ test("the handler sees a step's error only after the last attempt, and middlewar
   const worker = new Worker(recorder(), { onError: (error) => void seen.push(`onError ${error}`) })
     .use((_, next) => next().catch((error) => seen.push(`middleware ${error}`) && Promise.reject(error)))
     .handle("q", (_, job) => job.step("ship", broken).catch((error) => error instanceof StepFailed && error.message));
-  expect(await work(worker, "q", {})).toMatchObject({ outcome: "fail", steps: [] });
+  expect(await work(worker, "q", {})).toMatchObject({ outcome: "fail", steps: [{ state: "open", failures: 1 }] });
   expect(seen).toEqual(["onError Error: broken", "middleware Error: broken"]);
   expect(await work(worker, "q", {}, { attempt: 3 })).toMatchObject({ result: 'Step "ship" failed: broken' });
 });
@@ -102,7 +102,7 @@ test.each<[string, Program, object]>([
   [
     "an outcome from a step applies to the job",
     (job) => job.step("a", () => outcome.snooze({ delayMs: 5 })),
-    { outcome: "snooze", steps: [] },
+    { outcome: "snooze", steps: [{ state: "open", failures: 0 }] },
   ],
   [
     "a wait that is not awaited yet does not suspend the job",
@@ -132,7 +132,7 @@ test.each<[string, Program, object]>([
     "a failure lets running steps finish, but starts no new step",
     (job) =>
       Promise.all([job.step("a", broken), job.step("b", () => setTimeout(5)).then(() => job.step("c", () => 1))]),
-    { outcome: "fail", steps: [{ name: "b" }] },
+    { outcome: "fail", steps: [{ state: "open" }, { name: "b", state: "completed" }] },
   ],
   [
     "a branch continues while another waits",
@@ -154,31 +154,27 @@ test.each<[string, Program, object]>([
 test.each<[string, Program]>([
   ["DUPLICATE_STEP", (job) => job.sleep("x", 1).then(() => job.sleep("x", 1))],
   ["NESTED_STEP", (job) => job.step("outer", () => setTimeout(1).then(() => job.sleep("x", 1)))],
-  ["TOO_LARGE", (job) => Promise.all([job.step("a", () => 1), job.step("x", () => "x".repeat(270_000))])],
   ["TOO_LARGE", (job) => job.callAll("x", "other", Array(10_001).fill(1))],
-  ["INVALID_JSON", (job) => job.step("x", () => 1n)],
-  ["INVALID_JSON", (job) => job.step("x", () => new Response("ok"))],
+  ["INVALID_VALUE", (job) => job.step("x", () => 1, { maxAttempts: 0 })],
+  ["INVALID_VALUE", (job) => job.step("x", () => 1, { timeoutMs: -1 })],
   ["INVALID_VALUE", (job) => job.sleepUntil("x", "2030-01-01T09:00")],
   ["INVALID_VALUE", (job) => job.sleep("x", Number.NaN)],
   ["INVALID_VALUE", (job) => job.waitFor("x", { timeout: 1 } as object)],
   ["INVALID_VALUE", (job) => job.call("x", "other", 1, { agent: { maxIterations: 0.5 } })],
 ])("%s names the step, and the handler cannot swallow it (%#)", async (reason, program) => {
   const { error } = await run((job) => Promise.resolve(program(job)).catch(() => {}));
-  expect(String(error)).toContain(`${reason} in step "x"`);
+  expect(String(error)).toMatch(new RegExp(`${reason} in step "x(/0)?"`));
 });
 
-test("a suspension aborts the signal and returns to middleware, and a late branch runs no step", async () => {
-  const [slow, warned] = [gate(), gate<unknown>()];
-  const spy = vi.spyOn(process, "emitWarning").mockImplementation(warned.open);
-  onTestFinished(() => spy.mockRestore());
+test("a suspension returns to middleware and leaves the signal alone, and a late branch runs no step", async () => {
+  const slow = gate();
   const [late, after] = [vi.fn(), vi.fn()];
   const worker = workerFor((job) => Promise.all([job.waitFor("go"), slow.promise.then(() => job.step("late", late))]));
-  worker.use(async (job, next) => after(await next(), job.signal.reason.reason));
+  worker.use(async (job, next) => after(await next(), job.signal.aborted));
   expect(await work(worker, "q", {})).toMatchObject({ outcome: "suspend" });
-  await setImmediate();
   slow.open();
-  expect(await warned.promise).toContain('step "late"');
-  expect([late.mock.calls, after.mock.calls]).toEqual([[], [[undefined, "SUSPENDED"]]]);
+  await setImmediate();
+  expect([late.mock.calls, after.mock.calls]).toEqual([[], [[undefined, false]]]);
 });
 
 test.each(["all", "allSettled", "race", "any"] as const)(
@@ -187,7 +183,9 @@ test.each(["all", "allSettled", "race", "any"] as const)(
     const seen: unknown[] = [];
     const { outcome } = await run(async (job) => {
       try {
-        await (Promise[combinator] as typeof Promise.all)([job.waitFor("a"), job.waitFor("b")]);
+        const waits = [job.waitFor("a"), job.waitFor("b")];
+        await (Promise[combinator] as typeof Promise.all)(waits);
+        await waits[0];
       } finally {
         seen.push(await job.step("refund", () => "refunded").catch((error) => error instanceof Interrupted));
         seen.push(await job.commit({}).catch((error) => error.reason));

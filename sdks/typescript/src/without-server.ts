@@ -80,7 +80,7 @@ export interface Worked<Result = unknown> extends JobSteps {
   output: OutputEntry[];
 }
 
-type WorkOptions = EnqueueOptions & StepInputs & { attempt?: number };
+type WorkOptions = EnqueueOptions & StepInputs & { attempt?: number; retry?: boolean };
 
 /** Sleeps take no time in a test, so an endless loop has to be stopped. */
 const suspensionsMax = 1_000;
@@ -97,6 +97,8 @@ class Recording {
   readonly signals: SentSignal[] = [];
   /** The steps of the job that `work` runs. */
   steps: InMemorySteps | undefined;
+  /** The latest position of the text and data outside of steps. */
+  outputPosition = "";
   /** Set by a commit that finished the attempt. */
   committed: { outcome: keyof typeof stateAfter; resultJson: string } | undefined;
 
@@ -114,6 +116,7 @@ class Recording {
       appendOutput: ({ chunks }) => {
         for (const entry of chunks.flatMap(({ entries }) => entries))
           this.output.push({ ...decodeOutputEntry(entry), seq: this.output.length + 1 });
+        for (const { position } of chunks) this.outputPosition = position || this.outputPosition;
         return { results: chunks.map(() => ({})) };
       },
     });
@@ -182,10 +185,12 @@ export function work<Item, Result>(
  * `onError` apply, and the payload and result go through JSON.
  *
  * It takes the options of `enqueue`, such as `checkpoint`, `tags` and `flow`. Set `attempt` to simulate a retry; the
- * default is 1. Time limits and budgets are not enforced.
+ * default is 1. With `retry: true`, a failed attempt is retried at once for as long as a server would retry it. The job's
+ * time limit and budgets are not enforced.
  *
  * A job with steps is suspended and replayed as on a server, but sleeps and timeouts take no time. Provide what it waits
  * for in `signals`, `answers` and `children`. With `maxAttempts: 1`, an error in a step reaches the handler as `StepFailed`.
+ * Set `cancelAt` to the name of a step to test what the handler undoes when the job is cancelled there.
  */
 export function work<Payload, Result>(
   worker: Worker,
@@ -194,9 +199,9 @@ export function work<Payload, Result>(
   options?: WorkOptions,
 ): Promise<Worked<Result>>;
 export async function work(worker: Worker, job: AnyJob, payload: unknown, options: WorkOptions = {}): Promise<Worked> {
-  const { attempt: number = 1, signals, answers, children, ...others } = options;
+  const { attempt: number = 1, retry = false, signals, answers, children, cancelAt, lingerMs, ...others } = options;
   const request = collectsItems(job) ? collectedRequest(job, payload, others) : enqueueRequest(job, payload, others);
-  return runJob(worker, request, "job_0", number, { signals, answers, children });
+  return runJob(worker, request, "job_0", number, { retry, signals, answers, children, cancelAt, lingerMs });
 }
 
 function leasedJob(request: EnqueueRequest, jobId: string, number: number) {
@@ -213,13 +218,13 @@ function leasedJob(request: EnqueueRequest, jobId: string, number: number) {
   });
 }
 
-/** Runs one attempt of a job, and resumes it after each suspension. */
+/** Runs a job, and resumes it after each suspension. */
 async function runJob(
   worker: Worker,
   request: EnqueueRequest,
   id: string,
   number: number,
-  inputs: StepInputs,
+  inputs: StepInputs & { retry: boolean },
 ): Promise<Worked> {
   const leased = leasedJob(request, id, number);
   const said = new Recording(id === "job_0" ? "job" : id);
@@ -239,8 +244,20 @@ async function runJob(
     await delivery.output?.flush();
     if (!said.committed) delivery.notePause(verdict.by);
     limits.push(...(delivery.limitReports ?? []));
-    const resumes = verdict.call === "suspend" && (await steps.advance(verdict.steps, verdict.count));
-    if (!resumes) return summarize(verdict, said, { ...steps.summary, limits });
+    if (verdict.call === "suspend") await delivery.execution?.branches.suspend(verdict.steps, verdict.count);
+    const mayRetry = verdict.call === "fail" && !verdict.how.final && !said.committed && steps.hasAttemptsLeft;
+    if (mayRetry && inputs.retry) leased.attempt++;
+    else if (verdict.call !== "suspend" || !(await steps.advance(verdict.steps, verdict.count))) {
+      const worked = summarize(verdict, said, { ...steps.summary, limits });
+      if (inputs.cancelAt !== undefined && steps.cancellation === "none" && !mayRetry)
+        throw new Error(
+          `The job never reached the step "${inputs.cancelAt}" in cancelAt. Its outcome was "${worked.outcome}".`,
+          { cause: worked.error },
+        );
+      const isOver = verdict.call === "ack" || (verdict.call === "fail" && verdict.how.final);
+      return isOver && steps.isUndone ? { ...worked, outcome: "cancel" } : worked;
+    }
+    if (leased.stepsCursor !== "") leased.outputPosition = said.outputPosition;
     if (said.checkpoints.length > 0) leased.checkpointJson = JSON.stringify(said.checkpoints.at(-1));
   }
   throw new Error(
@@ -250,7 +267,7 @@ async function runJob(
 
 async function runChild(worker: Worker, request: EnqueueRequest, id: string): Promise<Partial<StepRecord> | undefined> {
   if (!worker.handlings.has(request.queue)) return undefined;
-  const { outcome, result, error } = await runJob(worker, { ...request, maxRetries: 1 }, id, 1, {});
+  const { outcome, result, error } = await runJob(worker, request, id, 1, { retry: true });
   if (outcome === "complete") return { resultJson: jsonText(result, "result") };
   if (outcome === "cancel") return { error: "The child job was cancelled.", errorReason: "CHILD_CANCELLED" };
   return error === undefined ? undefined : { error: describe(error).error, errorReason: "CHILD_DEAD" };
