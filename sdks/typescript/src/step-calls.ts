@@ -185,7 +185,8 @@ export function resultOf(call: Call, record: StepRecord): unknown {
 /** `backtrace` is that of the original error, which only the execution that ran the function has. */
 export function failureOf({ execution }: Call, record: StepRecord, backtrace = ""): StepFailed | JobCancelled {
   const key = execution.keyOf(record.name);
-  const error = record.errorReason === "JOB_CANCELLED" ? new JobCancelled(record.name, key) : new StepFailed(record, key);
+  const error =
+    record.errorReason === "JOB_CANCELLED" ? new JobCancelled(record.name, key) : new StepFailed(record, key);
   if (backtrace) error.stack = `${error}\nCaused by: ${backtrace}`;
   return error;
 }

@@ -203,7 +203,10 @@ export class Execution {
     if (!record) return undefined;
     this.delivery.output?.replay.dropLogs();
     for (const patch of this.patches.splice(0))
-      void this.inBackground(patch.name, this.journal.write({ ...patch, inserted: true, run: { resultJson: "false" } }));
+      void this.inBackground(
+        patch.name,
+        this.journal.write({ ...patch, inserted: true, run: { resultJson: "false" } }),
+      );
     return record;
   }
 

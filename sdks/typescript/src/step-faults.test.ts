@@ -2,7 +2,14 @@
 import { once } from "node:events";
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
-import { StepAction, StepKind, type StepService, StepState, type StepUpdate, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
+import {
+  StepAction,
+  StepKind,
+  type StepService,
+  StepState,
+  type StepUpdate,
+  WaitTrigger,
+} from "@corvo/gen/corvo/v1/step_pb.js";
 import { expect, test, vi } from "vitest";
 import { Interrupted, type JobContext, outcome, type WorkerOptions } from "./index.js";
 import { during, gate } from "./testing/events.js";

@@ -169,7 +169,8 @@ export async function runStep(
     throw new Interrupted(false);
   }
   await record(outcome).catch(async (rejection: CorvoError) => {
-    if (actionOf(rejection) === StepAction.FAIL_STEP) return record({ error: rejection.message, errorReason: "TOO_LARGE" });
+    if (actionOf(rejection) === StepAction.FAIL_STEP)
+      return record({ error: rejection.message, errorReason: "TOO_LARGE" });
     await settle();
     throw rejection;
   });

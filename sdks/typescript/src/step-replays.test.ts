@@ -91,7 +91,10 @@ test.each<[string, (step: StepRun) => unknown]>([
 ])("the handler can catch %s, and parallel steps are recorded", async (reason, ship) => {
   const options = { maxAttempts: 1, timeoutMs: 10 };
   const { result, steps } = await run((job) =>
-    Promise.all([job.step("ship", ship, options), job.step("mail", () => 1)]).catch((error) => [error.reason, error.key]),
+    Promise.all([job.step("ship", ship, options), job.step("mail", () => 1)]).catch((error) => [
+      error.reason,
+      error.key,
+    ]),
   );
   expect([result, steps[1].state]).toEqual([[reason, "job_0/1/ship"], "completed"]);
 });

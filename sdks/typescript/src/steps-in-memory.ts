@@ -229,7 +229,11 @@ export class InMemorySteps {
     this.unstarted.clear();
     for (const record of this.open())
       if (record === starting || record.kind !== StepKind.RUN)
-        this.finish(record, { state: StepState.CANCELLED, error: "The job was cancelled.", errorReason: "JOB_CANCELLED" });
+        this.finish(record, {
+          state: StepState.CANCELLED,
+          error: "The job was cancelled.",
+          errorReason: "JOB_CANCELLED",
+        });
   }
 
   /** Answers a question, or finishes a child. */

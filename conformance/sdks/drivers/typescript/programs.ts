@@ -1,7 +1,15 @@
 // Executes the programs of DRIVER.md with the SDK's durable steps.
 import { randomUUID } from "node:crypto";
 import { setTimeout } from "node:timers/promises";
-import { type Child, JobCancelled, type JobContext, Outcome, type StandardSchema, StepFailed, type StepRun } from "@corvo/sdk";
+import {
+  type Child,
+  JobCancelled,
+  type JobContext,
+  Outcome,
+  type StandardSchema,
+  StepFailed,
+  type StepRun,
+} from "@corvo/sdk";
 import { type Args, optionsOf } from "./client-verbs.js";
 
 interface Environment {
