@@ -219,7 +219,7 @@ export class InMemorySteps {
     if (this.cancellation === "none" && cancelAt !== undefined && [cancelAt, `${cancelAt}/0`].includes(name))
       this.cancellation = "requested";
     if (wait) this.protectedSteps = 0;
-    const isProtected = this.protectedSteps-- > 0 || inserted || run !== undefined;
+    const isProtected = this.protectedSteps-- > 0 || (inserted && !wait) || run !== undefined;
     return !isProtected && (this.cancellation === "requested" || this.cancellation === "raised");
   }
 
