@@ -21,6 +21,7 @@ from .errors import (
     CorvoError as CorvoError,
     Interrupted as Interrupted,
     InvalidRequestError as InvalidRequestError,
+    JobCancelled as JobCancelled,
     JobCancelledError as JobCancelledError,
     JobFailedError as JobFailedError,
     NotFoundError as NotFoundError,

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import asyncio
 import threading
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext, suppress
 from functools import partial
 from typing import Any
 
 from .delivery import Job, SyncJob
 from .errors import JobCancelledError
+from .exits import install_factory
 from .failures import apply_on_error, outcome_in
 from .job import JobDefinition, OnError
 from .outcome import Done, Failed, Outcome
+from .steps.branches import Branch, current_branches
 from .steps.context import current_job
 from .trace import in_trace
 
@@ -96,6 +98,10 @@ async def _run_middleware(job: Job[Any, Any], step: Next, middleware: Sequence[M
 
 async def call_handler(definition: JobDefinition[Any, Any], job: Job[Any, Any], around: AroundJob | None = None) -> Any:
     """Calls a handler on the current thread. For a `def` handler, this coroutine never suspends."""
+    context = job._context
+    if context.job.steps_cursor and not context.is_loaded:
+        context.is_loaded = True
+        await context.call(context.start().load(), blocking=not definition.is_async)
     is_job_used = around or definition.takes == 2
     given = job.for_thread() if is_job_used and not definition.is_async else job
     manager: Any = around(given) if around else nullcontext()
@@ -104,12 +110,27 @@ async def call_handler(definition: JobDefinition[Any, Any], job: Job[Any, Any], 
             return await call_handler(definition, job)
     with manager:
         if is_job_used:
-            job._context.owner = asyncio.current_task() if definition.is_async else threading.get_ident()
+            context.owner = asyncio.current_task() if definition.is_async else threading.get_ident()
         try:
             returned = definition(*(job.payload, given)[: definition.takes])
+            if definition.is_async and definition.takes == 2:
+                return await _follow(definition, job, returned)
             return await returned if definition.is_async else returned
         finally:
-            job._context.leave_handler()
+            context.leave_handler()
+
+
+async def _follow(definition: JobDefinition[Any, Any], job: Job[Any, Any], work: Coroutine[Any, Any, Any]) -> Any:
+    """Awaits a handler that can use steps, which need to know its tasks."""
+    branches = job._context.track()
+    branches.package = definition.__module__.partition(".")[0]
+    install_factory(asyncio.get_running_loop())
+    token = current_branches.set(branches)
+    try:
+        return await Branch(branches, work)
+    finally:
+        with suppress(ValueError):  # The garbage collector closes a stuck handler in another context.
+            current_branches.reset(token)
 
 
 def _wrapped(middleware: Middleware, job: Job[Any, Any], step: Next) -> Next:

@@ -123,8 +123,8 @@ class Deliveries:
         self._finishing = False
         self._prefetch = Prefetch(options.prefetch, options.concurrency)
         self._wait_timer: asyncio.TimerHandle | None = None
-        self._processes = Processes(handling.around, handling.on_error)
-        self._steps = StepHost(connection, self._loop)
+        self._processes = Processes(handling.around, handling.on_error, options.stuck_grace)
+        self._steps = StepHost(connection, self._loop, stuck_grace=options.stuck_grace)
         self._steps.on_interrupt = self._interrupted
         self.frames = FrameLoop(connection, servers, options, handling.queues, self)
         self.threads = Threads("corvo-handler")
@@ -379,11 +379,11 @@ class Deliveries:
         self._options.tell(WorkerEvent("stuck", job=delivery.job, detail=detail))
         self.proceed()
 
-    def _interrupted(self, job: pb.FetchBatchJob) -> None:
+    def _interrupted(self, job: pb.FetchBatchJob, grace: float) -> None:
         """Gives a handler that a step has interrupted the grace period to clean up."""
         delivery = self._held.get(job.job_id)
         if delivery and delivery.task and delivery.job.fence == job.fence:
-            delivery.grace = self._loop.call_later(self._options.stuck_grace, self._end_without_handler, delivery)
+            delivery.grace = self._loop.call_later(grace, self._end_without_handler, delivery)
 
     def _end_without_handler(self, delivery: _Delivery) -> None:
         self._abandon(delivery)

@@ -39,6 +39,7 @@ class LeaseState:
         lease_expires_at: When the lease expires, by the server's clock. It is None until the first heartbeat.
         charges: The limit and the cost of each call of `charge`.
         lose: Called when the server says that the lease is lost.
+        on_cursor: Called from any thread with the cursor of the job's steps, if a heartbeat has one.
         on_cancel: Called with the reason when the handler is cancelled.
     """
 
@@ -48,6 +49,7 @@ class LeaseState:
     lease_expires_at: datetime | None = None
     charges: list[tuple[str, int]] = field(default_factory=list)
     lose: Callable[[], None] = lambda: None
+    on_cursor: Callable[[str], None] = lambda _: None
     on_cancel: Callable[[str], None] = lambda _: None
 
     @property
@@ -92,7 +94,7 @@ class _Held(FetchedJob[In], Generic[In, State]):
     def write(self, text: str) -> None:
         """Streams text, such as a model's tokens, to the job's output. Do not await it.
 
-        Like `data` and `log`, it writes nothing while the handler is replaying code that has already run.
+        Like `data`, it skips what an earlier run of the handler has already written.
         """
         self._context.emit(text_entries(text))
 
@@ -151,6 +153,8 @@ class _Held(FetchedJob[In], Generic[In, State]):
         if (not words["keep"] or words.get("add")) and self._context.verdict and self._lease_state.is_ours:
             raise Interrupted  # The job still has steps to run.
         if not words["keep"]:
+            if self._context.execution:
+                self._context.execution.output.end(has_returned=True)
             await self._context.flush(blocking=isinstance(self, SyncJob))
         limits = () if words["keep"] else self._limit_reports()
         try:

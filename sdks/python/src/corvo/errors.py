@@ -143,7 +143,8 @@ class JobCancelledError(CorvoError):
     """The handler should stop working on its job.
 
     `reason` is `LEASE_LOST` if the job was cancelled or its lease expired, `SHUTDOWN` after the worker's
-    `shutdown_timeout`, or `TIMEOUT` after the job's `handler_timeout`.
+    `shutdown_timeout`, or `TIMEOUT` after the job's `handler_timeout`. No step runs after it, unlike after
+    `JobCancelled`, with which a job that has steps can undo them.
     """
 
     def __init__(self, reason: str) -> None:
@@ -157,13 +158,32 @@ class StepFailed(CorvoError):
         step: The step's name.
         error: The stored error message. The original exception is not available, because a replay would not have it.
         reason: `STEP_FAILED` if the step's function failed. Otherwise it is `CHILD_DEAD`, `CHILD_CANCELLED`,
-            `CHILD_DELETED`, `TOO_LARGE` or `BUDGET_EXCEEDED`.
+            `CHILD_DELETED`, `TOO_LARGE`, `INVALID_JSON`, `TIMED_OUT`, `INTERRUPTED` (its worker or its attempt ended),
+            `BUDGET_EXCEEDED` or `STEP_CANCELLED` (your handler has cancelled the step).
+        key: The step's idempotency key. Use it to void an action whose outcome you do not know, as after a timeout.
         child_job_id: The ID of the step's child job, or None.
     """
 
-    def __init__(self, step: str, error: str, reason: str = "", child_job_id: str = "") -> None:
+    def __init__(self, step: str, error: str, reason: str = "", child_job_id: str = "", key: str = "") -> None:
         super().__init__(f'step "{step}" failed: {error}', reason=reason or "STEP_FAILED", code="aborted")
-        self.step, self.error, self.child_job_id = step, error, child_job_id or None
+        self.step, self.error, self.child_job_id, self.key = step, error, child_job_id or None, key
+
+
+class JobCancelled(CorvoError):
+    """A step call raises this when its job has been asked to cancel. Catch it to undo earlier steps.
+
+    Steps that you start after you have received it run as usual. The job then ends as `cancelled`, whether your handler
+    returns or raises it again. It is not a `StepFailed`, so it does not trigger a fallback for a failed step.
+
+    Attributes:
+        step: The name of the step that was cancelled.
+        key: The step's idempotency key. Use it to void the action of a function that was stopped while it ran.
+        reason: Always `JOB_CANCELLED`.
+    """
+
+    def __init__(self, step: str, key: str = "") -> None:
+        super().__init__(f'the job was cancelled at step "{step}"', reason="JOB_CANCELLED", code="aborted")
+        self.step, self.key = step, key
 
 
 class Interrupted(asyncio.CancelledError):
@@ -249,8 +269,7 @@ def is_temporary(error: CorvoError) -> bool:
 
 def is_lease_lost(error: CorvoError) -> bool:
     """Whether a request about a running job failed because this worker no longer has the job."""
-    is_about_child = "call.job" in (error.field or "")
-    return error.reason in ("STALE_FENCE", "WRONG_STATE", "NOT_FOUND", "LEASE_LOST") and not is_about_child
+    return error.reason in ("STALE_FENCE", "WRONG_STATE", "NOT_FOUND", "LEASE_LOST")
 
 
 def final(error: CorvoError) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import traceback
 from collections.abc import Sequence
 
-from .errors import StepFailed
+from .errors import JobCancelled, StepFailed
 from .job import OnError
 from .outcome import Discard, Failed, Outcome, text_of
 
@@ -21,10 +21,10 @@ def outcome_in(error: BaseException) -> Outcome | None:
     return outcomes[0] if all(outcomes) else None
 
 
-def _step_failure_in(error: Exception) -> StepFailed | None:
+def _step_failure_in(error: Exception) -> StepFailed | JobCancelled | None:
     if isinstance(error, ExceptionGroup):
         return next(filter(None, map(_step_failure_in, error.exceptions)), None)
-    return error if isinstance(error, StepFailed) else None
+    return error if isinstance(error, (StepFailed, JobCancelled)) else None
 
 
 def apply_on_error(error: Exception, rules: Sequence[OnError | None]) -> Outcome:

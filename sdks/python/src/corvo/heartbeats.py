@@ -137,6 +137,8 @@ class Heartbeats:
                     lease_state.lose()
                 elif lease is not None and lease.expires_at:
                     lease_state.lease_expires_at = lease.expires_at
+                if cursor := beaten.cursors.get(job_id):
+                    lease_state.on_cursor(cursor)
 
     def _facts(self, *, leaving: bool = False) -> pb.WorkerFacts | None:
         """Returns the worker's details. A very long list of queues is left out, so that it cannot fail a heartbeat."""

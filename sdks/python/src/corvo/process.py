@@ -9,7 +9,7 @@ import pickle
 import signal
 import sys
 import threading
-from collections.abc import AsyncGenerator, Iterable, Iterator
+from collections.abc import AsyncGenerator, Callable, Iterable, Iterator
 from contextlib import closing
 from dataclasses import dataclass
 from functools import partial
@@ -57,8 +57,8 @@ def place_of(definition: JobDefinition[Any, Any]) -> tuple[str, str]:
 class Processes:
     """One process per running job. They are kept for the next ones. Each method is called in the thread of a job."""
 
-    def __init__(self, around: AroundJob | None, on_error: OnError | None) -> None:
-        self._hooks = (around, on_error)
+    def __init__(self, around: AroundJob | None, on_error: OnError | None, stuck_grace: float) -> None:
+        self._hooks = (around, on_error, stuck_grace)
         self._idle: list[_Process] = []
         self._busy: set[_Process] = set()
 
@@ -100,10 +100,11 @@ class Processes:
 
 @dataclass(frozen=True, slots=True)
 class _Finished:
-    """The last message that a handler's process sends for a job."""
+    """The last message that a handler's process sends for a job. If the handler `is_stuck`, it is still running."""
 
     outcome: Outcome
     charges: list[tuple[str, int]]
+    is_stuck: bool = False
 
 
 class _Process:
@@ -118,10 +119,15 @@ class _Process:
 
     def work(self, definition: JobDefinition[Any, Any], job: SyncJob[Any, Any], pickled_hooks: bytes) -> Outcome:
         self.jobs += 1
+        if job._message.steps_cursor:  # The process replays the steps, so what middleware has logged so far is old.
+            output = job._context.start().output
+            output.drop_logs()
+            output.release_logs()
         self._pipe.send((*place_of(definition), job._message.SerializeToString(), pickled_hooks))
         while True:
             message = self._pipe.recv()
             if isinstance(message, _Finished):
+                self.killed |= message.is_stuck
                 reap_group(self._process, killed=False)
                 job._lease_state.charges = message.charges
                 return message.outcome
@@ -227,12 +233,14 @@ def _do_jobs(pipe: Pipe, lease_state: LeaseState) -> None:
         except EOFError:
             return
         # This comes first, because Django's `around` sets up what `on_error` and the import below need.
-        around, on_error = pickle.loads(pickled_hooks)
+        around, on_error, stuck_grace = pickle.loads(pickled_hooks)
         definition: JobDefinition[Any, Any] = getattr(importlib.import_module(module), name)
         wire = _Forwarding(pipe, lease_state)
         connection = Connection(wire, tries=1, features=features)
         lease_state.acknowledged, lease_state.charges = False, []
-        work = _attempt(definition, FetchBatchJob.FromString(message), connection, lease_state, cache, around, on_error)
+        host = partial(StepHost, connection, cache=cache, stuck_grace=stuck_grace, is_in_process=True)
+        give_up = partial(_give_up, pipe, wire, lease_state)
+        work = _attempt(definition, FetchBatchJob.FromString(message), host, lease_state, give_up, around, on_error)
         # Under a running event loop, a `def` handler could use neither `asyncio.run` nor Django's ORM.
         outcome = asyncio.run(work) if definition.is_async else run(work)
         wire.end()
@@ -242,17 +250,26 @@ def _do_jobs(pipe: Pipe, lease_state: LeaseState) -> None:
         pipe.send(_Finished(_sendable(outcome), lease_state.charges))
 
 
+def _give_up(pipe: Pipe, wire: _Forwarding, lease_state: LeaseState, context: StepContext) -> None:
+    """Reports the outcome that the steps have decided, because the handler does not return. The worker then kills it."""
+    if context.verdict and not context.is_closed:
+        wire.end()
+        pipe.send(_Finished(_sendable(context.verdict), lease_state.charges, is_stuck=True))
+
+
 async def _attempt(
     definition: JobDefinition[Any, Any],
     message: FetchBatchJob,
-    connection: Connection,
+    create_host: Callable[[asyncio.AbstractEventLoop | None], StepHost],
     lease_state: LeaseState,
-    cache: RecordCache,
+    give_up: Callable[[StepContext], None],
     around: AroundJob | None,
     on_error: OnError | None,
 ) -> Outcome:
-    with closing(StepHost(connection, running_loop(), cache)) as host:
-        job: Job[Any, Any] = Job(StepContext(host, message, lease_state), definition.payload.decode, connection, None)
+    with closing(create_host(running_loop())) as host:
+        context = StepContext(host, message, lease_state)
+        host.on_interrupt = lambda _, grace: host.loop.call_later(grace, give_up, context)
+        job: Job[Any, Any] = Job(context, definition.payload.decode, host.connection, None)
         return await attempt(definition, job, partial(call_handler, around=around), on_error=on_error)
 
 

@@ -6,17 +6,18 @@ import asyncio
 from functools import partial
 from typing import Any, Literal
 
-from corvo.v1.step_pb2 import StepUpdate, Suspension
+from corvo.v1.step_pb2 import STEP_ACTION_LEASE_LOST, StepUpdate, Suspension
 
 from .client import Client
 from .delivery import Job
-from .errors import CorvoError, is_lease_lost
+from .errors import CorvoError
 from .failures import described
 from .flow import encode_reports
 from .outcome import Cancel, Discard, Failed, Outcome, Release, Retry, Snooze, Suspend
 from .payload import MISSING
 from .requests import new_request_id
 from .retry import Backoff
+from .steps.host import Rejection
 from .worker_options import WorkerEvent
 
 _SHORT_TEXT_MAX = 200
@@ -49,11 +50,15 @@ async def report(client: Client, job: Job[Any, Any], outcome: Outcome) -> Worker
 
 async def _suspend(job: Job[Any, Any], outcome: Suspend) -> WorkerEvent:
     until = Suspension(steps=outcome.steps, count=outcome.count, limits=encode_reports(job._limit_reports()))
+    update = StepUpdate(job_id=job.id, fence=job.fence, cursor=outcome.cursor, suspend=until, late_ms=outcome.late_ms)
     try:
-        await job._context.host.update(StepUpdate(job_id=job.id, fence=job.fence, cursor=outcome.cursor, suspend=until))
-    except CorvoError as error:
-        if not is_lease_lost(error):  # A suspension that was resent finds that its lease is gone.
-            raise
+        await job._context.host.update(update)
+    except Rejection as rejection:
+        if rejection.action != STEP_ACTION_LEASE_LOST:  # A suspension that was resent finds that its lease is gone.
+            raise rejection.error from None
+    outcome.is_reported = True
+    if outcome.late_ms and not update.late_ms:
+        job._context.host.report_late(job._message, outcome.late_ms)
     return WorkerEvent("suspended", job=job, detail=str(outcome))
 
 

@@ -42,7 +42,7 @@ class StepInfo:
     """The stored record of one step. Fields that do not apply are None, false or empty.
 
     Attributes:
-        kind: Whether the step runs a function, waits, or calls a child job.
+        kind: Whether the step runs a function, waits, calls a child job or asks a question.
         state: A wait that timed out and a question that was rejected are `completed`.
         result: The function's return value, the signal's value or the child's result.
         error, error_reason: Why the step failed. See `StepFailed`.
@@ -54,10 +54,15 @@ class StepInfo:
         child_job_id, detached: The child job, and whether it keeps running when its parent finishes.
         usage, reserved_usd: What has been charged for the step, and what is currently reserved for it.
         cost_estimated: True if a whole reservation was charged, because a worker did not report the real cost.
+        failures, max_attempts: How many attempts of the function have failed, and its own limit if it has one.
+        handled: True if the handler has received the step's failure and has gone on to another step.
+        inserted: True if the step started during a replay, which usually means that newer code has added it.
+        skipped_signals: How many signals the wait has skipped because they did not fit its type.
+        fingerprint: Identifies the queue and payload of a child job.
     """
 
     name: str
-    kind: Literal["run", "wait", "call"]
+    kind: Literal["run", "wait", "call", "question"]
     state: Literal["open", "completed", "failed", "cancelled"]
     result: Any
     error: str | None
@@ -80,6 +85,12 @@ class StepInfo:
     usage: Usage | None
     reserved_usd: float
     cost_estimated: bool
+    failures: int
+    max_attempts: int | None
+    handled: bool
+    inserted: bool
+    skipped_signals: int
+    fingerprint: str | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -217,6 +228,12 @@ def decode_step(record: step_pb2.StepRecord) -> StepInfo:
         usage=decode_usage(record.usage) if record.HasField("usage") else None,
         reserved_usd=record.reserved_usd,
         cost_estimated=record.cost_estimated,
+        failures=record.failures,
+        max_attempts=record.max_attempts or None,
+        handled=bool(record.handled_version),
+        inserted=record.inserted,
+        skipped_signals=record.skipped_signals,
+        fingerprint=record.fingerprint or None,
     )
 
 

@@ -118,6 +118,7 @@ class _Beaten:
     """Answers to one or more heartbeat calls."""
 
     jobs: dict[str, Lease] = field(default_factory=dict)
+    cursors: dict[str, str] = field(default_factory=dict)
     order: str = ""
 
 
@@ -365,4 +366,6 @@ class WorkCalls(EnqueueCalls):
             for job_id, said in answer.jobs.items():
                 until = said.lease_expires_at.ToDatetime(UTC) if said.HasField("lease_expires_at") else None
                 all_of.jobs[job_id] = Lease(said.status == "ok", until, said.budget_exceeded)
+                if said.steps_cursor:
+                    all_of.cursors[job_id] = said.steps_cursor
         return all_of

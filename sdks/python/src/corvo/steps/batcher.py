@@ -13,7 +13,7 @@ from typing import Any, Generic, Protocol, TypeVar
 from corvo.v1.output_pb2 import OutputChunk, OutputChunkResult
 from corvo.v1.step_pb2 import StepUpdate, StepUpdateResult
 
-from ..errors import CorvoError, OutOfSpaceError, closed_error, frame_error, is_temporary
+from ..errors import CorvoError, OutOfSpaceError, closed_error, is_temporary
 from ..retry import Backoff
 
 _IN_FLIGHT_MAX = 2
@@ -69,7 +69,7 @@ class Batcher(Generic[Item, Result]):
         self._is_closed = False
 
     async def send(self, item: Item, parts: int) -> Result:
-        """Returns the item's result, or raises its `CorvoError`. It keeps retrying during an outage."""
+        """Returns the item's result, or raises the request's `CorvoError`. It keeps retrying during an outage."""
         if self._is_closed:
             raise closed_error()
         pending = _Pending(item, item.ByteSize(), parts, asyncio.get_running_loop().create_future())
@@ -79,8 +79,6 @@ class Batcher(Generic[Item, Result]):
         result: Result | CorvoError = await pending.result
         if isinstance(result, CorvoError):
             raise result
-        if result.HasField("error"):
-            raise frame_error(result.error)
         return result
 
     def close(self) -> None:

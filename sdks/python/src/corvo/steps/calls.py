@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 import threading
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from datetime import datetime, timedelta
+from functools import partial
 from typing import Any, Generic, Unpack, overload
 
 from typing_extensions import TypeVar
@@ -14,16 +16,20 @@ from typing_extensions import TypeVar
 from corvo.v1 import step_pb2 as pb
 
 from ..connection import fill
-from ..conversions import Duration, items, millis, moment, short
-from ..errors import Interrupted, StepFailed
+from ..conversions import Duration, items, millis, moment, seconds, short, whole
+from ..errors import Interrupted, JobCancelled, StepFailed
 from ..failures import apply_on_error, described
 from ..job import JobDefinition
 from ..job_options import JobOptions, enqueue_request
-from ..outcome import Outcome
+from ..outcome import Discard, Outcome
 from ..payload import MISSING, Codec, parsed
+from ..threads import post
+from .branches import Caller
 from .context import StepContext
 from .execution import Execution, step_error
-from .records import STEPS_MAX
+from .records import is_failure, is_withdrawn
+from .replay import fingerprint
+from .scheduler import Misfit
 from .results import Approval, Winner, codec_for, return_type
 from .step_run import StepRun
 
@@ -31,6 +37,8 @@ In = TypeVar("In")
 Default = TypeVar("Default")
 T = TypeVar("T", default=Any)
 StepFunction = Callable[[], T] | Callable[[StepRun], T]
+_REFUSALS_MAX = 10_000
+"""After this many step calls in a stopped handler, each further call takes a second."""
 
 
 class Child(Generic[T]):
@@ -48,7 +56,7 @@ class Child(Generic[T]):
     async def result(self) -> T:
         """Waits for the child and returns its result. Raises `StepFailed` if it is dead, cancelled or deleted."""
         execution = await self._steps._enter(self.name)
-        [record] = await self._steps._on_loop(execution.join([self.name]))
+        [record] = await self._steps._on_loop(execution.receive([self.name], self._steps._caller, "on_timeout"))
         return await self._steps._decode(record, self._codec)
 
 
@@ -56,7 +64,8 @@ class Steps:
     """Durable steps. Each step needs a name of 1 to 255 bytes that is unique within its job.
 
     Durations are seconds or a `timedelta`, up to 366 days. While a job waits, it is suspended and occupies no worker.
-    Its handler then starts again from the top, and finished steps return their stored results.
+    Its handler then starts again from the top, and finished steps return their stored results. Every method that starts
+    or waits for a step raises `JobCancelled` if the job has been asked to cancel.
     """
 
     __slots__ = ()
@@ -65,12 +74,35 @@ class Steps:
 
     @overload
     async def step(
-        self, name: str, function: StepFunction[Awaitable[T]], *, returns: Any = ..., reserve_usd: float = 0
+        self,
+        name: str,
+        function: StepFunction[Awaitable[T]],
+        *,
+        returns: Any = ...,
+        reserve_usd: float = 0,
+        max_attempts: int | None = None,
+        timeout: Duration | None = None,
     ) -> T: ...
     @overload
-    async def step(self, name: str, function: StepFunction[T], *, returns: Any = ..., reserve_usd: float = 0) -> T: ...
     async def step(
-        self, name: str, function: Callable[..., Any], *, returns: Any = MISSING, reserve_usd: float = 0
+        self,
+        name: str,
+        function: StepFunction[T],
+        *,
+        returns: Any = ...,
+        reserve_usd: float = 0,
+        max_attempts: int | None = None,
+        timeout: Duration | None = None,
+    ) -> T: ...
+    async def step(
+        self,
+        name: str,
+        function: Callable[..., Any],
+        *,
+        returns: Any = MISSING,
+        reserve_usd: float = 0,
+        max_attempts: int | None = None,
+        timeout: Duration | None = None,
     ) -> Any:
         """Runs a function and stores its result, or returns the stored result if the step has already finished.
 
@@ -84,9 +116,14 @@ class Steps:
                 times. A new result of another type counts as an error of the function, and is not stored.
             reserve_usd: Reserves this many US dollars in the job's budgets before the function runs. If the function
                 reports no usage, or tokens without a cost, the whole amount is charged, even if it fails.
+            max_attempts: How often the function may run in total, from 1 to 1,000. Default: as often as the job.
+            timeout: How long each attempt of the function may take. It then gets a `CancelledError`, and
+                `step.cancelled` is set. That counts as an error, unless it still returns a result within the worker's
+                `stuck_grace`. Default: no limit.
 
         Raises:
-            StepFailed: The function failed in the last attempt or raised `Discard`, or a budget rejected the step.
+            StepFailed: The function failed in its last attempt or raised `Discard`, its result cannot be stored, or a
+                budget rejected the step. You get it only after the functions of parallel steps have finished.
         """
         execution = await self._enter(name)
         with _naming(name):
@@ -95,9 +132,10 @@ class Steps:
             if not 0 <= reserve_usd <= 1_000_000:
                 raise ValueError(f"reserve_usd must be 0 to 1000000, not {reserve_usd}")
             codec = codec_for(return_type(function) if returns is MISSING else returns, keeps_times=True)
-        task = None if self._blocking else asyncio.current_task()
-        record = await self._on_loop(execution.begin_run(name, reserve_usd, task))
-        return await self._decode(record or await self._run(execution, name, function, codec), codec)
+            attempts = 0 if max_attempts is None else whole("max_attempts", max_attempts, 1, 1000)
+            step = StepRun(self._context, name, None if timeout is None else seconds("timeout", timeout, 0.001))
+        record = await self._on_loop(execution.begin_run(step, self._caller, attempts, reserve_usd))
+        return await self._decode(record or await self._run(execution, step, function, codec), codec)
 
     async def sleep(self, name: str, duration: Duration) -> None:
         """Waits for a duration, counted from the first time that the job reached this step. It may be negative."""
@@ -145,7 +183,7 @@ class Steps:
         """Returns the value of the next signal, even if it was sent before this call.
 
         Args:
-            returns: The value's type. A value of another type fails the attempt. Default: any JSON value.
+            returns: The value's type. A signal of another type is skipped, and the wait goes on. Default: any value.
             signal: The signal's name. Default: the step's name.
             timeout: How long to wait. With 0, the step only takes a signal that has already arrived. Default: 366 days.
             default: What to return after the timeout, instead of raising.
@@ -155,7 +193,8 @@ class Steps:
         """
         with _naming(name):
             codec = codec_for(returns)
-        record = await self._wait(name, timeout, signals=[name if signal is None else signal])
+        misfit = None if returns is Any else partial(_misfit, codec)
+        record = await self._wait(name, timeout, misfit, signals=[name if signal is None else signal])
         if record.trigger != pb.WAIT_TRIGGER_TIMEOUT:
             return await self._decode(record, codec)
         if default is MISSING:
@@ -185,6 +224,7 @@ class Steps:
         payload: In,
         *,
         detached: bool = False,
+        payload_may_vary: bool = False,
         **options: Unpack[JobOptions],
     ) -> Child[T]:
         """Enqueues a child job exactly once, and returns without waiting for it.
@@ -192,11 +232,14 @@ class Steps:
         Args:
             job: A job definition, or the name of a queue.
             detached: True lets the child keep running when this job finishes. By default, it is then cancelled.
+            payload_may_vary: True lets a replay pass another payload or queue, such as one with a timestamp, and still
+                get the recorded child. By default, that fails the attempt with `STEP_CHANGED`.
             **options: See `JobOptions`. A child cannot have `unique_key`, `depends_on`, `chain` or `batch_id`.
         """
         execution = await self._enter(name)
-        [record] = await self._on_loop(execution.open([_child(name, job, payload, detached, options)]))
-        return Child(self, record, _result_codec(job))
+        write = _child(name, job, payload, detached, payload_may_vary, options)
+        [record] = await self._on_loop(execution.open([write], self._caller, is_start=True))
+        return Child(self, record if record.child_job_id else self._completed(record), _result_codec(job))
 
     async def call(
         self,
@@ -205,10 +248,14 @@ class Steps:
         payload: In,
         *,
         detached: bool = False,
+        payload_may_vary: bool = False,
         **options: Unpack[JobOptions],
     ) -> T:
         """Enqueues a child job like `start`, and returns its result. Raises `StepFailed` if it does not complete."""
-        return await (await self.start(name, job, payload, detached=detached, **options)).result()
+        execution = await self._enter(name)
+        write = _child(name, job, payload, detached, payload_may_vary, options)
+        [record] = await self._on_loop(execution.open([write], self._caller))
+        return await self._decode(record, _result_codec(job))
 
     async def call_all(
         self,
@@ -217,16 +264,19 @@ class Steps:
         payloads: Iterable[In],
         *,
         detached: bool = False,
+        payload_may_vary: bool = False,
         **options: Unpack[JobOptions],
     ) -> list[T]:
         """Runs one child job for each payload, as the steps `name/0`, `name/1` and so on, and returns their results.
 
         It waits until all children have finished, and then raises `StepFailed` for the first in the list that failed.
+        A replay finds each child by its payload, so the list may change its order, grow or shrink. If one payload has
+        replaced another, the attempt fails with `STEP_CHANGED`. With `payload_may_vary`, only the index counts.
         """
         execution = await self._enter(name)
-        writes = [_child(f"{name}/{at}", job, payload, detached, options) for at, payload in enumerate(payloads)]
-        await self._on_loop(execution.open(writes))
-        records = await self._on_loop(execution.join([write.name for write in writes]))
+        child = partial(_child, job=job, detached=detached, may_vary=payload_may_vary, options=options)
+        writes = [child(f"{name}/{at}", payload=payload) for at, payload in enumerate(payloads)]
+        records = await self._on_loop(execution.open_list(name, writes, self._caller))
         return [await self._decode(record, _result_codec(job)) for record in records]
 
     async def first(
@@ -237,7 +287,7 @@ class Steps:
         signals: Sequence[str] = (),
         timeout: Duration | None = None,
     ) -> Winner:
-        """Waits for whichever happens first. Unlike with `asyncio.wait`, every replay gets the same winner.
+        """Waits for whichever happens first. Its timeout keeps running while the job is suspended.
 
         Args:
             children: Up to 1,000 children from `start`. The losers keep running until this job finishes.
@@ -253,7 +303,7 @@ class Steps:
         codecs = {child.name: child._codec for child in children}
         record = await self._wait(name, timeout, steps=list(codecs), signals=signals)
         if record.trigger == pb.WAIT_TRIGGER_STEP:
-            [won] = await self._on_loop(self._context.start().join([record.trigger_name]))
+            [won] = await self._on_loop(self._context.start().receive([record.trigger_name], self._caller, "never"))
             return Winner("child", won.name, await self._decode(won, codecs.get(won.name) or codec_for(Any)))
         if record.trigger == pb.WAIT_TRIGGER_SIGNAL:
             return Winner("signal", record.trigger_name, parsed(record.result_json))
@@ -262,7 +312,12 @@ class Steps:
     async def patched(self, name: str) -> bool:
         """Returns False if the job had passed this point before you added the call, so that it can skip new code."""
         execution = await self._enter(name)
-        return bool(await self._decode(await self._on_loop(execution.patched(name)), codec_for(bool)))
+        record = await self._on_loop(execution.patched(name, self._caller))
+        return bool(record and await self._decode(record, codec_for(bool)))
+
+    @property
+    def _caller(self) -> Caller:
+        return threading.get_ident() if self._blocking else asyncio.current_task()
 
     async def _enter(self, name: str) -> Execution:
         """Checks that the caller may use a step with this name."""
@@ -270,77 +325,95 @@ class Steps:
         if context.is_closed or context.verdict:
             await self._slow_down_endless_loop()
         if context.is_closed:
+            if not _is_unwinding():
+                self._note_refusal()
             raise Interrupted
         with _naming(name):
             if not isinstance(name, str):
                 raise TypeError("the first argument must be the step's name")
             short("its name", name, 255, 1)
         execution = context.start()
-        if context.owner != (threading.get_ident() if self._blocking else asyncio.current_task()):
-            execution.is_parallel = True
+        if self._caller != context.owner and self._caller not in context.track().by_task:
+            context.track().has_threads = True
         if outer := context.step:
             problem = f'is used inside the function of step "{outer.name}". Move it out into the handler.'
-            await self._on_loop(execution.halt(step_error("NESTED_STEP", name, problem), abort=True))
+            await self._on_loop(execution.halt(step_error("NESTED_STEP", name, problem, is_final=True), abort=True))
         return execution
 
     async def _slow_down_endless_loop(self) -> None:
         """Nothing can stop a loop that catches every exception, but it must not take the processor from other jobs."""
         self._context.refusals += 1
-        if self._context.refusals <= STEPS_MAX:
+        if self._context.refusals <= _REFUSALS_MAX:
             return
         if self._blocking:
             threading.Event().wait(1)
         else:
             await asyncio.sleep(1)
 
-    def _on_loop(self, work: Coroutine[Any, Any, T]) -> Awaitable[T]:
-        return self._context.call(work, blocking=self._blocking)
+    async def _on_loop(self, work: Coroutine[Any, Any, T]) -> T:
+        is_unwinding = _is_unwinding()
+        try:
+            return await self._context.call(work, blocking=self._blocking)
+        except Interrupted:
+            if not is_unwinding:
+                self._note_refusal()
+            raise
+
+    def _note_refusal(self) -> None:
+        """Reports a call that may have come too late for the suspension. The handler's own tasks were waited for."""
+        caller, execution = self._caller, self._context.execution
+        if execution and caller not in self._context.track().by_task:
+            post(execution.loop, execution.note_refusal, caller)
 
     async def _run(
-        self, execution: Execution, name: str, function: Callable[..., Any], codec: Codec[Any]
+        self, execution: Execution, step: StepRun, function: Callable[..., Any], codec: Codec[Any]
     ) -> pb.StepRecord:
-        step = StepRun(self._context, name, execution.generation(name))
         try:
             result = await step._call(function, blocking=self._blocking)
         except BaseException:
-            await self._on_loop(execution.cancel_run(name, step._report))
+            await self._on_loop(execution.cancel_run(step, self._caller))
             raise
-        if isinstance(result, Outcome):
-            return await self._on_loop(execution.fail_run(name, step._report, result))
+        outcome = result if isinstance(result, Outcome) else self._encode(step, result, codec)
+        return await self._on_loop(execution.end_run(step, self._caller, outcome))
+
+    def _encode(self, step: StepRun, result: Any, codec: Codec[Any]) -> Outcome | None:
+        """Adds a function's result to its report, or else returns why that is a failure."""
         try:
             text = codec.encode(result)
         except Exception as error:  # noqa: BLE001 - a serializer can raise anything, and a retry would do so again
-            verdict = step_error("INVALID_JSON", name, f"returned a value that cannot be stored: {error}")
-            await self._on_loop(execution.abandon_run(name, step._report, verdict))
-            await self._on_loop(execution.halt(verdict))
+            message = f"INVALID_JSON: it returned a value that cannot be stored: {error}"
+            fill(step._report, error=described(Discard(message))[0], error_reason="INVALID_JSON")
+            return Discard(message)
         try:
             codec.verify(result, text)
         except Exception as error:  # noqa: BLE001 - a validator can raise anything
-            misfit = ValueError(f'step "{name}" returned a value that does not fit the type {codec.type_name}: {error}')
-            outcome = apply_on_error(misfit, self._context.on_error)
+            problem = f'step "{step.name}" returned a value that does not fit the type {codec.type_name}: {error}'
+            outcome = apply_on_error(ValueError(problem), self._context.on_error)
             fill(step._report, error=described(outcome)[0])
-            return await self._on_loop(execution.fail_run(name, step._report, outcome))
+            return outcome
         fill(step._report, result_json=text)
-        return await self._on_loop(execution.complete_run(name, step._report))
+        return None
 
-    async def _wait(self, name: str, timeout: Duration | None, **fields: Any) -> pb.StepRecord:
+    async def _wait(
+        self, name: str, timeout: Duration | None, misfit: Misfit | None = None, **fields: Any
+    ) -> pb.StepRecord:
         execution = await self._enter(name)
         with _naming(name):
             wait = pb.StepWait(**fields)
             if timeout is not None:  # A duration that is computed from the clock can be negative in a replay.
                 length = timeout.total_seconds() if isinstance(timeout, timedelta) else timeout
                 fill(wait, timeout_ms=millis("the duration", max(length, 0)))
-        [record] = await self._on_loop(execution.open([pb.StepWrite(name=name, wait=wait)]))
-        if record.question != wait.question:
-            await self._on_loop(execution.halt(step_error("STEP_CHANGED", name, _question_change(record, wait))))
-        [record] = await self._on_loop(execution.join([name]))
+        [record] = await self._on_loop(execution.open([pb.StepWrite(name=name, wait=wait)], self._caller, misfit=misfit))
         return self._completed(record)
 
     def _completed(self, record: pb.StepRecord) -> pb.StepRecord:
-        if record.state != pb.STEP_STATE_COMPLETED:
-            self._context.start().failures.add(record.name)
-            raise StepFailed(record.name, record.error or "it was cancelled", record.error_reason, record.child_job_id)
-        return record
+        if not is_failure(record):
+            return record
+        key = self._context.key_of(record.name)
+        if record.error_reason == "JOB_CANCELLED":
+            raise JobCancelled(record.name, key)
+        error = "the handler has cancelled it" if is_withdrawn(record) else record.error or "it was cancelled"
+        raise StepFailed(record.name, error, record.error_reason, record.child_job_id, key)
 
     async def _decode(self, record: pb.StepRecord, codec: Codec[T]) -> T:
         text = self._completed(record).result_json or "null"
@@ -351,18 +424,26 @@ class Steps:
         return await self._on_loop(self._context.start().halt(step_error("STEP_CHANGED", record.name, problem)))
 
 
-def _question_change(record: pb.StepRecord, wait: pb.StepWait) -> str:
-    if record.question and wait.question:
-        return "was recorded with another question. Values in a question must come from the payload or an earlier step."
-    old, new = ("an approval" if question else "a wait" for question in (record.question, wait.question))
-    return f"was recorded as {old}, but is now {new}. Give the new step another name."
+def _is_unwinding() -> bool:
+    """Whether the caller is in an `except` or `finally` block that a cancellation has reached."""
+    return isinstance(sys.exception(), asyncio.CancelledError)
+
+
+def _misfit(codec: Codec[Any], record: pb.StepRecord) -> str | None:
+    try:
+        codec.decode(record.result_json or "null")
+    except Exception as error:  # noqa: BLE001 - a validator can raise anything
+        return f"the value does not fit the type {codec.type_name}: {error}"
+    return None
 
 
 def _child(
-    name: str, job: JobDefinition[Any, Any] | str, payload: Any, detached: bool, options: JobOptions
+    name: str, job: JobDefinition[Any, Any] | str, payload: Any, detached: bool, may_vary: bool, options: JobOptions
 ) -> pb.StepWrite:
     with _naming(name):
-        return pb.StepWrite(name=name, call=pb.StepCall(job=enqueue_request(job, payload, options), detached=detached))
+        request = enqueue_request(job, payload, options)
+    call = pb.StepCall(job=request, detached=detached, fingerprint="" if may_vary else fingerprint(request))
+    return pb.StepWrite(name=name, call=call)
 
 
 def _result_codec(job: JobDefinition[Any, T] | str) -> Codec[T]:

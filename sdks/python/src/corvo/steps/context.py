@@ -17,6 +17,7 @@ from ..errors import Interrupted
 from ..job import OnError
 from ..outcome import Outcome, Suspend
 from ..threads import post, running_loop
+from .branches import Branches
 from .execution import Execution
 from .host import StepHost
 
@@ -36,7 +37,9 @@ class StepContext:
     Attributes:
         owner: The task of an `async def` handler or the thread ID of a `def` handler, while the handler runs.
         on_error: The functions that turn an exception into an outcome.
+        is_loaded: True once the execution has been asked to read the job's records.
         is_closed: True when the attempt is over.
+        branches: The handler's tasks, if it takes the job as an argument.
         refusals: How many steps were called after the handler had been told to stop.
     """
 
@@ -44,9 +47,9 @@ class StepContext:
     owner: asyncio.Task[Any] | int | None = None
     on_error: Sequence[OnError | None] = ()
     _cancelled_task: asyncio.Task[Any] | None = None
-    is_closed = False
+    is_loaded = is_closed = False
     refusals = 0
-    _has_streamed = False
+    branches: Branches | None = None
 
     def __init__(self, host: StepHost, job: FetchBatchJob, lease: LeaseState) -> None:
         self.host, self.job, self.lease = host, job, lease
@@ -54,8 +57,19 @@ class StepContext:
     def start(self) -> Execution:
         """Returns the execution, and creates it on first use."""
         with _creation:
-            self.execution = self.execution or Execution(self.host, self.job, self.lease, self._cancel_handler)
+            if not self.execution:
+                self.execution = Execution(self.host, self.job, self.lease, self.track(), self._cancel_handler)
             return self.execution
+
+    def track(self) -> Branches:
+        """Returns the handler's tasks."""
+        self.branches = self.branches or Branches()
+        return self.branches
+
+    def key_of(self, name: str) -> str:
+        """Returns the idempotency key of a step."""
+        generation = self.start().generation(name)
+        return f"{self.job.job_id}/{self.job.agent.iteration or 1}{f'.{generation}' if generation else ''}/{name}"
 
     async def call(self, work: Coroutine[Any, Any, T], *, blocking: bool = False) -> T:
         """Runs a coroutine on the execution's event loop. With `blocking`, this coroutine never suspends."""
@@ -92,18 +106,16 @@ class StepContext:
     @property
     def is_replaying(self) -> bool:
         """Whether the caller is repeating code that an earlier execution has already run."""
-        return not self.step and (self.execution.is_replaying if self.execution else bool(self.job.steps_cursor))
+        return not self.step and (not self.execution.replay.is_over if self.execution else bool(self.job.steps_cursor))
 
     def emit(self, entries: Sequence[OutputEntry], step: StepRun | None = None) -> None:
         """Adds entries to the job's output, under the given step or else the caller's."""
         step = step or self.step
-        if self.is_closed or not entries or (not step and self.is_replaying):
+        if self.is_closed or not entries:
             return
-        if entries[0].kind != OUTPUT_KIND_LOG:
-            writer = step or self
-            # A replay does not repeat the text outside of steps, so readers must keep what they have of it.
-            fill(entries[0], reset=not writer._has_streamed and bool(step or not self.job.steps_cursor))
-            writer._has_streamed = True
+        if step and entries[0].kind != OUTPUT_KIND_LOG:
+            fill(entries[0], reset=not step._has_streamed)
+            step._has_streamed = True
         for entry in entries:
             fill(entry, step=step.name if step else "")
         self.start().output.append(entries)

@@ -8,50 +8,61 @@ Everything here runs on the host's event loop, while step functions run on their
 from __future__ import annotations
 
 import asyncio
-import re
 import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, NoReturn
+from functools import partial
+from itertools import count
+from typing import TYPE_CHECKING, Literal, NoReturn
 
 from corvo.v1 import step_pb2 as pb
 from corvo.v1.worker_pb2 import FetchBatchJob, UsageReport
 
 from ..connection import fill
-from ..conversions import enum_word
-from ..errors import CorvoError, Interrupted, JobCancelledError, is_lease_lost
-from ..outcome import Continue, Discard, Done, Failed, Outcome, Release, Retry, Snooze, Suspend
-from .host import StepHost
-from .journal import Confirmation, Journal
+from ..errors import CorvoError, Interrupted, JobCancelledError
+from ..outcome import Continue, Discard, Done, Failed, Hold, Outcome, Release, Retry, Snooze, Suspend
+from ..threads import post
+from .branches import Branches, Caller, Obstacle
+from .host import Rejection, StepHost
+from .journal import Journal
 from .output import Output
-from .records import Records, is_finished
+from .records import Records, is_finished, is_withdrawn
+from .replay import CHANGED_LIST, UNDECIDED_PATCH, Replay, change_in, match_children
+from .scheduler import BRANCH_WAIT_MAX_S, Misfit, Scheduler
 
 if TYPE_CHECKING:
     from ..delivery import LeaseState
+    from .step_run import StepRun
 
-_QUIET_TURNS = 16
-"""How many turns of the event loop a result gets to travel through nested tasks and reach the next step."""
-_PARALLEL_GRACE_S = 0.05
-"""How long a handler with several tasks or threads must make no step call before it is suspended."""
-_POLL_AT_DEADLINE_S, _POLL_FIRST_S, _POLL_MAX_S = 0.025, 0.1, 5.0
-_CANCELLED = re.compile(r"the handler cancelled it after (\d+\.\d+) s")
-"""The recorded error of a function that the handler has cancelled."""
-_CANCELLATION_MARGIN_S = 1.0
+_STOP_FUNCTIONS_S = 10.0
+"""How long a function may keep running after its job was asked to cancel."""
+_WATCH_S = 3.0
+"""How often a handler's process, which sees no heartbeats, looks for a cancellation while a function is running."""
+
+Cancels = Literal["always", "on_timeout", "never"]
+"""Whether cancelling a call also cancels its steps. `on_timeout` spares the loser of a race between steps."""
 
 
-def step_error(reason: str, name: str, problem: object) -> Outcome:
-    """Returns the outcome for a step that cannot be used. A rollback can fix `STEP_CHANGED`, so only it is retried."""
+def step_error(reason: str, name: str, problem: object, *, is_final: bool = False) -> Outcome:
+    """Returns the outcome for a step that cannot be used. Unless it `is_final`, a deploy can still save the job."""
     message = f'{reason}: step "{name}" {problem}'
-    return Failed(CorvoError(message, reason=reason, code="aborted")) if reason == "STEP_CHANGED" else Discard(message)
+    return Discard(message) if is_final else Failed(CorvoError(message, reason=reason, code="aborted"))
 
 
-@dataclass(slots=True, eq=False)
-class _Wait:
-    """A branch of the handler that continues when all of these steps have finished."""
+@dataclass(slots=True)
+class _Function:
+    """A function that is running or about to run. `write` has the fields that all writes of its step share."""
 
-    open_steps: set[str]
-    is_over: asyncio.Event
+    step: StepRun
+    write: pb.StepWrite
+    caller: Caller
+    is_reserving: bool
     timer: asyncio.TimerHandle | None = None
+
+    def write_of(self, **fields: object) -> pb.StepWrite:
+        write = pb.StepWrite(**fields)  # type: ignore[arg-type]
+        write.MergeFrom(self.write)
+        return write
 
 
 class Execution:
@@ -59,255 +70,394 @@ class Execution:
 
     Attributes:
         verdict: The attempt's outcome, once the steps have decided it.
-        is_replaying: True until the handler has reached all stored records or a new step.
-        is_parallel: True once a task or thread other than the handler's own has used a step.
+        interrupted: Is set when the handler has been told to stop.
     """
 
     def __init__(
-        self, host: StepHost, job: FetchBatchJob, lease: LeaseState, cancel_handler: Callable[[], None]
+        self,
+        host: StepHost,
+        job: FetchBatchJob,
+        lease: LeaseState,
+        branches: Branches,
+        cancel_handler: Callable[[], None],
     ) -> None:
-        self._host, self._lease, self._cancel_handler = host, lease, cancel_handler
-        self._job_id, self._fetched_cursor = job.job_id, job.steps_cursor
-        self._job, self.loop = job, host.loop
-        self.output = Output(host, job.job_id, job.fence)
-        self._journal = Journal(host, job, self.output, self._on_change)
+        self._host, self._job, self._lease, self._cancel_handler = host, job, lease, cancel_handler
+        self._branches, self.loop = branches, host.loop
+        self.output = Output(host, job)
+        self.replay = Replay(has_records=bool(job.steps_cursor))
+        self._journal = Journal(host, job, self.output, self)
+        self._scheduler = Scheduler(self, self._journal, branches, self.loop)
+        self._order = self._scheduler.order
         self.verdict: Outcome | None = None
-        self.is_replaying = bool(job.steps_cursor)
-        self.is_parallel = False
         self.interrupted = asyncio.Event()
         self._idle = asyncio.Event()
-        self._loading = asyncio.Lock()
-        self._is_loaded = not job.steps_cursor
-        self._is_finishing = self._is_aborted = False
+        self._is_finishing = self._is_aborted = self._has_stuck_function = False
         self._used: set[str] = set()
-        self._unreached: set[str] = set()
-        self.failures: set[str] = set()
-        """The failed steps whose errors the handler has received, until they are reported to the server."""
-        self._reports: list[Confirmation] = []
-        """The writes about failures that must be stored before another step starts."""
-        self._running: dict[str, tuple[int, asyncio.Task[Any] | None]] = {}
-        """For each running function, the version at which it started and its task."""
-        self._cancelled: list[pb.StepWrite] = []
-        """The failures of the functions that the handler has cancelled, until they are sent."""
-        self._waits: dict[str, set[_Wait]] = {}
-        self._timer: asyncio.Handle | None = None
-        self._poll_delay = _POLL_FIRST_S
+        self._loaded_version = 0
+        self._functions: dict[str, _Function] = {}
+        self._cancelled: list[tuple[list[pb.StepWrite], bool]] = []
+        """The writes for each call that the handler has cancelled, and whether something other than a step caused it."""
+        self._reports = 0
+        """How many unconfirmed writes must be stored before another step starts."""
+        self._reported = asyncio.Event()
+        self._starting = 0
+        self._watch_timer: asyncio.TimerHandle | None = None
+        self._interruption: asyncio.Handle | None = None
+        self._interrupted_at = 0.0
+        self._unwound: set[Caller] = set()
+        lease.on_cursor = partial(post, self.loop, self.refresh)
 
-    # Steps.
-
-    async def begin_run(self, name: str, reserve_usd: float, task: asyncio.Task[Any] | None) -> pb.StepRecord | None:
-        """Returns a finished record, or None if the caller must run the function and then report how that went."""
-        record = await self._claim(name, pb.STEP_KIND_RUN)
-        if self._lease.is_stopping and not is_finished(record):  # The shutdown timeout could cut the function short.
-            await self.halt(Release())
-        if not is_finished(record):
-            await self._report_failures(name)
-        if reserve_usd and not is_finished(record):
-            record = await self._reserve(name, reserve_usd)
-        if is_finished(record):
-            if task and (cancelled := _CANCELLED.fullmatch(record.error)):
-                await self._await_cancellation(name, task, float(cancelled[1]))
-            return record
-        self._running[name] = (self._journal.records.version, task)
-        self._review()
-        return None
-
-    async def _await_cancellation(self, name: str, task: asyncio.Task[Any], seconds: float) -> None:
-        """Stands in for a cancelled function for as long as it ran, so that a replay can cancel it in the same way."""
-        self._running[name] = (0, task)
-        self._review()
-        try:
-            await asyncio.sleep(seconds + _CANCELLATION_MARGIN_S)
-        finally:
-            del self._running[name]
-            self.failures.add(name)
-            self._review()
+    async def load(self) -> None:
+        """Reads the job's records. It is called before the handler, so that no step call has to wait for them."""
+        self._journal.records = self._host.cache.take(self._job.job_id)
+        if self._journal.records.cursor != self._job.steps_cursor:
+            await self._journal.confirm(None)
         await self._check_active()
+        records = [self._record(name) for name in self._journal.records.by_name]
+        self._loaded_version = self._journal.records.version
+        self._order.load(records)
+        self.replay.load(records)
+        if self.replay.is_over:
+            self.output.release_logs()
 
     def generation(self, name: str) -> int:
         """Returns how often a retry or a revision has repeated a step that had completed."""
         return self._journal.records.generations.get(name, 0)
 
-    async def _report_failures(self, name: str) -> None:
-        """Tells the server which failures the handler has received. A new step must not start before that is stored."""
-        while self.failures:
-            failed = self.failures.pop()
-            if not self._journal.records.get(failed).handled_version:
-                self._reports.append(self._journal.submit(pb.StepWrite(name=failed, handled=True)))
-        await self._await_reports(name)
-
-    async def _await_reports(self, name: str) -> None:
-        self._reports = [one for one in self._reports if not one.done() or one.result()]
-        for confirmation in self._reports[:]:  # Parallel steps share these, so a cancelled step must not cancel them.
-            await self._confirmed(name, asyncio.shield(confirmation))
-
-    async def _reserve(self, name: str, usd: float) -> pb.StepRecord:
-        write = pb.StepWrite(name=name, after_version=self._journal.records.version, reserve_usd=usd)
-        try:
-            error = await self._journal.submit(write)
-            if self._is_aborted:
-                raise Interrupted
-        except asyncio.CancelledError:
-            self._journal.submit(pb.StepWrite(name=name, settle=UsageReport()))
-            raise
-        if error:
-            await self._reject(name, error)
-        record = self._journal.records.get(name)
-        if not (record.reserved_usd or is_finished(record)):
-            reason = f'step "{name}" is waiting for budget that other steps have reserved'
-            await self.halt(Snooze(self._journal.retry_after, reason=reason))
-        # A granted step runs even after a verdict. Otherwise two parallel steps could snooze each other forever.
-        return record
-
-    async def complete_run(self, name: str, run: pb.StepOutcome) -> pb.StepRecord:
-        """Records a function's outcome, and returns the record when it is on disk."""
-        version, _ = self._running.pop(name)
-        if error := await self._journal.submit(pb.StepWrite(name=name, after_version=version, run=run)):
-            if run.HasField("usage"):  # The result may be too large, but the function has spent this anyway.
-                self._journal.submit(pb.StepWrite(name=name, after_version=version, settle=run.usage))
-            await self._reject(name, error)
-        await self._check_active()
+    def _record(self, name: str) -> pb.StepRecord:
         return self._journal.records.get(name)
 
-    async def fail_run(self, name: str, run: pb.StepOutcome, outcome: Outcome) -> pb.StepRecord:
-        """Records a function's error if it is final. Otherwise the outcome becomes the verdict."""
-        is_last = isinstance(outcome, (Failed, Retry)) and self._journal.attempts_left <= 0
-        if (is_last or isinstance(outcome, Discard)) and not (self._lease.cancelled or self._is_aborted):
-            return await self.complete_run(name, run)
-        self._record_cancellations()
-        await self.abandon_run(name, run, outcome)
-        return await self.halt(outcome)
+    # Functions.
 
-    async def abandon_run(self, name: str, run: pb.StepOutcome, verdict: Outcome | None = None) -> None:
-        """Leaves a step unfinished, and reports what its function has spent."""
-        version, _ = self._running.pop(name)
-        self.verdict = self.verdict or verdict
-        if run.HasField("usage"):
-            self._journal.submit(pb.StepWrite(name=name, after_version=version, settle=run.usage))
-        elif not self.verdict and (usd := self._journal.records.get(name).reserved_usd):
+    async def begin_run(
+        self, step: StepRun, caller: Caller, max_attempts: int, reserve_usd: float
+    ) -> pb.StepRecord | None:
+        """Returns a finished record, or None if the caller must run the function and then report how that went."""
+        write = pb.StepWrite(name=step.name, max_attempts=max_attempts)
+        if is_finished(record := await self._claim(write, caller)):
+            return (await self.receive([step.name], caller, "always"))[0]
+        if self._lease.is_stopping:  # The shutdown timeout could cut the function short.
+            await self.halt(Release())
+        function = _Function(step, write, caller, is_reserving=bool(reserve_usd))
+        try:
+            await self._prepare([write])
+            is_announced = bool(reserve_usd or max_attempts) or self._must_announce()
+            self._functions[step.name] = function
+            self._review()
+            if is_announced:
+                await self._journal.confirm(function.write_of(reserve_usd=reserve_usd, begin=not reserve_usd))
+        except asyncio.CancelledError:
+            if step.name in self._functions and reserve_usd:
+                self._journal.submit(function.write_of(settle=UsageReport()))
+            self._remove(step.name)
+            self._note_cancellation([function.write_of(cancel=True)], "always")
+            raise
+        if is_announced:
+            record = self._record(step.name)
+            is_granted = record.state == pb.STEP_STATE_OPEN and (record.reserved_usd or not reserve_usd)
+            # A granted step runs even after a verdict. Otherwise two parallel steps could snooze each other forever.
+            if not is_granted or self._is_aborted or self._journal.was_rejected:
+                self._remove(step.name)
+                return (await self.receive([step.name], caller, "always"))[0]
+        function.is_reserving = False
+        self._branches.in_steps.add(caller)
+        if step._timeout:
+            function.timer = self.loop.call_later(step._timeout, self._abort, function, "TIMED_OUT")
+        if self._host.is_in_process and not self._watch_timer:
+            self._watch_timer = self.loop.call_later(_WATCH_S, self._watch)
+        return None
+
+    def _must_announce(self) -> bool:
+        """Whether the server has to know about a function before it runs."""
+        records = self._journal.records
+        is_hold_near = any(one.is_reserving for one in self._functions.values())
+        return not records.by_name or records.is_cancelling or self._journal.attempts_left <= 0 or is_hold_near
+
+    async def end_run(self, step: StepRun, caller: Caller, outcome: Outcome | None) -> pb.StepRecord:
+        """Reports how a function has ended, and returns its finished record. `outcome` is None for a result."""
+        self._branches.in_steps.discard(caller)
+        if function := self._remove(step.name):
+            is_error = isinstance(outcome, (Failed, Retry, Discard)) and not (self._lease.cancelled or self._is_aborted)
+            if outcome is None or is_error:
+                self._report_outcome(function, step._report, outcome)
+            else:
+                self._stop(outcome)
+                self._settle(function)
+        return (await self.receive([step.name], caller, "always"))[0]
+
+    async def cancel_run(self, step: StepRun, caller: Caller) -> None:
+        """Leaves a step whose function was cancelled, and remembers it if the handler itself has done that."""
+        self._branches.in_steps.discard(caller)
+        if function := self._remove(step.name):
+            self._settle(function)
+            if isinstance(caller, asyncio.Task) and caller.cancelling():
+                self._note_cancellation([function.write_of(cancel=True)], "always")
+
+    def _remove(self, name: str) -> _Function | None:
+        function = self._functions.pop(name, None)
+        if function and function.timer:
+            function.timer.cancel()
+        self._review()
+        return function
+
+    def _report_outcome(self, function: _Function, run: pb.StepOutcome, outcome: Outcome | None) -> None:
+        def retry_if_open() -> None:
+            if not is_finished(self._record(function.step.name)):
+                self._stop(outcome)
+
+        fill(run, retryable=isinstance(outcome, (Failed, Retry)))
+        self._journal.submit(function.write_of(run=run), retry_if_open if outcome else None)
+
+    def _settle(self, function: _Function) -> None:
+        """Reports what a function without an outcome has spent."""
+        if function.step._report.HasField("usage"):
+            self._journal.submit(function.write_of(settle=function.step._report.usage))
+        elif not self.verdict and (usd := self._record(function.step.name).reserved_usd):
             # The server charges an unreported reservation when the attempt ends. But a handler that has cancelled the
             # function goes on, and its next reservation must not have to wait for this one.
-            self._journal.submit(pb.StepWrite(name=name, after_version=version, settle=UsageReport(cost_usd=usd)))
-        self._review()
+            self._journal.submit(function.write_of(settle=UsageReport(cost_usd=usd)))
 
-    async def cancel_run(self, name: str, run: pb.StepOutcome) -> None:
-        """Leaves a step whose function was cancelled, and remembers it if the handler itself has done that."""
-        version, task = self._running[name]
-        if task and task.cancelling() and not (self.verdict or self._is_aborted or self._lease.cancelled):
-            error = f"the handler cancelled it after {run.duration_ms / 1000:.3f} s"
-            failure = pb.StepOutcome(error=error, duration_ms=run.duration_ms)
-            self._cancelled.append(pb.StepWrite(name=name, after_version=version, run=failure))
-        await self.abandon_run(name, run)
+    def _abort(self, function: _Function, reason: str) -> None:
+        """Tells a function to stop, because of its timeout or because its job was asked to cancel."""
+        if self._functions.get(function.step.name) is not function or function.step._stop_reason:
+            return
+        if function.timer:
+            function.timer.cancel()
+        function.step._stop(reason)
+        function.timer = self.loop.call_later(self._host.stuck_grace, self._abandon, function)
 
-    def _record_cancellations(self) -> None:
-        """Fails the cancelled steps, because the handler has gone on without them and a replay must not start them.
+    def _abandon(self, function: _Function) -> None:
+        """Fails a function that does not stop. It blocks its caller, so only another execution can get the error."""
+        step = function.step
+        self._remove(step.name)
+        self._has_stuck_function = True
+        self._report_outcome(function, step._report, step._stopped())
+        self._journal.submit(None, partial(self._run_again, step.name))
 
-        It waits for the next step, as a `TaskGroup` also cancels functions for an error that will be retried.
-        """
-        while self._cancelled:
-            write = self._cancelled.pop()
-            self._reports.append(self._journal.submit(write))
-            self.failures.add(write.name)  # Otherwise a retry of the job would repeat the step.
+    def refresh(self, cursor: str | None = None) -> None:
+        """Looks for a cancellation, unless `cursor` shows that nothing has changed."""
+        if self._functions and cursor != self._journal.records.cursor:
+            self._journal.submit(None)
 
-    async def patched(self, name: str) -> pb.StepRecord:
-        """Records whether the job is passing this point for the first time."""
-        was_replaying = self.is_replaying
-        if record := await self.begin_run(name, 0, None):
-            return record
-        self.is_replaying = was_replaying and bool(self._unreached)
-        return await self.complete_run(name, pb.StepOutcome(result_json="false" if self._unreached else "true"))
+    def _watch(self) -> None:
+        is_needed = self._functions and not self._is_aborted
+        self._watch_timer = self.loop.call_later(_WATCH_S, self._watch) if is_needed else None
+        self.refresh()
 
-    async def open(self, writes: Sequence[pb.StepWrite]) -> list[pb.StepRecord]:
-        """Starts the waits or child jobs that are not recorded yet, and returns the records of all of them."""
-        kinds = (pb.STEP_KIND_CALL if write.HasField("call") else pb.STEP_KIND_WAIT for write in writes)
-        new = [
-            write for write, kind in zip(writes, kinds, strict=True) if not (await self._claim(write.name, kind)).name
-        ]
+    # Patches, waits and children.
+
+    async def patched(self, name: str, caller: Caller) -> pb.StepRecord | None:
+        """Returns the record of a patch, or None if the job has passed this point under older code."""
+        write = pb.StepWrite(name=name)
+        is_undecided = not (self.replay.is_over or self._record(name).name)
+        record = await self._claim(write, caller, is_patch=is_undecided)
+        if is_undecided:
+            write.MergeFrom(pb.StepWrite(after_version=self._order.position, run=pb.StepOutcome(result_json="false")))
+            self.replay.patches.append(write)
+            return None
+        if not record.name:
+            await self._prepare([write])
+            fill(write.run, result_json="true")
+            self._journal.submit(write)
+        return (await self.receive([name], caller, "never"))[0]
+
+    async def open(
+        self, writes: Sequence[pb.StepWrite], caller: Caller, *, is_start: bool = False, misfit: Misfit | None = None
+    ) -> list[pb.StepRecord]:
+        """Starts the waits or child jobs that are not recorded yet, and returns the records when it is their turn."""
+        recorded = self._journal.records.by_name
+        new = [write for write in writes if write.name not in recorded]
+        for write in [*(one for one in writes if one.name in recorded), *new]:
+            await self._claim(write, caller)
         if new:
-            await self._report_failures(new[0].name)
-        for write in new:
-            fill(write, after_version=self._journal.records.version)
-        for name, confirmation in [(write.name, self._journal.submit(write)) for write in new]:
-            await self._confirmed(name, confirmation)
-        return [self._journal.records.get(write.name) for write in writes]
+            await self._prepare(new)
+        for at, write in enumerate(new):
+            self._journal.submit(write, further=len(new) - at - 1)
+        names = [write.name for write in writes]
+        return await self.receive(names, caller, "never" if is_start else "always", is_start=is_start, misfit=misfit)
 
-    async def join(self, names: Sequence[str]) -> list[pb.StepRecord]:
-        """Waits until all of these recorded steps have finished, and returns their records."""
+    async def open_list(self, name: str, writes: Sequence[pb.StepWrite], caller: Caller) -> list[pb.StepRecord]:
+        """Gives each child of `call_all` the step that has its payload, and continues like `open`."""
+        recorded = {}
+        for index in count():
+            record = self._record(f"{name}/{index}")
+            if record.kind == pb.STEP_KIND_CALL and record.name not in self._used:
+                recorded[index] = record.fingerprint
+            elif index >= len(writes):
+                break
+        indexes = match_children([write.call.fingerprint for write in writes], recorded)
+        if indexes is None:
+            await self.halt(step_error("STEP_CHANGED", name, CHANGED_LIST))
+        for index in recorded.keys() - indexes:  # The list has lost these payloads, so no branch will reach them.
+            self._reach(f"{name}/{index}")
+        for write, index in zip(writes, indexes, strict=True):
+            fill(write, name=f"{name}/{index}")
+        return await self.open(writes, caller)
+
+    async def receive(
+        self,
+        names: Sequence[str],
+        caller: Caller,
+        cancels: Cancels,
+        *,
+        is_start: bool = False,
+        misfit: Misfit | None = None,
+    ) -> list[pb.StepRecord]:
+        """Waits until these steps have finished and it is their turn, and returns their records."""
         await self._check_active()
-        wait = _Wait({name for name in names if not is_finished(self._journal.records.get(name))}, asyncio.Event())
-        if wait.open_steps:
-            for name in wait.open_steps:
-                self._waits.setdefault(name, set()).add(wait)
-            self._poll_delay = _POLL_FIRST_S
-            self._review()
-            if len(names) == 1 and (record := self._journal.records.get(names[0])).HasField("deadline"):
-                delay = record.deadline.ToMilliseconds() / 1000 - time.time()
-                wait.timer = self.loop.call_later(delay, self._poll_soon)
+        if names:
             try:
-                await wait.is_over.wait()
-            finally:
-                self._forget(wait)
+                await self._scheduler.receive(names, caller, is_start=is_start, misfit=misfit)
+            except asyncio.CancelledError:
+                self._note_cancellation([pb.StepWrite(name=name, cancel=True) for name in names], cancels)
+                raise
             await self._check_active()
-        return [self._journal.records.get(name) for name in names]
+        return [self._record(name) for name in names]
 
-    def _forget(self, wait: _Wait) -> None:
-        if wait.timer:
-            wait.timer.cancel()
-        for name in wait.open_steps:
-            self._waits[name].remove(wait)
-            if not self._waits[name]:
-                del self._waits[name]
-        self._review()
+    # Starting a step.
 
-    async def _claim(self, name: str, kind: pb.StepKind) -> pb.StepRecord:
+    async def _claim(self, write: pb.StepWrite, caller: Caller, *, is_patch: bool = False) -> pb.StepRecord:
         """Marks a name as used, and returns its stored record, which is empty for a new step."""
         await self._check_active()
-        if not self._is_loaded:
-            await self._load(name)
-        if name in self._used:
+        self._scheduler.on_call(caller)
+        if (name := write.name) in self._used:
             remedy = "Give each step its own name, for example by adding the loop's index."
-            await self.halt(step_error("DUPLICATE_STEP", name, f"is used twice in this job. {remedy}"))
-        record = self._journal.records.get(name)
-        if record.name and record.kind != kind:
-            old, new = (enum_word(pb.StepKind, "STEP_KIND_", one) for one in (record.kind, kind))
-            problem = f"was recorded as a {old} step, but is now a {new} step. Give the new step another name."
-            await self.halt(step_error("STEP_CHANGED", name, problem))
+            await self.halt(step_error("DUPLICATE_STEP", name, f"is used twice in this job. {remedy}", is_final=True))
         self._used.add(name)
-        self._unreached.discard(name)
-        self.is_replaying = self.is_replaying and bool(record.name and self._unreached)
-        self._review()
-        self._record_cancellations()
-        await self._await_reports(name)
+        record = self._record(name)
+        if record.name:
+            if change := change_in(record, write):
+                await self.halt(step_error("STEP_CHANGED", name, change))
+            self._reach(name)
+        elif not is_patch:
+            if self.replay.patches:
+                await self.halt(step_error("STEP_CHANGED", self.replay.patches[0].name, UNDECIDED_PATCH))
+            self.output.write_logs()
+        fill(write, inserted=record.inserted if record.name else not self.replay.is_over)
         return record
 
-    async def _load(self, name: str) -> None:
-        async with self._loading:
-            await self._check_active()
-            if self._is_loaded:
-                return
-            if not self._journal.is_busy:  # It is busy if the task that started to load was cancelled.
-                self._journal.records = self._host.cache.take(self._job_id)
-            if self._journal.records.cursor != self._fetched_cursor:
-                await self._confirmed(name, self._journal.submit(None))
-            self._unreached, self._is_loaded = set(self._journal.records.by_name), True
+    def _reach(self, name: str) -> None:
+        self._order.reach(name)
+        if not self.replay.is_over:
+            self.replay.reach(name)
+            self.output.drop_logs()
+            if self.replay.is_over:
+                self.output.release_logs()
+            while self.replay.patches:
+                self._report(self.replay.patches.pop(0))
 
-    async def _confirmed(self, name: str, confirmation: Confirmation) -> None:
-        if error := await confirmation:
-            await self._reject(name, error)
+    async def _prepare(self, writes: Iterable[pb.StepWrite]) -> None:
+        """Waits until the server knows what the handler has seen and cancelled, which must precede a new step."""
+        self._send_reports()
+        self._starting += 1
+        try:
+            while self._reports:
+                await self._reported.wait()
+        finally:
+            self._starting -= 1
+            self._review()
         await self._check_active()
+        for write in writes:
+            fill(write, after_version=self._order.position)
 
-    async def _reject(self, name: str, error: CorvoError) -> NoReturn:
-        if is_lease_lost(error):
-            self._lease.lose()
-            await self.halt(Failed(JobCancelledError("LEASE_LOST")), abort=True)
-        if error.reason == "QUEUE_FULL":
-            await self.halt(Snooze(error.retry_after or 1, reason=f'step "{name}" is waiting for room: {error}'))
-        if error.code == "invalid_argument" or error.reason in ("TOO_LARGE", "PAYLOAD_TOO_LARGE", "STEP_CHANGED"):
-            await self.halt(step_error(error.reason, name, f"was rejected: {error}"))
-        message = f'{error.reason}: step "{name}" could not be recorded: {error}'
-        await self.halt(Failed(CorvoError(message, reason=error.reason, code=error.code)))
+    def _note_cancellation(self, writes: list[pb.StepWrite], cancels: Cancels) -> None:
+        """Keeps the writes until the handler goes on, as a `TaskGroup` also cancels for an error that is retried."""
+        is_timeout = not self._scheduler.is_reacting
+        if cancels == "always" or (cancels == "on_timeout" and is_timeout):
+            writes = [write for write in writes if not is_withdrawn(self._record(write.name))]
+            if writes and not self._is_halted:
+                self._cancelled.append((writes, is_timeout))
+
+    def _send_reports(self) -> None:
+        for name, position in self._order.unhandled.items():
+            self._report(pb.StepWrite(name=name, handled=True, after_version=position), partial(self._on_handled, name))
+        self._order.unhandled.clear()
+        for writes, is_timeout in self._cancelled:
+            for write in writes:
+                is_last = is_timeout and write is writes[-1]
+                self._report(write, partial(self._check_timeout, [one.name for one in writes]) if is_last else None)
+        self._cancelled.clear()
+
+    def _report(self, write: pb.StepWrite, then: Callable[[], None] | None = None) -> None:
+        def confirm() -> None:
+            if then:
+                then()
+            self._reports -= 1
+            if not self._reports:
+                self._reported.set()
+
+        self._reports += 1
+        self._reported.clear()
+        self._journal.submit(write, confirm)
+
+    def _on_handled(self, name: str) -> None:
+        self._order.position = max(self._order.position, self._record(name).handled_version)
+
+    def _check_timeout(self, names: list[str]) -> None:
+        """Starts over if a step has finished just before its timeout, because a replay would get its result in time."""
+        records = [self._record(name) for name in names]
+        if not any(map(is_withdrawn, records)) and max(one.finished_version for one in records) > self._loaded_version:
+            self._run_again(names[0])
+
+    def _run_again(self, finished_step: str) -> None:
+        self._stop(Suspend([finished_step], 1, self._journal.records.cursor))
+
+    # What the journal and the scheduler ask and report.
+
+    @property
+    def has_running_steps(self) -> bool:
+        return any(not one.is_reserving for one in self._functions.values())
+
+    @property
+    def is_idle(self) -> bool:
+        return not (self._functions or self._journal.is_busy or self._starting)
+
+    def on_change(self, records: Iterable[pb.StepRecord]) -> None:
+        self._scheduler.on_change(records)
+        self._review()
+
+    def on_result(self, result: pb.StepUpdateResult, writes: list[pb.StepWrite]) -> None:
+        if result.action == pb.STEP_ACTION_LEASE_LOST:
+            self._lose_lease()
+        elif result.action == pb.STEP_ACTION_SNOOZE:
+            name = next((write.name for write in writes if write.reserve_usd), None)
+            subject = f'step "{name}"' if name else "the job"
+            self._stop(Snooze(result.retry_after_ms / 1000, reason=f"{subject} is waiting for a budget"))
+        if result.stop_functions:
+            for function in self._functions.values():
+                self.loop.call_later(_STOP_FUNCTIONS_S, self._abort, function, "JOB_CANCELLED")
+
+    def on_rejection(self, name: str, rejection: Rejection) -> None:
+        error = rejection.error
+        if rejection.action == pb.STEP_ACTION_LEASE_LOST:
+            self._lose_lease()
+        elif rejection.action == pb.STEP_ACTION_SNOOZE:
+            self._stop(Snooze(rejection.retry_after, reason=f'step "{name}" has to wait: {error}'))
+        else:
+            is_final = rejection.action != pb.STEP_ACTION_FAIL
+            self._stop(step_error(error.reason, name, f"was rejected: {error}", is_final=is_final))
+
+    def suspend(self, names: list[str], count: int) -> None:
+        if self._cancelled:
+            self._send_reports()  # Their confirmation leads to another review.
+        else:
+            self._stop(Suspend(names, count, self._journal.records.cursor))
+
+    def refuse_suspension(self, name: str, obstacle: Obstacle) -> None:
+        if obstacle.timeout_at is None:
+            cause = f"another branch has been busy outside of steps for {BRANCH_WAIT_MAX_S:g} seconds"
+            remedy = "Move that work into a step, or finish or cancel its task before you wait."
+        else:
+            cause = f"an asyncio timeout of more than {BRANCH_WAIT_MAX_S:g} seconds would not survive that"
+            remedy = "Use the step's own timeout argument, or job.first with a timeout."
+        problem = f"has to wait, but the job cannot be suspended, because {cause} ({obstacle.place}). {remedy}"
+        self._stop(step_error("CANNOT_SUSPEND", name, problem))
 
     # Stopping the handler.
+
+    @property
+    def _is_halted(self) -> bool:
+        return bool(self.verdict or self._is_finishing or self._lease.cancelled)
 
     async def _check_active(self) -> None:
         """Returns only if the handler may continue."""
@@ -318,74 +468,56 @@ class Execution:
 
     async def halt(self, verdict: Outcome | None, *, abort: bool = False) -> NoReturn:
         """Sets the verdict if there is none, and interrupts the caller. `abort` does not let running steps finish."""
-        self.verdict = self.verdict or verdict
-        self._is_aborted |= abort
-        self._review()
+        self._stop(verdict, abort=abort)
         await asyncio.sleep(0)  # A handler that catches the interruption in a loop must not block the event loop.
         await self.interrupted.wait()
         raise Interrupted
 
+    def _stop(self, verdict: Outcome | None, *, abort: bool = False) -> None:
+        self.verdict = self.verdict or verdict
+        self._is_aborted |= abort
+        self._review()
+
+    def _lose_lease(self) -> None:
+        self._lease.lose()
+        self._stop(Failed(JobCancelledError("LEASE_LOST")), abort=True)
+
     def cancel(self, reason: str) -> None:
         """Interrupts the step calls in progress. During a shutdown, finished functions are still recorded."""
-        if self._running or self._waits or self._journal.is_busy:
-            self.verdict = self.verdict or Failed(JobCancelledError(reason))
-        self._is_aborted = True
+        is_in_step = self._scheduler.has_calls or not self.is_idle
+        self._stop(Failed(JobCancelledError(reason)) if is_in_step else None, abort=True)
         if reason != "SHUTDOWN":
             self._journal.close()
-        self._review()
-
-    def _on_change(self, records: Iterable[pb.StepRecord]) -> None:
-        for record in filter(is_finished, records):
-            for wait in self._waits.pop(record.name, ()):
-                wait.open_steps.remove(record.name)
-                if not wait.open_steps:
-                    wait.is_over.set()
-        self._review()
+            self._review()
 
     def _review(self) -> None:
-        """Schedules what happens next unless something else changes first. Call it after every change."""
-        if self._timer:
-            self._timer.cancel()
-        is_idle = not (self._running or self._journal.is_busy)
+        """Schedules what happens next. Call it after every change."""
+        is_idle = not (self._functions or self._journal.is_busy)
         (self._idle.set if is_idle else self._idle.clear)()
-        if self.verdict or self._is_finishing:
-            if (is_idle or self._is_aborted) and not self.interrupted.is_set():
-                self._timer = self.loop.call_soon(self._interrupt)
-        elif self._waits and is_idle:
-            grace = _PARALLEL_GRACE_S if self.is_parallel else 0
-            self._timer = self.loop.call_later(grace, self._suspend_after, _QUIET_TURNS)
-        elif self._waits and not self._journal.is_busy:
-            self._timer = self.loop.call_later(self._poll_delay, self._poll)
-
-    def _poll(self) -> None:
-        """Looks for finished waits while a step function in another branch keeps the job on this worker."""
-        self._poll_delay = min(_POLL_MAX_S, self._poll_delay * 2)
-        self._journal.submit(None)
-
-    def _poll_soon(self) -> None:
-        """Makes the polls frequent again, because a wait's deadline has come."""
-        self._poll_delay = _POLL_AT_DEADLINE_S
-        self._review()
-
-    def _suspend_after(self, turns: int) -> None:
-        if turns:
-            self._timer = self.loop.call_soon(self._suspend_after, turns - 1)
+        if not (self.verdict or self._is_finishing):
+            self._scheduler.review()
             return
-        if self._cancelled:
-            self._record_cancellations()  # Their confirmation leads to another review.
-            return
-        fewest = min(len(wait.open_steps) for waits in self._waits.values() for wait in waits)
-        self.verdict = Suspend(list(self._waits), fewest, self._journal.records.cursor)
-        self._interrupt()
+        self._scheduler.stop()
+        if self._interruption:
+            self._interruption.cancel()
+        if (is_idle or self._is_aborted) and not self.interrupted.is_set():
+            self._interruption = self.loop.call_soon(self._interrupt)
 
     def _interrupt(self) -> None:
+        self._unwound, self._interrupted_at = set(self._branches.in_steps), time.monotonic()
         self._cancel_handler()
         self.interrupted.set()
         if self.verdict and not self._is_finishing:
-            self._host.on_interrupt(self._job)
-        for waits in self._waits.values():
-            for wait in waits:
-                wait.is_over.set()
+            self._host.on_interrupt(self._job, 0 if self._has_stuck_function else self._host.stuck_grace)
+        self._scheduler.wake_all()
+
+    def note_refusal(self, caller: Caller) -> None:
+        """Has the job woken if a branch has reached a step that the suspension knew nothing about."""
+        suspension = self.verdict
+        if isinstance(suspension, Suspend) and caller not in self._unwound and not suspension.late_ms:
+            suspension.late_ms = 1 + round((time.monotonic() - self._interrupted_at) * 1000)
+            if suspension.is_reported:
+                self._host.report_late(self._job, suspension.late_ms)
 
     # After the handler.
 
@@ -397,24 +529,28 @@ class Execution:
         self._review()
         while not self._idle.is_set():
             await self._idle.wait()
+        if self.replay.patches and not (self.verdict or self._lease.cancelled or isinstance(outcome, Failed)):
+            outcome = step_error("STEP_CHANGED", self.replay.patches[0].name, UNDECIDED_PATCH)
         if isinstance(outcome, (Done, Continue)):
             outcome = self.verdict or outcome
         if self._lease.is_ours:
+            self.output.end(has_returned=isinstance(outcome, (Done, Continue, Hold)))
             await self.output.flush()
         self._journal.close()
         if self._journal.records.cursor and not isinstance(outcome, (Done, Continue)):
-            self._host.cache.put(self._job_id, self._journal.records)
+            self._host.cache.put(self._job.job_id, self._journal.records)
         self._journal.records = Records()
         return outcome
 
     def close(self) -> None:
         """Stops whatever is left of the execution, even if `finish` was cancelled."""
         self._is_finishing = self._is_aborted = True
+        self._lease.on_cursor = lambda _: None
         self._journal.close()
         self._cancel_functions()
         self._review()
 
     def _cancel_functions(self) -> None:
-        for _, task in self._running.values():
-            if task and not task.cancelling():
+        for function in self._functions.values():
+            if isinstance(task := function.caller, asyncio.Task) and not task.cancelling():
                 task.cancel()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import threading
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from contextvars import Context
 from dataclasses import replace
 from itertools import count
@@ -13,7 +14,7 @@ from corvo.v1 import output_pb2, step_pb2
 from corvo.v1.worker_pb2 import FetchBatchJob
 
 from ..connection import Connection
-from ..errors import CorvoError, OutOfSpaceError, is_temporary
+from ..errors import CorvoError, OutOfSpaceError, frame_error, is_lease_lost
 from ..retry import Backoff
 from ..threads import post
 from .batcher import Batcher
@@ -22,23 +23,55 @@ from .records import RecordCache
 _FLUSH_INTERVAL_S = 0.1
 
 
+class Rejection(Exception):
+    """An update that has changed nothing. `action` says what the worker has to do, after `retry_after` seconds."""
+
+    def __init__(self, error: CorvoError, action: step_pb2.StepAction, retry_after: float = 0) -> None:
+        super().__init__(str(error))
+        self.error, self.action, self.retry_after = error, action, retry_after
+
+    @classmethod
+    def of_request(cls, error: CorvoError) -> Rejection:
+        """A request that has failed as a whole, for example at a proxy, has no action in its response."""
+        if isinstance(error, OutOfSpaceError):
+            return cls(error, step_pb2.STEP_ACTION_RESEND, error.retry_after or 0)
+        if is_lease_lost(error):
+            return cls(error, step_pb2.STEP_ACTION_LEASE_LOST)
+        if error.reason.endswith("TOO_LARGE"):
+            return cls(error, step_pb2.STEP_ACTION_FAIL_STEP)
+        is_final = error.code == "invalid_argument"
+        return cls(error, step_pb2.STEP_ACTION_DISCARD if is_final else step_pb2.STEP_ACTION_FAIL)
+
+
 class StepHost:
     """All state of steps belongs to this object's event loop, so the same code serves every kind of handler.
 
     A `def` handler in a process or in a test has no loop to pass. The host then starts one in a thread when needed.
+
+    Attributes:
+        stuck_grace: How many seconds a handler or a step's function has to return after it was told to stop.
+        is_in_process: True in a handler's own process, whose requests pass through the worker.
     """
 
     def __init__(
-        self, connection: Connection, loop: asyncio.AbstractEventLoop | None, cache: RecordCache | None = None
+        self,
+        connection: Connection,
+        loop: asyncio.AbstractEventLoop | None,
+        cache: RecordCache | None = None,
+        *,
+        stuck_grace: float = 30,
+        is_in_process: bool = False,
     ) -> None:
+        self.stuck_grace, self.is_in_process = stuck_grace, is_in_process
         self.connection = replace(connection, tries=1)
         self.cache = cache or RecordCache()
         self.chunks = Batcher(self._append_output)
-        self.on_interrupt: Callable[[FetchBatchJob], None] = lambda _: None
-        """Called when the steps have decided a job's outcome and have told its handler to stop."""
+        self.on_interrupt: Callable[[FetchBatchJob, float], object] = lambda _job, _grace: None
+        """Called when the steps have decided a job's outcome, with the seconds that its handler has to return."""
         self._updates = Batcher(self._write_steps)
         self._loop = loop
         self._closed = asyncio.Event()
+        self._late_reports: set[asyncio.Task[None]] = set()
         self._flushes: list[Callable[[], object]] = []
 
     @property
@@ -54,16 +87,30 @@ class StepHost:
             runner.run(self._closed.wait())
 
     async def update(self, update: step_pb2.StepUpdate) -> step_pb2.StepUpdateResult:
-        """Sends a job's update, and retries while the server is unavailable or full. Raises `CorvoError`."""
+        """Sends a job's update, and resends it for as long as the server asks for that. Raises `Rejection`."""
         tries = count()
         while True:
             try:
-                return await self._updates.send(update, len(update.steps))
+                result = await self._updates.send(update, len(update.steps))
+                if not result.HasField("error"):
+                    return result
+                rejection = Rejection(frame_error(result.error), result.action, result.retry_after_ms / 1000)
             except CorvoError as error:
-                # A full queue may need this job's worker slot to drain, so the job must not wait here.
-                if error.reason == "QUEUE_FULL" or not (is_temporary(error) or isinstance(error, OutOfSpaceError)):
-                    raise
-                await asyncio.sleep(Backoff().wait(next(tries), error.retry_after))
+                rejection = Rejection.of_request(error)
+            if rejection.action != step_pb2.STEP_ACTION_RESEND:
+                raise rejection
+            await asyncio.sleep(Backoff().wait(next(tries), rejection.retry_after or None))
+
+    def report_late(self, job: FetchBatchJob, late_ms: int) -> None:
+        """Tells the server in the background that a branch has called a step after its job was suspended."""
+
+        async def send() -> None:
+            with suppress(Rejection):  # The job has already moved on.
+                await self.update(step_pb2.StepUpdate(job_id=job.job_id, fence=job.fence, late_ms=late_ms))
+
+        task = asyncio.create_task(send(), context=Context())
+        self._late_reports.add(task)
+        task.add_done_callback(self._late_reports.discard)
 
     def flush_soon(self, flush: Callable[[], object]) -> None:
         """Calls the function within 100 ms. All jobs share one timer, so that their output shares a request."""

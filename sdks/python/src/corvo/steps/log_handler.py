@@ -21,7 +21,7 @@ class LogHandler(logging.Handler):
     def emit(self, record: logging.LogRecord) -> None:
         step = current_step.get()
         context = step._context if step and step._is_running else current_job.get()
-        if context is None or context.is_replaying:
+        if context is None:
             return
         try:
             level = next((word for least, word in _LEVELS if record.levelno >= least), "debug")

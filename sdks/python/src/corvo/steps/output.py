@@ -12,15 +12,17 @@ from dataclasses import dataclass
 from typing import Any, Literal
 
 from corvo.v1 import output_pb2 as pb
+from corvo.v1.worker_pb2 import FetchBatchJob
 
 from ..connection import fill
-from ..errors import CorvoError, is_lease_lost
+from ..errors import CorvoError, frame_error, is_lease_lost
 from ..outcome import text_of
 from ..payload import json_text
 from ..threads import post
 from ..worker_options import log
 from .batcher import take_batch
 from .host import StepHost
+from .position import Position
 
 LogLevel = Literal["debug", "info", "warn", "error"]
 _ENTRY_BYTES_MAX = 64 * 1024
@@ -28,6 +30,7 @@ _TEXT_CHARACTERS_MAX = _ENTRY_BYTES_MAX // 4
 _JOINED_BYTES_MAX = 8 * 1024
 _BUFFER_BYTES_MAX = 4 * 1024 * 1024
 """Beyond this, the oldest unsent entries are dropped. The server would keep only the newest 1 MiB anyway."""
+_HELD_LOGS_MAX = 1_000
 
 
 def text_entries(text: str) -> list[pb.OutputEntry]:
@@ -67,6 +70,7 @@ class _Buffered:
     number: int
     texts: list[str]
     """The entry's text, followed by the adjacent text that is sent as part of it."""
+    position: str = ""
     parts: int = 1
 
     def can_join(self, entry: pb.OutputEntry) -> bool:
@@ -75,11 +79,15 @@ class _Buffered:
 
 
 class Output:
-    """The output of one lease. Any thread may call `append`, and everything else runs on the host's event loop."""
+    """The output of one lease. `flush` runs on the host's event loop, and any thread may call the rest."""
 
-    def __init__(self, host: StepHost, job_id: str, fence: int) -> None:
-        self._host, self._job_id, self._fence = host, job_id, fence
-        self._lock = threading.Lock()
+    def __init__(self, host: StepHost, job: FetchBatchJob) -> None:
+        self._host, self._job_id, self._fence = host, job.job_id, job.fence
+        self._lock = threading.RLock()
+        self._position = None if host.is_in_process else Position(job.output_position)
+        """A handler's process sends all of its text and data, and the worker skips what was written before."""
+        self._held_logs: deque[pb.OutputEntry] | None = deque(maxlen=_HELD_LOGS_MAX) if job.steps_cursor else None
+        """The log lines outside of steps since the last recorded step, or None if the replay is over."""
         self._buffer: deque[_Buffered] = deque()
         self._size = 0
         self._last_appended = self._last_due = self._last_sent = 0
@@ -88,13 +96,53 @@ class Output:
         self._sender: asyncio.Task[None] | None = None
 
     def append(self, entries: Iterable[pb.OutputEntry]) -> None:
-        """Adds entries, which are sent within 100 ms."""
+        """Adds entries, which are sent within 100 ms unless an earlier execution may have written them."""
         with self._lock:
             for entry in entries:
+                if entry.step:
+                    self._add([(entry, "")])
+                elif entry.kind != pb.OUTPUT_KIND_LOG:
+                    self._add(self._position.advance(entry) if self._position else [(entry, "")])
+                elif self._held_logs is None:
+                    self._add([(entry, "")])
+                else:
+                    self._held_logs.append(entry)
+
+    def drop_logs(self) -> None:
+        """Drops the log lines that were kept back, because the handler has reached a recorded step."""
+        with self._lock:
+            if self._held_logs:
+                self._held_logs.clear()
+
+    def write_logs(self) -> None:
+        """Writes the log lines that were kept back, because they have turned out to be new."""
+        with self._lock:
+            while self._held_logs:
+                self._add([(self._held_logs.popleft(), "")])
+
+    def release_logs(self) -> None:
+        """Stops keeping log lines back."""
+        with self._lock:
+            self.write_logs()
+            self._held_logs = None
+
+    def end(self, *, has_returned: bool) -> None:
+        """Writes what was kept back. Text that is shorter than before counts only if the handler has returned."""
+        with self._lock:
+            self.release_logs()
+            if has_returned and self._position:
+                self._add(self._position.rewrite())
+
+    def _add(self, entries: list[tuple[pb.OutputEntry, str]]) -> None:
+        if not entries:
+            return
+        with self._lock:
+            for entry, position in entries:
                 if not (self._buffer and self._buffer[-1].can_join(entry)):
                     self._last_appended += 1
                     self._buffer.append(_Buffered(entry, 0, self._last_appended, []))
                 self._buffer[-1].texts.append(entry.text)
+                self._buffer[-1].position = position
                 self._buffer[-1].size += (size := entry.ByteSize())
                 self._size += size
             while self._size > _BUFFER_BYTES_MAX:
@@ -127,8 +175,11 @@ class Output:
         for one in batch:
             fill(one.entry, text="".join(one.texts))
             chunk.entries.append(one.entry)
+            fill(chunk, position=one.position or chunk.position)
         try:
-            await self._host.chunks.send(chunk, len(batch))
+            result = await self._host.chunks.send(chunk, len(batch))
+            if result.HasField("error"):
+                raise frame_error(result.error)
         except CorvoError as error:
             if not (self._has_warned or is_lease_lost(error)):
                 self._has_warned = True

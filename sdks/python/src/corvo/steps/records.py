@@ -27,6 +27,8 @@ class Records:
         """The generations of the steps' keys, for the steps whose generation is not 0."""
         self.cursor = ""
         self.version = 0
+        self.linger_ms = 0
+        self.is_cancelling = False
         self.size = _OVERHEAD_BYTES
 
     def get(self, name: str) -> pb.StepRecord:
@@ -55,6 +57,16 @@ class Records:
 def is_finished(record: pb.StepRecord) -> bool:
     """Whether the step has its final outcome."""
     return record.state not in (pb.STEP_STATE_UNSPECIFIED, pb.STEP_STATE_OPEN)
+
+
+def is_withdrawn(record: pb.StepRecord) -> bool:
+    """Whether the handler itself has cancelled the step."""
+    return record.error_reason == "STEP_CANCELLED"
+
+
+def is_failure(record: pb.StepRecord) -> bool:
+    """Whether the step has finished without a result."""
+    return record.state in (pb.STEP_STATE_FAILED, pb.STEP_STATE_CANCELLED)
 
 
 class RecordCache:

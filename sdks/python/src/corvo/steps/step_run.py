@@ -6,15 +6,18 @@ import asyncio
 import inspect
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any
 
 from corvo.v1 import step_pb2 as pb
 
 from ..connection import fill
-from ..errors import JobCancelledError
+from ..errors import CorvoError, Interrupted, JobCancelledError
 from ..failures import apply_on_error, described, outcome_in
-from ..outcome import Failed, Outcome, Usage
+from ..outcome import Discard, Failed, Outcome, Retry, Usage
 from ..requests import usage_report
+from ..threads import post
+from .branches import current_branches
 from .context import StepContext, current_step
 from .output import data_entry, text_entries
 
@@ -31,14 +34,33 @@ class StepRun:
             the step after it has completed. It then has `<iteration>.<generation>`.
     """
 
-    def __init__(self, context: StepContext, name: str, generation: int = 0) -> None:
-        self.name = name
-        suffix = f".{generation}" if generation else ""
-        self.key = f"{context.job.job_id}/{context.job.agent.iteration or 1}{suffix}/{name}"
-        self._context = context
+    def __init__(self, context: StepContext, name: str, timeout: float | None = None) -> None:
+        self.name, self.key = name, context.key_of(name)
+        self._context, self._timeout = context, timeout
+        self._task: asyncio.Task[Any] | None = None
+        self._stop_reason: str | None = None
+        self._has_cancelled_task = False
         self._report = pb.StepOutcome()
         self._is_running = True
         self._has_streamed = False
+
+    @property
+    def cancelled(self) -> str | None:
+        """Why the function should stop, or None if it may continue. An async function also gets a `CancelledError`.
+
+        The reasons are `TIMED_OUT` (the step's `timeout` has passed), `JOB_CANCELLED` (the job was asked to cancel more
+        than ten seconds ago), and those of `job.cancelled`.
+        """
+        return self._stop_reason or self._context.lease.cancelled or self._context.interruption
+
+    def raise_if_cancelled(self) -> None:
+        """Raises an exception if the function should stop. Call it regularly in a long `def` function."""
+        if self._stop_reason:
+            raise TimeoutError(f'step "{self.name}" has run out of time')
+        if reason := self._context.lease.cancelled:
+            raise JobCancelledError(reason)
+        if self._context.interruption:
+            raise Interrupted
 
     def write(self, text: str) -> None:
         """Streams text, such as a model's tokens, to the job's output."""
@@ -57,9 +79,29 @@ class StepRun:
         report = usage_report(Usage(model=usage.model, provider=usage.provider, **sums))
         self._report.MergeFrom(pb.StepOutcome(usage=report))
 
+    def _stop(self, reason: str) -> None:
+        """Tells the function that its time is up."""
+        self._stop_reason = reason
+        if self._task:
+            post(self._task.get_loop(), self._cancel_task, self._task)
+
+    def _cancel_task(self, task: asyncio.Task[Any]) -> None:
+        if self._is_running:
+            self._has_cancelled_task = task.cancel()
+
+    def _stopped(self) -> Outcome:
+        """Returns the outcome of a function that has failed after `_stop`, and adds it to the report."""
+        timed_out = self._stop_reason == "TIMED_OUT"
+        cause = f"took longer than its timeout of {self._timeout:g} s" if timed_out else "was stopped by a cancellation"
+        message = f'TIMED_OUT: step "{self.name}" {cause}'
+        fill(self._report, error=message, error_reason="TIMED_OUT")
+        return Failed(CorvoError(message, reason="TIMED_OUT", code="aborted"))
+
     async def _call(self, function: Callable[..., Any], *, blocking: bool) -> Any:
         """Returns the function's result, or the `Outcome` of its failure. Only a cancellation is raised."""
-        token, started_at = current_step.set(self), time.monotonic()
+        task = self._task = None if blocking else asyncio.current_task()
+        cancellations = task.cancelling() if task else 0
+        tokens, started_at = (current_step.set(self), current_branches.set(None)), time.monotonic()
         try:
             result = function(self) if _needs_argument(function) else function()
             if inspect.isawaitable(result):
@@ -69,15 +111,25 @@ class StepRun:
         except JobCancelledError as error:  # `on_error` must not override a cancellation.
             result = Failed(error)
         except Exception as error:  # noqa: BLE001 - whatever the function raises fails the step
-            result = outcome_in(error) or apply_on_error(error, self._context.on_error)
-        except (asyncio.CancelledError, KeyboardInterrupt, GeneratorExit):
+            result = outcome_in(error) or apply_on_error(error, () if self._stop_reason else self._context.on_error)
+        except asyncio.CancelledError as error:
+            if not (task and self._has_cancelled_task and task.cancelling() == cancellations + 1):
+                raise
+            result = Failed(error)
+        except (KeyboardInterrupt, GeneratorExit):
             raise
         except BaseException as error:  # noqa: BLE001 - for example `SystemExit`
             result = Failed(error)
         finally:
             self._is_running = False
             fill(self._report, duration_ms=round((time.monotonic() - started_at) * 1000))
-        current_step.reset(token)
+            if task and self._has_cancelled_task:
+                task.uncancel()
+            with suppress(ValueError):  # The garbage collector closes a stuck function in another context.
+                current_step.reset(tokens[0])
+                current_branches.reset(tokens[1])
+        if self._stop_reason and isinstance(result, (Failed, Retry, Discard)):
+            return self._stopped()
         if isinstance(result, Outcome):
             fill(self._report, error=described(result)[0] or "the step failed")
         return result

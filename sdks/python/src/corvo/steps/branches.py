@@ -1,0 +1,125 @@
+"""Follows the tasks of one handler, to know when they have come to rest and whether the job can be suspended.
+
+A task factory runs each task that the handler creates through a `Branch`. Threads cannot be followed. Tasks that a
+step's function creates are part of that step, and are not followed either.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Coroutine, Generator
+from contextvars import ContextVar
+from dataclasses import dataclass
+from typing import Any
+
+from . import stacks
+
+Caller = asyncio.Task[Any] | int | None
+"""The task or the ID of the thread that calls a step."""
+current_branches: ContextVar[Branches | None] = ContextVar("corvo_branches", default=None)
+_TURNS_AFTER_RUN = 2
+"""A task that another task has created or woken runs within this many turns of the event loop."""
+_TURNS_AFTER_END = 8
+"""A task's result takes one more turn for each `gather` or `shield` that it passes without meeting another task."""
+
+
+@dataclass(frozen=True, slots=True)
+class Obstacle:
+    """A branch whose progress would be lost if the job were suspended.
+
+    Attributes:
+        place: The line at which the branch is waiting.
+        timeout_at: When the branch's asyncio timeout expires, by `time.monotonic`. None means that it is busy.
+    """
+
+    place: str
+    timeout_at: float | None = None
+
+
+class Branches:
+    """The tasks of one handler.
+
+    Attributes:
+        package: The top-level package of the handler, whose code never counts as a library's.
+        in_steps: The callers that are waiting for a step's result or are running its function.
+        has_tasks: True once the handler has created a task.
+        has_threads: True once a step was called by a thread or task that cannot be followed.
+        unrest: For how many more turns of the event loop the handler may continue without a new result.
+    """
+
+    def __init__(self, package: str = "") -> None:
+        self.package = package
+        self.by_task: dict[Caller, Branch] = {}
+        self.in_steps: set[Caller] = set()
+        self.has_tasks = self.has_threads = False
+        self.unrest = 0
+
+    def stir(self, turns: int = _TURNS_AFTER_RUN) -> None:
+        """Notes that something has happened which may let a branch continue."""
+        self.unrest = max(self.unrest, turns)
+
+    def on_task_end(self, _: object) -> None:
+        """Gives a task's result the time to reach the task that is waiting for it."""
+        self.stir(_TURNS_AFTER_END)
+
+    def obstacle(self) -> Obstacle | None:
+        """Returns a branch that is busy outside of steps, or else the branch whose asyncio timeout expires first."""
+        chains = {task: stacks.chain_of(branch.work) for task, branch in self.by_task.items()}
+        # Libraries start tasks in the background, which matter only if the handler is waiting for them.
+        tasks = [task for task, chain in chains.items() if stacks.application_line(chain, self.package)]
+        seen, blocked = set(tasks), {}
+        for task in tasks:
+            if task in self.in_steps:
+                continue
+            if primitive := stacks.primitive_of(chains[task]):
+                blocked[task] = primitive
+                continue
+            joined = stacks.joined_by(chains[task], self.by_task[task].awaited)
+            if joined is None or any(one not in chains and one not in self.in_steps for one in joined):
+                return Obstacle(self._place(chains[task]))
+            more = [one for one in chains.keys() & joined if one not in seen]
+            tasks.extend(more)
+            seen.update(more)
+        if blocked:  # A lock, event or queue that no other branch has is released by something outside of the handler.
+            known = {id(one) for task in tasks if task not in blocked for one in stacks.held_by(chains[task])}
+            if task := next((task for task, primitive in blocked.items() if id(primitive) not in known), None):
+                return Obstacle(self._place(chains[task]))
+        timeouts = [(when, task) for task in tasks for when in stacks.timeouts_of(chains[task])]
+        if not timeouts:
+            return None
+        when, task = min(timeouts, key=lambda one: one[0])
+        return Obstacle(self._place(chains[task]), when - asyncio.get_running_loop().time() + time.monotonic())
+
+    def _place(self, chain: stacks.Chain) -> str:
+        return stacks.application_line(chain, self.package) or "a library's code"
+
+
+class Branch:
+    """Runs a coroutine of the handler, and notes when it runs and which future it is waiting for."""
+
+    def __init__(self, branches: Branches, work: Coroutine[Any, Any, Any]) -> None:
+        self._branches, self.work = branches, work
+        self.awaited: object = None
+
+    def __await__(self) -> Generator[Any, Any, Any]:
+        branches, task = self._branches, asyncio.current_task()
+        branches.by_task[task] = self
+        resume: Any = self.work.send
+        value = None
+        try:
+            while True:
+                was_in_step = task in branches.in_steps
+                try:
+                    self.awaited = resume(value)
+                except StopIteration as stop:
+                    return stop.value
+                if not (was_in_step and task in branches.in_steps):
+                    branches.stir()
+                try:
+                    resume, value = self.work.send, (yield self.awaited)
+                except BaseException as error:  # noqa: BLE001 - it belongs to the coroutine
+                    resume, value = self.work.throw, error
+        finally:
+            value = None
+            del branches.by_task[task]

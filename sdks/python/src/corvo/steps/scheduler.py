@@ -1,0 +1,251 @@
+"""Gives the handler one result at a time, and decides what happens when there is none to give.
+
+After every change, the scheduler lets the handler run until it has come to rest. It then delivers the result that
+`order` names. Without one, it waits for the branches that can still do something, and otherwise suspends the job.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+from heapq import heappop, heappush
+from typing import Protocol
+
+from corvo.v1 import step_pb2 as pb
+
+from .branches import Branches, Caller, Obstacle
+from .journal import Journal
+from .order import Order
+from .records import is_finished
+
+BRANCH_WAIT_MAX_S = 30.0
+"""How long a job stays on its worker for a branch that is busy outside of steps, or for an asyncio timeout."""
+_OVERDUE_S = 1.0
+"""How long a replay waits for the handler to reach or cancel a step as an earlier execution did."""
+_THREAD_TURN_S = 0.02
+"""How long a thread that has received a result gets to make its next step call."""
+_THREAD_GRACE_S = 0.05
+"""How long a handler with several threads must make no step call before it is suspended."""
+_TURNS_MAX = 1_000
+"""A branch that never rests must not keep the others from getting their results."""
+_POLL_AT_DEADLINE_S, _POLL_FIRST_S, _POLL_MAX_S = 0.025, 0.1, 5.0
+
+Misfit = Callable[[pb.StepRecord], str | None]
+"""Returns why the signal in a finished record does not fit the handler's type, or None if it fits."""
+
+
+class Steps(Protocol):
+    """What the scheduler needs from its execution."""
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether no step is starting, no function is running and no write is in flight."""
+
+    def suspend(self, names: list[str], count: int) -> None:
+        """Suspends the job until `count` of these steps have finished."""
+
+    def refuse_suspension(self, name: str, obstacle: Obstacle) -> None:
+        """Fails the attempt, because the job cannot be suspended to wait for this step."""
+
+
+@dataclass(slots=True, eq=False)
+class _Call:
+    """A step call that continues when all of its steps have finished. A start continues when its step is recorded."""
+
+    names: Sequence[str]
+    open_steps: set[str]
+    taken: asyncio.Future[None]
+    caller: Caller
+    is_start: bool
+    misfit: Misfit | None
+
+
+class Scheduler:
+    """The step calls of one execution that are waiting for their results.
+
+    Attributes:
+        is_reacting: True from a delivery until the handler has come to rest.
+    """
+
+    def __init__(self, steps: Steps, journal: Journal, branches: Branches, loop: asyncio.AbstractEventLoop) -> None:
+        self._steps, self._journal, self._branches, self._loop = steps, journal, branches, loop
+        self.order = Order()
+        self.is_reacting = self._is_stopped = False
+        self._calls: dict[asyncio.Future[None], _Call] = {}
+        self._open: dict[str, list[_Call]] = {}
+        self._turn: asyncio.Handle | None = None
+        self._timer: asyncio.TimerHandle | None = None
+        self._stalled_at: float | None = None
+        self._thread_turn: tuple[Caller, float] = (None, 0)
+        """The thread that has received the latest result, and when its time to make another call is up."""
+        self._poll_timer: asyncio.TimerHandle | None = None
+        self._poll_delay = _POLL_FIRST_S
+        self._deadlines: list[float] = []
+
+    @property
+    def has_calls(self) -> bool:
+        """Whether the handler is waiting for a result."""
+        return bool(self._calls)
+
+    async def receive(
+        self, names: Sequence[str], caller: Caller, *, is_start: bool = False, misfit: Misfit | None = None
+    ) -> None:
+        """Returns when it is the turn of these steps' result, or when the scheduler has been stopped."""
+        call = _Call(names, set(names), self._loop.create_future(), caller, is_start, misfit)
+        self._calls[call.taken] = call
+        self._branches.in_steps.add(caller)
+        try:
+            for name in names:
+                if not self._advance(call, self._journal.records.get(name)):
+                    self._open.setdefault(name, []).append(call)
+            self.on_call(caller)
+            if call.open_steps or self._branches.has_tasks or self._branches.has_threads or not self._deliver():
+                self.review()
+            await call.taken
+        finally:
+            del self._calls[call.taken]
+            self._branches.in_steps.discard(caller)
+            self._branches.stir()
+            for name in call.open_steps:
+                self._open[name].remove(call)
+                if not self._open[name]:
+                    del self._open[name]
+            if self._branches.has_threads:
+                self._thread_turn = (caller, time.monotonic() + _THREAD_TURN_S)
+            self._stalled_at = None
+            self.review()
+
+    def on_call(self, caller: Caller) -> None:
+        """Notes that a branch has reached its next step."""
+        self._stalled_at = None
+        if self._thread_turn[0] == caller:
+            self._thread_turn = (None, 0)
+
+    def on_change(self, records: Iterable[pb.StepRecord]) -> None:
+        """Takes the records that the server has changed."""
+        for record in records:
+            if calls := [call for call in self._open.pop(record.name, ()) if not self._advance(call, record)]:
+                self._open[record.name] = calls
+
+    def _advance(self, call: _Call, record: pb.StepRecord) -> bool:
+        """Returns False if the call has to go on waiting for this step."""
+        if call.is_start and record.child_job_id:
+            call.open_steps.clear()
+            self.order.add_start(call.taken, record)
+            return True
+        if not is_finished(record):
+            if record.kind not in (pb.STEP_KIND_UNSPECIFIED, pb.STEP_KIND_RUN):
+                self._poll_early(record)
+            return False
+        if call.misfit and record.trigger == pb.WAIT_TRIGGER_SIGNAL and (problem := call.misfit(record)):
+            skip = pb.StepWrite(name=record.name, after_version=record.finished_version, skip_signal=problem)
+            self._journal.submit(skip)
+            return False
+        call.open_steps.remove(record.name)
+        if not call.open_steps:
+            records = [record] if len(call.names) == 1 else [self._journal.records.get(name) for name in call.names]
+            self.order.add(call.taken, records)
+        return True
+
+    def stop(self) -> None:
+        """Delivers no more results."""
+        self._is_stopped = True
+        for handle in filter(None, (self._turn, self._timer, self._poll_timer)):
+            handle.cancel()
+
+    def wake_all(self) -> None:
+        """Wakes every caller without a result, after `stop`."""
+        for taken in self._calls:
+            if not taken.done():
+                taken.set_result(None)
+
+    # Deciding what happens next.
+
+    def review(self) -> None:
+        """Decides what happens next as soon as the handler is at rest. Call it after every change."""
+        if not (self._turn or self._is_stopped):
+            self._turn = self._loop.call_soon(self._await_rest, _TURNS_MAX)
+
+    def _await_rest(self, turns_left: int) -> None:
+        if self._branches.has_tasks and self._branches.unrest and turns_left:
+            self._branches.unrest -= 1
+            self._turn = self._loop.call_soon(self._await_rest, turns_left - 1)
+            return
+        self._turn = None
+        if self._timer:
+            self._timer.cancel()
+        now = time.monotonic()
+        if now < self._thread_turn[1]:
+            self._review_in(self._thread_turn[1] - now)
+        elif self._deliver():
+            self.review()
+        else:
+            self.is_reacting = False
+            self._stalled_at = self._stalled_at or now
+            self._stall(now - self._stalled_at)
+            self._poll_later()
+
+    def _deliver(self) -> bool:
+        if not self.order.deliver(is_idle=self._steps.is_idle):
+            return False
+        self.is_reacting = True
+        self._branches.stir()
+        return True
+
+    def _stall(self, waited: float) -> None:
+        """Acts when there has been no result to deliver for `waited` seconds."""
+        held, withdrawn = self.order.held(), self.order.withdrawn()
+        if not (held or (self._steps.is_idle and (withdrawn or self._open))):
+            return
+        least = _OVERDUE_S if held or withdrawn else _THREAD_GRACE_S if self._branches.has_threads else 0
+        least += self._journal.records.linger_ms / 1000
+        if waited < least:
+            self._review_in(least - waited)
+            return
+        obstacle = self._branches.obstacle()
+        if obstacle and obstacle.timeout_at is not None:
+            is_in_time = obstacle.timeout_at - time.monotonic() + waited < least + BRANCH_WAIT_MAX_S
+            should_wait = not held and (bool(withdrawn) or is_in_time)
+        else:
+            should_wait = bool(obstacle) and waited < least + BRANCH_WAIT_MAX_S
+        if should_wait:
+            self._review_in(min(max(0.01, waited / 10), 1))
+        elif held:
+            self.order.give_up(held)
+            self.review()
+        elif withdrawn:
+            withdrawn.taken.set_result(None)
+        elif obstacle:
+            self._steps.refuse_suspension(next(iter(self._open)), obstacle)
+        else:
+            fewest = min(len(call.open_steps) for calls in self._open.values() for call in calls)
+            self._steps.suspend(list(self._open), fewest)
+
+    def _review_in(self, seconds: float) -> None:
+        self._timer = self._loop.call_later(seconds, self.review)
+
+    # Looking for finished waits while another branch keeps the job on this worker.
+
+    def _poll_early(self, record: pb.StepRecord) -> None:
+        if record.HasField("deadline"):
+            heappush(self._deadlines, record.deadline.ToMilliseconds() / 1000)
+        if self._poll_timer:
+            self._poll_timer.cancel()
+        self._poll_timer, self._poll_delay = None, _POLL_FIRST_S
+
+    def _poll_later(self) -> None:
+        if self._poll_timer or self._is_stopped or self._journal.is_busy or not self._open:
+            return
+        now = time.time()
+        while self._deadlines and self._deadlines[0] <= now:
+            heappop(self._deadlines)
+            self._poll_delay = _POLL_AT_DEADLINE_S
+        delay = min(self._poll_delay, self._deadlines[0] - now) if self._deadlines else self._poll_delay
+        self._poll_timer = self._loop.call_later(delay, self._poll)
+
+    def _poll(self) -> None:
+        self._poll_timer, self._poll_delay = None, min(_POLL_MAX_S, self._poll_delay * 2)
+        if self._open:
+            self._journal.submit(None)
