@@ -5,10 +5,15 @@ from __future__ import annotations
 import asyncio
 import logging
 import math
-from collections.abc import Awaitable, Callable
+import random
+import time
+import uuid
+from collections import Counter
+from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime
+from itertools import count
 from typing import Any
 
 from words import keywords, options, outcome, usage, view
@@ -19,6 +24,8 @@ Args = dict[str, Any]
 logger = logging.getLogger("program")
 logger.addHandler(corvo.LogHandler())
 _LEAVES = object()
+_OPTIONS = ("timeoutMs", "signal", "signals", "detached", "payloadMayVary")
+_planned_failures: Counter[str] = Counter()
 _EDGE_VALUES = {"nan": math.nan, "infinity": math.inf, "opaque": {1}, "odd keys": {1: 1}, "function": print}
 
 
@@ -30,6 +37,7 @@ class Interpreter:
     report: Callable[[Args], None]
     wait: Callable[[str], Awaitable[Any]]
     children: dict[str, corvo.Child[Any]] = field(default_factory=dict)
+    counter: Iterator[int] = field(default_factory=count)
 
     async def run(self, program: list[Args], step: corvo.StepRun | None = None) -> Any:
         values = []
@@ -45,14 +53,17 @@ class Interpreter:
 
     async def _execute(self, instruction: Args, step: corvo.StepRun | None) -> Any:
         job, program = self.job, instruction.get("program", [])
-        given = keywords({k: v for k, v in instruction.items() if k in ("timeoutMs", "signal", "signals", "detached")})
+        given = keywords({k: v for k, v in instruction.items() if k in _OPTIONS})
         given |= options(instruction.get("options"))
+        kind = int if "returns" in instruction else Any
         match instruction:
             case {"step": name}:
-                usd, kind = instruction.get("reserveUsd", 0), int if "returns" in instruction else Any
-                return await job.step(name, lambda inner: self._function(program, inner), reserve_usd=usd, returns=kind)
-            case {"sleepUntilStored": name, "time": time}:
-                return await job.sleep_until(name, await job.step(f"{name}/time", lambda: datetime.fromisoformat(time)))
+                if suffix := instruction.get("suffix"):
+                    name += f"-{next(self.counter) if suffix == 'counter' else uuid.uuid4().hex}"
+                given |= {"reserve_usd": instruction.get("reserveUsd", 0), "max_attempts": instruction.get("attempts")}
+                return await job.step(name, lambda inner: self._function(instruction, inner), returns=kind, **given)
+            case {"sleepUntilStored": name, "time": text}:
+                return await job.sleep_until(name, await job.step(f"{name}/time", lambda: datetime.fromisoformat(text)))
             case {"edge": name}:
                 return _EDGE_VALUES[name]
             case {"sleep": name, "until": until}:
@@ -60,7 +71,7 @@ class Interpreter:
             case {"sleep": name, "ms": ms}:
                 return await job.sleep(name, ms / 1000)
             case {"waitFor": name}:
-                return await job.wait_for(name, default=instruction.get("orElse"), **given)
+                return await job.wait_for(name, kind, default=instruction.get("orElse"), **given)
             case {"approval": name, "question": question}:
                 return view(await job.approval(name, question, **given))
             case {"start": name, "queue": queue}:
@@ -69,7 +80,13 @@ class Interpreter:
             case {"call": name, "queue": queue}:
                 return await job.call(name, queue, instruction.get("payload"), **given)
             case {"callAll": name, "queue": queue, "payloads": payloads}:
-                return await job.call_all(name, queue, payloads, **given)
+                order = list(range(len(payloads)))
+                if instruction.get("shuffle"):
+                    random.shuffle(order)
+                results = await job.call_all(name, queue, [payloads[at] for at in order], **given)
+                return [result for _, result in sorted(zip(order, results, strict=True), key=lambda pair: pair[0])]
+            case {"result": name}:
+                return await self.children[name].result()
             case {"first": name}:
                 children = [self.children[one] for one in instruction.get("children", [])]
                 return view(await job.first(name, children=children, **given))
@@ -77,11 +94,33 @@ class Interpreter:
                 return await job.patched(name) and await self.run(program, step)
             case {"parallel": programs}:
                 return await asyncio.gather(*(self.run(one, step) for one in programs))
-            case {"try": attempted}:
+            case {"group": programs}:
+                return await self._group(programs, step)
+            case {"settle": programs}:
+                values = await asyncio.gather(*(self.run(one, step) for one in programs), return_exceptions=True)
+                if error := next((value for value in values if isinstance(value, BaseException)), None):
+                    raise error
+                return values
+            case {"race": programs}:
+                winner, value = await self._race(programs, step)
+                then = instruction.get("then", [])
+                following = await self.run(then[winner], step) if winner < len(then) else None
+                return {"winner": winner, "value": value, "then": following}
+            case {"pause": ms}:
+                return await _pause(ms / 1000, is_stubborn=instruction.get("stubborn", False))
+            case {"failFirst": times}:
+                key = step.key if step else job.id
+                _planned_failures[key] += 1
+                if _planned_failures[key] <= times:
+                    raise RuntimeError("planned failure")
+                return None
+            case {"text": length}:
+                return "x" * length
+            case {"try": _}:
                 try:
-                    return await self.run(attempted, step)
-                except corvo.StepFailed as failure:
-                    return {"failed": failure.step, "value": await self.run(instruction.get("catch", []), step)}
+                    return await self._try(instruction, step)
+                finally:
+                    await self.run(instruction.get("finally", []), step)
             case {"catchAll": attempted}:
                 try:
                     return await self.run(attempted, step)
@@ -101,6 +140,45 @@ class Interpreter:
                 return logger.warning(text)
         return _LEAVES
 
-    async def _function(self, program: list[Args], step: corvo.StepRun) -> Any:
-        self.report({"event": "ran", "step": step.name, "key": step.key})
-        return await self.run(program, step)
+    async def _try(self, instruction: Args, step: corvo.StepRun | None) -> Any:
+        caught = (corvo.StepFailed, corvo.JobCancelled) if instruction.get("cancellable") else (corvo.StepFailed,)
+        try:
+            return await self.run(instruction["try"], step)
+        except caught as failure:
+            value = await self.run(instruction.get("catch", []), step)
+            if instruction.get("rethrow"):
+                raise
+            details = {"reason": failure.reason, "key": failure.key} if instruction.get("details") else {}
+            return {"failed": failure.step, "value": value, **details}
+
+    async def _group(self, programs: list[list[Args]], step: corvo.StepRun | None) -> list[Any]:
+        try:
+            async with asyncio.TaskGroup() as group:
+                tasks = [group.create_task(self.run(one, step)) for one in programs]
+        except ExceptionGroup as errors:
+            raise errors.exceptions[0] from None
+        return [task.result() for task in tasks]
+
+    async def _race(self, programs: list[list[Args]], step: corvo.StepRun | None) -> tuple[int, Any]:
+        tasks = [asyncio.create_task(self.run(one, step)) for one in programs]
+        try:
+            done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        finally:
+            for task in tasks:
+                task.cancel()
+        winner = min(map(tasks.index, done))
+        return winner, tasks[winner].result()
+
+    async def _function(self, instruction: Args, step: corvo.StepRun) -> Any:
+        label = {"label": instruction["label"]} if "label" in instruction else {}
+        self.report({"event": "ran", "step": step.name, "key": step.key, **label})
+        return await self.run(instruction.get("program", []), step)
+
+
+async def _pause(seconds: float, *, is_stubborn: bool) -> None:
+    end = time.monotonic() + seconds
+    if not is_stubborn:
+        await asyncio.sleep(seconds)
+    while (left := end - time.monotonic()) > 0:
+        with suppress(asyncio.CancelledError):
+            await asyncio.sleep(left)

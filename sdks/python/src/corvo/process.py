@@ -251,7 +251,7 @@ def _do_jobs(pipe: Pipe, lease_state: LeaseState) -> None:
 
 
 def _give_up(pipe: Pipe, wire: _Forwarding, lease_state: LeaseState, context: StepContext) -> None:
-    """Reports the outcome that the steps have decided, because the handler does not return. The worker then kills it."""
+    """Reports the outcome that the steps have decided, as the handler does not return. The worker then kills it."""
     if context.verdict and not context.is_closed:
         wire.end()
         pipe.send(_Finished(_sendable(context.verdict), lease_state.charges, is_stuck=True))

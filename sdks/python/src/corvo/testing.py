@@ -288,6 +288,7 @@ async def work(
     signals: Mapping[str, Sequence[Any]] | None = None,
     answers: Mapping[str, bool | Approval] | None = None,
     children: Mapping[str, Any] | None = None,
+    cancel_at: str | None = None,
     on_error: OnError | None = None,
     middleware: Sequence[Middleware] = (),
     around_job: AroundJob | None = None,
@@ -311,6 +312,8 @@ async def work(
         answers: The answers to `job.approval`, by the step's name.
         children: The results of child jobs by the step's name, such as `translate/0`, in the order in which they
             finish. An exception means that the child is dead. The children's own handlers do not run.
+        cancel_at: The name of a step. The job is asked to cancel when the handler starts that step, which then raises
+            `JobCancelled`. Once the handler has undone its steps, the outcome is `cancel`.
         on_error, middleware, around_job: The hooks that you would give to the worker.
     """
     given: Any = payload
@@ -339,6 +342,7 @@ async def work(
         signals=signals or {},
         answers=answers or {},
         children=children or {},
+        cancel_at=cancel_at,
     )
     wire.methods[step_pb2.WriteStepsRequest] = store.write_steps
     wire.methods[step_pb2.ListStepsRequest] = store.list_steps
@@ -350,7 +354,7 @@ async def work(
             held: Job[In, Any] = Job(context, job.payload.decode, connection, state)
             outcome = await attempt(job, held, partial(call_handler, around=around_job), middleware, on_error)
             if not (isinstance(outcome, Suspend) and store.resume(outcome)):
-                return _worked(job, held, outcome, wire.record, store)
+                return _worked(job, held, store.conclude(outcome), wire.record, store)
             fill(message, fence=message.fence + 1)
             if wire.record.checkpoints:
                 fill(message, checkpoint_json=optional_json(wire.record.checkpoints[-1], "checkpoint"))

@@ -27,7 +27,7 @@ from ..threads import post
 from .branches import Caller
 from .context import StepContext
 from .execution import Execution, step_error
-from .records import is_failure, is_withdrawn
+from .records import failure_among, is_failure, is_withdrawn
 from .replay import fingerprint
 from .scheduler import Misfit
 from .results import Approval, Winner, codec_for, return_type
@@ -277,6 +277,8 @@ class Steps:
         child = partial(_child, job=job, detached=detached, may_vary=payload_may_vary, options=options)
         writes = [child(f"{name}/{at}", payload=payload) for at, payload in enumerate(payloads)]
         records = await self._on_loop(execution.open_list(name, writes, self._caller))
+        if failure := failure_among(records):
+            self._completed(failure)
         return [await self._decode(record, _result_codec(job)) for record in records]
 
     async def first(
@@ -403,7 +405,9 @@ class Steps:
             if timeout is not None:  # A duration that is computed from the clock can be negative in a replay.
                 length = timeout.total_seconds() if isinstance(timeout, timedelta) else timeout
                 fill(wait, timeout_ms=millis("the duration", max(length, 0)))
-        [record] = await self._on_loop(execution.open([pb.StepWrite(name=name, wait=wait)], self._caller, misfit=misfit))
+        [record] = await self._on_loop(
+            execution.open([pb.StepWrite(name=name, wait=wait)], self._caller, misfit=misfit)
+        )
         return self._completed(record)
 
     def _completed(self, record: pb.StepRecord) -> pb.StepRecord:

@@ -96,7 +96,7 @@ class Execution:
         self._loaded_version = 0
         self._functions: dict[str, _Function] = {}
         self._cancelled: list[tuple[list[pb.StepWrite], bool]] = []
-        """The writes for each call that the handler has cancelled, and whether something other than a step caused it."""
+        """The writes for each call that the handler has cancelled, and whether no step's result has caused that."""
         self._reports = 0
         """How many unconfirmed writes must be stored before another step starts."""
         self._reported = asyncio.Event()
@@ -254,6 +254,8 @@ class Execution:
         if is_undecided:
             write.MergeFrom(pb.StepWrite(after_version=self._order.position, run=pb.StepOutcome(result_json="false")))
             self.replay.patches.append(write)
+            return None
+        if record.result_json == "false":  # It took no place in the order when it was first returned.
             return None
         if not record.name:
             await self._prepare([write])

@@ -125,7 +125,7 @@ class Journal:
                 return False
             write = writes[0] if writes else pb.StepWrite()
             if rejection.action == pb.STEP_ACTION_FAIL_STEP and write.run.result_json:
-                write.run.MergeFrom(pb.StepOutcome(error=str(rejection.error), error_reason="TOO_LARGE"))
+                write.run.MergeFrom(pb.StepOutcome(error=f"TOO_LARGE: {rejection.error}", error_reason="TOO_LARGE"))
                 write.run.ClearField("result_json")
                 return await self._send(batch)
             self.was_rejected = True

@@ -16,7 +16,7 @@ from itertools import count
 
 from corvo.v1 import step_pb2 as pb
 
-from .records import is_failure, is_withdrawn
+from .records import failure_among, is_withdrawn
 
 
 @dataclass(slots=True, eq=False)
@@ -73,7 +73,7 @@ class Order:
     def add(self, taken: asyncio.Future[None], records: Sequence[pb.StepRecord]) -> None:
         """Adds the result of a call whose steps have all finished."""
         last = max(records, key=lambda one: one.finished_version)
-        failure = next(filter(is_failure, records), None)
+        failure = failure_among(records)
         result = Result(taken, last.finished_version, last.finished_version, last.after_version, failure)
         queue = self._inserted if last.inserted else self._ordered
         if any(map(is_withdrawn, records)):
@@ -113,7 +113,7 @@ class Order:
         return result if result and self._must_wait(result) else None
 
     def give_up(self, result: Result) -> None:
-        """Stops waiting for the steps that started before this result, because the code no longer seems to have them."""
+        """Stops waiting for the steps that started before this result, because the code seems to have lost them."""
         while self._ahead and next(iter(self._ahead.values()))[0] < result.place:
             self._ahead.popitem(last=False)
 

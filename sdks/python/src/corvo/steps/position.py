@@ -26,7 +26,9 @@ class Position:
         """Takes the next entry, and returns the entries to write now, each with the position at its end."""
         missing = self._stored_length - self._length
         if self._held is not None and 0 < missing < len(entry.text):
-            head, tail = (pb.OutputEntry(kind=entry.kind, text=one) for one in (entry.text[:missing], entry.text[missing:]))
+            head, tail = (
+                pb.OutputEntry(kind=entry.kind, text=one) for one in (entry.text[:missing], entry.text[missing:])
+            )
             return self.advance(head) + self.advance(tail)
         self._length += len(entry.text) or 1
         self._hash.update((entry.text or f"\0{entry.data_json}\0").encode())

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import OrderedDict
+from collections.abc import Iterable
 
 from corvo.v1 import step_pb2 as pb
 
@@ -67,6 +68,11 @@ def is_withdrawn(record: pb.StepRecord) -> bool:
 def is_failure(record: pb.StepRecord) -> bool:
     """Whether the step has finished without a result."""
     return record.state in (pb.STEP_STATE_FAILED, pb.STEP_STATE_CANCELLED)
+
+
+def failure_among(records: Iterable[pb.StepRecord]) -> pb.StepRecord | None:
+    """Returns the failure that a call raises. A replay may list them in another order, so a handled one comes first."""
+    return min(filter(is_failure, records), key=lambda one: not one.handled_version, default=None)
 
 
 class RecordCache:

@@ -62,7 +62,7 @@ def joined_by(chain: Chain, awaited: object) -> list[Any] | None:
         return []
     frame = chain[-1][1] if chain else None
     if frame and frame.f_code.co_qualname.startswith("TaskGroup."):
-        return _leaves(task for one in held_by(chain[-1:]) if isinstance(one, asyncio.TaskGroup) for task in one._tasks)  # type: ignore[attr-defined]
+        return _leaves(task for one in held_by(chain[-1:]) if isinstance(one, asyncio.TaskGroup) for task in one._tasks)
     if frame and _module(frame) == "asyncio.tasks" and frame.f_code.co_name in _JOINS:
         values = (one for value in held_by(chain[-1:]) for one in (value if isinstance(value, set) else [value]))
         return _leaves(one for one in values if asyncio.isfuture(one) and one is not awaited)

@@ -44,12 +44,25 @@ class SyncSteps:
     def _steps(self) -> Steps:
         return _BlockingSteps(self._context)
 
-    def step(self, name: str, function: StepFunction[T], *, returns: Any = MISSING, reserve_usd: float = 0, max_attempts: int | None = None, timeout: Duration | None = None) -> T:
+    def step(
+        self,
+        name: str,
+        function: StepFunction[T],
+        *,
+        returns: Any = MISSING,
+        reserve_usd: float = 0,
+        max_attempts: int | None = None,
+        timeout: Duration | None = None,
+    ) -> T:
         """Runs a function on this thread and stores its result, or returns the stored result. See `Job.step`.
 
         Nothing can interrupt a thread, so a function with a `timeout` should call `step.raise_if_cancelled` regularly.
         """
-        return run(self._steps.step(name, function, returns=returns, reserve_usd=reserve_usd, max_attempts=max_attempts, timeout=timeout))
+        return run(
+            self._steps.step(
+                name, function, returns=returns, reserve_usd=reserve_usd, max_attempts=max_attempts, timeout=timeout
+            )
+        )
 
     def sleep(self, name: str, duration: Duration) -> None:
         """Waits for a duration, which counts from the first time that the job reached this step."""
@@ -110,7 +123,9 @@ class SyncSteps:
         **options: Unpack[JobOptions],
     ) -> SyncChild[T]:
         """Enqueues a child job exactly once, and returns without waiting for it. See `Job.start`."""
-        return SyncChild(run(self._steps.start(name, job, payload, detached=detached, payload_may_vary=payload_may_vary, **options)))
+        return SyncChild(
+            run(self._steps.start(name, job, payload, detached=detached, payload_may_vary=payload_may_vary, **options))
+        )
 
     def call(
         self,
@@ -123,7 +138,9 @@ class SyncSteps:
         **options: Unpack[JobOptions],
     ) -> T:
         """Enqueues a child job like `start`, and returns its result. Raises `StepFailed` if it does not complete."""
-        return run(self._steps.call(name, job, payload, detached=detached, payload_may_vary=payload_may_vary, **options))
+        return run(
+            self._steps.call(name, job, payload, detached=detached, payload_may_vary=payload_may_vary, **options)
+        )
 
     def call_all(
         self,
@@ -136,7 +153,9 @@ class SyncSteps:
         **options: Unpack[JobOptions],
     ) -> list[T]:
         """Runs one child job for each payload, and returns their results. See `Job.call_all`."""
-        return run(self._steps.call_all(name, job, payloads, detached=detached, payload_may_vary=payload_may_vary, **options))
+        return run(
+            self._steps.call_all(name, job, payloads, detached=detached, payload_may_vary=payload_may_vary, **options)
+        )
 
     def first(
         self,
