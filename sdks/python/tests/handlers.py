@@ -6,6 +6,7 @@ import os
 import signal
 import socket
 import subprocess
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
@@ -123,3 +124,31 @@ async def async_steps_in_process(_: None, job: corvo.Job) -> None:
 def endless_steps_in_process(_: None, job: corvo.SyncJob) -> None:
     for n in range(10_000):
         job.step(f"s{n}", lambda: job.write("x") or time.sleep(0.02))
+
+
+unstuck = threading.Event()
+
+
+def _stuck_step(job: corvo.SyncJob) -> str:
+    try:
+        job.step("ship", unstuck.wait, timeout=0.01, max_attempts=1)
+    except corvo.StepFailed as error:
+        return error.reason
+    return "shipped"
+
+
+@corvo.job("stuck-step-in-thread")
+def stuck_step_in_thread(_: None, job: corvo.SyncJob) -> str:
+    return _stuck_step(job)
+
+
+@corvo.job("stuck-step-in-process", process=True)
+def stuck_step_in_process(_: None, job: corvo.SyncJob) -> str:
+    return _stuck_step(job)
+
+
+@corvo.job("text-in-process", process=True)
+def text_in_process(_: None, job: corvo.SyncJob) -> None:
+    for text in "ABC":
+        job.write(text)
+        job.sleep(text, 0.02)

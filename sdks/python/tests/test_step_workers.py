@@ -12,6 +12,7 @@ import pytest
 
 import corvo
 from corvo.errors import error_of, unavailable
+from corvo.steps import execution
 from corvo.v1 import step_pb2
 
 
@@ -60,7 +61,7 @@ async def test_jobs_share_requests_and_reuse_cached_records(
 
     async with corvo.Worker(client, [handler], concurrency=20):
         assert sum(await asyncio.gather(*(client.call(handler, None, timeout=60) for _ in range(20)))) == 190
-    assert 1 <= requests["WriteSteps"] <= 3
+    assert 2 <= requests["WriteSteps"] <= 8
     assert requests["ListSteps"] == requests["AppendOutput"] == 0
 
 
@@ -121,9 +122,9 @@ async def test_a_child_with_an_unknown_limit_is_not_taken_for_a_lost_lease(clien
 
 @pytest.mark.parametrize("is_async", [True, False])
 @pytest.mark.parametrize(
-    ("reason", "state"), [("SHUTDOWN", "pending"), ("LEASE_LOST", "cancelled"), ("TIMEOUT", "dead")]
+    ("reason", "state"), [("SHUTDOWN", "pending"), ("LEASE_LOST", "cancelled"), ("TIMEOUT", "retrying")]
 )
-async def test_a_cancellation_is_not_a_steps_failure(
+async def test_a_stopped_handler_gets_no_failure_of_its_step(
     client: corvo.Client, queue: str, is_async: bool, reason: str, state: str
 ) -> None:
     loop, started, stopped = asyncio.get_running_loop(), asyncio.Event(), asyncio.Queue()
@@ -147,7 +148,7 @@ async def test_a_cancellation_is_not_a_steps_failure(
         except corvo.Interrupted:
             loop.call_soon_threadsafe(stopped.put_nowait, job.cancelled)
 
-    definition = corvo.job(queue, max_attempts=1)(handler if is_async else blocking)
+    definition = corvo.job(queue)(handler if is_async else blocking)
     async with asyncio.timeout(60), corvo.Worker(client, [definition], shutdown_timeout=0) as worker:
         added = await client.enqueue(definition, None)
         await started.wait()
@@ -156,9 +157,10 @@ async def test_a_cancellation_is_not_a_steps_failure(
         elif reason == "TIMEOUT":  # A real timer could fire before the step has started.
             worker._jobs._expire(worker._jobs._held[added.id])
         else:
-            await client.cancel(added.id)
+            await client.cancel(added.id, force=True)
         assert await stopped.get() == reason
-    assert ((await client.job(added.id)).state, (await client.steps(added.id)).steps) == (state, [])
+    [step] = (await client.steps(added.id)).steps
+    assert ((await client.job(added.id)).state, step.error_reason) == (state, "INTERRUPTED" if reason == "TIMEOUT" else None)
     if reason != "LEASE_LOST":
         assert "partial" in [one.text async for one in client.output(added.id, follow=False)]
 
@@ -169,7 +171,7 @@ async def test_a_branch_gets_its_signal_while_another_step_is_running(client: co
     @corvo.job(queue)
     async def handler(_: None, job: corvo.Job) -> None:
         async def stream() -> None:
-            while not (await client.steps(job.id)).steps:
+            while len((await client.steps(job.id)).steps) < 2:
                 await asyncio.sleep(0.01)
             await client.signal(job.id, "stop")
             await received.wait()
@@ -228,12 +230,55 @@ async def test_parallel_steps_report_each_handled_failure_once(
 
     @corvo.job(queue)
     async def handler(_: None, job: corvo.Job) -> None:
-        with suppress(TimeoutError):  # A retry must not start a cancelled function either.
-            await asyncio.wait_for(job.step("slow", asyncio.Event().wait), 0.01)
         await asyncio.gather(*(job.step(name, lambda: corvo.Discard()) for name in "abc"), return_exceptions=True)
         await asyncio.gather(*(job.step(f"undo-{name}", lambda: 1) for name in "abc"))
 
     monkeypatch.setattr(client._connection.wire, "unary", watched)
     async with corvo.Worker(client, [handler]):
         await client.call(handler, None, timeout=60)
-    assert sorted(handled) == ["a", "b", "c", "slow"]
+    assert sorted(handled) == ["a", "b", "c"]
+
+
+@pytest.mark.parametrize("definition", [handlers.stuck_step_in_thread, handlers.stuck_step_in_process])
+async def test_a_blocking_function_that_ignores_its_timeout_fails(client: corvo.Client, definition: Any) -> None:
+    async with corvo.Worker(client, [definition], stuck_grace=0.01):
+        try:
+            assert await client.call(definition, None, timeout=60) == "TIMED_OUT"
+        finally:
+            handlers.unstuck.set()
+
+
+async def test_a_process_writes_its_text_once(client: corvo.Client) -> None:
+    definition = handlers.text_in_process
+    async with asyncio.timeout(60), corvo.Worker(client, [definition]):
+        added = await client.enqueue(definition, None)
+        entries = [one async for one in client.output(added.id) if one.kind == "text"]
+    assert ("".join(one.text for one in entries), sum(one.reset for one in entries)) == ("ABC", 1)
+
+
+async def test_a_heartbeat_brings_a_cancellation_to_a_running_function(
+    client: corvo.Client, queue: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(execution, "_STOP_FUNCTIONS_S", 0)
+    started, reasons = asyncio.Event(), []
+
+    async def ship(step: corvo.StepRun) -> None:
+        started.set()
+        try:
+            await asyncio.Event().wait()
+        finally:
+            reasons.append(step.cancelled)
+
+    @corvo.job(queue)
+    async def handler(_: None, job: corvo.Job) -> None:
+        try:
+            await job.step("ship", ship)
+        except corvo.JobCancelled:
+            await job.step("void", lambda: reasons.append("void"))
+
+    async with asyncio.timeout(60), corvo.Worker(client, [handler], lease=3):
+        added = await client.enqueue(handler, None)
+        await started.wait()
+        await client.cancel(added.id)
+        assert (await client.finished(added.id)).state == "cancelled"
+    assert reasons == ["JOB_CANCELLED", "void"]

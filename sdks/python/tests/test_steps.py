@@ -15,6 +15,7 @@ from typing import Any
 import pytest
 
 import corvo
+from corvo.steps import scheduler
 from corvo.steps.records import RecordCache, Records
 from corvo.testing import Worked, work
 
@@ -30,6 +31,11 @@ def receipt() -> Receipt:
 
 def broken() -> None:
     raise OSError("no route")
+
+
+@pytest.fixture(autouse=True)
+def short_waits(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(scheduler, "_OVERDUE_S", 0.01)
 
 
 async def run(handler: Callable[..., Any], **options: Any) -> Worked:
@@ -164,7 +170,7 @@ async def test_only_a_final_error_reaches_the_handler() -> None:
             return repr(error)
 
     failed = await run(handler)
-    assert (failed.outcome, type(failed.error), failed.steps) == ("fail", OSError, {})
+    assert (failed.outcome, type(failed.error), failed.steps["ship"].failures) == ("fail", OSError, 1)
     for final in (
         {"attempt_number": 3},
         {"on_error": lambda _: corvo.Discard()},
@@ -174,18 +180,14 @@ async def test_only_a_final_error_reaches_the_handler() -> None:
     assert (await run(handler, max_attempts=1, on_error=lambda _: corvo.Snooze(5))).outcome == "snooze"
 
 
-@pytest.mark.parametrize(("parallel", "recorded"), [(gathered, ["ship", "slow"]), (grouped, ["ship"])])
-async def test_an_uncaught_failure_makes_the_job_dead(parallel: Any, recorded: list[str]) -> None:
+@pytest.mark.parametrize("parallel", [gathered, grouped])
+async def test_an_uncaught_failure_makes_the_job_dead_after_parallel_functions_are_recorded(parallel: Any) -> None:
     async def handler(_: None, job: corvo.Job) -> None:
-        left = asyncio.Event()
-        try:
-            await parallel(job.step("slow", left.wait), job.step("ship", broken))
-        finally:
-            left.set()
+        await parallel(job.step("slow", lambda: asyncio.sleep(0.02, 7)), job.step("ship", broken))
 
     worked = await run(handler, max_attempts=1)
     assert (worked.outcome, str(worked.error)) == ("discard", 'step "ship" failed: no route')
-    assert list(worked.steps) == recorded
+    assert worked.steps["slow"].result == 7
 
 
 @pytest.mark.parametrize("questions", [("Refund $5?", "Refund $5000?"), ("Refund $5?", ""), ("", "Refund $5?")])
@@ -201,23 +203,17 @@ async def test_an_answer_applies_only_to_the_recorded_question(questions: tuple[
     assert 'STEP_CHANGED: step "a"' in str(worked.error)
 
 
-async def test_a_function_that_a_task_group_has_cancelled_never_starts_again() -> None:
-    ran = []
-
-    async def hotel() -> None:
-        ran.append("hotel")
-        await asyncio.Event().wait()
-
+async def test_a_wait_that_a_task_group_has_cancelled_stays_cancelled() -> None:
     async def handler(_: None, job: corvo.Job) -> None:
         try:
-            await grouped(job.step("hotel", hotel), job.step("flight", broken))
+            await grouped(job.wait_for("hotel"), job.step("flight", broken))
         except* corvo.StepFailed:
-            await job.step("undo", lambda: ran.append("undo"))
+            await job.step("undo", receipt)
         await job.sleep("a", 1)
         await job.sleep("b", 1)
 
     worked = await run(handler, max_attempts=1)
-    assert (worked.outcome, ran) == ("complete", ["hotel", "undo"])
+    assert (worked.outcome, worked.steps["hotel"].error_reason) == ("complete", "STEP_CANCELLED")
 
 
 async def test_a_function_that_has_timed_out_never_starts_again() -> None:
@@ -245,7 +241,7 @@ async def test_a_cancelled_step_fails_by_name_if_a_replay_does_not_cancel_it() -
             await asyncio.wait_for(job.step("slow", asyncio.Event().wait), next(limits))
         await job.sleep("replay", 1)
 
-    assert 'step "slow" failed: the handler cancelled it' in str((await run(handler)).error)
+    assert 'step "slow" failed: the handler has cancelled it' in str((await run(handler)).error)
 
 
 async def test_a_function_that_is_cancelled_by_a_failing_attempt_runs_again() -> None:
@@ -257,7 +253,7 @@ async def test_a_function_that_is_cancelled_by_a_failing_attempt_runs_again() ->
         await grouped(job.step("hotel", asyncio.Event().wait), outside_of_steps())
 
     worked = await run(handler)
-    assert (worked.outcome, worked.steps) == ("fail", {})
+    assert (worked.outcome, worked.steps["hotel"].state) == ("fail", "open")
 
 
 async def test_times_come_back_as_times() -> None:
@@ -308,9 +304,9 @@ async def test_a_cancelled_step_settles_its_reservation(reported: float | None, 
         (
             lambda job: gathered(job.step("a", receipt), job.step("b", lambda: "x" * 300_000)),
             "discard",
-            'TOO_LARGE: step "b"',
+            'step "b" failed: TOO_LARGE',
         ),
-        (lambda job: job.step("a", lambda: {1}), "discard", 'step "a" returned a value that cannot be stored'),
+        (lambda job: job.step("a", lambda: {1}), "discard", 'step "a" failed: INVALID_JSON'),
         (lambda job: job.call("a", "q", 1, unique_key="k"), "discard", 'step "a" was rejected'),
         (lambda job: job.sleep("old", 1), "fail", 'STEP_CHANGED: step "old" was recorded as a run step'),
         (
@@ -321,6 +317,8 @@ async def test_a_cancelled_step_settles_its_reservation(reported: float | None, 
         (lambda job: job.step("a", 5), "fail", 'step "a": pass a function'),
         (lambda job: job.sleep("a", timedelta(days=400)), "fail", 'step "a": the duration must be'),
         (lambda job: job.sleep_until("a", datetime.now()), "fail", 'step "a": time needs a time zone'),
+        (lambda job: job.step("a", receipt, max_attempts=0), "fail", 'step "a": max_attempts must be'),
+        (lambda job: job.step("a", receipt, timeout=0), "fail", 'step "a": timeout must be'),
         (lambda job: job.first("a"), "fail", 'step "a": there is nothing to wait for'),
     ],
 )

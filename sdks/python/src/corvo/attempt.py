@@ -99,9 +99,8 @@ async def _run_middleware(job: Job[Any, Any], step: Next, middleware: Sequence[M
 async def call_handler(definition: JobDefinition[Any, Any], job: Job[Any, Any], around: AroundJob | None = None) -> Any:
     """Calls a handler on the current thread. For a `def` handler, this coroutine never suspends."""
     context = job._context
-    if context.job.steps_cursor and not context.is_loaded:
-        context.is_loaded = True
-        await context.call(context.start().load(), blocking=not definition.is_async)
+    if context.job.steps_cursor:
+        await context.load(blocking=not definition.is_async)
     is_job_used = around or definition.takes == 2
     given = job.for_thread() if is_job_used and not definition.is_async else job
     manager: Any = around(given) if around else nullcontext()

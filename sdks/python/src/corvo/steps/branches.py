@@ -54,6 +54,8 @@ class Branches:
         self.in_steps: set[Caller] = set()
         self.has_tasks = self.has_threads = False
         self.unrest = 0
+        self._busy: tuple[asyncio.Future[Any], Obstacle] | None = None
+        """The future that a busy branch was last seen waiting for, which saves looking at all branches again."""
 
     def stir(self, turns: int = _TURNS_AFTER_RUN) -> None:
         """Notes that something has happened which may let a branch continue."""
@@ -65,7 +67,9 @@ class Branches:
 
     def obstacle(self) -> Obstacle | None:
         """Returns a branch that is busy outside of steps, or else the branch whose asyncio timeout expires first."""
-        chains = {task: stacks.chain_of(branch.work) for task, branch in self.by_task.items()}
+        if self._busy and not self._busy[0].done():
+            return self._busy[1]
+        chains = {task: stacks.chain_of(branch.work) for task, branch in reversed(self.by_task.items())}
         # Libraries start tasks in the background, which matter only if the handler is waiting for them.
         tasks = [task for task, chain in chains.items() if stacks.application_line(chain, self.package)]
         seen, blocked = set(tasks), {}
@@ -76,8 +80,12 @@ class Branches:
                 blocked[task] = primitive
                 continue
             joined = stacks.joined_by(chains[task], self.by_task[task].awaited)
-            if joined is None or any(one not in chains and one not in self.in_steps for one in joined):
+            if joined is None:
                 return Obstacle(self._place(chains[task]))
+            if outside := [one for one in joined if one not in chains and one not in self.in_steps]:
+                obstacle = Obstacle(self._place(chains[task]))
+                self._busy = (outside[0], obstacle) if type(outside[0]) is asyncio.Future else None
+                return obstacle
             more = [one for one in chains.keys() & joined if one not in seen]
             tasks.extend(more)
             seen.update(more)

@@ -335,6 +335,8 @@ class Steps:
                 raise TypeError("the first argument must be the step's name")
             short("its name", name, 255, 1)
         execution = context.start()
+        if context.job.steps_cursor:  # Middleware can use steps before the handler starts.
+            await context.load(blocking=self._blocking)
         if self._caller != context.owner and self._caller not in context.track().by_task:
             context.track().has_threads = True
         if outer := context.step:

@@ -37,7 +37,6 @@ class StepContext:
     Attributes:
         owner: The task of an `async def` handler or the thread ID of a `def` handler, while the handler runs.
         on_error: The functions that turn an exception into an outcome.
-        is_loaded: True once the execution has been asked to read the job's records.
         is_closed: True when the attempt is over.
         branches: The handler's tasks, if it takes the job as an argument.
         refusals: How many steps were called after the handler had been told to stop.
@@ -47,7 +46,7 @@ class StepContext:
     owner: asyncio.Task[Any] | int | None = None
     on_error: Sequence[OnError | None] = ()
     _cancelled_task: asyncio.Task[Any] | None = None
-    is_loaded = is_closed = False
+    _is_loaded = is_closed = False
     refusals = 0
     branches: Branches | None = None
 
@@ -65,6 +64,12 @@ class StepContext:
         """Returns the handler's tasks."""
         self.branches = self.branches or Branches()
         return self.branches
+
+    async def load(self, *, blocking: bool) -> None:
+        """Reads the records of a job that has some, unless that has already happened."""
+        if not self._is_loaded:
+            self._is_loaded = True
+            await self.call(self.start().load(), blocking=blocking)
 
     def key_of(self, name: str) -> str:
         """Returns the idempotency key of a step."""

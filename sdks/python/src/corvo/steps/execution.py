@@ -56,7 +56,6 @@ class _Function:
     step: StepRun
     write: pb.StepWrite
     caller: Caller
-    is_reserving: bool
     timer: asyncio.TimerHandle | None = None
 
     def write_of(self, **fields: object) -> pb.StepWrite:
@@ -95,6 +94,7 @@ class Execution:
         self._used: set[str] = set()
         self._loaded_version = 0
         self._functions: dict[str, _Function] = {}
+        self._reserving: set[str] = set()
         self._cancelled: list[tuple[list[pb.StepWrite], bool]] = []
         """The writes for each call that the handler has cancelled, and whether no step's result has caused that."""
         self._reports = 0
@@ -138,11 +138,13 @@ class Execution:
             return (await self.receive([step.name], caller, "always"))[0]
         if self._lease.is_stopping:  # The shutdown timeout could cut the function short.
             await self.halt(Release())
-        function = _Function(step, write, caller, is_reserving=bool(reserve_usd))
+        function = _Function(step, write, caller)
         try:
             await self._prepare([write])
             is_announced = bool(reserve_usd or max_attempts) or self._must_announce()
             self._functions[step.name] = function
+            if reserve_usd:
+                self._reserving.add(step.name)
             self._review()
             if is_announced:
                 await self._journal.confirm(function.write_of(reserve_usd=reserve_usd, begin=not reserve_usd))
@@ -159,7 +161,7 @@ class Execution:
             if not is_granted or self._is_aborted or self._journal.was_rejected:
                 self._remove(step.name)
                 return (await self.receive([step.name], caller, "always"))[0]
-        function.is_reserving = False
+        self._reserving.discard(step.name)
         self._branches.in_steps.add(caller)
         if step._timeout:
             function.timer = self.loop.call_later(step._timeout, self._abort, function, "TIMED_OUT")
@@ -170,7 +172,7 @@ class Execution:
     def _must_announce(self) -> bool:
         """Whether the server has to know about a function before it runs."""
         records = self._journal.records
-        is_hold_near = any(one.is_reserving for one in self._functions.values())
+        is_hold_near = bool(self._reserving)  # A budget may hold the job, unless the server knows of this function.
         return not records.by_name or records.is_cancelling or self._journal.attempts_left <= 0 or is_hold_near
 
     async def end_run(self, step: StepRun, caller: Caller, outcome: Outcome | None) -> pb.StepRecord:
@@ -195,6 +197,7 @@ class Execution:
 
     def _remove(self, name: str) -> _Function | None:
         function = self._functions.pop(name, None)
+        self._reserving.discard(name)
         if function and function.timer:
             function.timer.cancel()
         self._review()
@@ -408,7 +411,7 @@ class Execution:
 
     @property
     def has_running_steps(self) -> bool:
-        return any(not one.is_reserving for one in self._functions.values())
+        return len(self._functions) > len(self._reserving)
 
     @property
     def is_idle(self) -> bool:

@@ -206,7 +206,7 @@ class Scheduler:
             return
         obstacle = self._branches.obstacle()
         if obstacle and obstacle.timeout_at is not None:
-            is_in_time = obstacle.timeout_at - time.monotonic() + waited < least + BRANCH_WAIT_MAX_S
+            is_in_time = max(obstacle.timeout_at - time.monotonic(), 0) + waited < least + BRANCH_WAIT_MAX_S
             should_wait = not held and (bool(withdrawn) or is_in_time)
         else:
             should_wait = bool(obstacle) and waited < least + BRANCH_WAIT_MAX_S

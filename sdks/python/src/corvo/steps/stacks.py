@@ -19,6 +19,8 @@ _LIBRARIES = tuple(path for name, path in sysconfig.get_paths().items() if name 
 _PRIMITIVES = (asyncio.Lock, asyncio.Semaphore, asyncio.Event, asyncio.Condition, asyncio.Queue)
 _JOINS = ("_wait", "wait_for", "_cancel_and_wait")
 """The functions in which `asyncio.wait` and `asyncio.wait_for` wait for other tasks."""
+_TIMEOUTS = ("Timeout", "as_completed", "_AsCompletedIterator", "CancelScope")
+"""The objects of asyncio and AnyIO that keep the timer of a timeout."""
 
 
 def chain_of(work: Any) -> Chain:
@@ -63,20 +65,22 @@ def joined_by(chain: Chain, awaited: object) -> list[Any] | None:
     frame = chain[-1][1] if chain else None
     if frame and frame.f_code.co_qualname.startswith("TaskGroup."):
         return _leaves(task for one in held_by(chain[-1:]) if isinstance(one, asyncio.TaskGroup) for task in one._tasks)
-    if frame and _module(frame) == "asyncio.tasks" and frame.f_code.co_name in _JOINS:
+    is_join = frame and _module(frame) == "asyncio.tasks" and frame.f_code.co_name in _JOINS
+    if is_join and not isinstance(awaited, asyncio.Task):
         values = (one for value in held_by(chain[-1:]) for one in (value if isinstance(value, set) else [value]))
         return _leaves(one for one in values if asyncio.isfuture(one) and one is not awaited)
     return _leaves([awaited]) if asyncio.isfuture(awaited) else None
 
 
-def timeouts_of(chain: Chain) -> Iterator[float]:
+def timeouts_of(chain: Chain) -> list[float]:
     """Returns the loop's times at which the asyncio timeouts around a coroutine's wait expire."""
+    owners = [work for work, frame in chain if _module(frame) == "asyncio.tasks"]
     for one in held_by(chain):
-        if isinstance(one, asyncio.Timeout) and not one.expired() and one._timeout_handler:  # type: ignore[attr-defined]
-            yield one.when() or 0
-    for one in held_by([link for link in chain if _module(link[1]) == "asyncio.tasks"]):
-        if type(one).__name__ == "TimerHandle" and not one.cancelled():
-            yield one.when()
+        if (one.__name__ if type(one) is GeneratorType else type(one).__name__) in _TIMEOUTS:
+            owners.append(one)
+    values = gc.get_referents(*owners)
+    values += gc.get_referents(*(one for one in values if type(one) in (dict, CellType)))
+    return [one.when() for one in values if type(one).__name__ == "TimerHandle" and not one.cancelled()]
 
 
 def held_by(chain: Chain) -> Iterator[Any]:
