@@ -89,8 +89,8 @@ async def test_a_write_outlasts_faults_and_another_jobs_bad_step(
     unary, together = client._connection.wire.unary, asyncio.Barrier(3)
 
     async def faulty(path: str, request: Any, *rest: Any) -> Any:
-        if isinstance(request, step_pb2.WriteStepsRequest):
-            if any(update.steps[0].name == "bad" for update in request.updates):
+        if isinstance(request, step_pb2.WriteStepsRequest) and not request.updates[0].steps[0].begin:
+            if any(update.steps[0].name == "bad" and update.steps[0].HasField("run") for update in request.updates):
                 raise error_of("too large for a proxy", reason="TOO_LARGE", code="invalid_argument")
             if faults:
                 raise faults.pop()
@@ -160,7 +160,10 @@ async def test_a_stopped_handler_gets_no_failure_of_its_step(
             await client.cancel(added.id, force=True)
         assert await stopped.get() == reason
     [step] = (await client.steps(added.id)).steps
-    assert ((await client.job(added.id)).state, step.error_reason) == (state, "INTERRUPTED" if reason == "TIMEOUT" else None)
+    assert ((await client.job(added.id)).state, step.error_reason) == (
+        state,
+        "INTERRUPTED" if reason == "TIMEOUT" else None,
+    )
     if reason != "LEASE_LOST":
         assert "partial" in [one.text async for one in client.output(added.id, follow=False)]
 

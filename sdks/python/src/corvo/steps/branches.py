@@ -76,12 +76,12 @@ class Branches:
         for task in tasks:
             if task in self.in_steps:
                 continue
-            if primitive := stacks.primitive_of(chains[task]):
-                blocked[task] = primitive
-                continue
             joined = stacks.joined_by(chains[task], self.by_task[task].awaited)
             if joined is None:
                 return Obstacle(self._place(chains[task]))
+            if primitive := stacks.primitive_of(chains[task]):
+                blocked[task] = primitive
+                continue
             if outside := [one for one in joined if one not in chains and one not in self.in_steps]:
                 obstacle = Obstacle(self._place(chains[task]))
                 self._busy = (outside[0], obstacle) if type(outside[0]) is asyncio.Future else None
@@ -130,4 +130,5 @@ class Branch:
                     resume, value = self.work.throw, error
         finally:
             value = None
+            branches.stir()
             del branches.by_task[task]

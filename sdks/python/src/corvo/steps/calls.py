@@ -29,8 +29,8 @@ from .context import StepContext
 from .execution import Execution, step_error
 from .records import failure_among, is_failure, is_withdrawn
 from .replay import fingerprint
-from .scheduler import Misfit
 from .results import Approval, Winner, codec_for, return_type
+from .scheduler import Misfit
 from .step_run import StepRun
 
 In = TypeVar("In")

@@ -72,7 +72,7 @@ class Scheduler:
     def __init__(self, steps: Steps, journal: Journal, branches: Branches, loop: asyncio.AbstractEventLoop) -> None:
         self._steps, self._journal, self._branches, self._loop = steps, journal, branches, loop
         self.order = Order()
-        self.is_reacting = self._is_stopped = False
+        self.is_reacting = self._is_stopped = self._has_looked_once = False
         self._calls: dict[asyncio.Future[None], _Call] = {}
         self._open: dict[str, list[_Call]] = {}
         self._turn: asyncio.Handle | None = None
@@ -183,7 +183,8 @@ class Scheduler:
             self.review()
         else:
             self.is_reacting = False
-            self._stalled_at = self._stalled_at or now
+            if self._stalled_at is None:
+                self._stalled_at, self._has_looked_once = now, False
             self._stall(now - self._stalled_at)
             self._poll_later()
 
@@ -210,8 +211,13 @@ class Scheduler:
             should_wait = not held and (bool(withdrawn) or is_in_time)
         else:
             should_wait = bool(obstacle) and waited < least + BRANCH_WAIT_MAX_S
+        # A future that has just finished needs a few turns to wake its branch, which looks idle until then.
+        self._has_looked_once = self._branches.has_tasks and not (should_wait or self._has_looked_once)
         if should_wait:
             self._review_in(min(max(0.01, waited / 10), 1))
+        elif self._has_looked_once:
+            self._branches.stir()
+            self.review()
         elif held:
             self.order.give_up(held)
             self.review()

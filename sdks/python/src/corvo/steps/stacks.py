@@ -59,7 +59,9 @@ def primitive_of(chain: Chain) -> object | None:
 
 
 def joined_by(chain: Chain, awaited: object) -> list[Any] | None:
-    """Returns the unfinished tasks and futures that a coroutine is joining, or None if it waits for anything else."""
+    """Returns the unfinished tasks and futures that a coroutine is waiting for, or None if it is about to run."""
+    if not asyncio.isfuture(awaited) or awaited.done():
+        return None
     if _is_as_completed(chain):
         return []
     frame = chain[-1][1] if chain else None
@@ -69,7 +71,7 @@ def joined_by(chain: Chain, awaited: object) -> list[Any] | None:
     if is_join and not isinstance(awaited, asyncio.Task):
         values = (one for value in held_by(chain[-1:]) for one in (value if isinstance(value, set) else [value]))
         return _leaves(one for one in values if asyncio.isfuture(one) and one is not awaited)
-    return _leaves([awaited]) if asyncio.isfuture(awaited) else None
+    return _leaves([awaited])
 
 
 def timeouts_of(chain: Chain) -> list[float]:
