@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import OrderedDict
+from collections.abc import Iterable
 
 from corvo.v1 import step_pb2 as pb
 
@@ -27,6 +28,8 @@ class Records:
         """The generations of the steps' keys, for the steps whose generation is not 0."""
         self.cursor = ""
         self.version = 0
+        self.linger_ms = 0
+        self.is_cancelling = False
         self.size = _OVERHEAD_BYTES
 
     def get(self, name: str) -> pb.StepRecord:
@@ -55,6 +58,21 @@ class Records:
 def is_finished(record: pb.StepRecord) -> bool:
     """Whether the step has its final outcome."""
     return record.state not in (pb.STEP_STATE_UNSPECIFIED, pb.STEP_STATE_OPEN)
+
+
+def is_withdrawn(record: pb.StepRecord) -> bool:
+    """Whether the handler itself has cancelled the step."""
+    return record.error_reason == "STEP_CANCELLED"
+
+
+def is_failure(record: pb.StepRecord) -> bool:
+    """Whether the step has finished without a result."""
+    return record.state in (pb.STEP_STATE_FAILED, pb.STEP_STATE_CANCELLED)
+
+
+def failure_among(records: Iterable[pb.StepRecord]) -> pb.StepRecord | None:
+    """Returns the failure that a call raises. A replay may list them in another order, so a handled one comes first."""
+    return min(filter(is_failure, records), key=lambda one: not one.handled_version, default=None)
 
 
 class RecordCache:
