@@ -26,5 +26,11 @@ export function startScript(path: string, env: Record<string, string>, onLine = 
       if (exitCode !== null) throw new Error(`${path} had already exited with code ${exitCode}`);
       current = start();
     },
+    /** Stops the script as a deploy does, and starts it again with the current values of `env`. */
+    async stopAndRestart(): Promise<void> {
+      current.child.kill("SIGTERM");
+      await current.closed;
+      current = start();
+    },
   };
 }

@@ -1,0 +1,58 @@
+// What the runner has seen of one scenario. It contains only what a user could see: calls of functions, results, output
+// and the states of jobs. Times are positions in the scenario's list of events.
+
+/** One run of a handler. */
+export interface Execution {
+  startedAt: number;
+  /** True if the worker may have lost the job before it had recorded everything. */
+  lost: boolean;
+}
+
+/** One call of a step's function, which stands for a side effect. */
+export interface Run {
+  at: number;
+  key: string;
+  execution: Execution;
+  /** It is undefined if the function was aborted or its worker was killed. */
+  outcome?: "returned" | "error" | "final error";
+  /** What the function returned, which differs in every run. */
+  value?: string;
+}
+
+export interface FinishedJob {
+  state: "completed" | "dead" | "cancelled";
+  result?: unknown;
+  error?: string;
+}
+
+export class History {
+  /** The runs of each function, by its label. */
+  readonly runs = new Map<string, Run[]>();
+  /** When each gap was reached. */
+  readonly gaps = new Map<string, number>();
+  /** When the signal for each wait was sent. */
+  readonly signals = new Map<string, number>();
+  /** The children that have finished, by their labels. */
+  readonly children = new Map<string, FinishedJob>();
+  readonly retriedAt: number[] = [];
+  /** The job's output as the documented reader shows it: the text of each step, and under "" the text outside of steps. */
+  readonly texts = new Map<string, string>();
+  /** Every event in words, for the report of a failure. */
+  readonly events: string[] = [];
+  job: FinishedJob = { state: "completed" };
+  /** How many attempts the runner has made fail, in the job and its children together. */
+  failedAttempts = 0;
+  cancelledAt?: number;
+  changedAt?: number;
+  /** The server's error if it has rejected a retry. */
+  retryRejection?: string;
+
+  /** Adds an event, and returns its time. */
+  note(event: string): number {
+    return this.events.push(event);
+  }
+
+  runsOf(label: string): Run[] {
+    return this.runs.get(label) ?? [];
+  }
+}

@@ -1,0 +1,114 @@
+// Decides whether a history keeps the promise of durable steps: a handler does the right thing, or fails with an error that
+// names the step.
+import type { History } from "./history.js";
+import { canonical, Model, type Platform } from "./model.js";
+import { allNodes, countedName, ownNodes, type Program, type Scenario, textOf } from "./programs.js";
+
+export type Verdict = { kind: "right" } | { kind: "failed by name" | "wrong" | "stuck"; reason: string };
+
+/** The errors that the runner causes contain this word. */
+export const planned = "planned";
+
+export function judge(scenario: Scenario, history: History, platform: Platform): Verdict {
+  const { job, changedAt, cancelledAt } = history;
+  const program = changedAt === undefined ? scenario.program : scenario.change!.program;
+  const fault = findRepeatedWork(history) ?? findRepeatedText(history);
+  if (fault) return { kind: "wrong", reason: fault };
+
+  const model = new Model(history, platform, cancelledAt !== undefined && scenario.cancel!.force);
+  const setting = { maxAttempts: scenario.maxAttempts, mayBeCancelled: cancelledAt !== undefined };
+  const named = [job, ...history.children.values()].map(({ error }) => namedFailure(error, scenario)).find(Boolean);
+  // An error is no excuse for what has happened before it.
+  const versions = [program, scenario.program];
+  if (named && versions.some((version) => model.sequence(version, setting).length > 0))
+    return { kind: "failed by name", reason: `${changedAt === undefined ? "same code" : scenario.change!.kind}: ${named}` };
+
+  const endings = model.explain(program, job, setting);
+  if (endings.length === 0) return { kind: "wrong", reason: describeMismatch(model.sequence(program, setting), history) };
+  const lapse = findLostText(program, history) ?? findIgnoredCancellation(program, history);
+  if (lapse) return { kind: "wrong", reason: lapse };
+  if (job.state === "completed" && endings.every(({ past }) => past.lacksText))
+    return { kind: "wrong", reason: "The output lacks a text that the handler has written." };
+  return judgeRetry(program, history);
+}
+
+/** A function has a key of its own, and runs again only if its outcome may not have been recorded. */
+function findRepeatedWork({ runs, retriedAt }: History): string | undefined {
+  const labelsByKey = new Map<string, string>();
+  for (const [label, all] of runs) {
+    const [{ key }] = all;
+    if (all.some((run) => run.key !== key)) return `${label} ran with two different keys.`;
+    if (labelsByKey.has(key)) return `${label} ran with the key of ${labelsByKey.get(key)}.`;
+    labelsByKey.set(key, label);
+    for (const [i, { at, outcome, execution }] of all.slice(0, -1).entries()) {
+      const wasRetried = retriedAt.some((time) => time > at && time < all[i + 1].at);
+      if (!execution.lost && (outcome === "returned" || (outcome === "final error" && !wasRetried)))
+        return `${label} ran again although it had finished and nothing had crashed.`;
+    }
+  }
+  return undefined;
+}
+
+function findRepeatedText({ texts }: History): string | undefined {
+  const pieces = [...texts.values()].join("").match(/<.*?>/g) ?? [];
+  const repeated = pieces.find((piece, i) => pieces.indexOf(piece) !== i);
+  return repeated && `The output shows ${repeated} twice.`;
+}
+
+/** A worker may lose a function's output only together with its lease. */
+function findLostText(program: Program, history: History): string | undefined {
+  const output = [...history.texts.values()].join("");
+  for (const node of ownNodes(program)) {
+    if (node.kind !== "step" || !node.writes) continue;
+    const last = history.runsOf(node.label).at(-1);
+    if (last?.outcome === "returned" && !last.execution.lost && !output.includes(textOf(node.label)))
+      return `The output lacks the text of ${node.label}.`;
+  }
+  return undefined;
+}
+
+/** A job that starts new work after a cancellation must not complete as if nothing had happened. */
+function findIgnoredCancellation(program: Program, history: History): string | undefined {
+  const { job, cancelledAt, retriedAt } = history;
+  if (cancelledAt === undefined || retriedAt.length > 0 || job.state === "dead") return undefined;
+  const cleanup = cleanupSteps(program);
+  const last = ownNodes(program).findLast((node) => node.kind === "step" && !cleanup.includes(node.label));
+  if (last?.kind !== "step" || !program.includes(last)) return undefined;
+  const [first] = history.runsOf(last.label);
+  return first?.execution.startedAt > cancelledAt ? `${last.label} ran although the job had been cancelled.` : undefined;
+}
+
+/** A retry must get a job past a failure whose cause is gone, unless the handler has already reacted to a failure. */
+function judgeRetry(program: Program, history: History): Verdict {
+  const { job, retryRejection, retriedAt } = history;
+  if (cleanupSteps(program).some((label) => history.runs.has(label))) return { kind: "right" };
+  if (retryRejection) return { kind: "failed by name", reason: `retry rejected: ${withoutNames(retryRejection)}` };
+  const lastRetry = retriedAt.at(-1);
+  const times = [...[...history.runs.values()].flat().map(({ at }) => at), ...history.gaps.values()];
+  if (job.state === "dead" && lastRetry !== undefined && job.error?.includes(planned) && times.every((at) => at < lastRetry))
+    return { kind: "wrong", reason: "The retry was accepted, but the job died again without running anything." };
+  return { kind: "right" };
+}
+
+function cleanupSteps(program: Program): string[] {
+  return allNodes(program)
+    .flatMap((node) => (node.kind === "try" ? node.handler : []))
+    .flatMap((node) => (node.kind === "step" ? node.label : []));
+}
+
+/** Returns an error without its names if it names a step, and neither the program nor the runner has caused it. */
+function namedFailure(error: string | undefined, { program, change }: Scenario): string | undefined {
+  if (!error || new RegExp(`${planned}|lease|child job|was cancelled`, "i").test(error)) return undefined;
+  const labels = allNodes([...program, ...(change?.program ?? [])]).flatMap((node) => ("label" in node ? node.label : []));
+  return new RegExp(`\\b(${[countedName, ...labels].join("|")})\\b`).test(error) ? withoutNames(error) : undefined;
+}
+
+function withoutNames(error: string): string {
+  return error.replace(/\bjob_\w+|\b[a-z]+-?\d+(\/\d+)?\b/g, "…").slice(0, 160);
+}
+
+function describeMismatch(endings: { how: string; values: unknown[] }[], { job }: History): string {
+  if (endings.length === 0) return "No uninterrupted run has these side effects and this output in this order.";
+  const allowed = new Set(endings.map(({ how, values }) => `${how} ${canonical(values)}`));
+  return `The job is ${job.state} with ${canonical(job.result ?? job.error)}, but a run with these side effects ends as: ${[...allowed].slice(0, 6).join("; ")}`;
+}

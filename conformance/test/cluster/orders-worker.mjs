@@ -1,0 +1,53 @@
+// A worker of orders.proof.test.ts, written as the documentation recommends. VERSION 2 and 3 are newer code.
+import { connect, JobCancelled, outcome, StepFailed, Worker } from "@corvo/sdk";
+
+const version = Number(process.env.VERSION);
+const worker = new Worker(connect(), { concurrency: 50, leaseSeconds: 5, onEvent() {} });
+const limits = { timeoutMs: 1000, attempts: 3 };
+
+async function post(action, order, key, signal) {
+  const body = JSON.stringify({ order, key });
+  const { ok, status } = await fetch(`${process.env.SERVICES}/${action}`, { method: "POST", body, signal });
+  if (status === 422) throw outcome.discard({ cause: new Error(`${action} was refused`) });
+  if (!ok) throw new Error(`${action} failed with status ${status}`);
+  return key;
+}
+
+/** Performs an action, and returns its key. */
+const perform = (job, action, order, options) =>
+  job.step(action, (step) => post(action, order, step.key, step.signal), options);
+
+/** Voids the action that has this key, whether or not it has happened. */
+const undo = (job, action, order, key) => job.step(action, (step) => post(action, order, key, step.signal));
+
+worker.handle("orders", async (order, job) => {
+  let payment;
+  try {
+    if (version >= 2 && (await job.patched("check-fraud"))) await perform(job, "check", order);
+    if (version >= 3) await perform(job, "notify", order);
+    payment = await perform(job, "charge", order, limits);
+    await Promise.all([perform(job, "pack", order), job.sleep("cooling-off", order % 300)]);
+    if (await job.call("shipment", "shipments", order)) return "shipped";
+  } catch (error) {
+    const isUnpaid = error instanceof StepFailed && error.step === "charge";
+    // Any other failure makes the job dead, and an operator retries it.
+    if (!isUnpaid && !(error instanceof JobCancelled)) throw error;
+    payment ??= error.key;
+  }
+  await undo(job, "refund", order, payment);
+  return "refunded";
+});
+
+worker.handle("shipments", async (order, job) => {
+  await perform(job, "label", order);
+  try {
+    await perform(job, "ship", order, limits);
+    return true;
+  } catch (error) {
+    if (!(error instanceof StepFailed || error instanceof JobCancelled)) throw error;
+    await undo(job, "recall", order, error.key);
+    return false;
+  }
+});
+
+await worker.run();

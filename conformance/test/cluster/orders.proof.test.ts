@@ -1,0 +1,104 @@
+// Runs orders on three nodes while workers and leaders are killed, new code is deployed, services time out, customers cancel, and
+// an operator retries all dead jobs. The books of the services must then show that no order has lost or cost anybody money.
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type CorvoClient, CorvoError, connect } from "@corvo/sdk";
+import { expect, onTestFinished, test } from "vitest";
+import { shortProof } from "../../../tools/scale.js";
+import { leaderOf, settled, threeVoters, until } from "./nodes.js";
+import { canShip, Services } from "./orders-services.js";
+import { startScript } from "./scripts.js";
+
+const orders = shortProof ? 300 : 10_000;
+/** How many orders are under way at a time, so that every fault hits orders in all stages. */
+const ordersAtOnce = shortProof ? 100 : 400;
+const faults = shortProof ? 4 : 24;
+const queues = ["orders", "shipments"];
+/** Every fifth order is cancelled when a service gets its request for one of these actions, or right after it is placed. */
+const cancelMoments = ["placed", "charge", "pack", "label", "ship", "refund", "recall"];
+const cancelMomentOf = (order: number) => (order % 5 === 0 ? cancelMoments[(order / 5) % cancelMoments.length] : undefined);
+
+/** Counts the jobs of both queues that are in one of these states. */
+async function count(corvo: CorvoClient, states: readonly ("dead" | "completed" | "cancelled")[], names = queues): Promise<number> {
+  const all = (await corvo.queues()).filter(({ name }) => names.includes(name));
+  return all.flatMap((queue) => states.map((state) => queue[state])).reduce((sum, one) => sum + one, 0);
+}
+
+test("each order is paid once and shipped once, or has paid nothing on balance and is not shipped", async () => {
+  const nodes = await threeVoters();
+  const url = nodes.map((node) => node.url).join();
+  const corvo = connect({ url, timeoutMs: 120_000 });
+  onTestFinished(() => corvo.close());
+
+  const ids: Promise<string>[] = [];
+  const cancellations = new Map<number, Promise<unknown>>();
+  const cancelAt = (moment: string, order: number): void => {
+    if (cancelMomentOf(order) !== moment || cancellations.has(order)) return;
+    const cancelling = ids[order].then((id) => corvo.cancel(id));
+    cancellations.set(order, cancelling.catch((error) => expect(error instanceof CorvoError && error.reason).toBe("WRONG_STATE")));
+  };
+  const services = await Services.start(cancelAt);
+  const env = { CORVO_SERVER: url, SERVICES: services.url, VERSION: "1" };
+  const workers = [1, 2, 3].map(() => startScript(join(import.meta.dirname, "orders-worker.mjs"), env));
+  const finishedOrders = () => count(corvo, ["completed", "cancelled", "dead"], ["orders"]);
+
+  const placing = (async () => {
+    while (ids.length < orders) {
+      const room = Math.min(ordersAtOnce + (await finishedOrders()), orders) - ids.length;
+      for (let i = 0; i < room; i++) {
+        const order = ids.length;
+        ids.push(corvo.enqueue("orders", order, { maxAttempts: 5, backoff: "none" }).then(({ id }) => id));
+        cancelAt("placed", order);
+      }
+      await Promise.all([...ids.slice(-ordersAtOnce), sleep(100)]);
+    }
+  })();
+
+  let retried = 0;
+  const retryDeadJobs = async () => {
+    retried += (await corvo.bulk("retry", { state: ["dead"] })).affected;
+  };
+  for (let fault = 1; fault <= faults; fault++) {
+    await until(async () => (await finishedOrders()) >= ((orders - ordersAtOnce) * fault) / (faults + 1));
+    if (fault % 2 === 1) {
+      const leader = await leaderOf(nodes);
+      await Promise.all([workers[fault % workers.length].killAndRestart(), leader.kill()]);
+      await leader.start();
+    } else {
+      env.VERSION = fault <= faults / 2 ? "2" : "3";
+      await Promise.all(workers.map((worker) => worker.stopAndRestart()));
+      // Every other retry comes while the outage lasts, so the same jobs die again.
+      services.hasOutage = fault % 4 === 2;
+      await retryDeadJobs();
+    }
+  }
+  await placing;
+
+  services.hasOutage = false;
+  const unfinished = { state: ["pending", "scheduled", "retrying", "active", "held"] } as const;
+  for (let round = 0; round < 5; round++) {
+    await until(async () => (await finishedOrders()) === orders && (await corvo.count(unfinished)) === 0);
+    if ((await count(corvo, ["dead"])) === 0) break;
+    await retryDeadJobs();
+  }
+  await Promise.all(cancellations.values());
+
+  const balances = services.balances(orders);
+  const wrong: string[] = [];
+  for (const [order, { charge, ship }] of balances.entries()) {
+    const { id, state, result, errors } = await corvo.job(await ids[order]);
+    const expected = result === "shipped" ? 1 : 0;
+    // A kill can use up an attempt of a step, but it cannot use up all of them.
+    const mustShip = canShip(order) && !cancellations.has(order);
+    if (charge === expected && ship === expected && state !== "dead" && (ship === 1 || !mustShip)) continue;
+    const steps = (await corvo.steps(id)).steps.map((step) => `${step.name} ${step.state}`);
+    wrong.push(`Order ${order} is ${state} (${result ?? errors.at(-1)?.error}) with ${charge} charges and ${ship} shipments: ${steps.join(", ")}`);
+  }
+  expect(wrong).toEqual([]);
+  await settled(nodes);
+
+  const shipped = balances.filter(({ ship }) => ship === 1).length;
+  const happened = { shipped, cancelled: await count(corvo, ["cancelled"], ["orders"]), retried, ...services.counts };
+  console.log(`${orders} orders survived ${faults / 2} kills and ${faults / 2} deploys: ${JSON.stringify(happened)}`);
+  for (const [name, times] of Object.entries(happened)) expect(times, name).toBeGreaterThan(0);
+});
