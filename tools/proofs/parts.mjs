@@ -31,6 +31,14 @@ export const parts = {
     about: "workflows, and the order and agent examples, while their workers and leaders are killed",
     files: /^conformance\/(test\/cluster\/steps|docs\/workflow-examples)\./,
   },
+  programs: {
+    about: "2,000 generated workflows in each SDK and its test helper, which are interrupted and compared with a model",
+    files: /^conformance\/sdks\/differential\//,
+  },
+  orders: {
+    about: "10,000 orders on three nodes through kills, deploys, timeouts, cancellations and bulk retries",
+    files: /^conformance\/test\/cluster\/orders\./,
+  },
   kills: {
     about: "a real server killed with -9 at random moments and at every failpoint",
     files: /^conformance\/test\/kill\//,

@@ -229,7 +229,7 @@ async function helperOutcome(sdk: string, scenario: Scenario, board: Switchboard
       const outcome = (children[node.kind === "call" ? label : `${label}/${i}`] ??= dies ? { error: `${planned} failure` } : { result: label });
       history.children.set(child.label, { state: "error" in outcome ? "dead" : "completed", ...outcome });
     }
-  const args = { queue, payload: rootPayload, tags: { trial: trial.tag }, signals, children };
+  const args = { queue, payload: rootPayload, options: { maxAttempts: 1, tags: { trial: trial.tag } }, signals, children };
   const worked = (await Promise.race([board.request("workInHelper", args), sleep(patienceMs, { outcome: "running" }, { ref: false })])) as {
     outcome: string;
     result?: unknown;

@@ -2,7 +2,7 @@
 // an operator retries all dead jobs. The books of the services must then show that no order has lost or cost anybody money.
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type CorvoClient, CorvoError, connect } from "@corvo/sdk";
+import { type CorvoClient, CorvoError, connect, type JobState } from "@corvo/sdk";
 import { expect, onTestFinished, test } from "vitest";
 import { shortProof } from "../../../tools/scale.js";
 import { leaderOf, settled, threeVoters, until } from "./nodes.js";
@@ -19,7 +19,7 @@ const cancelMoments = ["placed", "charge", "pack", "label", "ship", "refund", "r
 const cancelMomentOf = (order: number) => (order % 5 === 0 ? cancelMoments[(order / 5) % cancelMoments.length] : undefined);
 
 /** Counts the jobs of both queues that are in one of these states. */
-async function count(corvo: CorvoClient, states: readonly ("dead" | "completed" | "cancelled")[], names = queues): Promise<number> {
+async function count(corvo: CorvoClient, states: readonly JobState[], names = queues): Promise<number> {
   const all = (await corvo.queues()).filter(({ name }) => names.includes(name));
   return all.flatMap((queue) => states.map((state) => queue[state])).reduce((sum, one) => sum + one, 0);
 }
@@ -75,9 +75,9 @@ test("each order is paid once and shipped once, or has paid nothing on balance a
   await placing;
 
   services.hasOutage = false;
-  const unfinished = { state: ["pending", "scheduled", "retrying", "active", "held"] } as const;
+  const unfinished = ["pending", "scheduled", "retrying", "active", "held"] as const;
   for (let round = 0; round < 5; round++) {
-    await until(async () => (await finishedOrders()) === orders && (await corvo.count(unfinished)) === 0);
+    await until(async () => (await finishedOrders()) === orders && (await count(corvo, unfinished)) === 0);
     if ((await count(corvo, ["dead"])) === 0) break;
     await retryDeadJobs();
   }

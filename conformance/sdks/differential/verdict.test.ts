@@ -1,0 +1,89 @@
+import { expect, test } from "vitest";
+import { generateScenario } from "./generate.js";
+import { History, type Run } from "./history.js";
+import { allNodes, type Node, type Program, type Scenario, type Step } from "./programs.js";
+import { judge } from "./verdict.js";
+
+const step = (label: string, more: Partial<Step> = {}): Step => ({ kind: "step", label, ...more });
+const sleep: Node = { kind: "sleep", label: "sleep", ms: 1 };
+const paid: Node = { kind: "wait", label: "paid", signal: "paid", sent: "later" };
+
+/**
+ * Judges a history that is written as a list of events. `|` starts an execution, `lost` takes its lease, and any other word runs
+ * the function of that label, with the key after a colon, and with a final error if the word ends with `!`.
+ */
+function verdictOf(program: Program, events: string, rest: Partial<History>, scenario: Partial<Scenario> = {}): string {
+  const history = Object.assign(new History(), rest);
+  history.signals.set("paid", 0);
+  let execution = { startedAt: 0, lost: false };
+  for (const word of events.split(" ")) {
+    const at = history.note(word);
+    const [label, key = label] = word.replace("!", "").split(":");
+    const run: Run = { at, key, execution, outcome: word.endsWith("!") ? "final error" : "returned", value: label };
+    if (word === "|") execution = { startedAt: at, lost: false };
+    else if (word === "lost") execution.lost = true;
+    else history.runs.set(label, [...history.runsOf(label), run]);
+  }
+  const platform = { cancelsBranches: true, scriptsChildren: false };
+  const verdict = judge({ seed: 0, program, maxAttempts: 3, retries: false, ...scenario }, history, platform);
+  return "reason" in verdict ? `${verdict.kind}: ${verdict.reason}` : verdict.kind;
+}
+
+const completed = (...result: unknown[]): Partial<History> => ({ job: { state: "completed", result } });
+
+test("a function runs again only after a crash, with its key, and before the next step", () => {
+  const [program, end] = [[step("a"), step("b")], completed("a", "b")];
+  expect(verdictOf(program, "a lost | a b", end)).toBe("right");
+  expect(verdictOf(program, "a | a b", end)).toMatch(/^wrong: a ran again/);
+  expect(verdictOf(program, "a:1 lost | a:2 b", end)).toMatch(/^wrong: a ran with two different keys/);
+  expect(verdictOf(program, "a b lost | a b", end)).toMatch(/^wrong: No uninterrupted run/);
+  expect(verdictOf(program, "a", end)).toMatch(/^wrong: The job is completed/);
+});
+
+test("branches that take their names from a counter each run their step once", () => {
+  const branches = [[sleep, step("a", { counted: true })], [paid, step("b", { counted: true })]];
+  const program: Program = [{ kind: "parallel", branches }];
+  expect(verdictOf(program, "b:0 | a:1", completed([[null, "a"], ["paid", "b"]]))).toBe("right");
+  expect(verdictOf(program, "b:0 | b:1", completed([[null, "b"], ["paid", "b"]]))).toMatch(/^wrong/);
+  expect(verdictOf(program, "b:0 | a:1", completed([[null, "b"], ["paid", "a"]]))).toMatch(/^wrong/);
+});
+
+test("a race has one winner, and a cancelled loser does not start again", () => {
+  const program: Program = [{ kind: "race", branches: [[step("slow")], [paid]], sequels: [[step("cancel")], [step("ship")]] }];
+  const shipped = completed(JSON.parse('{"winner": 1, "value": ["paid"], "then": ["ship"]}'));
+  expect(verdictOf(program, "slow ship", shipped)).toBe("right");
+  expect(verdictOf(program, "slow ship | cancel", shipped)).toMatch(/^wrong/);
+  expect(verdictOf(program, "slow ship lost | slow", shipped)).toMatch(/^wrong/);
+});
+
+test("a cancelled job has undone its steps, and has done nothing else since", () => {
+  const program: Program = [{ kind: "try", body: [step("charge"), paid, step("ship")], clause: "undo", handler: [step("refund")] }];
+  const cancelled = (events: string) =>
+    verdictOf(program, events, { job: { state: "cancelled" }, cancelledAt: 1 }, { cancel: { atEvent: 1, force: false } });
+  expect(cancelled("charge | refund")).toBe("right");
+  expect(cancelled("charge")).toMatch(/^wrong/);
+  expect(cancelled("charge | refund ship")).toMatch(/^wrong/);
+});
+
+test("the output shows each text once and in order", () => {
+  const program: Program = [{ kind: "write", label: "a" }, sleep, { kind: "write", label: "b" }, step("c")];
+  const showing = (text: string) => verdictOf(program, "c", { ...completed(null, null, null, "c"), texts: new Map([["", text]]) });
+  expect(showing("<a><b>")).toBe("right");
+  for (const text of ["<a><a><b>", "<b><a>", "<b>"]) expect(showing(text)).toMatch(/^wrong/);
+});
+
+test("an error excuses a job only if it names a step and nothing wrong has happened before", () => {
+  const program = [step("step1"), step("step2")];
+  const dying = (events: string, error: string) => verdictOf(program, events, { job: { state: "dead", error } });
+  expect(dying("step1", 'Step "step2" has changed.')).toBe('failed by name: same code: Step "…" has changed.');
+  expect(dying("step1", "Something has changed.")).toMatch(/^wrong/);
+  expect(dying("step2", 'Step "step2" has changed.')).toMatch(/^wrong/);
+  expect(dying("step1!", "planned failure")).toBe("right");
+});
+
+test("the seeds of the system test reach every kind of node and of change", () => {
+  const scenarios = Array.from({ length: 150 }, (_, i) => generateScenario(i + 1));
+  expect(new Set(scenarios.flatMap(({ program }) => allNodes(program)).map(({ kind }) => kind)).size).toBe(14);
+  expect(new Set(scenarios.flatMap(({ change }) => change?.kind.split(" and ") ?? [])).size).toBe(6);
+  expect(generateScenario(1)).toEqual(scenarios[0]);
+});
