@@ -1,5 +1,6 @@
 import { existsSync } from "node:fs";
 import { agent, captureConsole, defineJob, type JobContext, outcome, Worker, type WorkerEvent } from "@corvo/sdk";
+import { recorder, work } from "@corvo/sdk/testing";
 import { type Args, clientOf, clientVerbs, delivery, described, newJob, UnsupportedVerb } from "./client-verbs.js";
 import { execute } from "./programs.js";
 
@@ -67,16 +68,42 @@ export function workerVerbs(say: (line: object) => void): Record<string, (args: 
       }
       return echo && (payload as Args | null)?.wait !== true ? payload : ended(await wanted);
     };
+  /** Asks the runner for the program of each run. */
+  const asking = (worker: string) => async (_: unknown, context: JobContext) => {
+    const { run, wanted } = newRun(context);
+    say({ event: "started", worker, run, job: delivery(context.job) });
+    try {
+      return await runProgram(run, context, (await wanted).return);
+    } finally {
+      say({ event: "ended", worker: run });
+    }
+  };
+  const runProgram = (worker: string, context: JobContext, program: Args[]) => {
+    const report = (event: object) => say({ ...event, worker });
+    const wait = (label: string) => {
+      const waiting = newRun(context);
+      report({ event: "waiting", label, run: waiting.run });
+      return waiting.wanted;
+    };
+    return execute(program, { job: context, children: new Map(), counter: { next: 0 }, report, wait, ended });
+  };
   return {
+    async workInHelper({ queue, payload, options, signals, children }) {
+      const outcomes = Object.entries<Args>(children).map(([name, { result, error }]) => [name, result ?? new Error(error)]);
+      const worker = new Worker(recorder()).handle(queue, asking("helper"));
+      const worked = await work(worker, queue, payload, { ...options, signals, children: Object.fromEntries(outcomes) });
+      const { outcome, result, error, output } = worked;
+      return { outcome, result, error: (error as Error | undefined)?.message, output };
+    },
     work({ worker: name, options, handlers, ...args }) {
       const onEvent = ({ type, ...more }: WorkerEvent): void =>
         say({ event: "told", worker: name, type, jobId: "job" in more ? more.job.id : undefined });
       const worker = new Worker(clientOf(args), { ...options, onEvent });
-      for (const { queue, handlerTimeoutMs, weight, schedules, echo, program } of handlers) {
+      for (const { queue, handlerTimeoutMs, weight, schedules, echo, program, ask } of handlers) {
         if (program) captureConsole();
         worker.handle(
           schedules ? defineJob<unknown, unknown>(queue, { schedule: schedules }) : queue,
-          handler(name, echo, program),
+          ask ? asking(name) : handler(name, echo, program),
           { handlerTimeoutMs, weight },
         );
       }
