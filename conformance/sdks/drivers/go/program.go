@@ -100,9 +100,13 @@ type interpreter struct {
 func (d *driver) addProgramHandler(worker *corvo.Worker, name, queue string, program []instruction, options ...corvo.HandlerOption) {
 	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[any]) error {
 		d.begin(ctx, name, job.Delivery)
-		result, err := interpreter{d, name, job.Delivery, new(sync.Map), new(atomic.Int64), job}.run(ctx, program)
-		return cmp.Or(err, job.SetResult(result))
+		return d.runProgram(ctx, name, job, program)
 	}, options...)
+}
+
+func (d *driver) runProgram(ctx context.Context, worker string, job *corvo.Job[any], program []instruction) error {
+	result, err := interpreter{d, worker, job.Delivery, new(sync.Map), new(atomic.Int64), job}.run(ctx, program)
+	return cmp.Or(err, job.SetResult(result))
 }
 
 func (p interpreter) run(ctx context.Context, program []instruction) (any, error) {

@@ -35,6 +35,7 @@ type workerArgs struct {
 			Payload    json.RawMessage
 		}
 		Echo    bool
+		Ask     bool
 		Program []instruction
 		Weight  *float64
 	}
@@ -185,6 +186,7 @@ func init() {
 			return object{}, nil // the handler waits already, and holds up no other goroutine
 		}),
 	}
+	workerVerbs["workInHelper"] = (*driver).workInHelper
 	// `step` of a client has an ID, that of a worker a run.
 	byID := clientVerbs["step"]
 	workerVerbs["step"] = func(d *driver, raw json.RawMessage) (any, error) {
@@ -316,6 +318,8 @@ func (d *driver) work(a workerArgs) (any, error) {
 		}
 		if handler.Program != nil {
 			d.addProgramHandler(worker, a.Worker, handler.Queue, handler.Program, options...)
+		} else if handler.Ask {
+			d.addAskingHandler(worker, a.Worker, handler.Queue, options...)
 		} else if handler.Echo {
 			d.addEchoHandler(worker, a.Worker, handler.Queue, options...)
 		} else {

@@ -10,9 +10,10 @@ from pathlib import Path
 from typing import Any
 
 from step_programs import Interpreter
-from words import delivery, error_words, keywords, outcome, step_words, usage, view
+from words import delivery, error_words, keywords, options, outcome, step_words, usage, view
 
 import corvo
+import corvo.testing
 
 Args = dict[str, Any]
 Say = Callable[[Args], None]
@@ -56,7 +57,7 @@ def verbs(
     numbers = count(1)
 
     def handler(worker: str, words: Args) -> corvo.JobDefinition[Any, Any]:
-        own = ("queue", "echo", "program", "schedules")
+        own = ("queue", "echo", "program", "ask", "schedules")
         given = keywords({name: value for name, value in words.items() if name not in own})
         given["schedule"] = [
             corvo.Cron(one["cron"], one.get("payload", {}), name=one.get("name", ""))
@@ -64,7 +65,7 @@ def verbs(
         ]
 
         def report(event: Args) -> None:
-            say({**event, "worker": worker})
+            say({"worker": worker, **event})
 
         def announce(job: corvo.Job[Any], /, **event: Any) -> str:
             name = str(next(numbers))
@@ -76,9 +77,23 @@ def verbs(
         async def serve(name: str) -> Any:
             return await runs[name].serve(lambda reason: report({"event": "cancelled", "run": name, "reason": reason}))
 
+        async def ask_for_program(job: corvo.Job[Any], name: str) -> Any:
+            def tell(event: Args) -> None:
+                say({**event, "worker": name})
+
+            def wait(label: str) -> Awaitable[Any]:
+                return serve(announce(job, event="waiting", label=label, worker=name))
+
+            try:
+                return await Interpreter(job, tell, wait).run(await serve(name))
+            finally:
+                tell({"event": "ended"})
+
         @corvo.job(words["queue"], **given)
         async def handle(payload: Any, job: corvo.Job[Any]) -> Any:
             name = announce(job, event="started", job=delivery(job))
+            if words.get("ask"):
+                return await ask_for_program(job, name)
             if "program" in words:
                 interpreter = Interpreter(job, report, lambda label: serve(announce(job, event="waiting", label=label)))
                 return await interpreter.run(words["program"])
@@ -106,6 +121,14 @@ def verbs(
         tasks.add(task)
         task.add_done_callback(tasks.discard)
         await asyncio.sleep(0)  # now it runs
+
+    async def work_in_helper(args: Args) -> Args:
+        children = {name: one.get("result") or RuntimeError(one["error"]) for name, one in args["children"].items()}
+        job = handler("helper", {"queue": args["queue"], "ask": True})
+        given = options(args["options"])
+        worked = await corvo.testing.work(job, args["payload"], signals=args["signals"], children=children, **given)
+        output = [view(entry) for entry in worked.output]
+        return {"outcome": worked.outcome, "result": worked.result, "error": str(worked.error or ""), "output": output}
 
     async def watch(name: str, worker: corvo.Worker) -> None:
         error = {}
@@ -147,6 +170,7 @@ def verbs(
 
     return {
         "work": work,
+        "workInHelper": work_in_helper,
         "handle": handle,
         "stop": stop,
         "finish": finish,

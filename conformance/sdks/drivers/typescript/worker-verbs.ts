@@ -59,15 +59,7 @@ export function workerVerbs(say: (line: object) => void): Record<string, (args: 
         say({ event: "cancelled", worker, run, reason: (signal.reason as { reason?: string }).reason }),
       );
       say({ event: "started", worker, run, job: delivery(context.job) });
-      if (program) {
-        const report = (event: object) => say({ ...event, worker });
-        const wait = (label: string) => {
-          const waiting = newRun(context);
-          report({ event: "waiting", label, run: waiting.run });
-          return waiting.wanted;
-        };
-        return execute(program, { job: context, children: new Map(), counter: { next: 0 }, report, wait, ended });
-      }
+      if (program) return runProgram(worker, context, program);
       return echo && (payload as Args | null)?.wait !== true ? payload : ended(await wanted);
     };
   /** Asks the runner for the program of each run. */
