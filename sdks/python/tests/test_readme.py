@@ -55,3 +55,10 @@ async def test_the_steps_of_the_readme(server: RealServer, tmp_path: Path) -> No
     async with python(tmp_path, "-c", code, CORVO_SERVER=server.url) as program:
         assert await program.exit_code() == 0
         assert program.output == "On crows\n['de: On crows', 'fr: On crows']\n"
+
+
+async def test_the_cancellation_of_the_readme(tmp_path: Path) -> None:
+    [code] = re.findall(r"### When a job is cancelled.*?```python\n(.*?)```", README.read_text(), re.DOTALL)
+    async with python(tmp_path, "-c", code) as program:
+        assert await program.exit_code() == 0
+        assert program.output == "charged\nrefunded\ncancel\n"
