@@ -203,7 +203,10 @@ export class Execution {
     if (!record) return undefined;
     this.delivery.output?.replay.dropLogs();
     for (const patch of this.patches.splice(0))
-      void this.inBackground(patch.name, this.journal.write({ ...patch, inserted: true, run: { resultJson: "false" } }));
+      void this.inBackground(
+        patch.name,
+        this.journal.write({ ...patch, inserted: true, run: { resultJson: "false" } }),
+      );
     return record;
   }
 
@@ -321,7 +324,7 @@ export class Execution {
     this.isOver = true;
     clearTimeout(this.graceTimer);
     for (const timer of this.deadlineTimers.values()) clearTimeout(timer);
-    if (this.halt?.verdict.call !== "suspend") this.branches.stopWaiting();
+    this.branches.stopWaiting();
     if (this.halt) this.delivery.leaveHalted(this.halt.verdict, this.halt.stepError);
     else this.onIdle?.();
   }
@@ -435,10 +438,13 @@ export class Execution {
   private deliver(): void {
     const { order, branches } = this;
     if (this.holds > 0) return;
+    const { lingerMs } = this.journal.records;
     if (order.overtakes(order.next!)) {
-      if (branches.mayArrive(overdueMs + this.journal.records.lingerMs)) return;
+      if (branches.mayArrive(overdueMs + lingerMs)) return;
       order.skipOverdue();
     }
+    // A slow branch may be about to start a step, which a `catch` block would then have to undo too.
+    if (isNewFailure(order.next!) && branches.mayArrive(0)) return;
     branches.stopWaiting();
     order.deliverNext();
     this.proceed();
