@@ -11,7 +11,7 @@ export class Rejection extends CorvoError {
     readonly action: StepAction,
     retryAfterMs: number,
   ) {
-    super(error.message, { ...error, retryAfterMs });
+    super(error.message, { ...error, retryAfterMs: retryAfterMs || undefined });
   }
 }
 

@@ -4,7 +4,6 @@
 // is fixed. Once no step is running, so that no finished work is lost, the handler is unwound, which means that its open
 // and later calls reject with `Interrupted`.
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
-import { timestampMs } from "@bufbuild/protobuf/wkt";
 import { type StepKind, type StepRecord, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import type { Delivery } from "./delivery.js";
 import type { CorvoError } from "./errors.js";
@@ -19,10 +18,8 @@ import { ignoreUnhandledInterruptions, isInterruption } from "./step-interruptio
 import { Journal } from "./step-journal.js";
 import { isNewFailure, Order, type Place } from "./step-order.js";
 import { Replay } from "./step-replay.js";
+import { type Waiter, Waiters } from "./step-waiters.js";
 
-/** The bounds of the time between two reads for one deadline. */
-const refreshMsMin = 25;
-const refreshMsMax = 3_600_000;
 /** How long a result waits for a recorded step that the handler has not reached, in addition to `lingerMs`. */
 const overdueMs = 1_000;
 
@@ -61,13 +58,6 @@ class StepPromise<T> extends Promise<T> {
   }
 }
 
-/** A call that continues when all of its `open` steps have finished. */
-interface Waiter {
-  readonly open: Set<string>;
-  readonly promise: { readonly isAwaited: boolean };
-  resume(): void;
-}
-
 export class Execution {
   readonly journal: Journal;
   readonly branches: SlowBranches;
@@ -76,9 +66,7 @@ export class Execution {
   replay = new Replay(new Map());
   halt: Halt | undefined;
   private order = new Order(this.replay.unreached);
-  /** The waiting calls, by the names of their open steps. */
-  private readonly waiters = new Map<string, Waiter[]>();
-  private readonly deadlineTimers = new Map<string, NodeJS.Timeout>();
+  private readonly waiters = new Waiters(() => this.refresh());
   /** The failures that the handler has received, with its position at the time, until they are recorded as handled. */
   private readonly received = new Map<string, { afterVersion: number; report?: Promise<number> }>();
   /** The calls of `patched` that have returned false, until a recorded step shows that this was right. */
@@ -323,7 +311,7 @@ export class Execution {
   private end(): void {
     this.isOver = true;
     clearTimeout(this.graceTimer);
-    for (const timer of this.deadlineTimers.values()) clearTimeout(timer);
+    this.waiters.clear();
     this.branches.stopWaiting();
     if (this.halt) this.delivery.leaveHalted(this.halt.verdict, this.halt.stepError);
     else this.onIdle?.();
@@ -349,7 +337,7 @@ export class Execution {
 
   /** Call it when the lease is gone. A handler that is doing other work keeps its slot until its next step call. */
   onLeaseLost(thrown: CorvoError): void {
-    if (this.busy > 0 || this.waiters.size > 0 || this.order.next)
+    if (this.busy > 0 || !this.waiters.isEmpty || this.order.next)
       this.stop({ verdict: { call: "fail", thrown, how: {} } });
   }
 
@@ -358,29 +346,13 @@ export class Execution {
     if (cursor !== this.journal.records.cursor) this.refresh();
   }
 
-  /**
-   * Reads the latest records at a wait's deadline, in case another step keeps the job on this worker until then. If the
-   * wait is still open, the server's clock is behind, and each further read doubles the time since the deadline.
-   */
-  private watchDeadline(name: string): void {
-    const deadline = this.journal.records.byName.get(name)?.deadline;
-    if (!deadline || this.isClosing || !this.waiters.has(name)) return;
-    const delayMs = Math.min(Math.max(Math.abs(timestampMs(deadline) - Date.now()), refreshMsMin), refreshMsMax);
-    const onDeadline = () => {
-      if (this.waiters.has(name)) this.refresh();
-      this.watchDeadline(name);
-    };
-    clearTimeout(this.deadlineTimers.get(name));
-    this.deadlineTimers.set(name, setTimeout(onDeadline, delayMs).unref());
-  }
-
   private refresh(): void {
     if (this.isRefreshing || this.journal.isLoading || this.delivery.acknowledged) return;
     if (this.isClosing && this.functions.size === 0) return;
     const [running] = this.functions;
-    const [name = running?.name] = this.waiters.keys();
+    const name = this.waiters.someStep ?? running?.name ?? "";
     this.isRefreshing = true;
-    void this.inBackground(name ?? "", this.journal.write()).then(() => (this.isRefreshing = false));
+    void this.inBackground(name, this.journal.write()).then(() => (this.isRefreshing = false));
   }
 
   /**
@@ -397,25 +369,21 @@ export class Execution {
   private wait(names: readonly string[], promise: Waiter["promise"]) {
     const open = new Set(names.filter((name) => !this.journal.records.isFinished(name)));
     if (open.size === 0) return undefined;
-    return new Promise<void>((resume) => {
-      const waiter = { open, promise, resume };
-      for (const name of open) this.waiters.set(name, [...(this.waiters.get(name) ?? []), waiter]);
-      if (names.length === 1) this.watchDeadline(names[0]);
+    return new Promise<void>((resolve) => {
+      const resume = () => {
+        this.busy++;
+        resolve();
+      };
+      this.waiters.add({ open, promise, resume });
+      const deadline = this.journal.records.byName.get(names[0])?.deadline;
+      if (deadline) this.waiters.watchDeadline(names[0], deadline);
       this.leave();
     });
   }
 
-  /** Resumes the calls that were waiting only for this record. */
+  /** Call it for each record that a response has changed. */
   onChange({ name, state }: StepRecord): void {
-    const waiters = this.waiters.get(name);
-    if (!waiters || state === StepState.OPEN) return;
-    this.waiters.delete(name);
-    for (const { open, resume } of waiters) {
-      open.delete(name);
-      if (open.size > 0) continue;
-      this.busy++;
-      resume();
-    }
+    if (state !== StepState.OPEN) this.waiters.onFinished(name);
   }
 
   private leave(): void {
@@ -431,7 +399,7 @@ export class Execution {
       this.isDeliveryScheduled = false;
       const { next } = this.order;
       if (next && !this.isClosing && !isNewFailure(next)) this.deliver();
-      else if (this.busy === 0 && (next || this.isClosing || this.waiters.size > 0)) this.scheduleCheck();
+      else if (this.busy === 0 && (next || this.isClosing || !this.waiters.isEmpty)) this.scheduleCheck();
     });
   }
 
@@ -476,17 +444,9 @@ export class Execution {
     if (this.delivery.lostBy) this.graceTimer.unref();
   }
 
-  /** The job resumes after the fewest finished steps that could let any branch continue. */
   private suspension(): Halt | undefined {
-    const steps = new Set<string>();
-    let count = Number.POSITIVE_INFINITY;
-    for (const [name, waiters] of this.waiters)
-      for (const { open, promise } of waiters) {
-        if (!promise.isAwaited) continue;
-        steps.add(name);
-        count = Math.min(count, open.size);
-      }
-    if (steps.size === 0 || this.branches.mayArrive(this.journal.records.lingerMs)) return undefined;
-    return { verdict: { call: "suspend", steps: [...steps], count } };
+    const awaited = this.waiters.awaited();
+    if (!awaited || this.branches.mayArrive(this.journal.records.lingerMs)) return undefined;
+    return { verdict: { call: "suspend", ...awaited } };
   }
 }
