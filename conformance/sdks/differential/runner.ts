@@ -28,8 +28,10 @@ const trialsAtOnce = 40;
 const tickMs = 100;
 /** How far the server's clock moves in a tick. */
 const virtualTickMs = 250;
+/** How much further it moves while a job waits for its next attempt, which takes up to a minute after a worker was killed. */
+const backoffTickMs = 60_000;
 /** So long that a lease expires only when the runner wants it to. */
-const leaseSeconds = 3600;
+const leaseSeconds = 36_000;
 /** After this many scenarios, the worker is killed or, every other time, stopped as for a deploy. */
 const restartEvery = 60;
 /** A job with more events than this goes round in circles. */
@@ -80,6 +82,8 @@ class ServerRun {
   private readonly outcomes: Outcome[] = [];
   /** The trials that are under way, with the number of their events and the time of the latest. */
   private readonly running = new Map<Trial, { events: number; sinceMs: number }>();
+  /** The jobs that were waiting for their next attempt in the previous tick. */
+  private retrying: string[] = [];
 
   constructor(
     private readonly sdk: string,
@@ -121,6 +125,9 @@ class ServerRun {
   private async lookAtJobs(): Promise<void> {
     const trials = [...this.running.keys()];
     const { jobs } = (await this.operate("jobs/bulk-get", { job_ids: trials.flatMap(({ jobIds }) => jobIds) })) as { jobs: ListedJob[] };
+    const retrying = jobs.filter(({ state }) => state === "retrying").map(({ id }) => id);
+    if (retrying.some((id) => this.retrying.includes(id))) await this.bed.advance(backoffTickMs, false);
+    this.retrying = retrying;
     const byId = new Map(jobs.map((job) => [job.id, job]));
     await Promise.all(trials.map((trial) => this.lookAt(trial, byId)));
   }
