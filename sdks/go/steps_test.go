@@ -59,7 +59,7 @@ func TestAnInterruptedStepIsNotRecordedAsFailed(t *testing.T) {
 		receive(t, started)
 		want := corvo.Shutdown
 		if state == corvo.StateCancelled {
-			_, err := client.Cancel(within(t), id)
+			_, err := client.Cancel(within(t), id, corvo.WithForce())
 			must(t, err)
 			want = corvo.LeaseLost
 		} else {
@@ -68,7 +68,10 @@ func TestAnInterruptedStepIsNotRecordedAsFailed(t *testing.T) {
 		if err := receive(t, later); !errors.Is(err, want) {
 			t.Fatal(err)
 		}
-		expectJob(t, client, id, state, 0)
+		expectJob(t, client, id, state, 1)
+		if steps, err := client.Steps(within(t), id); err != nil || steps.Steps[0].Failures != 0 {
+			t.Fatalf("%+v, %v", steps, err)
+		}
 	}
 }
 
@@ -91,7 +94,7 @@ func TestAHeartbeatWakesAWaitWhileAnotherStepRuns(t *testing.T) {
 		go func() { <-started; _, _, err := corvo.WaitFor[bool](ctx, "go", time.Hour); received <- err }()
 		return runStep(ctx, "long", func(context.Context) error { close(started); return <-received })
 	}, corvo.WithLease(6*time.Second))
-	for steps := 0; steps == 0; time.Sleep(10 * time.Millisecond) { // the wait is recorded without an event
+	for steps := 0; steps < 2; time.Sleep(10 * time.Millisecond) { // the wait is recorded without an event
 		job, err := client.Job(within(t), id)
 		must(t, err)
 		steps = job.StepCount
@@ -188,7 +191,26 @@ func TestParallelStepsReportAHandledFailureOnce(t *testing.T) {
 		undone.Wait()
 		return nil
 	})
-	if receive(t, events); counter.count.Load() != 2 {
-		t.Fatalf("want one write for the failure and one for its handling, got %d", counter.count.Load())
+	if receive(t, events); counter.count.Load() != 3 {
+		t.Fatalf("want one write each for the beginning, the failure and its handling, got %d", counter.count.Load())
 	}
+}
+
+func TestAGoroutineThatOutlivesASuspendedHandlerWakesTheJob(t *testing.T) {
+	client, _ := connect(t)
+	suspended, sent := make(chan struct{}), make(chan struct{})
+	_, events, _ := startFlow(t, client, func(ctx context.Context) error {
+		go func() {
+			select {
+			case <-suspended:
+				_ = runStep(ctx, "send", func(context.Context) error { close(sent); return nil })
+			case <-ctx.Done():
+			}
+		}()
+		return corvo.Sleep(ctx, "reply", time.Hour)
+	})
+	for receive(t, events) != corvo.EventSuspended {
+	}
+	close(suspended)
+	receive(t, sent)
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -37,8 +38,8 @@ func expectRun(t *testing.T, done corvotest.Done, want string) {
 	}
 }
 
-func step(ctx context.Context, name string, do func(context.Context) error) error {
-	_, err := corvo.Step(ctx, name, func(ctx context.Context, _ *corvo.StepRun) (int, error) { return 1, do(ctx) })
+func step(ctx context.Context, name string, do func(context.Context) error, options ...corvo.StepOption) error {
+	_, err := corvo.Step(ctx, name, func(ctx context.Context, _ *corvo.StepRun) (int, error) { return 1, do(ctx) }, options...)
 	return err
 }
 
@@ -94,12 +95,12 @@ func TestAHandlerCannotIgnoreAHalt(t *testing.T) {
 	}{
 		{"suspend: a=open", "suspended", func(ctx context.Context) { _, _, _ = corvo.WaitFor[int](ctx, "a", corvo.MaxWait) }},
 		{"suspend: a=open", "suspended", func(ctx context.Context) { panic(corvo.Sleep(ctx, "a", corvo.MaxWait)) }},
-		{"fail:", `"a": broken`, func(ctx context.Context) {
+		{"fail: a=open", `"a": broken`, func(ctx context.Context) {
 			_ = step(ctx, "a", func(context.Context) error { return errors.New("broken") })
 		}},
-		{"fail:", `"a": panic: oops`, func(ctx context.Context) { _ = step(ctx, "a", func(context.Context) error { panic("oops") }) }},
-		{"fail:", "nil pointer", func(ctx context.Context) { _ = step(ctx, "a", func(context.Context) error { return nilError }) }},
-		{"fail:", "Goexit", func(ctx context.Context) {
+		{"fail: a=open", `"a": panic: oops`, func(ctx context.Context) { _ = step(ctx, "a", func(context.Context) error { panic("oops") }) }},
+		{"fail: a=open", "nil pointer", func(ctx context.Context) { _ = step(ctx, "a", func(context.Context) error { return nilError }) }},
+		{"fail: a=open", "Goexit", func(ctx context.Context) {
 			exited := make(chan struct{})
 			go func() {
 				defer close(exited)
@@ -107,28 +108,31 @@ func TestAHandlerCannotIgnoreAHalt(t *testing.T) {
 			}()
 			<-exited
 		}},
-		{"snooze:", "snooze", func(ctx context.Context) {
+		{"snooze: a=open", "snooze", func(ctx context.Context) {
 			_ = step(ctx, "a", func(context.Context) error { return corvo.Snooze(time.Hour) })
 		}},
-		{"discard:", `NESTED_STEP: step "b"`, func(outer context.Context) {
+		{"discard: a=open", `NESTED_STEP: step "b"`, func(outer context.Context) {
 			_ = step(outer, "a", func(context.Context) error { _ = corvo.Sleep(outer, "b", time.Hour); return nil })
 		}},
-		{"discard:", `INVALID_JSON: step "a"`, func(ctx context.Context) {
-			_, _ = corvo.Step(ctx, "a", func(context.Context, *corvo.StepRun) (chan int, error) { return nil, nil })
-		}},
 		{"discard:", `TOO_LARGE: step "a"`, func(ctx context.Context) {
-			_, _ = corvo.Step(ctx, "a", func(context.Context, *corvo.StepRun) ([]byte, error) { return make([]byte, 1<<18), nil })
+			_, _ = corvo.CallAll[int](ctx, "a", slices.Repeat([]corvo.Payload{corvo.To("part", 1)}, 10_001))
 		}},
-		{"discard:", `TOO_LARGE: step "a"`, func(ctx context.Context) { _, _ = corvo.CallAll[int](ctx, "a", make([]corvo.Payload, 10_001)) }},
+		{"discard:", `"a" must have 1 to 1000 attempts`, func(ctx context.Context) { _ = step(ctx, "a", succeed, corvo.WithStepAttempts(0)) }},
+		{"discard:", `"a" needs a positive timeout`, func(ctx context.Context) { _ = step(ctx, "a", succeed, corvo.WithStepTimeout(0)) }},
+		{"discard:", `"a" has a context with a deadline`, func(ctx context.Context) {
+			ctx, cancel := context.WithTimeout(ctx, time.Hour)
+			defer cancel()
+			_, _ = corvo.Call[int](ctx, "a", corvo.To("part", 1))
+		}},
+		{"discard:", "pass it directly", func(ctx context.Context) {
+			_, _ = corvo.Call[int](ctx, "a", corvo.To("part", 1), corvo.WithOptions(corvo.WithPayloadMayVary()))
+		}},
 		{"discard:", "1 to 255 bytes", func(ctx context.Context) { _ = step(ctx, "", succeed) }},
 		{"discard:", `"a" can wait for at most 366 days`, func(ctx context.Context) { _ = corvo.Sleep(ctx, "a", 1<<63-1) }},
-		{"discard:", `"a" cannot be encoded`, func(ctx context.Context) { _, _, _ = corvo.WaitFor[int](ctx, "a", 0, "\xff") }},
-		{"fail: text=completed", `STEP_CHANGED: step "text" has a result that does not fit the type int`, func(ctx context.Context) {
-			_, _, _ = corvo.WaitFor[int](ctx, "text", time.Hour)
-		}},
+		{"discard:", `"a" cannot be recorded`, func(ctx context.Context) { _, _, _ = corvo.WaitFor[int](ctx, "a", 0, "\xff") }},
 	} {
 		t.Run(c.message, func(t *testing.T) {
-			done := play(t, corvotest.Script{Signals: map[string][]any{"text": {"x"}}}, func(ctx context.Context, job *anyJob) error {
+			done := play(t, corvotest.Script{}, func(ctx context.Context, job *anyJob) error {
 				c.first(ctx)
 				_ = step(ctx, "later", func(context.Context) error { t.Error("a later step ran"); return nil })
 				_, _ = job.Commit(ctx, corvo.Commit{})
@@ -167,11 +171,12 @@ func TestStepsNeedARunningHandler(t *testing.T) {
 }
 
 func TestAFailedAttemptDoesNotCancelParallelSteps(t *testing.T) {
-	started, failed := make(chan struct{}), make(chan struct{})
+	running, started, failed := make(chan struct{}), make(chan struct{}), make(chan struct{})
 	expectRun(t, play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
 		return group(ctx, func(ctx context.Context) error {
-			return step(ctx, "a", func(context.Context) error { <-started; close(failed); return errors.New("broken") })
+			return step(ctx, "a", func(context.Context) error { close(running); <-started; close(failed); return errors.New("broken") })
 		}, func(ctx context.Context) error {
+			<-running
 			return step(ctx, "b", func(ctx context.Context) error {
 				close(started)
 				<-failed
@@ -179,35 +184,7 @@ func TestAFailedAttemptDoesNotCancelParallelSteps(t *testing.T) {
 				return ctx.Err()
 			})
 		})
-	}), "fail: b=completed")
-}
-
-func TestAStepThatAPermanentFailureCancelledDoesNotRunAfterTheCompensation(t *testing.T) {
-	started := make(chan struct{})
-	expectRun(t, play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
-		err := group(ctx, func(ctx context.Context) error {
-			return step(ctx, "a", func(context.Context) error { <-started; return corvo.Discard(errors.New("declined")) })
-		}, func(ctx context.Context) error {
-			return step(ctx, "b", func(ctx context.Context) error { close(started); <-ctx.Done(); return ctx.Err() })
-		})
-		if !errors.Is(err, corvo.StepFailed) {
-			return err
-		}
-		return errors.Join(step(ctx, "undo", succeed), corvo.Sleep(ctx, "replay", time.Hour))
-	}), "complete: a=failed b=failed undo=completed replay=completed")
-}
-
-func TestAGoroutineThatMissesTheSuspensionStillRunsItsStep(t *testing.T) {
-	suspended, suspend := context.WithCancel(t.Context())
-	defer suspend()
-	expectRun(t, play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
-		if suspended.Err() != nil {
-			return errors.Join(step(ctx, "ask", succeed), corvo.Sleep(ctx, "reply", corvo.MaxWait))
-		}
-		return group(ctx,
-			func(ctx context.Context) error { defer suspend(); return corvo.Sleep(ctx, "reply", corvo.MaxWait) },
-			func(ctx context.Context) error { <-suspended.Done(); return step(ctx, "ask", succeed) })
-	}), "suspend: reply=open ask=completed")
+	}), "fail: a=open b=completed")
 }
 
 func TestLogsAndTextReachTheOutputOnce(t *testing.T) {
@@ -235,7 +212,7 @@ func TestLogsAndTextReachTheOutputOnce(t *testing.T) {
 log|a|info|5||false
 text|a||65535||true
 text|a||24465||false
-data|||0|7|false
+data|||0|7|true
 `
 	if got != want || string(done.Steps[0].Result) != "true" || !strings.Contains(console.String(), "order.error=why") {
 		t.Fatal(got, console.String())

@@ -63,7 +63,8 @@ func Work(t testing.TB, worker *corvo.Worker, payload corvo.Payload, options ...
 const suspensionsMax = 1_000
 
 // WorkWith is like [Work], with a script for the job's durable steps. The handler runs again from the top after each wait, as
-// it does with a server. It has only one attempt, so pass corvo.WithMaxAttempts(1) to test how it handles a [corvo.StepError].
+// it does with a server. It stops at the first failed attempt, so set [Script].Retry or pass corvo.WithMaxAttempts(1) to test how
+// it handles a [corvo.StepError].
 func WorkWith(t testing.TB, worker *corvo.Worker, payload corvo.Payload, script Script, options ...corvo.EnqueueOption) Done {
 	t.Helper()
 	r := recorderOf(t, worker.Client())
@@ -76,13 +77,13 @@ func WorkWith(t testing.TB, worker *corvo.Worker, payload corvo.Payload, script 
 	if attempt.Outcome == "" {
 		t.Fatal(attempt.Err)
 	}
-	for suspensions := 1; attempt.Outcome == "suspend" && r.resume(t, job); suspensions++ {
-		if suspensions > suspensionsMax {
-			t.Fatalf("corvotest: the job was suspended more than %d times; check whether it waits in an endless loop", suspensionsMax)
+	for runs := 1; r.runsAgain(t, attempt); runs++ {
+		if runs > suspensionsMax {
+			t.Fatalf("corvotest: the job was suspended or retried more than %d times; check whether it waits in an endless loop", suspensionsMax)
 		}
 		attempt = bridge.Run(t.Context(), worker, job)
 	}
-	done := r.end(attempt, before)
+	done := r.end(t, attempt, before)
 	steps, err := worker.Client().Steps(t.Context(), job.JobId)
 	for entry, readErr := range worker.Client().Output(t.Context(), job.JobId, corvo.WithFollow(false)) {
 		done.Output, err = append(done.Output, entry), errors.Join(err, readErr)
@@ -93,19 +94,24 @@ func WorkWith(t testing.TB, worker *corvo.Worker, payload corvo.Payload, script 
 	return done
 }
 
-// resume prepares a suspended job's next delivery. It returns false if nothing wakes the job.
-func (r *recorder) resume(t testing.TB, job *corvov1.FetchBatchJob) bool {
+// runsAgain prepares the job's next delivery. It returns false if nothing wakes or retries the job.
+func (r *recorder) runsAgain(t testing.TB, attempt bridge.Attempt) bool {
 	t.Helper()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	isWoken, err := r.steps.resume()
-	if err != nil {
-		t.Fatal(err)
+	s, hasFailed := r.steps, attempt.Outcome == "fail" || attempt.Outcome == "retry"
+	runsAgain := r.committed == nil && ((attempt.Outcome == "suspend" && s.resume()) || (hasFailed && s.script.Retry && s.retry()))
+	if s.err != nil {
+		t.Fatal(s.err)
 	}
-	if job.StepsCursor = r.steps.cursor(); len(r.checkpoints) > 0 {
-		job.CheckpointJson = string(r.checkpoints[len(r.checkpoints)-1])
+	clear(s.begun)
+	if s.job.Fence++; len(s.records) > 0 {
+		s.job.StepsCursor, s.job.OutputPosition = s.cursor(), s.outputPosition
 	}
-	return isWoken
+	if len(r.checkpoints) > 0 {
+		s.job.CheckpointJson = string(r.checkpoints[len(r.checkpoints)-1])
+	}
+	return runsAgain
 }
 
 // begin turns an added job into a leased one.
@@ -130,11 +136,12 @@ func (r *recorder) begin(id string, script Script) (job *corvov1.FetchBatchJob, 
 			IterationTimeout: limits.IterationTimeout,
 		}
 	}
-	r.working, r.steps = id, newStepStore(script, job.MaxRetries)
+	r.working, r.steps = id, newStepStore(script, job)
 	return job, len(r.added)
 }
 
-func (r *recorder) end(attempt bridge.Attempt, before int) Done {
+func (r *recorder) end(t testing.TB, attempt bridge.Attempt, before int) Done {
+	t.Helper()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	done := Done{Outcome: attempt.Outcome, Err: attempt.Err, Delay: attempt.Delay, Limit: attempt.Limit, Charges: attempt.Charges}
@@ -146,6 +153,12 @@ func (r *recorder) end(attempt bridge.Attempt, before int) Done {
 	} else if ack := attempt.Ack; ack != nil {
 		done.Result = raw(ack.ResultJson)
 		r.report(ack.CheckpointJson, "", ack.Usage)
+	}
+	isOver := done.Outcome == "complete" || done.Outcome == "discard"
+	if s := r.steps; s.script.CancelAt != "" && s.phase == cancellationNone && (isOver || done.Outcome == "suspend") {
+		t.Fatalf("corvotest: the job never reached the step %q in CancelAt; its outcome was %q, with the error %v", s.script.CancelAt, done.Outcome, done.Err)
+	} else if isOver && s.isUndone() {
+		done.Outcome = "cancel"
 	}
 	done.Checkpoints, done.Progress, done.Usage = r.checkpoints, r.progress, r.usage
 	done.Added = append(done.Added, r.added[before:]...)

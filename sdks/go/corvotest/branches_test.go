@@ -1,0 +1,221 @@
+package corvotest_test
+
+// These tests cover steps in goroutines, contexts that the handler cancels, and the scripts for cancellations and retries.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"corvo.dev/corvo"
+	"corvo.dev/corvo/corvotest"
+)
+
+func stateOf(done corvotest.Done, name string) string {
+	if i := slices.IndexFunc(done.Steps, func(step corvo.StepInfo) bool { return step.Name == name }); i >= 0 {
+		return done.Steps[i].State
+	}
+	return "missing"
+}
+
+func TestAGoroutineThatMissesTheSuspensionStillRunsItsStep(t *testing.T) {
+	suspended, suspend := context.WithCancel(t.Context())
+	defer suspend()
+	expectRun(t, play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
+		asked := make(chan error)
+		go func() { <-suspended.Done(); asked <- step(ctx, "ask", succeed) }()
+		err := corvo.Sleep(ctx, "reply", time.Hour)
+		suspend()
+		return errors.Join(err, <-asked)
+	}), "complete: reply=completed ask=completed")
+}
+
+func TestASuspensionDoesNotCancelASlowReadInAnErrgroup(t *testing.T) {
+	expectRun(t, play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
+		return group(ctx,
+			func(ctx context.Context) error { return corvo.Sleep(ctx, "reply", corvo.MaxWait) },
+			func(ctx context.Context) error {
+				select {
+				case <-time.After(300 * time.Millisecond):
+					return step(ctx, "ask", succeed)
+				case <-ctx.Done():
+					return ctx.Err()
+				}
+			})
+	}), "suspend: reply=open ask=completed")
+}
+
+func TestAReplayGivesGoroutinesTheirResultsInTheSameOrder(t *testing.T) {
+	var orders []string
+	done := play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
+		var mu sync.Mutex
+		var order []string
+		var branches []func(context.Context) error
+		for i := range 20 {
+			branches = append(branches, func(ctx context.Context) error {
+				if err := step(ctx, fmt.Sprint("read-", i), succeed); err != nil {
+					return err
+				}
+				mu.Lock()
+				order = append(order, fmt.Sprint(i))
+				name := fmt.Sprint("mail-", len(order))
+				mu.Unlock()
+				return step(ctx, name, succeed)
+			})
+		}
+		err := group(ctx, branches...)
+		orders = append(orders, strings.Join(order, " "))
+		return errors.Join(err, corvo.Sleep(ctx, "a", time.Hour), corvo.Sleep(ctx, "b", time.Hour))
+	})
+	if done.Outcome != "complete" || len(orders) != 3 || len(slices.Compact(orders)) != 1 {
+		t.Fatalf("%v: %q", done.Err, orders)
+	}
+}
+
+func TestAFunctionThatHasPassedItsContextsDeadlineDoesNotRunAgain(t *testing.T) {
+	runs, limit := 0, 100*time.Millisecond
+	done := play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
+		limited, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		limit = time.Hour // a replay must not wait for it
+		err := step(limited, "quote", func(ctx context.Context) error { runs++; <-ctx.Done(); return ctx.Err() })
+		if !errors.Is(err, context.DeadlineExceeded) {
+			return fmt.Errorf("want the deadline, got %w", err)
+		}
+		return errors.Join(step(ctx, "fallback", succeed), corvo.Sleep(ctx, "replay", time.Hour))
+	})
+	if expectRun(t, done, "complete: quote=cancelled fallback=completed replay=completed"); runs > 1 {
+		t.Fatalf("the function ran %d times", runs)
+	}
+}
+
+func TestAnErrorOutsideOfStepsDoesNotCancelParallelStepsForGood(t *testing.T) {
+	script := corvotest.Script{Retry: true}
+	expectRun(t, play(t, script, func(ctx context.Context, job *anyJob) error {
+		started := make(chan struct{})
+		return group(ctx, func(ctx context.Context) error {
+			return step(ctx, "a", func(ctx context.Context) error {
+				if close(started); job.Attempt == 1 {
+					<-ctx.Done()
+				}
+				return ctx.Err()
+			})
+		}, func(context.Context) error {
+			if <-started; job.Attempt == 1 {
+				return errors.New("the read has failed")
+			}
+			return nil
+		})
+	}), "complete: a=completed")
+}
+
+func TestAReplayFailsIfItHasLeftTheWinnerOfARaceBehind(t *testing.T) {
+	var isReplay atomic.Bool
+	done := play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
+		gate, winner, running := make(chan struct{}), make(chan string, 2), make(chan struct{})
+		go func() {
+			if isReplay.Load() {
+				<-gate
+			}
+			_ = step(ctx, "fast", func(context.Context) error { <-running; return nil })
+			winner <- "fast"
+		}()
+		go func() {
+			_ = step(ctx, "slow", func(context.Context) error { close(running); <-gate; return nil })
+			winner <- "slow"
+		}()
+		err := step(ctx, "after-"+<-winner, succeed)
+		close(gate)
+		<-winner
+		isReplay.Store(true)
+		return errors.Join(err, corvo.Sleep(ctx, "replay", time.Hour))
+	})
+	if !errors.Is(done.Err, corvo.StepChanged) || !strings.Contains(done.Err.Error(), `"fast"`) {
+		t.Fatalf("%s: %v", done.Outcome, done.Err)
+	}
+}
+
+// fulfil undoes its charge after a failure or a cancellation.
+func fulfil(ship, refund func(context.Context) error, options ...corvo.StepOption) func(context.Context, *anyJob) error {
+	return func(ctx context.Context, _ *anyJob) error {
+		err := step(ctx, "charge", succeed)
+		if err == nil {
+			err = corvo.Sleep(ctx, "delay", time.Hour)
+		}
+		if err == nil {
+			_, err = corvo.CallAll[int](ctx, "pack", []corvo.Payload{corvo.To("pack", 1)})
+		}
+		if err == nil {
+			err = step(ctx, "ship", ship, options...)
+		}
+		if errors.Is(err, corvo.JobCancelled) || errors.Is(err, corvo.StepFailed) {
+			return errors.Join(step(ctx, "refund", refund), err)
+		}
+		return err
+	}
+}
+
+var packed = map[string]any{"pack/0": 1}
+
+func TestAScriptCancelsAJobAtAStep(t *testing.T) {
+	for _, name := range []string{"charge", "delay", "pack", "ship"} {
+		done := play(t, corvotest.Script{Children: packed, CancelAt: name}, fulfil(succeed, func(ctx context.Context) error { return ctx.Err() }))
+		var cancelled *corvo.CancelledError
+		if done.Outcome != "cancel" || stateOf(done, "refund") != "completed" || errors.Is(done.Err, corvo.StepFailed) ||
+			!errors.As(done.Err, &cancelled) || !strings.Contains(cancelled.Key, "/1/"+name) {
+			t.Errorf("%s: %+v", name, done)
+		}
+	}
+	declined := func(context.Context) error { return corvo.Discard(errors.New("declined")) }
+	expectRun(t, play(t, corvotest.Script{CancelAt: "delay"}, fulfil(succeed, declined)), "discard: charge=completed delay=cancelled refund=failed")
+}
+
+func TestAScriptRetriesAStepUntilItsAttemptsAreUsedUp(t *testing.T) {
+	hang := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
+	done := play(t, corvotest.Script{Children: packed, Retry: true}, fulfil(hang, succeed, corvo.WithStepAttempts(5), corvo.WithStepTimeout(time.Millisecond)))
+	expectRun(t, done, "discard: charge=completed delay=completed pack/0=completed ship=failed refund=completed")
+	if !errors.Is(done.Err, corvo.StepTimedOut) || done.Steps[3].Failures != 5 {
+		t.Fatalf("%+v", done)
+	}
+}
+
+func TestAWaitSkipsASignalThatDoesNotFit(t *testing.T) {
+	done := play(t, corvotest.Script{Signals: map[string][]any{"paid": {"12", 12}}}, func(ctx context.Context, job *anyJob) error {
+		amount, _, err := corvo.WaitFor[int](ctx, "paid", time.Hour)
+		return errors.Join(err, job.SetResult(amount))
+	})
+	if string(done.Result) != "12" || done.Steps[0].SkippedSignals != 1 {
+		t.Fatalf("%+v", done)
+	}
+}
+
+func BenchmarkStepsAndTheirReplay(b *testing.B) {
+	for _, how := range []string{"sequential", "parallel"} {
+		b.Run(how, func(b *testing.B) {
+			worker := corvo.NewWorker(corvotest.Recorder(b))
+			corvo.HandleQueue(worker, "flow", func(ctx context.Context, _ *anyJob) (err error) {
+				var branches []func(context.Context) error
+				for i := range 2_000 {
+					branch := func(ctx context.Context) error { return step(ctx, fmt.Sprint(i), succeed) }
+					if how == "parallel" {
+						branches = append(branches, branch)
+					} else {
+						err = errors.Join(err, branch(ctx))
+					}
+				}
+				return errors.Join(err, group(ctx, branches...), corvo.Sleep(ctx, "replay", time.Hour))
+			})
+			for b.Loop() {
+				if done := corvotest.Work(b, worker, corvo.To("flow", nil)); done.Outcome != "complete" {
+					b.Fatal(done.Err)
+				}
+			}
+		})
+	}
+}
