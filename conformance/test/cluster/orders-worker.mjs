@@ -3,7 +3,7 @@ import { connect, JobCancelled, outcome, StepFailed, Worker } from "@corvo/sdk";
 
 const version = Number(process.env.VERSION);
 const worker = new Worker(connect(), { concurrency: 50, leaseSeconds: 5, onEvent() {} });
-const limits = { timeoutMs: 1000, attempts: 3 };
+const limits = { timeoutMs: 1000, maxAttempts: 3 };
 
 async function post(action, order, key, signal) {
   const body = JSON.stringify({ order, key });

@@ -1,13 +1,16 @@
 // Runs orders on three nodes while workers and leaders are killed, new code is deployed, services time out, customers cancel, and
 // an operator retries all dead jobs. The books of the services must then show that no order has lost or cost anybody money.
+import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
 import { type CorvoClient, CorvoError, connect, type JobState } from "@corvo/sdk";
 import { expect, onTestFinished, test } from "vitest";
 import { shortProof } from "../../../tools/scale.js";
+import type { Prepared } from "../../sdks/driver.js";
 import { leaderOf, settled, threeVoters, until } from "./nodes.js";
 import { canShip, Services } from "./orders-services.js";
-import { startScript } from "./scripts.js";
+import { startProgram } from "./scripts.js";
 
 const orders = shortProof ? 300 : 10_000;
 /** How many orders are under way at a time, so that every fault hits orders in all stages. */
@@ -24,6 +27,18 @@ async function count(corvo: CorvoClient, states: readonly JobState[], names = qu
   return all.flatMap((queue) => states.map((state) => queue[state])).reduce((sum, one) => sum + one, 0);
 }
 
+/** Returns the commands of a worker in each language. All of them serve both queues, so an order moves between languages. */
+async function prepareWorkers(folder: string) {
+  const source = (extension: string) => join(import.meta.dirname, `orders-worker.${extension}`);
+  const drivers = join(import.meta.dirname, "../../sdks/drivers");
+  const python: Prepared = await (await import(join(drivers, "python/driver.mjs"))).prepare();
+  const { goTestEnvironment } = await import(join(import.meta.dirname, "../../../tools/toolchain.mjs"));
+  const built = join(folder, "orders-worker");
+  const env = { ...process.env, ...goTestEnvironment };
+  await promisify(execFile)("go", ["build", "-o", built, source("go")], { cwd: join(drivers, "go"), env });
+  return { commands: [[process.execPath, source("mjs")], [python.command, source("py")], [built]], variables: python.env };
+}
+
 test("each order is paid once and shipped once, or has paid nothing on balance and is not shipped", async () => {
   const nodes = await threeVoters();
   const url = nodes.map((node) => node.url).join();
@@ -38,8 +53,9 @@ test("each order is paid once and shipped once, or has paid nothing on balance a
     cancellations.set(order, cancelling.catch((error) => expect(error instanceof CorvoError && error.reason).toBe("WRONG_STATE")));
   };
   const services = await Services.start(cancelAt);
-  const env = { CORVO_SERVER: url, SERVICES: services.url, VERSION: "1" };
-  const workers = [1, 2, 3].map(() => startScript(join(import.meta.dirname, "orders-worker.mjs"), env));
+  const { commands, variables } = await prepareWorkers(nodes[0].folder);
+  const env = { ...variables, CORVO_SERVER: url, SERVICES: services.url, VERSION: "1" };
+  const workers = commands.map((command) => startProgram(command, env));
   const finishedOrders = () => count(corvo, ["completed", "cancelled", "dead"], ["orders"]);
 
   const placing = (async () => {
@@ -56,13 +72,13 @@ test("each order is paid once and shipped once, or has paid nothing on balance a
 
   let retried = 0;
   const retryDeadJobs = async () => {
-    retried += (await corvo.bulk("retry", { state: ["dead"] })).affected;
+    retried += (await corvo.search.bulk("retry", { state: ["dead"] })).affected;
   };
   for (let fault = 1; fault <= faults; fault++) {
     await until(async () => (await finishedOrders()) >= ((orders - ordersAtOnce) * fault) / (faults + 1));
     if (fault % 2 === 1) {
       const leader = await leaderOf(nodes);
-      await Promise.all([workers[fault % workers.length].killAndRestart(), leader.kill()]);
+      await Promise.all([workers[((fault - 1) / 2) % workers.length].killAndRestart(), leader.kill()]);
       await leader.start();
     } else {
       env.VERSION = fault <= faults / 2 ? "2" : "3";

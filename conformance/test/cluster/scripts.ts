@@ -5,9 +5,14 @@ import { createInterface } from "node:readline";
 import { cleanUps } from "../../../server/test/clean-up.js";
 
 /** Starts a script. `onLine` gets each line of its standard output, also after a restart. */
-export function startScript(path: string, env: Record<string, string>, onLine = (_line: string): void => {}) {
+export function startScript(path: string, env: Record<string, string>, onLine?: (line: string) => void) {
+  return startProgram([process.execPath, path], env, onLine);
+}
+
+/** The same for any command. */
+export function startProgram([program, ...args]: string[], env: NodeJS.ProcessEnv, onLine = (_line: string): void => {}) {
   const start = () => {
-    const child = spawn(process.execPath, [path], {
+    const child = spawn(program, args, {
       env: { ...process.env, ...env },
       stdio: ["ignore", "pipe", "inherit"],
     });
@@ -23,7 +28,7 @@ export function startScript(path: string, env: Record<string, string>, onLine = 
   return {
     async killAndRestart(): Promise<void> {
       const [exitCode] = await kill();
-      if (exitCode !== null) throw new Error(`${path} had already exited with code ${exitCode}`);
+      if (exitCode !== null) throw new Error(`${args[0] ?? program} had already exited with code ${exitCode}`);
       current = start();
     },
     /** Stops the script as a deploy does, and starts it again with the current values of `env`. */

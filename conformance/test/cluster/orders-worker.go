@@ -1,0 +1,128 @@
+// The Go version of orders-worker.mjs. It is built with the module of the conformance driver.
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"corvo.dev/corvo"
+)
+
+var limits = []corvo.StepOption{corvo.WithStepTimeout(time.Second), corvo.WithStepAttempts(3)}
+
+func post(ctx context.Context, action string, order int, key string) (string, error) {
+	body := strings.NewReader(fmt.Sprintf(`{"order": %d, "key": %q}`, order, key))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, os.Getenv("SERVICES")+"/"+action, body)
+	if err != nil {
+		return "", err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close()
+	switch response.StatusCode {
+	case http.StatusOK:
+		return key, nil
+	case http.StatusUnprocessableEntity:
+		return "", corvo.Discard(errors.New(action + " was refused"))
+	}
+	return "", fmt.Errorf("%s failed with status %d", action, response.StatusCode)
+}
+
+func perform(ctx context.Context, action string, order int, options ...corvo.StepOption) (string, error) {
+	return corvo.Step(ctx, action, func(ctx context.Context, step *corvo.StepRun) (string, error) {
+		return post(ctx, action, order, step.Key)
+	}, options...)
+}
+
+func undo(ctx context.Context, action string, order int, key string) error {
+	_, err := corvo.Step(ctx, action, func(ctx context.Context, _ *corvo.StepRun) (string, error) {
+		return post(ctx, action, order, key)
+	})
+	return err
+}
+
+// keyToVoid returns the key of a cancelled step, or of the named step if it has failed. It is empty for any other error.
+func keyToVoid(err error, step string) string {
+	var failed *corvo.StepError
+	var cancelled *corvo.CancelledError
+	switch {
+	case errors.As(err, &failed) && failed.Step == step:
+		return failed.Key
+	case errors.As(err, &cancelled):
+		return cancelled.Key
+	}
+	return ""
+}
+
+func chargeAndShip(ctx context.Context, order int) (payment string, isShipped bool, err error) {
+	if os.Getenv("VERSION") >= "2" {
+		isPatched, err := corvo.Patched(ctx, "check-fraud")
+		if isPatched {
+			_, err = perform(ctx, "check", order)
+		}
+		if err != nil {
+			return "", false, err
+		}
+	}
+	if os.Getenv("VERSION") >= "3" {
+		if _, err := perform(ctx, "notify", order); err != nil {
+			return "", false, err
+		}
+	}
+	if payment, err = perform(ctx, "charge", order, limits...); err != nil {
+		return "", false, err
+	}
+	slept := make(chan error, 1)
+	go func() { slept <- corvo.Sleep(ctx, "cooling-off", time.Duration(order%300)*time.Millisecond) }()
+	_, err = perform(ctx, "pack", order)
+	if err = cmp.Or(err, <-slept); err != nil {
+		return payment, false, err
+	}
+	isShipped, err = corvo.Call[bool](ctx, "shipment", corvo.To("shipments", order))
+	return payment, isShipped, err
+}
+
+func fulfil(ctx context.Context, job *corvo.Job[int]) error {
+	payment, isShipped, err := chargeAndShip(ctx, job.Payload)
+	if isShipped {
+		return job.SetResult("shipped")
+	}
+	key := keyToVoid(err, "charge")
+	if err != nil && key == "" {
+		return err
+	}
+	return cmp.Or(undo(ctx, "refund", job.Payload, cmp.Or(payment, key)), job.SetResult("refunded"))
+}
+
+func ship(ctx context.Context, job *corvo.Job[int]) error {
+	if _, err := perform(ctx, "label", job.Payload); err != nil {
+		return err
+	}
+	_, err := perform(ctx, "ship", job.Payload, limits...)
+	if key := keyToVoid(err, "ship"); key != "" {
+		return cmp.Or(undo(ctx, "recall", job.Payload, key), job.SetResult(false))
+	}
+	return cmp.Or(err, job.SetResult(true))
+}
+
+func main() {
+	client, err := corvo.Connect()
+	if err != nil {
+		log.Fatal(err)
+	}
+	worker := corvo.NewWorker(client, corvo.WithConcurrency(50), corvo.WithLease(5*time.Second), corvo.WithOnEvent(func(corvo.WorkerEvent) {}))
+	corvo.HandleQueue(worker, "orders", fulfil)
+	corvo.HandleQueue(worker, "shipments", ship)
+	if err := worker.Run(context.Background()); err != nil {
+		log.Fatal(err)
+	}
+}

@@ -1,0 +1,73 @@
+"""The Python version of orders-worker.mjs."""
+
+import asyncio
+import json
+import os
+from urllib.parse import urlsplit
+
+import corvo
+
+VERSION = int(os.environ["VERSION"])
+SERVICES = urlsplit(os.environ["SERVICES"])
+
+
+async def post(action: str, order: int, key: str) -> str:
+    body = json.dumps({"order": order, "key": key})
+    reader, writer = await asyncio.open_connection(SERVICES.hostname, SERVICES.port)
+    try:
+        writer.write(f"POST /{action} HTTP/1.0\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+        status = int((await reader.readline()).split()[1])
+    finally:
+        writer.close()
+    if status == 422:
+        raise corvo.Discard(f"{action} was refused")
+    if status != 200:
+        raise RuntimeError(f"{action} failed with status {status}")
+    return key
+
+
+async def perform(job: corvo.Job, action: str, order: int, **options) -> str:
+    return await job.step(action, lambda step: post(action, order, step.key), **options)
+
+
+async def undo(job: corvo.Job, action: str, order: int, key: str) -> None:
+    await job.step(action, lambda _: post(action, order, key))
+
+
+@corvo.job("shipments")
+async def shipment(order: int, job: corvo.Job) -> bool:
+    await perform(job, "label", order)
+    try:
+        await perform(job, "ship", order, timeout=1, max_attempts=3)
+    except (corvo.StepFailed, corvo.JobCancelled) as error:
+        await undo(job, "recall", order, error.key)
+        return False
+    return True
+
+
+@corvo.job("orders")
+async def fulfil(order: int, job: corvo.Job) -> str:
+    payment = None
+    try:
+        if VERSION >= 2 and await job.patched("check-fraud"):
+            await perform(job, "check", order)
+        if VERSION >= 3:
+            await perform(job, "notify", order)
+        payment = await perform(job, "charge", order, timeout=1, max_attempts=3)
+        await asyncio.gather(perform(job, "pack", order), job.sleep("cooling-off", order % 300 / 1000))
+        if await job.call("shipment", shipment, order):
+            return "shipped"
+    except (corvo.StepFailed, corvo.JobCancelled) as error:
+        if isinstance(error, corvo.StepFailed) and error.step != "charge":
+            raise
+        payment = payment or error.key
+    await undo(job, "refund", order, payment)
+    return "refunded"
+
+
+async def main() -> None:
+    async with corvo.connect() as client:
+        await corvo.Worker(client, [fulfil, shipment], concurrency=50, lease=5, on_event=lambda _: None).run()
+
+
+asyncio.run(main())
