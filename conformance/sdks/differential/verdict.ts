@@ -78,16 +78,19 @@ function findIgnoredCancellation(program: Program, history: History): string | u
   return first?.execution.startedAt > cancelledAt ? `${last.label} ran although the job had been cancelled.` : undefined;
 }
 
-/** A retry must get a job past a failure whose cause is gone, unless the handler has already reacted to a failure. */
+/**
+ * A retry must get a job past a failure whose cause is gone. If the handler has undone steps, the server may reject the retry. It
+ * may also keep a failure that happened beside such a handler, which the job's error then names.
+ */
 function judgeRetry(program: Program, history: History): Verdict {
   const { job, retryRejection, retriedAt } = history;
-  if (cleanupSteps(program).some((label) => history.runs.has(label))) return { kind: "right" };
-  if (retryRejection) return { kind: "failed by name", reason: `retry rejected: ${withoutNames(retryRejection)}` };
-  const lastRetry = retriedAt.at(-1);
+  const hasReacted = cleanupSteps(program).some((label) => history.runs.has(label));
+  if (retryRejection && !hasReacted) return { kind: "failed by name", reason: `retry rejected: ${withoutNames(retryRejection)}` };
   const times = [...[...history.runs.values()].flat().map(({ at }) => at), ...history.gaps.values()];
-  if (job.state === "dead" && lastRetry !== undefined && job.error?.includes(planned) && times.every((at) => at < lastRetry))
-    return { kind: "wrong", reason: "The retry was accepted, but the job died again without running anything." };
-  return { kind: "right" };
+  const hasRunNothing = retriedAt.length > 0 && times.every((at) => at < retriedAt.at(-1)!);
+  if (retryRejection || !hasRunNothing || job.state !== "dead" || !job.error?.includes(planned)) return { kind: "right" };
+  const reason = "The retry was accepted, but the job died again without running anything.";
+  return { kind: hasReacted ? "failed by name" : "wrong", reason };
 }
 
 function cleanupSteps(program: Program): string[] {

@@ -43,9 +43,9 @@ func perform(ctx context.Context, action string, order int, options ...corvo.Ste
 	}, options...)
 }
 
-func undo(ctx context.Context, action string, order int, key string) error {
-	_, err := corvo.Step(ctx, action, func(ctx context.Context, _ *corvo.StepRun) (string, error) {
-		return post(ctx, action, order, key)
+func undo(ctx context.Context, name string, order int, key string) error {
+	_, err := corvo.Step(ctx, name, func(ctx context.Context, _ *corvo.StepRun) (string, error) {
+		return post(ctx, strings.Split(name, "-")[0], order, key)
 	})
 	return err
 }
@@ -64,17 +64,17 @@ func keyToVoid(err error, step string) string {
 }
 
 func chargeAndShip(ctx context.Context, order int) (payment string, isShipped bool, err error) {
+	if os.Getenv("VERSION") >= "3" {
+		if _, err := perform(ctx, "notify", order); err != nil {
+			return "", false, err
+		}
+	}
 	if os.Getenv("VERSION") >= "2" {
 		isPatched, err := corvo.Patched(ctx, "check-fraud")
 		if isPatched {
 			_, err = perform(ctx, "check", order)
 		}
 		if err != nil {
-			return "", false, err
-		}
-	}
-	if os.Getenv("VERSION") >= "3" {
-		if _, err := perform(ctx, "notify", order); err != nil {
 			return "", false, err
 		}
 	}
@@ -88,6 +88,9 @@ func chargeAndShip(ctx context.Context, order int) (payment string, isShipped bo
 		return payment, false, err
 	}
 	isShipped, err = corvo.Call[bool](ctx, "shipment", corvo.To("shipments", order))
+	if err == nil && !isShipped {
+		err = undo(ctx, "refund-unshipped", order, payment)
+	}
 	return payment, isShipped, err
 }
 
@@ -96,8 +99,11 @@ func fulfil(ctx context.Context, job *corvo.Job[int]) error {
 	if isShipped {
 		return job.SetResult("shipped")
 	}
+	if err == nil {
+		return job.SetResult("refunded")
+	}
 	key := keyToVoid(err, "charge")
-	if err != nil && key == "" {
+	if key == "" {
 		return err
 	}
 	return cmp.Or(undo(ctx, "refund", job.Payload, cmp.Or(payment, key)), job.SetResult("refunded"))

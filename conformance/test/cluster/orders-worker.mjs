@@ -18,16 +18,19 @@ const perform = (job, action, order, options) =>
   job.step(action, (step) => post(action, order, step.key, step.signal), options);
 
 /** Voids the action that has this key, whether or not it has happened. */
-const undo = (job, action, order, key) => job.step(action, (step) => post(action, order, key, step.signal));
+const undo = (job, name, order, key) => job.step(name, (step) => post(name.split("-")[0], order, key, step.signal));
 
 worker.handle("orders", async (order, job) => {
   let payment;
   try {
-    if (version >= 2 && (await job.patched("check-fraud"))) await perform(job, "check", order);
     if (version >= 3) await perform(job, "notify", order);
+    if (version >= 2 && (await job.patched("check-fraud"))) await perform(job, "check", order);
     payment = await perform(job, "charge", order, limits);
     await Promise.all([perform(job, "pack", order), job.sleep("cooling-off", order % 300)]);
     if (await job.call("shipment", "shipments", order)) return "shipped";
+    // A cancellation can arrive at this step too, so it is inside the try block.
+    await undo(job, "refund-unshipped", order, payment);
+    return "refunded";
   } catch (error) {
     const isUnpaid = error instanceof StepFailed && error.step === "charge";
     // Any other failure makes the job dead, and an operator retries it.

@@ -30,8 +30,8 @@ async def perform(job: corvo.Job, action: str, order: int, **options) -> str:
     return await job.step(action, lambda step: post(action, order, step.key), **options)
 
 
-async def undo(job: corvo.Job, action: str, order: int, key: str) -> None:
-    await job.step(action, lambda _: post(action, order, key))
+async def undo(job: corvo.Job, name: str, order: int, key: str) -> None:
+    await job.step(name, lambda _: post(name.split("-")[0], order, key))
 
 
 @corvo.job("shipments")
@@ -49,14 +49,16 @@ async def shipment(order: int, job: corvo.Job) -> bool:
 async def fulfil(order: int, job: corvo.Job) -> str:
     payment = None
     try:
-        if VERSION >= 2 and await job.patched("check-fraud"):
-            await perform(job, "check", order)
         if VERSION >= 3:
             await perform(job, "notify", order)
+        if VERSION >= 2 and await job.patched("check-fraud"):
+            await perform(job, "check", order)
         payment = await perform(job, "charge", order, timeout=1, max_attempts=3)
         await asyncio.gather(perform(job, "pack", order), job.sleep("cooling-off", order % 300 / 1000))
         if await job.call("shipment", shipment, order):
             return "shipped"
+        await undo(job, "refund-unshipped", order, payment)
+        return "refunded"
     except (corvo.StepFailed, corvo.JobCancelled) as error:
         if isinstance(error, corvo.StepFailed) and error.step != "charge":
             raise

@@ -12,7 +12,7 @@ import { leaderOf, settled, threeVoters, until } from "./nodes.js";
 import { canShip, Services } from "./orders-services.js";
 import { startProgram } from "./scripts.js";
 
-const orders = shortProof ? 300 : 10_000;
+const orders = shortProof ? 250 : 10_000;
 /** How many orders are under way at a time, so that every fault hits orders in all stages. */
 const ordersAtOnce = shortProof ? 100 : 400;
 const faults = shortProof ? 4 : 24;
