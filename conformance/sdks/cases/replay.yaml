@@ -183,6 +183,36 @@
     - *firstWon
     - { taken: { event: ran, step: cancel }, gives: { count: 0 } }
 
+- name: a branch that has won a race wins it again, although new code has added a step to it
+  steps:
+    - work:
+        worker: =old
+        handlers:
+          - queue: =q
+            program:
+              - race: [[{ waitFor: paid }], [{ sleep: limit, ms: 4000 }]]
+                then: &shipOrCancel [[{ step: ship }], [{ step: cancel }]]
+              - { sleep: rest, ms: 5000 }
+    - *enqueue
+    - *suspended
+    - *pay
+    - event: { event: ran, step: ship }
+    - *resting
+    - *suspended
+    - *stop
+    - *stopped
+    - advance: 5000
+    - work:
+        worker: =w
+        handlers:
+          - queue: =q
+            program:
+              - race: [[{ waitFor: paid }, { step: audit, program: [{ pause: 20 }] }], [{ sleep: limit, ms: 4000 }]]
+                then: *shipOrCancel
+              - { sleep: rest, ms: 5000 }
+    - *firstWon
+    - { taken: { event: ran, step: cancel }, gives: { count: 0 } }
+
 - name: parallel steps that both fail throw the same error in a replay
   steps:
     - work:

@@ -407,7 +407,9 @@ export class Execution {
     const { order, branches } = this;
     if (this.holds > 0) return;
     const { lingerMs } = this.journal.records;
-    if (order.overtakes(order.next!)) {
+    if (order.overtakes(order.next!) && !order.preferInserted()) {
+      // The branch may be held up by a step that new code has added, so its time starts when that step has finished.
+      if (this.busy > 0 && !this.replay.isOver) return branches.stopWaiting();
       if (branches.mayArrive(overdueMs + lingerMs)) return;
       order.skipOverdue();
     }

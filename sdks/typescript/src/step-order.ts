@@ -85,6 +85,19 @@ export class Order {
     return this.due.some((record) => record.afterVersion < rank && endOf(record) > afterVersion);
   }
 
+  /**
+   * Call it when the next result has to wait. New code may have added a step to the branch that it waits for, and that
+   * step's result would be stuck behind it. Returns true if there is such a result, which is then the next one.
+   */
+  preferInserted(): boolean {
+    const since = this.due.reduce((min, { afterVersion }) => Math.min(min, afterVersion), Number.POSITIVE_INFINITY);
+    const index = this.results.findLastIndex(
+      (result) => result.place.inserted && result.place.afterVersion >= since && !isNewFailure(result),
+    );
+    if (index >= 0) this.results.push(...this.results.splice(index, 1));
+    return index >= 0;
+  }
+
   /** Stops waiting for the records that are due, because the handler's code has changed. */
   skipOverdue(): void {
     this.due = [];
