@@ -71,6 +71,7 @@ func (f OnErrorOption) applyToWorker(o *workerOptions) { o.onError = f }
 // The handler's context is cancelled when the job is cancelled or its lease expires ([LeaseLost]), after
 // [WithHandlerTimeout] or [WithTimeLimit] ([Timeout]), and after [WithShutdownTimeout] ([Shutdown]). context.Cause returns
 // the reason. The context has the values of the context given to [Worker.Run], but is not cancelled with it.
+// A job with durable steps receives a plain cancellation from its steps instead, as a [*CancelledError].
 //
 // Handlers share goroutines, so a handler that calls runtime.LockOSThread must unlock the thread before it returns.
 //

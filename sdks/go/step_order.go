@@ -25,6 +25,8 @@ const (
 	batonsLostMax = 3
 	// branchTime is how long a goroutine gets to reach its next step if nothing says that it has one.
 	branchTime = 20 * time.Millisecond
+	// schedulingTime is how long a goroutine gets to reach a recorded step that may as well come before or after the others.
+	schedulingTime = 100 * time.Millisecond
 	// overdueTime is how long a goroutine gets to reach a recorded step, before the code counts as changed.
 	overdueTime = time.Second
 )
@@ -35,7 +37,7 @@ type deliveryOrder struct {
 	position, handled uint32
 	watchers          map[string][]*stepCall // the calls that wait for an unfinished step, by its name
 	// ready has the calls whose steps have finished, sorted by place. The results of inserted steps have a list of their own,
-	// because they never wait for the replay.
+	// because recorded steps may lie behind them.
 	ready, readyInserted []*stepCall
 	inserting            int             // inserted steps that are busy
 	unawaited            map[string]bool // children that the handler has started, and is not waiting for
@@ -204,7 +206,11 @@ func (e *execution) takeReady(now time.Time) (c *stepCall, wait time.Duration) {
 	if len(e.readyInserted) == 0 {
 		return nil, wait
 	}
-	c, e.readyInserted = e.readyInserted[0], e.readyInserted[1:]
+	c = e.readyInserted[0]
+	if left := schedulingTime - now.Sub(c.calledAt); left > 0 && c.goroutine != 0 && e.nextExpected() != nil {
+		return nil, min(left, cmp.Or(wait, left)) // other goroutines may be about to take earlier results
+	}
+	e.readyInserted = e.readyInserted[1:]
 	return c, 0
 }
 
@@ -220,7 +226,7 @@ func (e *execution) timeForExpected(c *stepCall, at place, now time.Time) time.D
 		case wasEarlier && c.goroutine == 0: // it has been removed or moved
 			wait = 0
 		case wasEarlier: // or else its goroutine has not been scheduled yet
-			wait = 5*branchTime - waited
+			wait = schedulingTime - waited
 		case e.inserting > 0:
 			wait = overdueTime
 		case wait <= 0 && c.goroutine != 0:

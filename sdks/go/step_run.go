@@ -171,7 +171,7 @@ func (s *StepRun) begin() (mayRun bool, _ *outcome) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	record := e.records.byName[s.Name]
-	if isFinished(record) || (s.reserveUSD != 0 && record.GetReservedUsd() == 0 && e.outcome != nil) {
+	if isFinished(record) || s.call.isCancelled() || (s.reserveUSD != 0 && record.GetReservedUsd() == 0 && e.outcome != nil) {
 		return false, nil
 	}
 	e.functions[s.Name] = s

@@ -305,11 +305,13 @@ func (e *execution) withdrawCancelledCalls() {
 }
 
 // withdraw makes a cancelled call return its context's error, and returns true. It leaves a call alone whose function has
-// ended, whose Start has happened, or whose result an earlier execution has received, because that outcome counts.
+// completed, whose Start has happened, or whose result an earlier execution has received, because that outcome counts.
 // The caller holds e.mu.
 func (e *execution) withdraw(c *stepCall) bool {
-	r := c.decisive
-	if !e.calls[c] || e.offered == c || (r != nil && !isWithdrawn(r) && (c.kind == kindRun || c.isStart || e.wasReceived(r))) {
+	if !e.calls[c] || e.offered == c {
+		return false
+	}
+	if r := c.decisive; r != nil && ((c.hasSucceeded() && (c.kind == kindRun || c.isStart)) || (!isWithdrawn(r) && e.wasReceived(r))) {
 		return false
 	}
 	e.reportCancelled(c)
@@ -317,14 +319,15 @@ func (e *execution) withdraw(c *stepCall) bool {
 	return true
 }
 
-// reportCancelled prepares the writes that cancel a call's steps. The caller holds e.mu.
+// reportCancelled prepares the writes that cancel a call's steps, including a failure or a signal that the handler has not
+// received. The caller holds e.mu.
 func (e *execution) reportCancelled(c *stepCall) {
 	if c.isRepeated { // the child goes on, and the handler can wait for it again
 		e.unawaited[c.name] = true
 		return
 	}
 	for _, name := range c.names {
-		if r := e.records.byName[name]; !isFinished(r) || r.Trigger == corvov1.WaitTrigger_WAIT_TRIGGER_SIGNAL {
+		if r := e.records.byName[name]; !isWithdrawn(r) && (!isCompleted(r) || r.Trigger == corvov1.WaitTrigger_WAIT_TRIGGER_SIGNAL) {
 			write := c.write(name)
 			write.Cancel = true
 			e.reports = append(e.reports, write)
