@@ -80,6 +80,23 @@ async def test_a_race_keeps_its_winner_however_many_tasks_lie_between(depth: int
     assert winners == [True, True]
 
 
+@pytest.mark.parametrize("read_s", [0, 0.02])
+async def test_an_interrupted_loser_of_a_race_does_not_start_again(read_s: float) -> None:
+    ran = []
+
+    async def handler(_: None, job: corvo.Job) -> None:
+        async def win() -> None:
+            await asyncio.sleep(read_s)
+            await job.step("winner", broken)
+
+        loser = asyncio.create_task(job.step("loser", lambda: ran.append("loser")))
+        await asyncio.wait([loser, asyncio.create_task(win())], return_when=asyncio.FIRST_COMPLETED)
+        loser.cancel()
+        await job.sleep("replay", 1)
+
+    assert ((await run(handler, steps={"winner": 1})).outcome, ran) == ("complete", [])
+
+
 @pytest.mark.usefixtures("no_patience")
 @pytest.mark.parametrize("parallel", [*JOINS, limited])
 async def test_branches_that_only_wait_for_steps_do_not_delay_the_suspension(parallel: Any) -> None:

@@ -116,6 +116,7 @@ class Execution:
         records = [self._record(name) for name in self._journal.records.by_name]
         self._loaded_version = self._journal.records.version
         self._order.load(records)
+        self._scheduler.is_catching_up = True
         self.replay.load(records)
         if self.replay.is_over:
             self.output.release_logs()
@@ -136,11 +137,11 @@ class Execution:
         write = pb.StepWrite(name=step.name, max_attempts=max_attempts)
         if is_finished(record := await self._claim(write, caller)):
             return (await self.receive([step.name], caller, "always"))[0]
-        if self._lease.is_stopping:  # The shutdown timeout could cut the function short.
-            await self.halt(Release())
         function = _Function(step, write, caller)
         try:
-            await self._prepare([write])
+            await self._prepare([write], caller)
+            if self._lease.is_stopping:  # The shutdown timeout could cut the function short.
+                await self.halt(Release())
             is_announced = bool(reserve_usd or max_attempts) or self._must_announce()
             self._functions[step.name] = function
             if reserve_usd:
@@ -261,7 +262,7 @@ class Execution:
         if record.result_json == "false":  # It took no place in the order when it was first returned.
             return None
         if not record.name:
-            await self._prepare([write])
+            await self._prepare([write], caller)
             fill(write.run, result_json="true")
             self._journal.submit(write)
         return (await self.receive([name], caller, "never"))[0]
@@ -275,7 +276,7 @@ class Execution:
         for write in [*(one for one in writes if one.name in recorded), *new]:
             await self._claim(write, caller)
         if new:
-            await self._prepare(new)
+            await self._prepare(new, caller)
         for at, write in enumerate(new):
             self._journal.submit(write, further=len(new) - at - 1)
         names = [write.name for write in writes]
@@ -351,19 +352,26 @@ class Execution:
             while self.replay.patches:
                 self._report(self.replay.patches.pop(0))
 
-    async def _prepare(self, writes: Iterable[pb.StepWrite]) -> None:
-        """Waits until the server knows what the handler has seen and cancelled, which must precede a new step."""
-        self._send_reports()
+    async def _prepare(self, writes: Iterable[pb.StepWrite], caller: Caller) -> None:
+        """Waits until new steps may start, and gives them the handler's position."""
         self._starting += 1
         try:
-            while self._reports:
-                await self._reported.wait()
+            await self._await_reports()
+            for write in writes:
+                fill(write, after_version=self._order.position)
+            await self._scheduler.catch_up(caller)
+            await self._await_reports()
         finally:
             self._starting -= 1
             self._review()
         await self._check_active()
-        for write in writes:
-            fill(write, after_version=self._order.position)
+
+    async def _await_reports(self) -> None:
+        """Waits until the server knows which failures the handler has received and which steps it has cancelled."""
+        if not self._is_halted:
+            self._send_reports()
+        while self._reports:
+            await self._reported.wait()
 
     def _note_cancellation(self, writes: list[pb.StepWrite], cancels: Cancels) -> None:
         """Keeps the writes until the handler goes on, as a `TaskGroup` also cancels for an error that is retried."""

@@ -70,6 +70,11 @@ class Order:
         """Notes that the handler has called a step."""
         self._ahead.pop(name, None)
 
+    @property
+    def has_unreached(self) -> bool:
+        """Whether the handler is still expected to call a recorded step."""
+        return bool(self._ahead)
+
     def add(self, taken: asyncio.Future[None], records: Sequence[pb.StepRecord]) -> None:
         """Adds the result of a call whose steps have all finished."""
         last = max(records, key=lambda one: one.finished_version)

@@ -12,6 +12,7 @@ from corvo.v1.worker_pb2 import EnqueueRequest
 
 from ..conversions import enum_word
 from ..payload import parsed
+from .records import is_withdrawn
 
 _RENAME = "Give the new step another name, or restore the earlier code."
 _VARY = "Build payloads from the job's payload or from earlier steps, or pass payload_may_vary=True."
@@ -37,7 +38,9 @@ class Replay:
 
     def load(self, records: Iterable[pb.StepRecord]) -> None:
         """Takes the records of earlier executions."""
-        last = max((one for one in records if not one.inserted), key=lambda one: one.created_version, default=None)
+        # A cancellation can be recorded long after the handler has passed its step.
+        passed = (one for one in records if not (one.inserted or (one.kind == pb.STEP_KIND_RUN and is_withdrawn(one))))
+        last = max(passed, key=lambda one: one.created_version, default=None)
         self._last, self.is_over = (last.name, False) if last else ("", True)
 
     def reach(self, name: str) -> None:

@@ -66,6 +66,7 @@ class Scheduler:
     """The step calls of one execution that are waiting for their results.
 
     Attributes:
+        is_catching_up: True while the handler may still receive results that earlier executions have received.
         is_reacting: True from a delivery until the handler has come to rest.
     """
 
@@ -73,6 +74,8 @@ class Scheduler:
         self._steps, self._journal, self._branches, self._loop = steps, journal, branches, loop
         self.order = Order()
         self.is_reacting = self._is_stopped = self._has_looked_once = False
+        self.is_catching_up = False
+        self._starts: list[asyncio.Future[None]] = []
         self._calls: dict[asyncio.Future[None], _Call] = {}
         self._open: dict[str, list[_Call]] = {}
         self._turn: asyncio.Handle | None = None
@@ -117,6 +120,18 @@ class Scheduler:
             self._stalled_at = None
             self.review()
 
+    async def catch_up(self, caller: Caller) -> None:
+        """Lets the other branches replay their results before a step starts, which may already have lost a race."""
+        if not (self.is_catching_up and (self._branches.has_tasks or self._branches.has_threads)) or self._is_stopped:
+            return
+        self._starts.append(turn := self._loop.create_future())
+        self._branches.in_steps.add(caller)
+        self.review()
+        try:
+            await turn
+        finally:
+            self._branches.in_steps.discard(caller)
+
     def on_call(self, caller: Caller) -> None:
         """Notes that a branch has reached its next step."""
         self._stalled_at = None
@@ -157,9 +172,7 @@ class Scheduler:
 
     def wake_all(self) -> None:
         """Wakes every caller without a result, after `stop`."""
-        for taken in self._calls:
-            if not taken.done():
-                taken.set_result(None)
+        _wake([*self._calls, *self._starts])
 
     # Deciding what happens next.
 
@@ -185,7 +198,11 @@ class Scheduler:
             self.is_reacting = False
             if self._stalled_at is None:
                 self._stalled_at, self._has_looked_once = now, False
-            self._stall(now - self._stalled_at)
+            if self._starts:
+                self._release_starts(now - self._stalled_at)
+            else:
+                self.is_catching_up &= self.order.has_unreached
+                self._stall(now - self._stalled_at)
             self._poll_later()
 
     def _deliver(self) -> bool:
@@ -194,6 +211,19 @@ class Scheduler:
         self.is_reacting = True
         self._branches.stir()
         return True
+
+    def _release_starts(self, waited: float) -> None:
+        """Lets the waiting steps start, unless a slow branch may still be on its way to a recorded step."""
+        is_overdue = waited >= _OVERDUE_S + self._journal.records.linger_ms / 1000
+        if self.order.has_unreached and not is_overdue:
+            obstacle = self._branches.obstacle()
+            if (obstacle and obstacle.timeout_at is None) or (self._branches.has_threads and waited < _THREAD_GRACE_S):
+                self._review_in(0.01)
+                return
+        self.is_catching_up = self.order.has_unreached and not is_overdue
+        _wake(self._starts)
+        self._starts = []
+        self.review()
 
     def _stall(self, waited: float) -> None:
         """Acts when there has been no result to deliver for `waited` seconds."""
@@ -255,3 +285,9 @@ class Scheduler:
         self._poll_timer, self._poll_delay = None, min(_POLL_MAX_S, self._poll_delay * 2)
         if self._open:
             self._journal.submit(None)
+
+
+def _wake(futures: Iterable[asyncio.Future[None]]) -> None:
+    for future in futures:
+        if not future.done():
+            future.set_result(None)
