@@ -87,7 +87,7 @@ async def test_an_interrupted_loser_of_a_race_does_not_start_again(read_s: float
     async def handler(_: None, job: corvo.Job) -> None:
         async def win() -> None:
             await asyncio.sleep(read_s)
-            await job.step("winner", broken)
+            await job.step("winner", lambda: ran.append("winner"))
 
         loser = asyncio.create_task(job.step("loser", lambda: ran.append("loser")))
         await asyncio.wait([loser, asyncio.create_task(win())], return_when=asyncio.FIRST_COMPLETED)
