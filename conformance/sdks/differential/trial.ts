@@ -75,6 +75,10 @@ export class Trial {
     return [...new Set([this.id, ...this.latest.keys()])];
   }
 
+  private get runningChildren(): LiveExecution[] {
+    return [...this.latest.values()].filter(({ job, isOver }) => job.id !== this.id && !isOver);
+  }
+
   async enqueue(): Promise<void> {
     const job = { queue, payload: rootPayload, max_retries: this.scenario.maxAttempts, retry_backoff: "none" };
     this.id = (await this.operate("enqueue", { ...job, tags: { trial: this.tag } })).job_id!;
@@ -235,8 +239,11 @@ export class Trial {
     if (!this.scenario.retries || history.retryRejection || history.retriedAt.length === 3 || !isWorthIt) return false;
     await this.requests;
     this.failedAttemptsAtRetry = history.failedAttempts;
+    const running = this.runningChildren;
     history.retriedAt.push(history.note("the job is retried"));
     history.retryRejection = (await this.operate(`jobs/${this.id}/retry`)).error;
+    // A retry takes the lease from a child that is still being cancelled.
+    for (const execution of [...running, ...this.runningChildren]) execution.lost = true;
     if (history.retryRejection) history.note(`the retry is rejected: ${history.retryRejection}`);
     return !history.retryRejection;
   }
