@@ -216,7 +216,9 @@ export class Model {
 
   /** Goes on with one branch. Where the others are cancelled, no later execution starts their functions. */
   private abandon(branches: readonly Program[], kept: number, first: Ending): Ending {
-    if (!this.platform.cancelsBranches) return first;
+    // A step that new code has added delays the winner, so the others can get further than they did before.
+    const isDelayed = ownNodes(branches[kept]).some((node) => node.kind === "step" && node.moved);
+    if (!this.platform.cancelsBranches || isDelayed) return first;
     const nodes = ownNodes(branches.toSpliced(kept, 1).flat());
     const cleanup = nodes.flatMap((node) => (node.kind === "try" && node.clause === "finally" ? node.handler : []));
     const times = nodes
