@@ -187,7 +187,7 @@ func (e *execution) advance() {
 			e.advanceAt(now.Add(wait))
 		}
 	}
-	if e.outcome == nil || e.busy > 0 {
+	if e.releaseNewSteps(); e.outcome == nil || e.busy > 0 {
 		return
 	}
 	select {

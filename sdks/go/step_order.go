@@ -172,6 +172,12 @@ func (e *execution) deliverNext(now time.Time) time.Duration {
 	for e.offered == nil && len(e.calls) > 0 {
 		c, wait := e.takeReady(now)
 		switch {
+		case c == nil && e.caughtUp != nil && now.Sub(e.progressAt) < schedulingTime:
+			left := schedulingTime - now.Sub(e.progressAt)
+			return min(left, cmp.Or(wait, left))
+		case c == nil && e.caughtUp != nil:
+			e.isStalled = true
+			return wait
 		case c == nil && (wait > 0 || e.busy > 0):
 			return wait
 		case c == nil:
@@ -207,7 +213,7 @@ func (e *execution) takeReady(now time.Time) (c *stepCall, wait time.Duration) {
 		return nil, wait
 	}
 	c = e.readyInserted[0]
-	if left := schedulingTime - now.Sub(c.calledAt); left > 0 && c.goroutine != 0 && e.nextExpected() != nil {
+	if left := schedulingTime - now.Sub(c.calledAt); left > 0 && c.goroutine != 0 && e.isCatchingUp() {
 		return nil, min(left, cmp.Or(wait, left)) // other goroutines may be about to take earlier results
 	}
 	e.readyInserted = e.readyInserted[1:]

@@ -21,8 +21,12 @@ type replay struct {
 	// received has the versions of results that an earlier execution is known to have received.
 	received map[uint32]bool
 	// patches record that Patched has returned false. They wait until the handler reaches a recorded step.
-	patches  []*corvov1.StepWrite
-	keptLogs []*corvov1.OutputEntry
+	patches []*corvov1.StepWrite
+	// caughtUp is closed when the goroutines that wait for the replay may start their steps. It is nil if none is waiting.
+	caughtUp chan struct{}
+	// isStalled is true if the handler has not reached a record for so long that its new steps no longer wait for that.
+	isStalled bool
+	keptLogs  []*corvov1.OutputEntry
 }
 
 func (e *execution) beginReplay() {
@@ -63,8 +67,49 @@ func (r *replay) nextExpected() *corvov1.StepRecord {
 
 // reachRecord notes that an earlier execution has come this far. It returns the patches that can now be stored.
 func (r *replay) reachRecord() (patches []*corvov1.StepWrite) {
-	patches, r.patches, r.keptLogs = r.patches, nil, nil
+	patches, r.patches, r.keptLogs, r.isStalled = r.patches, nil, nil, false
 	return patches
+}
+
+func (r *replay) isCatchingUp() bool { return !r.isStalled && r.nextExpected() != nil }
+
+// letReplayCatchUp delays a goroutine's new step while other goroutines are still replaying theirs. The step may belong to
+// the loser of a race that they are about to decide again. It releases e.mu while it waits.
+func (e *execution) letReplayCatchUp(c *stepCall) {
+	if c.goroutine == 0 || e.outcome != nil || !e.isCatchingUp() {
+		return
+	}
+	if e.caughtUp == nil {
+		e.caughtUp = make(chan struct{})
+	}
+	caughtUp := e.caughtUp
+	e.advance()
+	e.mu.Unlock()
+	defer e.mu.Lock()
+	select {
+	case <-caughtUp:
+	case <-c.ctx.Done():
+	}
+}
+
+// releaseNewSteps ends letReplayCatchUp if there is no reason to wait any longer.
+func (e *execution) releaseNewSteps() {
+	if e.caughtUp != nil && (e.outcome != nil || !e.isCatchingUp()) {
+		close(e.caughtUp)
+		e.caughtUp = nil
+	}
+}
+
+// leaveRecords notes that a call is about to start a step. It returns an outcome if that step must not start.
+func (e *execution) leaveRecords(c *stepCall) *outcome {
+	if e.outcome != nil || c.isCancelled() || !slices.ContainsFunc(c.names, func(name string) bool { return e.records.byName[name] == nil }) {
+		return nil
+	}
+	e.writeKeptLogs()
+	if c.inserted = e.lastRecord != ""; c.inserted {
+		e.inserting++
+	}
+	return e.undecidedPatch()
 }
 
 // undecidedPatch returns the outcome for a handler that has left its records after Patched has returned false, or nil.

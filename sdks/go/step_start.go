@@ -67,10 +67,11 @@ func (c *stepCall) start(work func() *outcome) error {
 	}
 	isNew, patches, problem := e.enter(c)
 	e.busy, c.isBusy = e.busy+1, true
-	if c.inserted {
-		e.inserting++
-	}
 	e.haltLocked(problem)
+	if isNew {
+		e.letReplayCatchUp(c)
+		e.haltLocked(e.leaveRecords(c))
+	}
 	e.mu.Unlock()
 	c.whileBusy(func() *outcome {
 		if o := e.write(c.name, patches...); o != nil || !isNew || c.isCancelled() {
@@ -130,13 +131,6 @@ func (e *execution) enter(c *stepCall) (isNew bool, patches []*corvov1.StepWrite
 	}
 	if isReplayed && !c.isRepeated {
 		patches = e.reachRecord()
-	}
-	if isMissing {
-		if problem := e.undecidedPatch(); problem != nil {
-			return false, nil, problem
-		}
-		e.writeKeptLogs()
-		c.inserted = e.lastRecord != ""
 	}
 	if !c.skipsTurn {
 		e.watch(c)

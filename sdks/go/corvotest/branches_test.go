@@ -141,6 +141,27 @@ func TestAReplayFailsIfItHasLeftTheWinnerOfARaceBehind(t *testing.T) {
 	}
 }
 
+func TestAGoroutinesNewStepWaitsForTheReplayOfTheOthers(t *testing.T) {
+	isNewCode := false
+	done := play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
+		nap := func(ctx context.Context) error { return corvo.Sleep(ctx, "nap", time.Hour) }
+		if !isNewCode {
+			isNewCode = true
+			return nap(ctx)
+		}
+		if isPatched, err := corvo.Patched(ctx, "patch"); isPatched || err != nil {
+			return fmt.Errorf("patched: %v, %w", isPatched, err)
+		}
+		calling := make(chan struct{})
+		return group(ctx,
+			func(ctx context.Context) error { close(calling); return step(ctx, "added", succeed) },
+			func(ctx context.Context) error { <-calling; return nap(ctx) })
+	})
+	if done.Outcome != "complete" {
+		t.Fatal(done.Err)
+	}
+}
+
 // fulfil undoes its charge after a failure or a cancellation.
 func fulfil(ship, refund func(context.Context) error, options ...corvo.StepOption) func(context.Context, *anyJob) error {
 	return func(ctx context.Context, _ *anyJob) error {
