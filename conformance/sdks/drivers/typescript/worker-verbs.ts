@@ -83,9 +83,16 @@ export function workerVerbs(say: (line: object) => void): Record<string, (args: 
   };
   return {
     async workInHelper({ queue, payload, options, signals, children }) {
-      const outcomes = Object.entries<Args>(children).map(([name, { result, error }]) => [name, result ?? new Error(error)]);
+      const outcomes = Object.entries<Args>(children).map(([name, { result, error }]) => [
+        name,
+        result ?? new Error(error),
+      ]);
       const worker = new Worker(recorder()).handle(queue, asking("helper"));
-      const worked = await work(worker, queue, payload, { ...options, signals, children: Object.fromEntries(outcomes) });
+      const worked = await work(worker, queue, payload, {
+        ...options,
+        signals,
+        children: Object.fromEntries(outcomes),
+      });
       const { outcome, result, error, output } = worked;
       return { outcome, result, error: (error as Error | undefined)?.message, output };
     },
