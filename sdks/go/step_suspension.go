@@ -44,11 +44,13 @@ func (e *execution) idle(now time.Time) time.Duration {
 	if e.mayHaveBranches && waited < branchTime {
 		return branchTime - waited
 	}
-	wait, hasDerivedContext := e.records.linger-waited, false
-	var withdrawn *stepCall
+	wait := e.records.linger - waited
+	var withdrawn, inGroup *stepCall
 	for c := range e.calls {
 		wait = max(wait, e.timeForExpected(c, lastPlace, now))
-		hasDerivedContext = hasDerivedContext || (c.isCancellable && c.goroutine != 0)
+		if c.isCancellable && c.goroutine != 0 {
+			inGroup = c
+		}
 		if c.decisive != nil && (withdrawn == nil || byPlace(c, withdrawn) < 0) {
 			withdrawn = c
 		}
@@ -57,8 +59,13 @@ func (e *execution) idle(now time.Time) time.Duration {
 		if wait = e.timeForCancellation(withdrawn, waited); wait == 0 {
 			return batonTime
 		}
-	} else if wait == 0 && hasDerivedContext {
-		wait = e.timeForSiblings(now)
+	} else if wait == 0 && inGroup != nil {
+		if wait = e.timeForSiblings(now); wait == 0 && e.siblings == siblingsAtWork && e.lookedAt.After(e.progressAt) {
+			const problem = "cannot suspend the job, because that would cancel a goroutine that has been busy outside of steps for %v; " +
+				"move its work into a step, or wait for the goroutines with a sync.WaitGroup and the handler's context"
+			e.outcome = outcomeOf(stepProblem(CannotSuspend, inGroup.name, fmt.Sprintf(problem, branchTimeMax)))
+			return 0
+		}
 	}
 	if wait == 0 {
 		e.suspend(now)
@@ -95,10 +102,10 @@ func (e *execution) timeForSiblings(now time.Time) time.Duration {
 	waited, isCurrent := now.Sub(e.progressAt), e.lookedAt.After(e.progressAt)
 	interval := min(max(waited/2, branchTime), time.Second)
 	switch {
-	case waited >= branchTimeMax:
-		return 0
 	case e.isLooking:
 		return interval
+	case isCurrent && e.lookedAt.Sub(e.progressAt) >= branchTimeMax:
+		return 0
 	case isCurrent && (e.siblings == siblingsIdle || (e.siblings == siblingsUnknown && waited >= overdueTime)):
 		return 0
 	case isCurrent && now.Sub(e.lookedAt) < interval:
