@@ -425,6 +425,11 @@ class Execution:
     def is_idle(self) -> bool:
         return not (self._functions or self._journal.is_busy or self._starting)
 
+    @property
+    def is_adding_step(self) -> bool:
+        is_writing = self._journal.is_busy and not self.replay.is_over
+        return is_writing or any(one.write.inserted for one in self._functions.values())
+
     def on_change(self, records: Iterable[pb.StepRecord]) -> None:
         self._scheduler.on_change(records)
         self._review()

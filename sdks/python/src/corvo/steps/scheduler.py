@@ -43,6 +43,10 @@ class Steps(Protocol):
     def is_idle(self) -> bool:
         """Whether no step is starting, no function is running and no write is in flight."""
 
+    @property
+    def is_adding_step(self) -> bool:
+        """Whether a step that has started during the replay is running or being recorded."""
+
     def suspend(self, names: list[str], count: int) -> None:
         """Suspends the job until `count` of these steps have finished."""
 
@@ -229,6 +233,8 @@ class Scheduler:
         """Acts when there has been no result to deliver for `waited` seconds."""
         held, withdrawn = self.order.held(), self.order.withdrawn()
         if not (held or (self._steps.is_idle and (withdrawn or self._open))):
+            return
+        if held and self._steps.is_adding_step:  # Its branch may reach the missing step afterwards.
             return
         least = _OVERDUE_S if held or withdrawn else _THREAD_GRACE_S if self._branches.has_threads else 0
         least += self._journal.records.linger_ms / 1000
