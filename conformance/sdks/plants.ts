@@ -57,7 +57,7 @@ export interface Patch {
 }
 
 /** Writes the file with the bug into a temporary folder. The checkout does not change. */
-export function writePatch({ file, also, ...bug }: Plant): Patch {
+export function writePatch({ file, also, ...bug }: Pick<Plant, "file" | "right" | "wrong" | "also">): Patch {
   const original = fileURLToPath(new URL(`../../${file}`, import.meta.url));
   let text = readFileSync(original, "utf8");
   for (const { right, wrong } of also ? [bug, also] : [bug]) {
