@@ -14,7 +14,10 @@ export async function checkPrograms({ sdk, place }: (typeof targets)[number], se
   console.log(summarize(`${sdk} on ${place}`, outcomes));
   const failures = outcomes.filter(isFailure);
   const details = failures.slice(0, 3).map((outcome) => describeOutcome(sdk, inHelper, outcome));
-  expect(failures.map(({ scenario }) => scenario.seed), details.join("\n\n")).toEqual([]);
+  expect(
+    failures.map(({ scenario }) => scenario.seed),
+    details.join("\n\n"),
+  ).toEqual([]);
   // An SDK that failed every job by name would keep the promise too.
   expect(outcomes.filter(({ verdict }) => verdict.kind === "right").length).toBeGreaterThan(0.85 * seeds.length);
 }

@@ -54,10 +54,12 @@ class Generator {
     const scenario: Scenario = { seed, program, maxAttempts, retries: this.chance(theme === "cancel" ? 0.3 : 0.7) };
     if (theme === "cancel") {
       scenario.cancel = { atEvent: this.between(1, 2 * allNodes(program).length), force: this.chance(0.15) };
-      if (this.chance(0.6)) scenario.program = [{ kind: "try", body: program, clause: "undo", handler: this.cleanup() }];
+      if (this.chance(0.6))
+        scenario.program = [{ kind: "try", body: program, clause: "undo", handler: this.cleanup() }];
     }
     if (theme === "change") scenario.change = this.change(program);
-    if (theme === "cancel" && this.chance(0.25) && maxAttempts > 2) scenario.change = this.change(scenario.program, "added step");
+    if (theme === "cancel" && this.chance(0.25) && maxAttempts > 2)
+      scenario.change = this.change(scenario.program, "added step");
     return scenario;
   }
 
@@ -101,7 +103,11 @@ class Generator {
 
   private branches(place: Place): Node {
     const kind = this.pick(["parallel", "group", "settle"] as const);
-    const inner = { ...place, contested: place.contested || kind === "group", guarded: place.guarded || kind !== "parallel" };
+    const inner = {
+      ...place,
+      contested: place.contested || kind === "group",
+      guarded: place.guarded || kind !== "parallel",
+    };
     return { kind, branches: this.some(() => this.sequence(inner)) };
   }
 
@@ -195,11 +201,14 @@ class Generator {
     const requests = nodes.map((node) => node.kind === "wait" && typeof node.sent === "object" && node.sent.after);
     const isPlain = (node?: Node): node is Step =>
       node?.kind === "step" && !node.fails && !node.attempts && !requests.includes(node.label);
-    const hasNoCounter = (part: Program) => !ownNodes(part).some((node) => node.kind === "step" && node.counted) || part === program;
+    const hasNoCounter = (part: Program) =>
+      !ownNodes(part).some((node) => node.kind === "step" && node.counted) || part === program;
     const changes: Record<string, () => unknown> = {
       "added step": () => insert(this.pick([program, ...nodes.flatMap(partsOf)].filter(hasNoCounter)), moved()),
-      "added patch": () => insert(program, { kind: "patched", label: this.label("patch"), body: [moved()], added: true }),
-      "removed step": () => program.some(isPlain) && program.splice(program.indexOf(this.pick(program.filter(isPlain))), 1),
+      "added patch": () =>
+        insert(program, { kind: "patched", label: this.label("patch"), body: [moved()], added: true }),
+      "removed step": () =>
+        program.some(isPlain) && program.splice(program.indexOf(this.pick(program.filter(isPlain))), 1),
       "moved step": () => {
         const [step] = (changes["removed step"]() || []) as Step[];
         return step && insert(program, { ...step, moved: true });
@@ -213,7 +222,8 @@ class Generator {
         return old && Object.assign(old, { kind: "wait", ms: undefined, signal: old.label, sent: "early" });
       },
     };
-    const wanted = !only && this.chance(0.2) ? ["removed step", "added patch"] : [only ?? this.pick(Object.keys(changes))];
+    const wanted =
+      !only && this.chance(0.2) ? ["removed step", "added patch"] : [only ?? this.pick(Object.keys(changes))];
     const made = wanted.filter((name) => changes[name]());
     if (made.length === 0) changes["added step"]();
     return { kind: made.join(" and ") || "added step", fromExecution: this.between(2, 4), program };

@@ -29,10 +29,17 @@ export async function main(argv: readonly string[]): Promise<number> {
   });
   const size = ({ scenario, history }: Outcome) => 3 * allNodes(scenario.program).length + history.events.length;
   const failures = outcomes.filter(isFailure).sort((a, b) => size(a) - size(b));
-  const shown = (failures.length === 0 && values.programs === "1" ? outcomes.slice(0, 1) : failures).slice(0, Number(values.show));
+  const shown = (failures.length === 0 && values.programs === "1" ? outcomes.slice(0, 1) : failures).slice(
+    0,
+    Number(values.show),
+  );
   const lines = [
     ...shown.map((outcome) => `${describeOutcome(values.driver, values.helper, outcome)}\n`),
-    ...new Set(failures.map(({ scenario, verdict }) => `seed ${scenario.seed}: ${"reason" in verdict && verdict.reason.slice(0, 120)}`)),
+    ...new Set(
+      failures.map(
+        ({ scenario, verdict }) => `seed ${scenario.seed}: ${"reason" in verdict && verdict.reason.slice(0, 120)}`,
+      ),
+    ),
     summarize(values.driver, outcomes),
   ];
   process.stdout.write(`${lines.join("\n")}\n`);

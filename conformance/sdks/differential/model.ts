@@ -158,7 +158,10 @@ export class Model {
     const endings = timeoutMs !== undefined && sent !== "early" ? [ending("returned", past, timedOut)] : [];
     if (sentAt === undefined) return endings;
     // A new wait can find a signal that was sent long after the following steps had run under the old code.
-    return [...endings, ending("returned", sent === "early" ? past : { ...past, time: Math.max(past.time, sentAt) }, label)];
+    return [
+      ...endings,
+      ending("returned", sent === "early" ? past : { ...past, time: Math.max(past.time, sentAt) }, label),
+    ];
   }
 
   /** A child is a job of its own. It is cancelled if its parent ends or no longer wants it. */
@@ -171,7 +174,9 @@ export class Model {
       const after = { ...past, time };
       const stopped = this.stopped(setting, past);
       if (job.state === "completed") return [ending("returned", after, job.result), ending("unfinished", past)];
-      return job.state === "dead" || this.history.retriedAt.length > 0 ? [ending("failed", after, name), ...stopped] : stopped;
+      return job.state === "dead" || this.history.retriedAt.length > 0
+        ? [ending("failed", after, name), ...stopped]
+        : stopped;
     });
   }
 
@@ -193,7 +198,9 @@ export class Model {
     if (each.some((endings) => endings.length === 0)) return [];
     const returned = combinations(each.map((endings) => endings.filter(({ how }) => how === "returned")));
     const others = each.flatMap((endings, i) =>
-      endings.filter(({ how }) => how !== "returned").map((one) => (kind === "group" ? this.abandon(branches, i, one) : one)),
+      endings
+        .filter(({ how }) => how !== "returned")
+        .map((one) => (kind === "group" ? this.abandon(branches, i, one) : one)),
     );
     return [...returned.flatMap((endings) => settled(endings, ({ values }) => values)), ...others];
   }
@@ -222,9 +229,14 @@ export class Model {
     const nodes = ownNodes(branches.toSpliced(kept, 1).flat());
     const cleanup = nodes.flatMap((node) => (node.kind === "try" && node.clause === "finally" ? node.handler : []));
     const times = nodes
-      .flatMap((node) => (node.kind === "step" && !node.moved && !cleanup.includes(node) ? this.history.runsOf(node.label) : []))
+      .flatMap((node) =>
+        node.kind === "step" && !node.moved && !cleanup.includes(node) ? this.history.runsOf(node.label) : [],
+      )
       .map(({ execution }) => execution.startedAt);
-    return { ...first, past: { ...first.past, cancelledBranchesTime: Math.max(first.past.cancelledBranchesTime, ...times) } };
+    return {
+      ...first,
+      past: { ...first.past, cancelledBranchesTime: Math.max(first.past.cancelledBranchesTime, ...times) },
+    };
   }
 
   private try({ body, clause, handler }: Try, setting: Setting, past: Past): Ending[] {
@@ -248,7 +260,10 @@ export class Model {
   private patched({ body, added }: Patched, setting: Setting, past: Past): Ending[] {
     const applied = this.sequence(body, setting, { ...past, isNewCode: past.isNewCode || added === true });
     const maySkip = added && !this.hasEffects(body) && past.time < (this.history.changedAt ?? 0);
-    return [...applied.map((one) => mapReturned(one, (values) => values)), ...(maySkip ? [ending("returned", past, false)] : [])];
+    return [
+      ...applied.map((one) => mapReturned(one, (values) => values)),
+      ...(maySkip ? [ending("returned", past, false)] : []),
+    ];
   }
 
   /** Returns the position of a text in the output of a completed job, or -1. */
@@ -258,7 +273,9 @@ export class Model {
 
   private hasEffects(program: Program): boolean {
     return allNodes(program).some((node) =>
-      node.kind === "step" ? this.history.runs.has(node.label) : node.kind === "write" && this.textIndex(node.label) >= 0,
+      node.kind === "step"
+        ? this.history.runs.has(node.label)
+        : node.kind === "write" && this.textIndex(node.label) >= 0,
     );
   }
 }
@@ -273,7 +290,9 @@ function settled(endings: Ending[], valueOf: (one: Ending) => unknown): Ending[]
   const past = latest(endings);
   if (endings.some(({ how }) => how === "unfinished")) return [ending("unfinished", past)];
   const errors = ["failed", "cancelled"].flatMap((wanted) => endings.find(({ how }) => how === wanted) ?? []);
-  return errors.length > 0 ? errors.map((error) => ({ ...error, past })) : [ending("returned", past, endings.map(valueOf))];
+  return errors.length > 0
+    ? errors.map((error) => ({ ...error, past }))
+    : [ending("returned", past, endings.map(valueOf))];
 }
 
 function latest(endings: Ending[]): Past {
@@ -289,7 +308,10 @@ function latest(endings: Ending[]): Past {
 }
 
 function combinations(choices: Ending[][]): Ending[][] {
-  return choices.reduce<Ending[][]>((all, next) => all.flatMap((some) => distinct(next).map((one) => [...some, one])), [[]]);
+  return choices.reduce<Ending[][]>(
+    (all, next) => all.flatMap((some) => distinct(next).map((one) => [...some, one])),
+    [[]],
+  );
 }
 
 const jobId = "job_";
@@ -297,7 +319,8 @@ const jobId = "job_";
 /** Returns a result as text, without the job IDs and the numbers in step names that differ from run to run. */
 export function canonical(result: unknown): string {
   return JSON.stringify(result, (name, value) => {
-    if (typeof value === "string") return name === "failed" ? value.replace(/[-/]\d+$/, "") : value.replace(/^job_.*/, jobId);
+    if (typeof value === "string")
+      return name === "failed" ? value.replace(/[-/]\d+$/, "") : value.replace(/^job_.*/, jobId);
     if (value === null || typeof value !== "object" || Array.isArray(value)) return value;
     return Object.fromEntries(Object.entries(value).sort(([a], [b]) => a.localeCompare(b)));
   });

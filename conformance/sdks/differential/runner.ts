@@ -49,7 +49,10 @@ class Switchboard {
   hear(event: DriverEvent): void {
     if (event.event === "stopped") this.stopped.resolve();
     if (event.event === "started")
-      this.byExecution.set(event.run, this.trials.get((event.job as Delivery & { tags: { trial: string } }).tags.trial)!);
+      this.byExecution.set(
+        event.run,
+        this.trials.get((event.job as Delivery & { tags: { trial: string } }).tags.trial)!,
+      );
     const trial = this.byExecution.get(event.event === "started" ? event.run : event.worker);
     trial?.hear(event, this.driver).catch((thrown) => (this.failure ??= thrown));
   }
@@ -66,7 +69,11 @@ class Switchboard {
   }
 }
 
-export async function runOnServer(sdk: string, scenarios: readonly Scenario[], options: RunOptions = {}): Promise<Outcome[]> {
+export async function runOnServer(
+  sdk: string,
+  scenarios: readonly Scenario[],
+  options: RunOptions = {},
+): Promise<Outcome[]> {
   const bed = await Bed.start({ nodes: 1, shards: 1 });
   const board = new Switchboard();
   try {
@@ -124,7 +131,9 @@ class ServerRun {
 
   private async lookAtJobs(): Promise<void> {
     const trials = [...this.running.keys()];
-    const { jobs } = (await this.operate("jobs/bulk-get", { job_ids: trials.flatMap(({ jobIds }) => jobIds) })) as { jobs: ListedJob[] };
+    const { jobs } = (await this.operate("jobs/bulk-get", { job_ids: trials.flatMap(({ jobIds }) => jobIds) })) as {
+      jobs: ListedJob[];
+    };
     const retrying = jobs.filter(({ state }) => state === "retrying").map(({ id }) => id);
     if (retrying.some((id) => this.retrying.includes(id))) await this.bed.advance(backoffTickMs, false);
     this.retrying = retrying;
@@ -142,12 +151,20 @@ class ServerRun {
       readOutput(await this.output(trial.id), history);
       return conclude(judge(scenario, history, { cancelsBranches: this.sdk !== "typescript", scriptsChildren: false }));
     }
-    const [seen, events] = [this.running.get(trial)!, history.events.filter((event) => !event.startsWith("the worker")).length];
+    const [seen, events] = [
+      this.running.get(trial)!,
+      history.events.filter((event) => !event.startsWith("the worker")).length,
+    ];
     if (events > seen.events) Object.assign(seen, { events, sinceMs: performance.now() });
     if (events < eventsMax && performance.now() - seen.sinceMs < this.patienceMs) return;
-    const { steps } = (await (await this.bed.call("GET", `jobs/${trial.id}/steps`)).json()) as { steps: { name: string; state: string }[] };
+    const { steps } = (await (await this.bed.call("GET", `jobs/${trial.id}/steps`)).json()) as {
+      steps: { name: string; state: string }[];
+    };
     const states = trial.jobIds.map((id) => jobs.get(id)?.state).join(", ");
-    conclude({ kind: "stuck", reason: `The job and its children are ${states}. Its steps are: ${steps.map(({ name, state }) => `${name} ${state}`).join(", ")}` });
+    conclude({
+      kind: "stuck",
+      reason: `The job and its children are ${states}. Its steps are: ${steps.map(({ name, state }) => `${name} ${state}`).join(", ")}`,
+    });
     await this.operate(`jobs/${trial.id}/cancel`, { force: true });
   }
 
@@ -195,12 +212,17 @@ function readOutput(entries: readonly OutputEntry[], { texts }: History): void {
 }
 
 /** Runs the scenarios with the SDK's test helper, which suspends and replays a job but has no crashes and no retries. */
-export async function runInHelper(sdk: string, scenarios: readonly Scenario[], options: RunOptions = {}): Promise<Outcome[]> {
+export async function runInHelper(
+  sdk: string,
+  scenarios: readonly Scenario[],
+  options: RunOptions = {},
+): Promise<Outcome[]> {
   const board = new Switchboard();
   board.driver = await startDriver(sdk, { ...options, heard: (event) => board.hear(event) });
   const [outcomes, remaining] = [[] as Outcome[], scenarios.values()];
   const lane = async () => {
-    for (const scenario of remaining) outcomes.push(await helperOutcome(sdk, withoutFaults(scenario), board, options.patienceMs ?? 45_000));
+    for (const scenario of remaining)
+      outcomes.push(await helperOutcome(sdk, withoutFaults(scenario), board, options.patienceMs ?? 45_000));
   };
   try {
     await Promise.all(Array.from({ length: trialsAtOnce }, lane));
@@ -220,24 +242,49 @@ function withoutFaults({ seed, program, change }: Scenario): Scenario {
   return JSON.parse(text);
 }
 
-async function helperOutcome(sdk: string, scenario: Scenario, board: Switchboard, patienceMs: number): Promise<Outcome> {
+async function helperOutcome(
+  sdk: string,
+  scenario: Scenario,
+  board: Switchboard,
+  patienceMs: number,
+): Promise<Outcome> {
   const trial = new Trial(scenario, async () => ({}));
   const { history } = trial;
   board.trials.set(trial.tag, trial);
   const nodes = ownNodes([...scenario.program, ...(scenario.change?.program ?? [])]);
-  const waits = new Map(nodes.filter((node): node is Wait => node.kind === "wait" && node.sent !== "never").map((wait) => [wait.label, wait]));
-  const signals = Object.fromEntries([...Map.groupBy(waits.values(), ({ signal }) => signal)].map(([name, all]) => [name, all.map(({ label }) => label)]));
+  const waits = new Map(
+    nodes
+      .filter((node): node is Wait => node.kind === "wait" && node.sent !== "never")
+      .map((wait) => [wait.label, wait]),
+  );
+  const signals = Object.fromEntries(
+    [...Map.groupBy(waits.values(), ({ signal }) => signal)].map(([name, all]) => [
+      name,
+      all.map(({ label }) => label),
+    ]),
+  );
   // A helper knows a child by the name of its step, so all children of one name have the same outcome.
   const children: Record<string, object> = {};
   for (const node of nodes)
     for (const [i, child] of childrenOf(node).entries()) {
       const { label } = node as Node & { label: string };
       const dies = node.kind === "call" && allNodes(child.program).some((one) => one.kind === "step" && one.fails);
-      const outcome = (children[node.kind === "call" ? label : `${label}/${i}`] ??= dies ? { error: `${planned} failure` } : { result: label });
+      const outcome = (children[node.kind === "call" ? label : `${label}/${i}`] ??= dies
+        ? { error: `${planned} failure` }
+        : { result: label });
       history.children.set(child.label, { state: "error" in outcome ? "dead" : "completed", ...outcome });
     }
-  const args = { queue, payload: rootPayload, options: { maxAttempts: 1, tags: { trial: trial.tag } }, signals, children };
-  const worked = (await Promise.race([board.request("workInHelper", args), sleep(patienceMs, { outcome: "running" }, { ref: false })])) as {
+  const args = {
+    queue,
+    payload: rootPayload,
+    options: { maxAttempts: 1, tags: { trial: trial.tag } },
+    signals,
+    children,
+  };
+  const worked = (await Promise.race([
+    board.request("workInHelper", args),
+    sleep(patienceMs, { outcome: "running" }, { ref: false }),
+  ])) as {
     outcome: string;
     result?: unknown;
     error?: string;
@@ -246,7 +293,15 @@ async function helperOutcome(sdk: string, scenario: Scenario, board: Switchboard
   board.check();
   if (!["complete", "fail", "discard"].includes(worked.outcome))
     return { scenario, history, verdict: { kind: "stuck", reason: `The helper's outcome is ${worked.outcome}.` } };
-  history.job = { state: worked.outcome === "complete" ? "completed" : "dead", result: worked.result, error: worked.error };
+  history.job = {
+    state: worked.outcome === "complete" ? "completed" : "dead",
+    result: worked.result,
+    error: worked.error,
+  };
   readOutput(worked.output ?? [], history);
-  return { scenario, history, verdict: judge(scenario, history, { cancelsBranches: sdk !== "typescript", scriptsChildren: true }) };
+  return {
+    scenario,
+    history,
+    verdict: judge(scenario, history, { cancelsBranches: sdk !== "typescript", scriptsChildren: true }),
+  };
 }

@@ -67,7 +67,9 @@ export class Trial {
     const nodes = allNodes(programs);
     for (const node of nodes) if ("label" in node) this.nodes.set(node.label, node);
     for (const child of nodes.flatMap(childrenOf)) this.children.set(child.label, child);
-    this.unsent = [...this.nodes.values()].filter((node): node is Wait => node.kind === "wait" && node.sent !== "never");
+    this.unsent = [...this.nodes.values()].filter(
+      (node): node is Wait => node.kind === "wait" && node.sent !== "never",
+    );
   }
 
   /** The IDs of the job and of the children that have started. */
@@ -95,7 +97,8 @@ export class Trial {
     const label = event.label as string;
     this.pending++;
     try {
-      if (event.event === "started") await finish({ return: await this.start(event.run as string, event.job as Delivery) });
+      if (event.event === "started")
+        await finish({ return: await this.start(event.run as string, event.job as Delivery) });
       if (event.event === "ran") this.ran(label, event.key as string, execution);
       if (event.event === "waiting") await finish(await this.outcome(this.nodes.get(label) as Step | Gap, execution));
       if (event.event === "ended") await this.end(execution);
@@ -124,7 +127,8 @@ export class Trial {
     const isQuiet = this.pending === 0 && [...this.latest.values()].every(({ isOver }) => isOver);
     if (!isQuiet || !this.jobIds.every((id) => finished(jobs.get(id)))) return false;
     this.history.job = root;
-    for (const [id, { job }] of this.latest) if (id !== this.id) this.history.children.set(job.payload, finished(jobs.get(id))!);
+    for (const [id, { job }] of this.latest)
+      if (id !== this.id) this.history.children.set(job.payload, finished(jobs.get(id))!);
     await this.requests;
     return true;
   }
@@ -140,7 +144,8 @@ export class Trial {
     await previous?.ended.promise;
     const isRoot = job.payload === rootPayload;
     if (isRoot) this.id = job.id;
-    if (isRoot && ++this.rootExecutions === scenario.change?.fromExecution) history.changedAt = history.note("the code changes");
+    if (isRoot && ++this.rootExecutions === scenario.change?.fromExecution)
+      history.changedAt = history.note("the code changes");
     execution.startedAt = history.note(`${job.payload} starts`);
     this.sendSignals(job, ({ sent }) => sent === "early");
     await this.countEvent();
@@ -200,7 +205,10 @@ export class Trial {
 
   private sendSignals(job: Delivery, isDue: (wait: Wait) => boolean, countMax = Infinity): void {
     if (this.unsent.length === 0) return;
-    const programs = job.payload === rootPayload ? [this.scenario.program, this.scenario.change?.program ?? []] : [this.programOf(job)];
+    const programs =
+      job.payload === rootPayload
+        ? [this.scenario.program, this.scenario.change?.program ?? []]
+        : [this.programOf(job)];
     const own = ownNodes(programs.flat()).flatMap((node) => (node.kind === "wait" ? node.label : []));
     const due = this.unsent.filter((wait) => own.includes(wait.label) && isDue(wait)).slice(0, countMax);
     this.unsent = this.unsent.filter((wait) => !due.includes(wait));
@@ -208,7 +216,10 @@ export class Trial {
       this.request(async () => {
         const at = this.history.note(`the signal for ${wait.label} is sent`);
         const { error } = await this.operate("signals", { job_id: job.id, name: wait.signal, value: wait.label });
-        if (error) this.unsent = [...this.nodes.values()].filter((node): node is Wait => node === wait || this.unsent.includes(node as Wait));
+        if (error)
+          this.unsent = [...this.nodes.values()].filter(
+            (node): node is Wait => node === wait || this.unsent.includes(node as Wait),
+          );
         else this.history.signals.set(wait.label, at);
       });
   }

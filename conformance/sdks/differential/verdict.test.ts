@@ -41,15 +41,47 @@ test("a function runs again only after a crash, with its key, and before the nex
 });
 
 test("branches that take their names from a counter each run their step once", () => {
-  const branches = [[sleep, step("a", { counted: true })], [paid, step("b", { counted: true })]];
+  const branches = [
+    [sleep, step("a", { counted: true })],
+    [paid, step("b", { counted: true })],
+  ];
   const program: Program = [{ kind: "parallel", branches }];
-  expect(verdictOf(program, "b:0 | a:1", completed([[null, "a"], ["paid", "b"]]))).toBe("right");
-  expect(verdictOf(program, "b:0 | b:1", completed([[null, "b"], ["paid", "b"]]))).toMatch(/^wrong/);
-  expect(verdictOf(program, "b:0 | a:1", completed([[null, "b"], ["paid", "a"]]))).toMatch(/^wrong/);
+  expect(
+    verdictOf(
+      program,
+      "b:0 | a:1",
+      completed([
+        [null, "a"],
+        ["paid", "b"],
+      ]),
+    ),
+  ).toBe("right");
+  expect(
+    verdictOf(
+      program,
+      "b:0 | b:1",
+      completed([
+        [null, "b"],
+        ["paid", "b"],
+      ]),
+    ),
+  ).toMatch(/^wrong/);
+  expect(
+    verdictOf(
+      program,
+      "b:0 | a:1",
+      completed([
+        [null, "b"],
+        ["paid", "a"],
+      ]),
+    ),
+  ).toMatch(/^wrong/);
 });
 
 test("a race has one winner, and a cancelled loser does not start again", () => {
-  const program: Program = [{ kind: "race", branches: [[step("slow")], [paid]], sequels: [[step("cancel")], [step("ship")]] }];
+  const program: Program = [
+    { kind: "race", branches: [[step("slow")], [paid]], sequels: [[step("cancel")], [step("ship")]] },
+  ];
   const shipped = completed(JSON.parse('{"winner": 1, "value": ["paid"], "then": ["ship"]}'));
   expect(verdictOf(program, "slow ship", shipped)).toBe("right");
   expect(verdictOf(program, "slow ship | cancel", shipped)).toMatch(/^wrong/);
@@ -57,9 +89,16 @@ test("a race has one winner, and a cancelled loser does not start again", () => 
 });
 
 test("a cancelled job has undone its steps, and has done nothing else since", () => {
-  const program: Program = [{ kind: "try", body: [step("charge"), paid, step("ship")], clause: "undo", handler: [step("refund")] }];
+  const program: Program = [
+    { kind: "try", body: [step("charge"), paid, step("ship")], clause: "undo", handler: [step("refund")] },
+  ];
   const cancelled = (events: string) =>
-    verdictOf(program, events, { job: { state: "cancelled" }, cancelledAt: 1 }, { cancel: { atEvent: 1, force: false } });
+    verdictOf(
+      program,
+      events,
+      { job: { state: "cancelled" }, cancelledAt: 1 },
+      { cancel: { atEvent: 1, force: false } },
+    );
   expect(cancelled("charge | refund")).toBe("right");
   expect(cancelled("charge")).toMatch(/^wrong/);
   expect(cancelled("charge | refund ship")).toMatch(/^wrong/);
@@ -67,7 +106,8 @@ test("a cancelled job has undone its steps, and has done nothing else since", ()
 
 test("the output shows each text once and in order", () => {
   const program: Program = [{ kind: "write", label: "a" }, sleep, { kind: "write", label: "b" }, step("c")];
-  const showing = (text: string) => verdictOf(program, "c", { ...completed(null, null, null, "c"), texts: new Map([["", text]]) });
+  const showing = (text: string) =>
+    verdictOf(program, "c", { ...completed(null, null, null, "c"), texts: new Map([["", text]]) });
   expect(showing("<a><b>")).toBe("right");
   for (const text of ["<a><a><b>", "<b><a>", "<b>"]) expect(showing(text)).toMatch(/^wrong/);
 });

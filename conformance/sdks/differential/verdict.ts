@@ -21,10 +21,14 @@ export function judge(scenario: Scenario, history: History, platform: Platform):
   // An error is no excuse for what has happened before it.
   const versions = [program, scenario.program];
   if (named && versions.some((version) => model.sequence(version, setting).length > 0))
-    return { kind: "failed by name", reason: `${changedAt === undefined ? "same code" : scenario.change!.kind}: ${named}` };
+    return {
+      kind: "failed by name",
+      reason: `${changedAt === undefined ? "same code" : scenario.change!.kind}: ${named}`,
+    };
 
   const endings = model.explain(program, job, setting);
-  if (endings.length === 0) return { kind: "wrong", reason: describeMismatch(model.sequence(program, setting), history) };
+  if (endings.length === 0)
+    return { kind: "wrong", reason: describeMismatch(model.sequence(program, setting), history) };
   const lapse = findLostText(program, history) ?? findIgnoredCancellation(program, history);
   if (lapse) return { kind: "wrong", reason: lapse };
   if (job.state === "completed" && endings.every(({ past }) => past.lacksText))
@@ -75,7 +79,9 @@ function findIgnoredCancellation(program: Program, history: History): string | u
   const last = ownNodes(program).findLast((node) => node.kind === "step" && !cleanup.includes(node.label));
   if (last?.kind !== "step" || !program.includes(last)) return undefined;
   const [first] = history.runsOf(last.label);
-  return first?.execution.startedAt > cancelledAt ? `${last.label} ran although the job had been cancelled.` : undefined;
+  return first?.execution.startedAt > cancelledAt
+    ? `${last.label} ran although the job had been cancelled.`
+    : undefined;
 }
 
 /**
@@ -85,10 +91,12 @@ function findIgnoredCancellation(program: Program, history: History): string | u
 function judgeRetry(program: Program, history: History): Verdict {
   const { job, retryRejection, retriedAt } = history;
   const hasReacted = cleanupSteps(program).some((label) => history.runs.has(label));
-  if (retryRejection && !hasReacted) return { kind: "failed by name", reason: `retry rejected: ${withoutNames(retryRejection)}` };
+  if (retryRejection && !hasReacted)
+    return { kind: "failed by name", reason: `retry rejected: ${withoutNames(retryRejection)}` };
   const times = [...[...history.runs.values()].flat().map(({ at }) => at), ...history.gaps.values()];
   const hasRunNothing = retriedAt.length > 0 && times.every((at) => at < retriedAt.at(-1)!);
-  if (retryRejection || !hasRunNothing || job.state !== "dead" || !job.error?.includes(planned)) return { kind: "right" };
+  if (retryRejection || !hasRunNothing || job.state !== "dead" || !job.error?.includes(planned))
+    return { kind: "right" };
   const reason = "The retry was accepted, but the job died again without running anything.";
   return { kind: hasReacted ? "failed by name" : "wrong", reason };
 }
@@ -102,7 +110,9 @@ function cleanupSteps(program: Program): string[] {
 /** Returns an error without its names if it names a step, and neither the program nor the runner has caused it. */
 function namedFailure(error: string | undefined, { program, change }: Scenario): string | undefined {
   if (!error || new RegExp(`${planned}|lease|child job|was cancelled`, "i").test(error)) return undefined;
-  const labels = allNodes([...program, ...(change?.program ?? [])]).flatMap((node) => ("label" in node ? node.label : []));
+  const labels = allNodes([...program, ...(change?.program ?? [])]).flatMap((node) =>
+    "label" in node ? node.label : [],
+  );
   return new RegExp(`\\b(${[countedName, ...labels].join("|")})\\b`).test(error) ? withoutNames(error) : undefined;
 }
 

@@ -19,7 +19,8 @@ const faults = shortProof ? 4 : 24;
 const queues = ["orders", "shipments"];
 /** Every fifth order is cancelled when a service gets its request for one of these actions, or right after it is placed. */
 const cancelMoments = ["placed", "charge", "pack", "label", "ship", "refund", "recall"];
-const cancelMomentOf = (order: number) => (order % 5 === 0 ? cancelMoments[(order / 5) % cancelMoments.length] : undefined);
+const cancelMomentOf = (order: number) =>
+  order % 5 === 0 ? cancelMoments[(order / 5) % cancelMoments.length] : undefined;
 
 /** Counts the jobs of both queues that are in one of these states. */
 async function count(corvo: CorvoClient, states: readonly JobState[], names = queues): Promise<number> {
@@ -36,7 +37,10 @@ async function prepareWorkers(folder: string) {
   const built = join(folder, "orders-worker");
   const env = { ...process.env, ...goTestEnvironment };
   await promisify(execFile)("go", ["build", "-o", built, source("go")], { cwd: join(drivers, "go"), env });
-  return { commands: [[process.execPath, source("mjs")], [python.command, source("py")], [built]], variables: python.env };
+  return {
+    commands: [[process.execPath, source("mjs")], [python.command, source("py")], [built]],
+    variables: python.env,
+  };
 }
 
 test("each order is paid once and shipped once, or has paid nothing on balance and is not shipped", async () => {
@@ -50,7 +54,10 @@ test("each order is paid once and shipped once, or has paid nothing on balance a
   const cancelAt = (moment: string, order: number): void => {
     if (cancelMomentOf(order) !== moment || cancellations.has(order)) return;
     const cancelling = ids[order].then((id) => corvo.cancel(id));
-    cancellations.set(order, cancelling.catch((error) => expect(error instanceof CorvoError && error.reason).toBe("WRONG_STATE")));
+    cancellations.set(
+      order,
+      cancelling.catch((error) => expect(error instanceof CorvoError && error.reason).toBe("WRONG_STATE")),
+    );
   };
   const services = await Services.start(cancelAt);
   const { commands, variables } = await prepareWorkers(nodes[0].folder);
@@ -108,7 +115,9 @@ test("each order is paid once and shipped once, or has paid nothing on balance a
     const mustShip = canShip(order) && !cancellations.has(order);
     if (charge === expected && ship === expected && state !== "dead" && (ship === 1 || !mustShip)) continue;
     const steps = (await corvo.steps(id)).steps.map((step) => `${step.name} ${step.state}`);
-    wrong.push(`Order ${order} is ${state} (${result ?? errors.at(-1)?.error}) with ${charge} charges and ${ship} shipments: ${steps.join(", ")}`);
+    wrong.push(
+      `Order ${order} is ${state} (${result ?? errors.at(-1)?.error}) with ${charge} charges and ${ship} shipments: ${steps.join(", ")}`,
+    );
   }
   expect(wrong).toEqual([]);
   await settled(nodes);

@@ -10,7 +10,11 @@ export function startScript(path: string, env: Record<string, string>, onLine?: 
 }
 
 /** The same for any command. */
-export function startProgram([program, ...args]: string[], env: NodeJS.ProcessEnv, onLine = (_line: string): void => {}) {
+export function startProgram(
+  [program, ...args]: string[],
+  env: NodeJS.ProcessEnv,
+  onLine = (_line: string): void => {},
+) {
   const start = () => {
     const child = spawn(program, args, {
       env: { ...process.env, ...env },
