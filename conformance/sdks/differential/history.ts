@@ -42,6 +42,8 @@ export class History {
   job: FinishedJob = { state: "completed" };
   /** How many attempts the runner has made fail, in the job and its children together. */
   failedAttempts = 0;
+  /** How often a worker may have released the job or a child. */
+  releases = 0;
   cancelledAt?: number;
   changedAt?: number;
   /** The server's error if it has rejected a retry. */

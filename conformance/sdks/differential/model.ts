@@ -214,7 +214,6 @@ export class Model {
         if (won.how !== "returned") return this.hasEffects(sequels.flat()) ? [] : [won];
         if (this.hasEffects(sequels.toSpliced(winner, 1).flat())) return [];
         return this.sequence(sequels[winner], setting, won.past).map((sequel) =>
-          // biome-ignore lint/suspicious/noThenProperty: this is the instruction's name for it, and it is never awaited
           mapReturned(sequel, (then) => ({ winner, value: won.values, then })),
         );
       }),
@@ -286,13 +285,13 @@ function mapReturned(one: Ending, toValue: (values: unknown[]) => unknown): Endi
 }
 
 /** Waits for all parts, and then throws the first error in the list. A cancellation may take the place of that error. */
-function settled(endings: Ending[], valueOf: (one: Ending) => unknown): Ending[] {
+function settled(endings: Ending[], toValue: (one: Ending) => unknown): Ending[] {
   const past = latest(endings);
   if (endings.some(({ how }) => how === "unfinished")) return [ending("unfinished", past)];
   const errors = ["failed", "cancelled"].flatMap((wanted) => endings.find(({ how }) => how === wanted) ?? []);
   return errors.length > 0
     ? errors.map((error) => ({ ...error, past }))
-    : [ending("returned", past, endings.map(valueOf))];
+    : [ending("returned", past, endings.map(toValue))];
 }
 
 function latest(endings: Ending[]): Past {

@@ -180,7 +180,7 @@ class ServerRun {
   }
 
   private async deploy(): Promise<void> {
-    for (const { history } of this.running.keys()) history.note("the worker is stopped");
+    for (const trial of this.running.keys()) trial.workerStopped();
     await this.board.request("stop", { worker: "worker" });
     await this.board.stopped.promise;
     await this.startWorker();

@@ -107,6 +107,11 @@ export class Trial {
     }
   }
 
+  workerStopped(): void {
+    this.history.note("the worker is stopped");
+    this.history.releases++;
+  }
+
   /** Notes that the worker was killed. It may have had any job that is not finished, even one whose handler had ended. */
   workerKilled(): void {
     this.history.note("the worker is killed");
@@ -174,7 +179,10 @@ export class Trial {
     await this.countEvent();
     const interruption = runs.length <= 1 ? node.interruption : undefined;
     if (interruption === "lost lease") await this.takeLease(execution);
-    if (interruption === "release") return { release: {} };
+    if (interruption === "release") {
+      history.releases++;
+      return { release: {} };
+    }
     const fails = node.kind === "step" && (node.fails === "always" || (node.fails && history.retriedAt.length === 0));
     const isError = node.kind === "gap" || interruption === "error" || (fails && node.retryable);
     const run = runs.at(-1);

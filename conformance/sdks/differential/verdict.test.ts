@@ -104,6 +104,13 @@ test("a cancelled job has undone its steps, and has done nothing else since", ()
   expect(cancelled("charge | refund ship")).toMatch(/^wrong/);
 });
 
+test("a cancelled job starts no new work", () => {
+  const history = { ...completed("a", "b"), cancelledAt: 1 };
+  const scenario = { cancel: { atEvent: 1, force: false } };
+  expect(verdictOf([step("a"), step("b")], "a b", history, scenario)).toBe("right");
+  expect(verdictOf([step("a"), step("b")], "a | b", history, scenario)).toMatch(/^wrong: b ran although/);
+});
+
 test("the output shows each text once and in order", () => {
   const program: Program = [{ kind: "write", label: "a" }, sleep, { kind: "write", label: "b" }, step("c")];
   const showing = (text: string) =>

@@ -2,7 +2,7 @@
 // names the step.
 import type { History } from "./history.js";
 import { canonical, Model, type Platform } from "./model.js";
-import { allNodes, countedName, ownNodes, type Program, type Scenario, textOf } from "./programs.js";
+import { allNodes, countedName, ownNodes, type Program, type Scenario, type Step, textOf } from "./programs.js";
 
 export type Verdict = { kind: "right" } | { kind: "failed by name" | "wrong" | "stuck"; reason: string };
 
@@ -71,16 +71,22 @@ function findLostText(program: Program, history: History): string | undefined {
   return undefined;
 }
 
-/** A job that starts new work after a cancellation must not complete as if nothing had happened. */
+/**
+ * A job must not start new work after a cancellation. The exceptions are the steps after a caught failure, and one function
+ * that an interrupted execution may have started without the server's knowledge.
+ */
 function findIgnoredCancellation(program: Program, history: History): string | undefined {
-  const { job, cancelledAt, retriedAt } = history;
-  if (cancelledAt === undefined || retriedAt.length > 0 || job.state === "dead") return undefined;
-  const cleanup = cleanupSteps(program);
-  const last = ownNodes(program).findLast((node) => node.kind === "step" && !cleanup.includes(node.label));
-  if (last?.kind !== "step" || !program.includes(last)) return undefined;
-  const [first] = history.runsOf(last.label);
-  return first?.execution.startedAt > cancelledAt
-    ? `${last.label} ran although the job had been cancelled.`
+  const { cancelledAt, retriedAt, failedAttempts, releases } = history;
+  if (cancelledAt === undefined || retriedAt.length > 0) return undefined;
+  const catches = allNodes(program).filter((node) => node.kind === "try" && node.clause === "catch");
+  if (cleanupSteps(catches).some((label) => history.runs.has(label))) return undefined;
+  const work = program[0].kind === "try" && program[0].clause === "undo" ? [...program[0].body, ...program] : program;
+  const late = work.filter(
+    (node): node is Step =>
+      node.kind === "step" && !node.moved && history.runsOf(node.label)[0]?.execution.startedAt > cancelledAt,
+  );
+  return late.length > failedAttempts + releases
+    ? `${late[0].label} ran although the job had been cancelled.`
     : undefined;
 }
 
