@@ -16,12 +16,14 @@ import { misuse, stepChanged, verdictOnCallError } from "./step-errors.js";
 import type { RunningStep } from "./step-function.js";
 import { ignoreUnhandledInterruptions, isInterruption } from "./step-interruption.js";
 import { Journal } from "./step-journal.js";
-import { isNewFailure, Order, type Place } from "./step-order.js";
+import { isNewFailure, Order, type Place, type Result } from "./step-order.js";
 import { Replay } from "./step-replay.js";
 import { type Waiter, Waiters } from "./step-waiters.js";
 
 /** How long a result waits for a recorded step that the handler has not reached, in addition to `lingerMs`. */
 const overdueMs = 1_000;
+/** An inserted result waits less, because the recorded steps usually come after it in the same branch. */
+const insertedOverdueMs = 100;
 
 /** Why an execution has halted. */
 interface Halt {
@@ -75,6 +77,8 @@ export class Execution {
   private busy = 0;
   /** The number of tasks that may be about to add an earlier result, so that no result can be delivered yet. */
   private holds = 0;
+  /** True once an inserted result has waited in vain, which shows that the code has changed. Later ones do not wait. */
+  private hasAddedSteps = false;
   private isDeliveryScheduled = false;
   private isCheckScheduled = false;
   private isRefreshing = false;
@@ -404,20 +408,30 @@ export class Execution {
   }
 
   private deliver(): void {
-    const { order, branches } = this;
-    if (this.holds > 0) return;
-    const { lingerMs } = this.journal.records;
-    if (order.overtakes(order.next!) && !order.preferInserted()) {
-      // The branch may be held up by a step that new code has added, so its time starts when that step has finished.
-      if (this.busy > 0 && !this.replay.isOver) return branches.stopWaiting();
-      if (branches.mayArrive(overdueMs + lingerMs)) return;
-      order.skipOverdue();
-    }
+    const result = this.holds > 0 ? undefined : this.deliverable();
     // A slow branch may be about to start a step, which a `catch` block would then have to undo too.
-    if (isNewFailure(order.next!) && branches.mayArrive(0)) return;
-    branches.stopWaiting();
-    order.deliverNext();
+    if (!result || (isNewFailure(result) && this.branches.mayArrive(0))) return;
+    this.branches.stopWaiting();
+    this.order.deliver(result);
     this.proceed();
+  }
+
+  /** Returns the next result, unless it has to wait for a slower branch. */
+  private deliverable(): Result | undefined {
+    const { order, branches } = this;
+    if (!order.overtakes(order.next!)) return order.next;
+    const { lingerMs } = this.journal.records;
+    const inserted = order.findInserted();
+    if (inserted) {
+      // A function that a crash had interrupted is inserted too, and must not overtake the branch that had beaten it.
+      this.hasAddedSteps ||= !branches.mayArrive(insertedOverdueMs + lingerMs);
+      return this.hasAddedSteps ? inserted : undefined;
+    }
+    // The branch may be held up by a step that new code has added, so its time starts when that step has finished.
+    if (this.busy > 0 && !this.replay.isOver) return void branches.stopWaiting();
+    if (branches.mayArrive(overdueMs + lingerMs)) return undefined;
+    order.skipOverdue();
+    return order.next;
   }
 
   /** What is left to do when nothing is running waits for the next turn of the event loop, in case a branch goes on. */

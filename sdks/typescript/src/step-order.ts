@@ -57,8 +57,8 @@ export class Order {
     this.results.splice(low, 0, result);
   }
 
-  deliverNext(): void {
-    const { place, failure, deliver } = this.results.pop()!;
+  deliver(result: Result): void {
+    const [{ place, failure, deliver }] = this.results.splice(this.results.lastIndexOf(result), 1);
     deliver();
     this.advanceTo(failure ? failure.handledVersion : place.finishedVersion);
   }
@@ -69,8 +69,7 @@ export class Order {
 
   /** True if the result would overtake a branch that had reached its step when an earlier execution got this result. */
   overtakes(result: Result): boolean {
-    const { afterVersion, inserted } = result.place;
-    if (inserted) return false;
+    const { afterVersion } = result.place;
     const rank = rankOf(result);
     while (this.ahead.length > 0 && this.ahead.at(-1)!.afterVersion < rank) {
       const record = this.ahead.pop()!;
@@ -86,16 +85,15 @@ export class Order {
   }
 
   /**
-   * Call it when the next result has to wait. New code may have added a step to the branch that it waits for, and that
-   * step's result would be stuck behind it. Returns true if there is such a result, which is then the next one.
+   * Call it when the next result has to wait. New code may have added a step to the branch that it waits for, which then
+   * needs that step's result first. Returns the earliest result that could be one.
    */
-  preferInserted(): boolean {
+  findInserted(): Result | undefined {
+    if (this.next?.place.inserted) return this.next;
     const since = this.due.reduce((min, { afterVersion }) => Math.min(min, afterVersion), Number.POSITIVE_INFINITY);
-    const index = this.results.findLastIndex(
+    return this.results.findLast(
       (result) => result.place.inserted && result.place.afterVersion >= since && !isNewFailure(result),
     );
-    if (index >= 0) this.results.push(...this.results.splice(index, 1));
-    return index >= 0;
   }
 
   /** Stops waiting for the records that are due, because the handler's code has changed. */

@@ -46,6 +46,19 @@ test("a race has the same winner in a replay, although the winner's schema is sl
   expect(winners).toEqual(["fast", "fast"]);
 });
 
+test("a function that has no record from the first run does not overtake the slow winner of a race", async () => {
+  const winners: unknown[] = [];
+  await run(async (job) => {
+    const slow = setTimeout(30, 1, { signal: job.signal }).then(() => job.step("slow", () => "slow"));
+    // After a crash, a replay also runs a function of which the server knows nothing.
+    const rivals = winners.length > 0 ? [job.step("lost", () => "lost")] : [];
+    winners.push(await Promise.race([slow, ...rivals]));
+    await job.sleep("replay", 1);
+    await job.sleep("another replay", 1);
+  });
+  expect(winners).toEqual(["slow", "slow", "slow"]);
+});
+
 test("a race of children that were started earlier has the same winner in a replay", async () => {
   const winners: unknown[] = [];
   await run(
