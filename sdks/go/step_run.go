@@ -274,6 +274,10 @@ func (s *StepRun) encode(value any, run *corvov1.StepOutcome) error {
 // record reports a function's result or error. The server decides whether an error is final.
 func (s *StepRun) record(run *corvov1.StepOutcome, err error) (o *outcome) {
 	c, e, write := s.call, s.call.e, s.write()
+	interruption := e.job.interruption()
+	if interruption != nil && errors.Is(err, context.Canceled) {
+		err = interruption
+	}
 	if err != nil {
 		o = outcomeOf(fmt.Errorf("step %q: %w", s.Name, err))
 		run.Error, run.Retryable = cmp.Or(fit(err.Error()), "the error has no message"), o.kind != outcomeDiscard
@@ -285,7 +289,7 @@ func (s *StepRun) record(run *corvov1.StepOutcome, err error) (o *outcome) {
 	case errors.Is(e.haltedWith(), NestedStep): // some function may have ignored that error
 	case err != nil && c.isCancelled() && (o.kind == outcomeFail || errors.Is(err, context.Cause(c.ctx))):
 		o = nil // the call is withdrawn
-	case err != nil && (!o.isFailure() || e.job.interruption() != nil):
+	case err != nil && (!o.isFailure() || interruption != nil): // the step has not failed
 	default:
 		write.Run = run
 		rejection := e.tryWrite(write)
