@@ -62,7 +62,7 @@ func StartDetached[R any](ctx context.Context, name string, payload Payload, opt
 func Call[R any](ctx context.Context, name string, payload Payload, options ...EnqueueOption) (result R, err error) {
 	c, err := newCall(ctx, kindCall, name)
 	if err == nil {
-		err = newChildren([]Payload{payload}, options).start(c)
+		err = newChildren([]Payload{payload}, options, false).start(c)
 	}
 	if err == nil {
 		err = c.receive(func() error { return c.decode(c.decisive, &result) })
@@ -81,7 +81,7 @@ func CallAll[R any, P Payload](ctx context.Context, name string, payloads []P, o
 		return nil, err
 	}
 	results := make([]R, len(payloads))
-	list := newChildren(mapList(payloads, func(payload P) Payload { return payload }), options)
+	list := newChildren(mapList(payloads, func(payload P) Payload { return payload }), options, false)
 	if problem := list.assignNames(c); problem != nil {
 		return nil, c.fail(problem)
 	}
@@ -102,12 +102,12 @@ func CallAll[R any, P Payload](ctx context.Context, name string, payloads []P, o
 
 // startChild returns a handle even after an error, so that a handler that ignores the error does not panic.
 func startChild[R any](ctx context.Context, name string, payload Payload, options []EnqueueOption, detached bool) (*Child[R], error) {
-	child, list := &Child[R]{step: name}, newChildren([]Payload{payload}, options)
+	child, list := &Child[R]{step: name}, newChildren([]Payload{payload}, options, detached)
 	c, err := newCall(ctx, kindCall, name)
 	if err != nil {
 		return child, err
 	}
-	c.isStart, list.detached = true, detached
+	c.isStart = true
 	if err = list.start(c); err == nil {
 		err = c.receive(func() error { child.ID = c.decisive.ChildJobId; return nil })
 	}
@@ -126,12 +126,11 @@ func awaitChild(ctx context.Context, name string) (*stepCall, error) {
 
 // children are the jobs that one call asks for.
 type children struct {
-	calls    []*corvov1.StepCall
-	problem  string // why one of them is invalid
-	detached bool
+	calls   []*corvov1.StepCall
+	problem string // why one of them is invalid
 }
 
-func newChildren(payloads []Payload, options []EnqueueOption) *children {
+func newChildren(payloads []Payload, options []EnqueueOption, detached bool) *children {
 	jobOptions := slices.DeleteFunc(slices.Clone(options), func(o EnqueueOption) bool { _, is := o.(payloadMayVary); return is })
 	list := new(children)
 	for _, payload := range payloads {
@@ -142,7 +141,7 @@ func newChildren(payloads []Payload, options []EnqueueOption) *children {
 		case job.UniqueKey != "" || job.IdempotencyKey != "" || len(job.DependsOn) > 0 || job.Chain != nil || job.BatchId != "":
 			return &children{problem: "enqueues a new job, which cannot have a unique key, an idempotency key, dependencies, a chain or a batch"}
 		}
-		call := &corvov1.StepCall{Job: job}
+		call := &corvov1.StepCall{Job: job, Detached: detached}
 		if len(jobOptions) == len(options) {
 			call.Fingerprint = fingerprintOf(job)
 		}
@@ -176,9 +175,8 @@ func (list *children) start(c *stepCall) error {
 		trace := c.e.job.client.traceparent(c.ctx)
 		for i, call := range list.calls {
 			if c.e.record(c.names[i]) == nil {
-				write := c.write(c.names[i])
-				write.Call, call.Detached, call.Job.Traceparent = call, list.detached, cmp.Or(call.Job.Traceparent, trace)
-				writes = append(writes, write)
+				call.Job.Traceparent = cmp.Or(call.Job.Traceparent, trace)
+				writes = append(writes, c.placed(&corvov1.StepWrite{Name: c.names[i], Call: call}))
 			}
 		}
 		return c.e.write(c.name, writes...)

@@ -146,15 +146,14 @@ func (e *execution) keepLog(entry *corvov1.OutputEntry) bool {
 //
 // If you have removed all of a job's later steps, nobody can tell whether it has passed this point, and its attempt fails
 // with [StepChanged].
-func Patched(ctx context.Context, name string) (isPatched bool, err error) {
+func Patched(ctx context.Context, name string) (bool, error) {
 	c, err := newCall(ctx, kindRun, name)
 	if err != nil || c.postponePatch() {
 		return false, err
 	}
+	var isPatched bool
 	err = c.start(func() *outcome {
-		write := c.write(name)
-		write.Run = &corvov1.StepOutcome{ResultJson: "true"}
-		return c.e.write(name, write)
+		return c.e.write(name, c.placed(&corvov1.StepWrite{Name: name, Run: &corvov1.StepOutcome{ResultJson: "true"}}))
 	})
 	if err == nil && !c.skipsTurn {
 		err = c.receive(func() error { return c.decode(c.decisive, &isPatched) })

@@ -144,20 +144,19 @@ func (s *StepRun) run(do stepFunction) *outcome {
 	return s.record(run, err)
 }
 
-func (s *StepRun) write() *corvov1.StepWrite {
-	write := s.call.write(s.Name)
-	if s.maxAttempts != nil {
+// named makes a write refer to this step.
+func (s *StepRun) named(write *corvov1.StepWrite) *corvov1.StepWrite {
+	if write.Name = s.Name; s.maxAttempts != nil {
 		write.MaxAttempts = uint32(*s.maxAttempts)
 	}
-	return write
+	return s.call.placed(write)
 }
 
 // begin tells the server about the function if a crash or a cancellation would depend on that, or makes the reservation. Once
 // the server has agreed, the function runs even if the execution halts, because that attempt counts.
 func (s *StepRun) begin() (mayRun bool, _ *outcome) {
-	e, write := s.call.e, s.write()
+	e, write := s.call.e, s.named(&corvov1.StepWrite{ReserveUsd: s.reserveUSD})
 	e.mu.Lock()
-	write.ReserveUsd = s.reserveUSD
 	if s.reserveUSD == 0 { // a function that a budget may still reject must not delay the hold
 		write.Begin = len(e.records.byName) == 0 || e.attemptsLeft <= 0 || e.records.isCancelling || s.maxAttempts != nil
 		e.functions[s.Name] = s
@@ -273,7 +272,7 @@ func (s *StepRun) encode(value any, run *corvov1.StepOutcome) error {
 
 // record reports a function's result or error. The server decides whether an error is final.
 func (s *StepRun) record(run *corvov1.StepOutcome, err error) (o *outcome) {
-	c, e, write := s.call, s.call.e, s.write()
+	c, e := s.call, s.call.e
 	interruption := e.job.interruption()
 	if interruption != nil && errors.Is(err, context.Canceled) {
 		err = interruption
@@ -291,14 +290,12 @@ func (s *StepRun) record(run *corvov1.StepOutcome, err error) (o *outcome) {
 		o = nil // the call is withdrawn
 	case err != nil && (!o.isFailure() || interruption != nil): // the step has not failed
 	default:
-		write.Run = run
-		rejection := e.tryWrite(write)
+		rejection := e.tryWrite(s.named(&corvov1.StepWrite{Run: run}))
 		if rejection != nil && rejection.stepAction == actionFailStep {
-			write = s.write()
-			write.Run = &corvov1.StepOutcome{
+			failure := &corvov1.StepOutcome{
 				Error: string(TooLarge) + ": " + rejection.Message, ErrorReason: string(TooLarge), DurationMs: run.DurationMs, Usage: run.Usage,
 			}
-			rejection = e.tryWrite(write)
+			rejection = e.tryWrite(s.named(&corvov1.StepWrite{Run: failure}))
 		}
 		switch {
 		case rejection != nil:
@@ -310,9 +307,7 @@ func (s *StepRun) record(run *corvov1.StepOutcome, err error) (o *outcome) {
 		}
 	}
 	if run.Usage != nil { // Without a report, the server charges the whole reservation when this attempt ends.
-		write = s.write()
-		write.Settle = run.Usage
-		_ = e.tryWrite(write)
+		_ = e.tryWrite(s.named(&corvov1.StepWrite{Settle: run.Usage}))
 	}
 	return o
 }

@@ -50,9 +50,10 @@ type stepCall struct {
 	place       place                 // of that record
 }
 
-// write returns a write for one of the call's steps. The call must be busy.
-func (c *stepCall) write(name string) *corvov1.StepWrite {
-	return &corvov1.StepWrite{Name: name, AfterVersion: c.after, Inserted: c.inserted}
+// placed adds the call's place in the handler to a write for one of its steps.
+func (c *stepCall) placed(write *corvov1.StepWrite) *corvov1.StepWrite {
+	write.AfterVersion, write.Inserted = c.after, c.inserted
+	return write
 }
 
 // start claims the call's names. Unless its steps are replayed, it then calls work while the call counts as busy. If work
@@ -321,10 +322,9 @@ func (e *execution) reportCancelled(c *stepCall) {
 		return
 	}
 	for _, name := range c.names {
-		if r := e.records.byName[name]; !isWithdrawn(r) && (!isCompleted(r) || r.Trigger == corvov1.WaitTrigger_WAIT_TRIGGER_SIGNAL) {
-			write := c.write(name)
-			write.Cancel = true
-			e.reports = append(e.reports, write)
+		r := e.records.byName[name]
+		if !isFinished(r) || r.State == corvov1.StepState_STEP_STATE_FAILED || r.Trigger == corvov1.WaitTrigger_WAIT_TRIGGER_SIGNAL {
+			e.reports = append(e.reports, c.placed(&corvov1.StepWrite{Name: name, Cancel: true}))
 		}
 	}
 }

@@ -184,7 +184,8 @@ func (w *Worker) sendSuspension(d *Delivery, o *outcome) *Error {
 	e.mu.Lock()
 	e.isSuspended, update.LateMs = true, e.lateMs()
 	e.mu.Unlock()
-	update.Suspend.Limits, _ = encodeLimitReports(d.limitReports(o)) // Charge has checked them
+	limits, _ := encodeLimitReports(d.limitReports(o)) // Charge has checked them
+	update.Suspend = &corvov1.Suspension{Steps: update.Suspend.Steps, Count: update.Suspend.Count, Limits: limits}
 	if _, err := w.updateSteps(w.over, update); err != nil && err.stepAction != actionLeaseLost {
 		return err // a suspension whose response was lost has already released the lease
 	}

@@ -163,11 +163,7 @@ func waitStep(
 	}
 	c.isInstant = wait.TimeoutMs != nil && *wait.TimeoutMs == 0
 	c.mismatch = func(_ int, record *corvov1.StepRecord) string { return waitMismatch(wait, record) }
-	err = c.start(func() *outcome {
-		write := c.write(name)
-		write.Wait = wait
-		return c.e.write(name, write)
-	})
+	err = c.start(func() *outcome { return c.e.write(name, c.placed(&corvov1.StepWrite{Name: name, Wait: wait})) })
 	for err == nil {
 		if err = c.awaitTurn(); err != nil {
 			break

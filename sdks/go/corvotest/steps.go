@@ -290,11 +290,11 @@ func (s *stepStore) isUndone() bool {
 func (s *stepStore) withdraw(record *corvov1.StepRecord) {
 	if record.Trigger == bySignal {
 		s.script.Signals[record.TriggerName] = slices.Insert(slices.Clone(s.script.Signals[record.TriggerName]), 0, any(raw(record.ResultJson)))
-	} else if record.State != stateOpen {
+	} else if record.State != stateOpen && (record.State != stateFailed || record.HandledVersion > 0) {
 		return
 	}
 	record.Trigger, record.TriggerName, record.ResultJson = 0, "", ""
-	record.Error, record.ErrorReason = "The handler cancelled the step.", "STEP_CANCELLED"
+	record.Error, record.ErrorReason = cmp.Or(record.Error, "The handler cancelled the step."), "STEP_CANCELLED"
 	s.finish(record, stateCancelled)
 	for _, other := range s.openRecords() {
 		s.poll(other)
