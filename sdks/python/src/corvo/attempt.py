@@ -122,7 +122,7 @@ async def call_handler(definition: JobDefinition[Any, Any], job: Job[Any, Any], 
 async def _follow(definition: JobDefinition[Any, Any], job: Job[Any, Any], work: Coroutine[Any, Any, Any]) -> Any:
     """Awaits a handler that can use steps, which need to know its tasks."""
     branches = job._context.track()
-    branches.package = definition.__module__.partition(".")[0]
+    branches.package = str(definition.__module__).partition(".")[0]
     install_factory(asyncio.get_running_loop())
     token = current_branches.set(branches)
     try:

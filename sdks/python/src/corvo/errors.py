@@ -159,14 +159,15 @@ class StepFailed(CorvoError):
         error: The stored error message. The original exception is not available, because a replay would not have it.
         reason: `STEP_FAILED` if the step's function failed. Otherwise it is `CHILD_DEAD`, `CHILD_CANCELLED`,
             `CHILD_DELETED`, `TOO_LARGE`, `INVALID_JSON`, `TIMED_OUT`, `INTERRUPTED` (its worker or its attempt ended),
-            `BUDGET_EXCEEDED` or `STEP_CANCELLED` (your handler has cancelled the step).
+            `DEADLOCK`, `BUDGET_EXCEEDED` or `STEP_CANCELLED` (your handler has cancelled the step).
         key: The step's idempotency key. Use it to void an action whose outcome you do not know, as after a timeout.
         child_job_id: The ID of the step's child job, or None.
     """
 
     def __init__(self, step: str, error: str, reason: str = "", child_job_id: str = "", key: str = "") -> None:
         super().__init__(f'step "{step}" failed: {error}', reason=reason or "STEP_FAILED", code="aborted")
-        self.step, self.error, self.child_job_id, self.key = step, error, child_job_id or None, key
+        self.step, self.error, self.child_job_id = step, error, child_job_id or None
+        self.key = key
 
 
 class JobCancelled(CorvoError):
@@ -183,7 +184,8 @@ class JobCancelled(CorvoError):
 
     def __init__(self, step: str, key: str = "") -> None:
         super().__init__(f'the job was cancelled at step "{step}"', reason="JOB_CANCELLED", code="aborted")
-        self.step, self.key = step, key
+        self.step = step
+        self.key = key
 
 
 class Interrupted(asyncio.CancelledError):

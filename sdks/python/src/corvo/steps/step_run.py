@@ -35,7 +35,8 @@ class StepRun:
     """
 
     def __init__(self, context: StepContext, name: str, timeout: float | None = None) -> None:
-        self.name, self.key = name, context.key_of(name)
+        self.name = name
+        self.key = context.key_of(name)
         self._context, self._timeout = context, timeout
         self._task: asyncio.Task[Any] | None = None
         self._stop_reason: str | None = None
