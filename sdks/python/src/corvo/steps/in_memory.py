@@ -236,7 +236,7 @@ class InMemorySteps:
         if record.trigger == pb.WAIT_TRIGGER_SIGNAL and not is_followed:
             self._signals[record.trigger_name].appendleft(parsed(record.result_json))
             self._reopen(write.name)
-        if self._is_open(write.name):
+        if self._is_open(write.name) or (record.state == pb.STEP_STATE_FAILED and not record.handled_version):
             self._finish(write.name, **_STEP_CANCELLED)
 
     def _reopen(self, name: str, **fields: Any) -> None:
