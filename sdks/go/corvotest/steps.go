@@ -294,7 +294,7 @@ func (s *stepStore) withdraw(record *corvov1.StepRecord) {
 		return
 	}
 	record.Trigger, record.TriggerName, record.ResultJson = 0, "", ""
-	record.Error, record.ErrorReason = cmp.Or(record.Error, "The handler cancelled the step."), "STEP_CANCELLED"
+	record.Error, record.ErrorReason = "The handler cancelled the step.", "STEP_CANCELLED"
 	s.finish(record, stateCancelled)
 	for _, other := range s.openRecords() {
 		s.poll(other)
