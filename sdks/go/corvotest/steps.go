@@ -290,7 +290,7 @@ func (s *stepStore) isUndone() bool {
 func (s *stepStore) withdraw(record *corvov1.StepRecord) {
 	if record.Trigger == bySignal {
 		s.script.Signals[record.TriggerName] = slices.Insert(slices.Clone(s.script.Signals[record.TriggerName]), 0, any(raw(record.ResultJson)))
-	} else if record.State != stateOpen {
+	} else if record.State != stateOpen && (record.State != stateFailed || record.HandledVersion > 0) {
 		return
 	}
 	record.Trigger, record.TriggerName, record.ResultJson = 0, "", ""
