@@ -95,6 +95,8 @@ type BulkTarget struct {
 	MoveTo string
 	// Priority is the new priority of [BulkChangePriority].
 	Priority Priority
+	// Force makes [BulkCancel] stop jobs with steps at once. Default: their handlers can undo their steps first.
+	Force bool
 	// Unchanged skips the jobs that have started, finished or changed their state since the preview. It needs Token.
 	Unchanged bool
 	// Spread distributes the action evenly over this time, at most 24h, in the background. Default: as fast as possible.
@@ -114,7 +116,7 @@ func (s *Search) Bulk(
 	request := &corvov1.BulkRequest{
 		Action: string(action), JobIds: target.JobIDs,
 		MoveToQueue: target.MoveTo, Priority: string(target.Priority), Async: target.Background,
-		Unchanged: target.Unchanged, SpreadMs: milliseconds(target.Spread),
+		Unchanged: target.Unchanged, SpreadMs: milliseconds(target.Spread), Force: target.Force,
 	}
 	check := new(argumentCheck)
 	switch {
