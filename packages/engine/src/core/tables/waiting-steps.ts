@@ -49,7 +49,7 @@ const groupsMax = 1000;
 /** A job is sent to the search index again whenever one of its steps finishes, so a wide fan-out is sent as one step. */
 const searchableStepsMax = 100;
 
-const variableParts = /[\w.+]{1,64}@[\w.-]+|[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|[a-z\d]+/gi;
+const variableParts = /[\w.+]{1,64}@[\w.-]+|[\dA-Fa-f]{8}(?:-[\dA-Fa-f]{4}){3}-[\dA-Fa-f]{12}|[A-Za-z\d]+/g;
 
 /** Returns a step's name with `*` in place of numbers, IDs, email addresses and everything after the first slash. */
 export function stepPattern(name: string): string {
@@ -59,7 +59,7 @@ export function stepPattern(name: string): string {
   const replaced = name.replace(variableParts, (part) => {
     if (!/[\d@]/.test(part)) return part;
     // A word keeps its letters if a number follows them, as in `user42`, unless the whole could be a hexadecimal ID.
-    const word = /^[\da-f]+$/i.test(part) ? undefined : /^([a-z]+)\d+$/i.exec(part)?.[1];
+    const word = /^[\dA-Fa-f]+$/.test(part) ? undefined : /^([A-Za-z]+)\d+$/.exec(part)?.[1];
     return `${word ?? ""}*`;
   });
   return replaced.replace(/\*(?:[-_.:]\*)+/g, "*");

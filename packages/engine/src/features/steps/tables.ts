@@ -105,7 +105,7 @@ export const orphanTable = defineTable({
  *   failures that have raised it since the request.
  */
 export const cancellationTable = defineTable({
-  kind: 44,
+  kind: 59,
   owner: "namespace",
   numbers: ["fence", "version", "handledVersion", "protectedAfter"],
   integers: ["allowance", "renewals"],
