@@ -72,9 +72,13 @@ export class Model {
   /** Returns the endings of a job's program that fit the job's final state and result. */
   explain(program: Program, job: FinishedJob, setting: Setting, past = beginning): Ending[] {
     const mayStop = this.history.failedAttempts >= setting.maxAttempts;
+    const hasFailedFunction = ownNodes(program).some(
+      (node) => node.kind === "step" && (this.history.runsOf(node.label).at(-1)?.outcome ?? "returned") !== "returned",
+    );
     return this.sequence(program, setting, past).filter(({ how, values }) => {
       if (job.state === "completed") return how === "returned" && canonical(values) === canonical(job.result);
-      if (job.state === "dead") return how === "failed" || mayStop;
+      // A job is also dead if one of its functions has failed while it was being cancelled.
+      if (job.state === "dead") return how === "failed" || mayStop || (how === "cancelled" && hasFailedFunction);
       // A job that has done nothing yet has nothing to undo.
       return how !== "unfinished" || mayStop || this.wasForced || !this.hasEffects(program);
     });

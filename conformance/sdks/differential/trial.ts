@@ -1,5 +1,6 @@
 // Plays the outside world for one scenario. It gives each execution its code, ends the functions, sends the signals, acts as
 // the operator, and writes down what happens.
+import { randomUUID } from "node:crypto";
 import type { Driver, DriverEvent } from "../driver.js";
 import { type Execution, type FinishedJob, History } from "./history.js";
 import {
@@ -45,6 +46,8 @@ const finalStates = ["completed", "dead", "cancelled"];
 
 export class Trial {
   readonly history = new History();
+  /** Identifies the trial in the tags of its job, which the children inherit. */
+  readonly tag = randomUUID();
   /** The latest execution of each job, by the job's ID. */
   private readonly latest = new Map<string, LiveExecution>();
   private readonly executions = new Map<string, LiveExecution>();
@@ -85,10 +88,6 @@ export class Trial {
     const job = { queue, payload: rootPayload, max_retries: this.scenario.maxAttempts, retry_backoff: "none" };
     this.id = (await this.operate("enqueue", { ...job, tags: { trial: this.tag } })).job_id!;
   }
-
-  /** Identifies the trial in the tags of its job, which the children inherit. */
-  readonly tag = String(++Trial.count);
-  private static count = 0;
 
   /** Reacts to an event of the driver. `worker` names the execution in all events but `started`. */
   async hear(event: DriverEvent, driver: Driver): Promise<void> {

@@ -54,7 +54,7 @@ function findRepeatedWork({ runs, retriedAt }: History): string | undefined {
 }
 
 function findRepeatedText({ texts }: History): string | undefined {
-  const pieces = [...texts.values()].join("").match(/<.*?>/g) ?? [];
+  const pieces: string[] = [...texts.values()].join("").match(/<.*?>/g) ?? [];
   const repeated = pieces.find((piece, i) => pieces.indexOf(piece) !== i);
   return repeated && `The output shows ${repeated} twice.`;
 }
