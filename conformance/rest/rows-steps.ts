@@ -12,7 +12,7 @@ const aWaitingJob = async (world: World) => {
 };
 
 const update = { job_id: "{id}", fence: "{fence}", steps };
-const unread = { job_id: "{id}", name: "paid" };
+const unread = { name: "paid" };
 const signal = { job_id: "{id}", name: "paid", value: { cents: 500 } };
 
 export const stepRows: Row[] = [
@@ -88,7 +88,7 @@ export const stepRows: Row[] = [
   },
   {
     method: "POST",
-    path: "/signals/delete",
+    path: "/jobs/{id}/delete-signals",
     cases: [
       { what: "a job without unread signals", given: aWaitingJob, body: unread, status: 200, answers: { deleted: 0 } },
       { what: "a finished job", given: aDeadJob, body: unread, status: 409, error: /has finished/ },

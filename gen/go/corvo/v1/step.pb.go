@@ -2424,7 +2424,7 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x10STEP_ACTION_FAIL\x10\x03\x12\x17\n" +
 	"\x13STEP_ACTION_DISCARD\x10\x04\x12\x1a\n" +
 	"\x16STEP_ACTION_LEASE_LOST\x10\x05\x12\x19\n" +
-	"\x15STEP_ACTION_FAIL_STEP\x10\x062\x82\x06\n" +
+	"\x15STEP_ACTION_FAIL_STEP\x10\x062\x90\x06\n" +
 	"\vStepService\x12\x96\x01\n" +
 	"\n" +
 	"WriteSteps\x12\x1b.corvo.v1.WriteStepsRequest\x1a\x1c.corvo.v1.WriteStepsResponse\"M\x92\xb5\x18\f2\n" +
@@ -2435,9 +2435,9 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\fPreviewRetry\x12\x1d.corvo.v1.PreviewRetryRequest\x1a\x1e.corvo.v1.PreviewRetryResponse\"B\xa2\xb5\x18\x10\n" +
 	"\x04jobs\x12\x04read\x18\x04 \x03\x82\xd3\xe4\x93\x02%\x12#/api/v1/jobs/{job_id}/retry-preview\x90\x02\x01\x12\x9c\x01\n" +
 	"\tSignalJob\x12\x1a.corvo.v1.SignalJobRequest\x1a\x1b.corvo.v1.SignalJobResponse\"V\x92\xb5\x18\x102\fSIGNAL_ERROR`\x01\xa2\xb5\x18\x14\n" +
-	"\asignals\x12\x05write\x18\x05 \x03\xaa\xb5\x18\f\bp\x12\x06signal \x01\x82\xd3\xe4\x93\x02\x14:\x01*\"\x0f/api/v1/signals\x12\xa3\x01\n" +
-	"\rDeleteSignals\x12\x1e.corvo.v1.DeleteSignalsRequest\x1a\x1f.corvo.v1.DeleteSignalsResponse\"Q\x92\xb5\x18\x0e2\fSIGNAL_ERROR\xa2\xb5\x18\x12\n" +
-	"\x04jobs\x12\x06delete\x18\x06 \x03\xaa\xb5\x18\x04\bx \x01\x82\xd3\xe4\x93\x02\x1b:\x01*\"\x16/api/v1/signals/deleteB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
+	"\asignals\x12\x05write\x18\x05 \x03\xaa\xb5\x18\f\bp\x12\x06signal \x01\x82\xd3\xe4\x93\x02\x14:\x01*\"\x0f/api/v1/signals\x12\xb1\x01\n" +
+	"\rDeleteSignals\x12\x1e.corvo.v1.DeleteSignalsRequest\x1a\x1f.corvo.v1.DeleteSignalsResponse\"_\x92\xb5\x18\x0e2\fSIGNAL_ERROR\xa2\xb5\x18\x12\n" +
+	"\x04jobs\x12\x06delete\x18\x06 \x03\xaa\xb5\x18\x04\bx \x01\x82\xd3\xe4\x93\x02):\x01*\"$/api/v1/jobs/{job_id}/delete-signalsB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
 var (
 	file_corvo_v1_step_proto_rawDescOnce sync.Once

@@ -148,7 +148,7 @@ export const methods = {
     {"name":"name","kind":"text","required":true,"help":["The signal's name, for example paid."]},
     {"name":"value","kind":"json","help":["The value that the waiting step receives, as JSON.","It has the same size limit as a payload.","The default is true."]},
   ]},
-  deleteSignals: {"routes":[{"verb":"POST","path":"/api/v1/signals/delete","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+  deleteSignals: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/delete-signals","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
     {"name":"name","kind":"text","required":true,"help":["The name of the signals to delete."]},
   ]},
@@ -765,7 +765,7 @@ export const methods = {
 } as const;
 
 export const declaredCommands = [
-  {"method":"deleteSignals","command":"delete-signals <job> <name>","example":["job_18a3f7c2e41b9a000000000c41 paid"],"summary":"delete a job's unread signals of one name","note":["Signals that a step has already received stay in that step's record."],"success":["Unread signals deleted from {job_id}: {deleted}"],"resource":"signals","groupSummary":"record and lists the steps of jobs, and sends signals to jobs"},
+  {"method":"deleteSignals","command":"delete-signals <job> <name>","example":["job_18a3f7c2e41b9a000000000c41 paid"],"summary":"delete a job's unread signals of one name","note":["Signals that a step has already received stay in that step's record."],"success":["Unread signals deleted from {job_id}: {deleted}"],"resource":"jobs","groupSummary":"record and lists the steps of jobs, and sends signals to jobs"},
   {"method":"deleteApprovalPolicy","command":"approval-policy delete <id>","example":["apol_18a3f7c2e41b9a000000000c41"],"summary":"delete an approval policy","note":["Jobs that the policy has already held stay held until you approve or reject them."],"success":["approval policy deleted: {id}"],"resource":"approval-policies","groupSummary":"inspect and replays agent jobs, and manages approval policies"},
   {"method":"deleteRole","command":"roles delete <name>","example":["pauser"],"summary":"delete a custom role and remove it from all API keys","note":["The request succeeds even if the role does not exist."],"success":["Role {name} deleted"],"resource":"auth","groupSummary":"manage API keys, roles and single sign-on, and provides the audit log"},
   {"method":"getJob","command":"inspect <job...>","example":["job_18a3f7c2e41b9a000000000c41","job_18a3f7c2e41b9a000000000c41 -o json | jq .errors","- < ids.txt"],"summary":"show all details of a job, as JSON","resource":"jobs","groupSummary":"inspect and changes individual jobs"},
