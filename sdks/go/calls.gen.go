@@ -210,18 +210,21 @@ func (c *Client) DeleteSignals(ctx context.Context, jobID string, name string, o
 // has steps, `PreviewRetry` tells you which of them will run again.
 //
 // jobID: The ID of the job.
-func (c *Client) Retry(ctx context.Context, jobID string, options ...CallOption) error {
+//
+// Result: Why the job is held after the retry. It then runs only when that hold has ended, for example through
+// `Approve`. The field is empty if the job is not held.
+func (c *Client) Retry(ctx context.Context, jobID string, options ...CallOption) (string, error) {
 	check, request := new(argumentCheck), new(corvov1.RetryJobRequest)
 	request.JobId = jobID
-	_, err := checkedCall(ctx, c, check, c.rpc.job.RetryJob, request, options...)
-	return err
+	response, err := checkedCall(ctx, c, check, c.rpc.job.RetryJob, request, options...)
+	return response.GetHoldReason(), err
 }
 
 // Cancel cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
 // failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at the
 // latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo them,
-// unless you set `force`. You can ask that of a job with any hold, but its handler runs only when the hold has
-// ended.
+// unless you set `force`. Without `force`, the step functions that it is running are not interrupted. You can
+// ask that of a job with any hold, but its handler runs only when the hold has ended.
 //
 // jobID: The ID of the job.
 //
@@ -2056,7 +2059,8 @@ type PreviewedStep struct {
 	State StepState
 
 	// NewKey is true if the step's function gets a new idempotency key, so that other services perform its action a
-	// second time. For a call, it is true if a new child starts, and false if the call continues its child.
+	// second time. That is so if it has completed, or if the handler went on with further steps after its failure
+	// or cancellation. For a call, it is true if a new child starts, and false if the call continues its child.
 	NewKey bool
 }
 

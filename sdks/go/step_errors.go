@@ -35,7 +35,7 @@ type StepError struct {
 	Step string
 	// Message is the error text of the function or the child job.
 	Message string
-	// Reason is CHILD_DEAD, CHILD_CANCELLED, CHILD_DELETED, DEADLOCK, STEP_CANCELLED, [StepTimedOut], [StepInterrupted],
+	// Reason is CHILD_DEAD, CHILD_UNDO_FAILED, CHILD_CANCELLED, CHILD_DELETED, DEADLOCK, STEP_CANCELLED, [StepTimedOut], [StepInterrupted],
 	// [TooLarge], [InvalidJSON] or [BudgetExceeded]. It is empty if the function returned an error.
 	Reason Reason
 	// Key is the step's [StepRun].Key. Use it to void an action that may have happened although the step has failed.

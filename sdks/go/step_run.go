@@ -14,9 +14,6 @@ import (
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 )
 
-// cancellationGrace is how long a function may go on after its job has been asked to cancel.
-const cancellationGrace = 10 * time.Second
-
 // StepOption is an option of [Step].
 type StepOption func(*StepRun)
 
@@ -46,7 +43,8 @@ type StepRun struct {
 	// Name is the step's name.
 	Name string
 	// Key is "<job ID>/<iteration>/<name>". Pass it to other systems as an idempotency key. It is the same in every attempt, and
-	// changes only if [WithFromStep] or [WithFromStart] repeats the step after it has completed. It then has "<iteration>.<generation>".
+	// changes only if [WithFromStep] or [WithFromStart] repeats the step after it has completed or may have been undone.
+	// It then has "<iteration>.<generation>".
 	Key string
 
 	call            *stepCall
@@ -56,7 +54,6 @@ type StepRun struct {
 	isUncancellable bool
 	resultType      reflect.Type
 	stop            context.CancelCauseFunc // cancels the function's context
-	stopTimer       *time.Timer             // the execution's mutex guards it
 	hasOutput       bool                    // the mutex of the job's output guards it
 
 	mu       sync.Mutex
@@ -193,9 +190,7 @@ func (s *StepRun) end() {
 	if hasOutcome {
 		e.unfinished--
 	}
-	if delete(e.functions, s.Name); s.stopTimer != nil {
-		s.stopTimer.Stop()
-	}
+	delete(e.functions, s.Name)
 }
 
 // isBetweenSteps reports whether the job has steps, and none of its functions has been left without an outcome.
@@ -207,15 +202,6 @@ func (d *Delivery) isBetweenSteps() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.unfinished == 0
-}
-
-// stopSoon aborts the function of a job that has been asked to cancel. The caller holds the execution's mutex.
-func (s *StepRun) stopSoon() {
-	if s.stopTimer == nil {
-		s.stopTimer = time.AfterFunc(cancellationGrace, func() {
-			s.stop(&stepTimeout{fmt.Sprintf("the function was still running %v after its job was cancelled", cancellationGrace)})
-		})
-	}
 }
 
 // stepTimeout is the cause with which a function's context is cancelled when its time is over.

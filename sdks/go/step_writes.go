@@ -198,11 +198,6 @@ func (e *execution) send(parts []stepWrites) ([]struct{}, *Error) {
 func (e *execution) obey(result *corvov1.StepUpdateResult) {
 	e.attemptsLeft, e.records.isCancelling = int(result.AttemptsLeft), result.Cancelling
 	e.records.linger = time.Duration(result.LingerMs) * time.Millisecond
-	if result.StopFunctions {
-		for _, step := range e.functions {
-			step.stopSoon()
-		}
-	}
 	if result.Action == actionSnooze {
 		e.haltLocked(&outcome{kind: outcomeSnooze, delay: time.Duration(result.RetryAfterMs) * time.Millisecond, reason: "a step waits for a budget"})
 	}

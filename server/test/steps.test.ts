@@ -132,7 +132,7 @@ describe.each(layouts)("$name", (layout) => {
     const { jobs } = (await rest.post("heartbeat", { jobs: { [job.job_id]: { fence: job.fence } } })).json;
     expect(jobs[job.job_id].steps_cursor).not.toBe(cursor);
     expect(await write([{ ...job, cursor }])).toMatchObject([
-      { cancelling: true, stop_functions: true, cursor: jobs[job.job_id].steps_cursor },
+      { cancelling: true, cursor: jobs[job.job_id].steps_cursor },
     ]);
     expect((await cancel({ action: "delete", force: true })).text).toContain("`force` can only be used");
     await cancel({ force: true });

@@ -234,24 +234,49 @@
     - *refunded
     - *nothingElseRan
 
-- name: a cancellation stops a function that is still running ten seconds later
-  tags: [slow]
+- name: a function that fails during a cancellation gets one more attempt with the same key
   steps:
     - work:
         worker: =w
-        options: { leaseSeconds: 3 }
         handlers:
           - queue: =q
-            program:
-              - { step: charge }
-              - { try: [{ step: ship, program: [{ pause: 600000 }] }], catch: [{ step: refund }], cancellable: true, rethrow: true }
+            program: [{ try: [{ step: charge, program: [{ wait: charge }] }, { step: ship }], catch: [{ step: refund }], cancellable: true, rethrow: true }]
     - *enqueue
-    - event: { event: ran, step: ship }
+    - { event: { event: waiting, label: charge }, as: charge }
     - *cancel
+    - finish: { run: $charge.run, outcome: { throw: no response } }
+    - outcomes: [{ label: charge, outcomes: [{ return: paid }] }]
     - *cancelled
-    - *charged
+    - { taken: { event: ran, key: "${job.id}/1/charge" }, gives: { count: 2 } }
     - *refunded
     - *nothingElseRan
+
+- name: "a retry continues a child that could not undo its steps, in {what}"
+  each:
+    - { what: callAll, legs: { callAll: legs, queue: =child, payloads: [1, 2] } }
+    - { what: parallel calls, legs: { parallel: [[{ call: legs/0, queue: =child, payload: 1 }], [{ call: legs/1, queue: =child, payload: 2 }]] } }
+  steps:
+    - work:
+        worker: =w
+        options: { concurrency: 4 }
+        handlers:
+          - { queue: =q, program: [{ try: [{ step: charge }, $legs], catch: [{ step: refund }], cancellable: true, rethrow: true }] }
+          - queue: =child
+            program: [{ try: [{ step: book, program: [{ wait: book }] }, { waitFor: arrival }], catch: [{ step: unbook, program: [{ wait: unbook }] }], cancellable: true, rethrow: true }]
+    - *enqueue
+    - { event: { event: waiting, label: book }, as: first }
+    - { event: { event: waiting, label: book }, as: second }
+    - *cancel
+    - finish: { run: $first.run, outcome: { return: booked } }
+    - finish: { run: $second.run, outcome: { return: booked } }
+    - outcomes: [{ label: unbook, outcomes: [{ return: undone }, { discard: { cause: refused } }] }]
+    - { finished: { id: $job.id }, gives: { state: dead } }
+    - retry: { id: $job.id }
+    - outcomes: [{ label: unbook, outcomes: [{ return: undone }] }]
+    - *cancelled
+    - { taken: { event: ran, step: unbook }, gives: { count: 3 } }
+    - *charged
+    - *refunded
 
 - name: a child compensates when its parent is cancelled
   steps:

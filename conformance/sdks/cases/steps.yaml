@@ -107,13 +107,13 @@
     - { retry: { id: $job.id }, fails: WRONG_STATE }
     - previewRetry: { id: $job.id, fromStep: ship }
       gives:
-        repeatedSteps: [{ name: ship, state: failed }, { name: refund, kind: run, newKey: true }]
+        repeatedSteps: [{ name: ship, state: failed, newKey: true }, { name: refund, kind: run, newKey: true }]
         keptSteps: [{ name: charge, state: completed }]
     - retry: { id: $job.id, fromStart: true }
     - &shipWorks { outcomes: [{ label: ship, outcomes: [{ return: shipped }] }] }
     - &completes { finished: { id: $job.id }, gives: { state: completed } }
     - { taken: { event: ran, key: "${job.id}/1.1/charge" }, gives: { count: 1 } }
-    - &shipKeptItsKey { taken: { event: ran, key: "${job.id}/1/ship" }, gives: { count: 1 } }
+    - { taken: { event: ran, key: "${job.id}/1.1/ship" }, gives: { count: 1 } }
     - retry: { id: $job.id, fromStep: charge, keepSteps: true }
     - *completes
     - { taken: { event: ran, key: "${job.id}/1.2/charge" }, gives: { count: 1 } }
@@ -135,7 +135,7 @@
     - retry: { id: $job.id }
     - *shipWorks
     - *completes
-    - *shipKeptItsKey
+    - { taken: { event: ran, key: "${job.id}/1/ship" }, gives: { count: 1 } }
     - *nothingElseRan
 
 - name: a refund that was interrupted continues after a retry, and the failed step does not run again

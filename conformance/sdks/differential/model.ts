@@ -75,8 +75,13 @@ export class Model {
     const hasFailedFunction = ownNodes(program).some(
       (node) => node.kind === "step" && (this.history.runsOf(node.label).at(-1)?.outcome ?? "returned") !== "returned",
     );
+    const hasDeadChild = ownNodes(program)
+      .flatMap((node) => (node.kind === "call" ? [node.child] : node.kind === "callAll" ? node.children : []))
+      .some(({ label }) => this.history.children.get(label)?.state === "dead");
     return this.sequence(program, setting, past).filter(({ how, values }) => {
       if (job.state === "completed") return how === "returned" && canonical(values) === canonical(job.result);
+      // Whatever its handler does, a cancelled job is dead if a child could not undo its steps.
+      if (job.state === "dead" && setting.mayBeCancelled && hasDeadChild && how !== "unfinished") return true;
       // A job is also dead if one of its functions has failed while it was being cancelled.
       if (job.state === "dead") return how === "failed" || mayStop || (how === "cancelled" && hasFailedFunction);
       // A job that has done nothing yet has nothing to undo.

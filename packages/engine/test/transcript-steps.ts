@@ -79,7 +79,7 @@ export function stepLine(
       else results.set(jobId, result);
       return names.text(
         [
-          `${state} left=${attemptsLeft}${hasMore ? " has_more" : ""}${retryAfterMs ? ` retry_after=${retryAfterMs}` : ""}${advice}${result.cancelling ? " cancelling" : ""}${result.stopFunctions ? " stop_functions" : ""}${lingerMs ? ` linger=${lingerMs}` : ""}`,
+          `${state} left=${attemptsLeft}${hasMore ? " has_more" : ""}${retryAfterMs ? ` retry_after=${retryAfterMs}` : ""}${advice}${result.cancelling ? " cancelling" : ""}${lingerMs ? ` linger=${lingerMs}` : ""}`,
           ...steps.map(showStep),
         ].join(" | "),
       );

@@ -344,6 +344,7 @@ export class Invariants {
   #wroteSteps({ jobId, fence, steps }: StepUpdate, state: string): void {
     const job = this.#lease(jobId, fence);
     job.hasSteps = true;
+    job.hasCalls ||= steps.some(({ call }) => call);
     job.reserves ||= steps.some(({ reserveUsd }) => reserveUsd);
     this.#workflows.called(steps.filter(({ call }) => call).length);
     if (state === "cancelled") this.#operated({ verb: "cancel", jobId, force: true });
@@ -368,6 +369,8 @@ export class Invariants {
         dueMs: state === "held" ? Infinity : 0,
       });
     Object.assign(job, { active: false, done: true, completed: !(job.hasSteps && job.mayBeCancelling) });
+    // A cancelling job runs again if it has to wait for its children, which the response does not say.
+    if (job.hasCalls && !job.completed) Object.assign(job, { done: false, mayRepeatAttempt: true, dueMs: 0 });
     job.mayLackKey ||= !job.completed;
     this.#workflows.completed(jobId);
     if (job.keyMs === 0) this.#releaseKey(jobId);
@@ -378,6 +381,7 @@ export class Invariants {
   #failed(jobId: string, fence: number, outcome: Outcome, final: boolean): void {
     const job = this.#lease(jobId, fence);
     if (outcome.kind !== "failed") return;
+    if (outcome.status === "scheduled") return sendBack(job, {}, this.#nowMs);
     const dead = outcome.status === "dead" || outcome.status === "cancelled";
     const isLast = dead || outcome.status === "held";
     assert(

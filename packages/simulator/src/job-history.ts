@@ -18,6 +18,7 @@ export interface JobHistory {
   before: number;
   /** Whether the job has written steps. They give it new attempts at times that responses do not show. */
   hasSteps?: boolean;
+  hasCalls?: boolean;
   /** Whether the job may have been asked to cancel, after which an ack need not complete it. */
   mayBeCancelling?: boolean;
   /** Whether a budget may have held the job without counting its attempt. */

@@ -12,7 +12,6 @@ import pytest
 
 import corvo
 from corvo.errors import error_of, unavailable
-from corvo.steps import execution
 from corvo.v1 import step_pb2
 
 
@@ -257,31 +256,3 @@ async def test_a_process_writes_its_text_once(client: corvo.Client) -> None:
         added = await client.enqueue(definition, None)
         entries = [one async for one in client.output(added.id) if one.kind == "text"]
     assert ("".join(one.text for one in entries), sum(one.reset for one in entries)) == ("ABC", 1)
-
-
-async def test_a_heartbeat_brings_a_cancellation_to_a_running_function(
-    client: corvo.Client, queue: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(execution, "_STOP_FUNCTIONS_S", 0)
-    started, reasons = asyncio.Event(), []
-
-    async def ship(step: corvo.StepRun) -> None:
-        started.set()
-        try:
-            await asyncio.Event().wait()
-        finally:
-            reasons.append(step.cancelled)
-
-    @corvo.job(queue)
-    async def handler(_: None, job: corvo.Job) -> None:
-        try:
-            await job.step("ship", ship)
-        except corvo.JobCancelled:
-            await job.step("void", lambda: reasons.append("void"))
-
-    async with asyncio.timeout(60), corvo.Worker(client, [handler], lease=3):
-        added = await client.enqueue(handler, None)
-        await started.wait()
-        await client.cancel(added.id)
-        assert (await client.finished(added.id)).state == "cancelled"
-    assert reasons == ["JOB_CANCELLED", "void"]

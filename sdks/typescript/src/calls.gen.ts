@@ -1305,8 +1305,11 @@ export class ClientBase extends WorkCalls {
    * the job has steps, `previewRetry` tells you which of them will run again.
    *
    * @param jobId The ID of the job.
+   *
+   * @returns Why the job is held after the retry. It then runs only when that hold has ended, for example
+   * through `approve`. The field is empty if the job is not held.
    */
-  async retry(jobId: string, options: RetryJobOptions = {}): Promise<void> {
+  async retry(jobId: string, options: RetryJobOptions = {}): Promise<string> {
     checkOptions("retry", options, { ...changeOptionNames, fromStep: true, fromStart: true, keepSteps: true });
     const request = {
       jobId: convert.checkedType("jobId", jobId, "string"),
@@ -1314,14 +1317,16 @@ export class ClientBase extends WorkCalls {
       fromStart: options.fromStart === undefined ? undefined : convert.checkedType("fromStart", options.fromStart, "boolean"),
       keepSteps: options.keepSteps === undefined ? undefined : convert.checkedType("keepSteps", options.keepSteps, "boolean"),
     };
-    await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).retryJob({ ...request, requestId }, call));
+    const response = await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).retryJob({ ...request, requestId }, call));
+    return response.holdReason;
   }
 
   /**
    * Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure
    * in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
    * A job that has recorded steps stays unfinished until its handler has had the chance to undo them, unless you
-   * set `force`. You can ask that of a job with any hold, but its handler runs only when the hold has ended.
+   * set `force`. Without `force`, the step functions that it is running are not interrupted. You can ask that of
+   * a job with any hold, but its handler runs only when the hold has ended.
    *
    * @param jobId The ID of the job.
    *

@@ -99,12 +99,13 @@ type LogFunction = (message: string, fields?: Record<string, unknown>) => void;
 export interface StepRun extends OutputCalls {
   /**
    * `<job ID>/<iteration>/<step name>`. Use it as an idempotency key. It is the same in every attempt, and changes only
-   * if `fromStep` or `fromStart` repeats the step after it has completed. It then has `<iteration>.<generation>`.
+   * if `fromStep` or `fromStart` repeats the step after it has completed or may have been undone. It then has
+   * `<iteration>.<generation>`.
    */
   readonly key: string;
   /**
    * Aborted when the function should stop. Pass it to `fetch` and other slow calls. It is aborted together with the job's
-   * `signal`, and with the reason `TIMEOUT` after the step's `timeoutMs` or 10 seconds after the job was cancelled.
+   * `signal`, and with the reason `TIMEOUT` after the step's `timeoutMs`. A cancellation aborts it only with `force`.
    */
   readonly signal: AbortSignal;
   /** Reports tokens and cost, even if the function then fails. Several calls add up, under the last model that you name. */
@@ -217,7 +218,8 @@ export type AfterJson<T> = T extends Json
 /**
  * The error of a step that has failed for good. Catch it to compensate. If you do not catch it, the job is dead.
  *
- * `reason` is `STEP_FAILED` if the step's function threw, and otherwise `CHILD_DEAD`, `CHILD_CANCELLED`, `CHILD_DELETED`,
+ * `reason` is `STEP_FAILED` if the step's function threw, and otherwise `CHILD_DEAD`, `CHILD_UNDO_FAILED`,
+ * `CHILD_CANCELLED`, `CHILD_DELETED`,
  * `TIMED_OUT`, `INTERRUPTED` (its worker crashed or ran out of time), `TOO_LARGE`, `INVALID_JSON`, `DEADLOCK` or
  * `BUDGET_EXCEEDED`. For a child, `job` is its ID.
  */

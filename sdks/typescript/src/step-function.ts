@@ -18,8 +18,6 @@ import { actionOf } from "./step-errors.js";
 import type { Call, Execution } from "./step-execution.js";
 import type { StepWrite } from "./step-journal.js";
 
-/** How long a running function has to finish after its job was asked to cancel. */
-const cancellationGraceMs = 10_000;
 const amounts = ["inputTokens", "outputTokens", "cacheCreationTokens", "cacheReadTokens", "costUsd"] as const;
 const usageNames = Object.fromEntries([...amounts, "model", "provider"].map((name) => [name, true] as const));
 
@@ -31,7 +29,6 @@ export class RunningStep extends OutputWriter implements StepRun {
   readonly #execution: Execution;
   #abort: AbortController | undefined;
   #timers: NodeJS.Timeout[] = [];
-  #isStopping = false;
   #giveUp: ((error: unknown) => void) | undefined;
 
   constructor(
@@ -62,7 +59,7 @@ export class RunningStep extends OutputWriter implements StepRun {
     const { delivery, functions } = this.#execution;
     const scope = { delivery, step: this.name };
     functions.add(this);
-    if (timeoutMs) this.#expireAfter(timeoutMs, `did not finish within its time limit of ${timeoutMs} ms (timeoutMs)`);
+    if (timeoutMs) this.#expireAfter(timeoutMs);
     try {
       return await new Promise((resolve, reject) => {
         this.#giveUp = reject;
@@ -75,16 +72,10 @@ export class RunningStep extends OutputWriter implements StepRun {
     }
   }
 
-  /** Call it when the job has been asked to cancel. */
-  stopSoon(): void {
-    if (this.#isStopping || !this.#giveUp) return;
-    this.#isStopping = true;
-    this.#expireAfter(cancellationGraceMs, "was stopped, because its job has been cancelled");
-  }
-
-  #expireAfter(ms: number, what: string): void {
+  #expireAfter(ms: number): void {
     const expire = () => {
-      this.timeout ??= new CorvoError(`Step "${this.name}" ${what}.`, { code: "deadline_exceeded", reason: "TIMEOUT" });
+      const message = `Step "${this.name}" did not finish within its time limit of ${ms} ms (timeoutMs).`;
+      this.timeout = new CorvoError(message, { code: "deadline_exceeded", reason: "TIMEOUT" });
       const { stuckGraceMs } = this.#execution.delivery.backend;
       this.#timers.push(setTimeout(() => this.#giveUp?.(this.timeout), stuckGraceMs));
       this.abort(this.timeout);

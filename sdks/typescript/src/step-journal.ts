@@ -117,7 +117,7 @@ export class Journal {
   }
 
   /** Does what the response to an accepted update says. */
-  private obey({ action, retryAfterMs, attemptsLeft, cancelling, stopFunctions, lingerMs }: StepUpdateResult): void {
+  private obey({ action, retryAfterMs, attemptsLeft, cancelling, lingerMs }: StepUpdateResult): void {
     const { execution } = this;
     if (action === StepAction.LEASE_LOST)
       throw new CorvoError("A budget has stopped the job.", { code: "aborted", reason: "WRONG_STATE" });
@@ -125,7 +125,6 @@ export class Journal {
       const reason = "The job has to wait for room in a budget.";
       execution.stop({ verdict: { call: "release", how: { delayMs: retryAfterMs, reason } } });
     }
-    if (stopFunctions) for (const step of execution.functions) step.stopSoon();
     this.attemptsLeft = attemptsLeft;
     this.records.cancelling = cancelling;
     this.records.lingerMs = lingerMs;

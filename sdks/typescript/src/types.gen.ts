@@ -113,7 +113,8 @@ export interface PreviewedStep {
   state: StepState;
   /**
    * True if the step's function gets a new idempotency key, so that other services perform its action a second
-   * time. For a call, it is true if a new child starts, and false if the call continues its child.
+   * time. That is so if it has completed, or if the handler went on with further steps after its failure or
+   * cancellation. For a call, it is true if a new child starts, and false if the call continues its child.
    */
   newKey: boolean;
 }
@@ -2348,14 +2349,15 @@ export interface PreviewRetryOptions extends CallOptions {
 export interface RetryJobOptions extends ChangeOptions {
   /**
    * Runs a finished job again from this step, by removing the step's record and the records of all steps that
-   * followed it. The completed steps among them get new idempotency keys. By default, a job continues after its
-   * completed steps, and a job with steps that has completed or compensated for a failure is rejected with
-   * `WRONG_STATE`.
+   * followed it. Their functions get new idempotency keys as with `fromStart`. The job is held if the retry
+   * keeps work that the removed steps may have undone. By default, a job continues after its completed steps,
+   * and a job with steps that has completed or compensated for a failure is rejected with `WRONG_STATE`.
    */
   fromStep?: string;
   /**
-   * Runs a finished job again from the beginning, by removing all of its steps. The completed steps get new
-   * idempotency keys.
+   * Runs a finished job again from the beginning, by removing all of its steps. A function gets a new
+   * idempotency key if it has completed, or if the handler went on with further steps after its failure or
+   * cancellation.
    */
   fromStart?: boolean;
   /**

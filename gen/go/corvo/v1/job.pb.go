@@ -1040,11 +1040,12 @@ type RetryJobRequest struct {
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// Runs a finished job again from this step, by removing the step's record and the records of all steps that followed
-	// it. The completed steps among them get new idempotency keys. By default, a job continues after its completed steps,
+	// it. Their functions get new idempotency keys as with `from_start`. The job is held if the retry keeps work that the
+	// removed steps may have undone. By default, a job continues after its completed steps,
 	// and a job with steps that has completed or compensated for a failure is rejected with `WRONG_STATE`.
 	FromStep string `protobuf:"bytes,120,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
-	// Runs a finished job again from the beginning, by removing all of its steps. The completed steps get new
-	// idempotency keys.
+	// Runs a finished job again from the beginning, by removing all of its steps. A function gets a new idempotency key
+	// if it has completed, or if the handler went on with further steps after its failure or cancellation.
 	FromStart bool `protobuf:"varint,121,opt,name=from_start,json=fromStart,proto3" json:"from_start,omitempty"`
 	// Keeps the records of all steps that you do not name. With `from_step`, only that step runs again, and not those
 	// that followed it. Without it, the job continues after its recorded steps even if it has completed or compensated.
@@ -1131,7 +1132,10 @@ func (x *RetryJobRequest) GetKeepSteps() bool {
 type RetryJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// This field is always `retried`.
-	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	// Why the job is held after the retry. It then runs only when that hold has ended, for example through `ApproveJob`.
+	// The field is empty if the job is not held.
+	HoldReason    string `protobuf:"bytes,2,opt,name=hold_reason,json=holdReason,proto3" json:"hold_reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1169,6 +1173,13 @@ func (*RetryJobResponse) Descriptor() ([]byte, []int) {
 func (x *RetryJobResponse) GetStatus() string {
 	if x != nil {
 		return x.Status
+	}
+	return ""
+}
+
+func (x *RetryJobResponse) GetHoldReason() string {
+	if x != nil {
+		return x.HoldReason
 	}
 	return ""
 }
@@ -2354,9 +2365,11 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\n" +
 	"from_start\x18y \x01(\bR\tfromStart\x12\x1d\n" +
 	"\n" +
-	"keep_steps\x18z \x01(\bR\tkeepSteps:\x06\x9a\xb5\x18\x02\b\x01\"2\n" +
+	"keep_steps\x18z \x01(\bR\tkeepSteps:\x06\x9a\xb5\x18\x02\b\x01\"[\n" +
 	"\x10RetryJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xbd\x01\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x1f\n" +
+	"\vhold_reason\x18\x02 \x01(\tR\n" +
+	"holdReason:\x06\x9a\xb5\x18\x02\b\x01\"\xbd\x01\n" +
 	"\x10CancelJobRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +

@@ -292,7 +292,8 @@ type StepRecord struct {
 	// The error message of a failed step. An open function has the error of its latest attempt here, and a wait has the
 	// reason why it skipped a signal.
 	Error string `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
-	// Why the step failed: `CHILD_DEAD`, `CHILD_CANCELLED`, `CHILD_DELETED`, `DEADLOCK`, `TOO_LARGE`, `INVALID_JSON`,
+	// Why the step failed: `CHILD_DEAD`, `CHILD_UNDO_FAILED` (the child died while it was undoing its steps after this
+	// job's cancellation), `CHILD_CANCELLED`, `CHILD_DELETED`, `DEADLOCK`, `TOO_LARGE`, `INVALID_JSON`,
 	// `TIMED_OUT`, `INTERRUPTED` or `BUDGET_EXCEEDED`. It is empty if the step's function threw an error. A cancelled step
 	// has `JOB_CANCELLED` if its job was asked to cancel, and `STEP_CANCELLED` if the handler no longer wanted it.
 	ErrorReason string `protobuf:"bytes,6,opt,name=error_reason,json=errorReason,proto3" json:"error_reason,omitempty"`
@@ -1315,10 +1316,8 @@ type StepUpdateResult struct {
 	Action StepAction `protobuf:"varint,9,opt,name=action,proto3,enum=corvo.v1.StepAction" json:"action,omitempty"`
 	// True if the job has been asked to cancel. Send `begin` before you run a function.
 	Cancelling bool `protobuf:"varint,10,opt,name=cancelling,proto3" json:"cancelling,omitempty"`
-	// True if the functions that are running should stop soon, because the handler has yet to receive the cancellation.
-	StopFunctions bool `protobuf:"varint,11,opt,name=stop_functions,json=stopFunctions,proto3" json:"stop_functions,omitempty"`
 	// How many milliseconds to wait for slow branches of the handler before you suspend the job. See `late_ms`.
-	LingerMs      uint32 `protobuf:"varint,12,opt,name=linger_ms,json=lingerMs,proto3" json:"linger_ms,omitempty"`
+	LingerMs      uint32 `protobuf:"varint,11,opt,name=linger_ms,json=lingerMs,proto3" json:"linger_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1419,13 +1418,6 @@ func (x *StepUpdateResult) GetAction() StepAction {
 func (x *StepUpdateResult) GetCancelling() bool {
 	if x != nil {
 		return x.Cancelling
-	}
-	return false
-}
-
-func (x *StepUpdateResult) GetStopFunctions() bool {
-	if x != nil {
-		return x.StopFunctions
 	}
 	return false
 }
@@ -1817,6 +1809,7 @@ type PreviewedStep struct {
 	// The step's state before the retry.
 	State StepState `protobuf:"varint,3,opt,name=state,proto3,enum=corvo.v1.StepState" json:"state,omitempty"`
 	// True if the step's function gets a new idempotency key, so that other services perform its action a second time.
+	// That is so if it has completed, or if the handler went on with further steps after its failure or cancellation.
 	// For a call, it is true if a new child starts, and false if the call continues its child.
 	NewKey        bool `protobuf:"varint,4,opt,name=new_key,json=newKey,proto3" json:"new_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2338,7 +2331,7 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\alate_ms\x18\b \x01(\rB\b\x8a\xb5\x18\x042\x02msR\x06lateMs\"~\n" +
 	"\x11WriteStepsRequest\x12;\n" +
 	"\aupdates\x18\x01 \x03(\v2\x14.corvo.v1.StepUpdateB\v\x8a\xb5\x18\aP\x01X\x01h\xe8\aR\aupdates\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\xbe\x03\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\x97\x03\n" +
 	"\x10StepUpdateResult\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.corvo.v1.FrameErrorR\x05error\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12*\n" +
@@ -2353,8 +2346,7 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"cancelling\x18\n" +
 	" \x01(\bR\n" +
 	"cancelling\x12%\n" +
-	"\x0estop_functions\x18\v \x01(\bR\rstopFunctions\x12%\n" +
-	"\tlinger_ms\x18\f \x01(\rB\b\x8a\xb5\x18\x042\x02msR\blingerMs\"Z\n" +
+	"\tlinger_ms\x18\v \x01(\rB\b\x8a\xb5\x18\x042\x02msR\blingerMs\"Z\n" +
 	"\x12WriteStepsResponse\x12<\n" +
 	"\aresults\x18\x01 \x03(\v2\x1a.corvo.v1.StepUpdateResultB\x06\x8a\xb5\x18\x02\x18\x01R\aresults:\x06\x9a\xb5\x18\x02\b\x01\"p\n" +
 	"\x10ListStepsRequest\x12\x1d\n" +

@@ -4131,7 +4131,8 @@ func (x *FailRequest) GetLimits() []*LimitReport {
 type FailResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The job's new state: `retrying` if it will run again, `dead` if it will not, or `held` if its sequence has the
-	// option `hold_on_failure`. It is `cancelled` if the handler of a job with steps has let its cancellation propagate.
+	// option `hold_on_failure`. It is `cancelled` if the handler of a job with steps has let its cancellation propagate,
+	// or `scheduled` if that job first has to wait for children that are undoing their steps.
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	// When the next attempt is due. It is not set if the job is dead or held.
 	NextAttemptAt *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=next_attempt_at,json=nextAttemptAt,proto3" json:"next_attempt_at,omitempty"`

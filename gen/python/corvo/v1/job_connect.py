@@ -73,6 +73,7 @@ class JobService(Protocol):
         Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
         sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
         has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
+        Without `force`, the step functions that it is running are not interrupted.
         You can ask that of a job with any hold, but its handler runs only when the hold has ended.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
@@ -393,6 +394,7 @@ class JobServiceClient(ConnectClient):
         Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
         sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
         has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
+        Without `force`, the step functions that it is running are not interrupted.
         You can ask that of a job with any hold, but its handler runs only when the hold has ended.
         """
         return await self.execute_unary(
@@ -611,6 +613,7 @@ class JobServiceSync(Protocol):
         Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
         sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
         has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
+        Without `force`, the step functions that it is running are not interrupted.
         You can ask that of a job with any hold, but its handler runs only when the hold has ended.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
@@ -929,6 +932,7 @@ class JobServiceClientSync(ConnectClientSync):
         Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
         sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
         has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
+        Without `force`, the step functions that it is running are not interrupted.
         You can ask that of a job with any hold, but its handler runs only when the hold has ended.
         """
         return self.execute_unary(

@@ -229,8 +229,10 @@ class RetryJobRequest(_message.Message):
 class RetryJobResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
+    HOLD_REASON_FIELD_NUMBER: _ClassVar[int]
     status: str
-    def __init__(self, status: _Optional[str] = ...) -> None: ...
+    hold_reason: str
+    def __init__(self, status: _Optional[str] = ..., hold_reason: _Optional[str] = ...) -> None: ...
 
 class CancelJobRequest(_message.Message):
     __slots__ = ()

@@ -132,6 +132,7 @@ class JobServiceServicer:
         """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
         sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
         has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
+        Without `force`, the step functions that it is running are not interrupted.
         You can ask that of a job with any hold, but its handler runs only when the hold has ended.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)

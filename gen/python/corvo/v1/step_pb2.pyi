@@ -266,7 +266,6 @@ class StepUpdateResult(_message.Message):
     RETRY_AFTER_MS_FIELD_NUMBER: _ClassVar[int]
     ACTION_FIELD_NUMBER: _ClassVar[int]
     CANCELLING_FIELD_NUMBER: _ClassVar[int]
-    STOP_FUNCTIONS_FIELD_NUMBER: _ClassVar[int]
     LINGER_MS_FIELD_NUMBER: _ClassVar[int]
     error: _worker_pb2.FrameError
     state: str
@@ -278,9 +277,8 @@ class StepUpdateResult(_message.Message):
     retry_after_ms: int
     action: StepAction
     cancelling: bool
-    stop_functions: bool
     linger_ms: int
-    def __init__(self, error: _Optional[_Union[_worker_pb2.FrameError, _Mapping]] = ..., state: _Optional[str] = ..., steps: _Optional[_Iterable[_Union[StepRecord, _Mapping]]] = ..., cursor: _Optional[str] = ..., version: _Optional[int] = ..., has_more: _Optional[bool] = ..., attempts_left: _Optional[int] = ..., retry_after_ms: _Optional[int] = ..., action: _Optional[_Union[StepAction, str]] = ..., cancelling: _Optional[bool] = ..., stop_functions: _Optional[bool] = ..., linger_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, error: _Optional[_Union[_worker_pb2.FrameError, _Mapping]] = ..., state: _Optional[str] = ..., steps: _Optional[_Iterable[_Union[StepRecord, _Mapping]]] = ..., cursor: _Optional[str] = ..., version: _Optional[int] = ..., has_more: _Optional[bool] = ..., attempts_left: _Optional[int] = ..., retry_after_ms: _Optional[int] = ..., action: _Optional[_Union[StepAction, str]] = ..., cancelling: _Optional[bool] = ..., linger_ms: _Optional[int] = ...) -> None: ...
 
 class WriteStepsResponse(_message.Message):
     __slots__ = ()

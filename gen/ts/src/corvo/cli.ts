@@ -262,8 +262,8 @@ export const methods = {
   ]},
   retryJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/retry","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
-    {"name":"from_step","kind":"text","help":["Runs a finished job again from this step, by removing the step's record and the records of all steps that followed it.","The completed steps among them get new idempotency keys."]},
-    {"name":"from_start","kind":"bool","help":["Runs a finished job again from the beginning, by removing all of its steps.","The completed steps get new idempotency keys."]},
+    {"name":"from_step","kind":"text","help":["Runs a finished job again from this step, by removing the step's record and the records of all steps that followed it.","Their functions get new idempotency keys as with {from_start}.","The job is held if the retry keeps work that the removed steps may have undone."]},
+    {"name":"from_start","kind":"bool","help":["Runs a finished job again from the beginning, by removing all of its steps.","A function gets a new idempotency key if it has completed, or if the handler went on with further steps after its failure or cancellation."]},
     {"name":"keep_steps","kind":"bool","help":["Keeps the records of all steps that you do not name.","With {from_step}, only that step runs again, and not those that followed it.","Without it, the job continues after its recorded steps even if it has completed or compensated.","If the named step is a call that has not completed, it continues its child instead of starting a new one.","You need the permission jobs:approve, because the records that are kept can contradict the new result."]},
   ]},
   cancelJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/cancel","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[

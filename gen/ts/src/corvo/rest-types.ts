@@ -492,6 +492,7 @@ export interface BulkGetJobsResponse {
 
 export interface RetryJobResponse {
   status: string;
+  hold_reason?: string;
 }
 
 export interface CancelJobResponse {
@@ -1240,7 +1241,6 @@ export interface StepUpdateResult {
   retry_after_ms?: number;
   action?: string;
   cancelling?: boolean;
-  stop_functions?: boolean;
   linger_ms?: number;
 }
 

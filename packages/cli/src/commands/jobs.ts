@@ -21,12 +21,18 @@ export const retry = rpcCommand("retryJob", {
   examples: [`corvo retry ${exampleId}`, `corvo retry ${exampleId} --from-start --dry-run`, "corvo retry - < ids.txt"],
   notes: [
     "A finished job becomes pending again with a full set of attempts. It keeps its result, errors and checkpoint. A scheduled or retrying job becomes pending immediately. A running job loses its lease and returns to the queue.",
-    "A dead or cancelled job keeps its completed steps, and continues after them. A job with steps that has completed, or has compensated for a failure, needs --from-step or --from-start. Completed steps that run again get new idempotency keys, so the command lists them and asks for confirmation on a terminal. Use --dry-run to see which steps would run again.",
+    "A dead or cancelled job keeps its completed steps, and continues after them. A job with steps that has completed, or has compensated for a failure, needs --from-step or --from-start. Steps that have completed or may have been undone then get new idempotency keys, so the command lists them and asks for confirmation on a terminal. Use --dry-run to see which steps would run again.",
     "A retried parent continues its child jobs, so retry the parent and not the child.",
     "A job that was rejected, or that finished while it was waiting for a decision, is held again until someone approves it.",
   ],
   confirm: confirmRetry,
-  success: (_, { jobs, request }) => `${subject(jobs, request.job_id)} retried`,
+  success: ({ hold_reason }, { jobs, request }) =>
+    `${subject(jobs, request.job_id)} retried${hold_reason ? `, but it is held: ${oneLine(hold_reason)}` : ""}`,
+  after({ hold_reason }, { session, request: { job_id } }) {
+    if (!hold_reason) return;
+    session.note(`To let it run: corvo approve ${job_id}`);
+    session.note(`To stop it, for example to retry from an earlier step: corvo reject ${job_id}`);
+  },
 });
 
 export const reject = rpcCommand("rejectJob", {

@@ -13,6 +13,7 @@ export async function confirmRetry({ session, request, jobs }: Invocation): Prom
   if (!session.dryRun && !from_step && !from_start) return true;
   let completed = 0;
   let children = 0;
+  let undone = 0;
   for (const job_id of jobs) {
     const preview = await session.client
       .call("previewRetry", { job_id, from_step, from_start, keep_steps })
@@ -26,6 +27,7 @@ export async function confirmRetry({ session, request, jobs }: Invocation): Prom
     const having = (isCall: boolean, newKey: boolean) =>
       repeated.filter(({ kind, new_key }) => (kind === "call") === isCall && Boolean(new_key) === newKey);
     completed += repeated.filter(({ kind, state }) => kind !== "call" && state === "completed").length;
+    undone += having(false, true).filter(({ state }) => state !== "completed").length;
     children += having(true, true).length;
     const lines = [
       `Steps of ${job_id}:`,
@@ -40,8 +42,14 @@ export async function confirmRetry({ session, request, jobs }: Invocation): Prom
     if (session.dryRun && session.output === "table") session.lines(lines);
     else for (const line of lines) session.note(line);
   }
-  if (completed + children === 0) return true;
-  const what = [counted(completed, "completed step"), counted(children, "child job")].flat().join(" and ");
+  if (completed + undone + children === 0) return true;
+  const what = [
+    counted(completed, "completed step"),
+    counted(undone, "failed or cancelled step"),
+    counted(children, "child job"),
+  ]
+    .flat()
+    .join(" and ");
   return session.confirm(`Run ${what} again, including any side effects?`, { inScripts: true });
 }
 

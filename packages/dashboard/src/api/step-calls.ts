@@ -1,7 +1,7 @@
 // The API calls that act on a job's steps.
 import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
-import { type Call, call } from "./call.js";
+import { call } from "./call.js";
 import { corvo, flag } from "./shell.js";
 
 const { retryJob } = JobService.method;
@@ -19,7 +19,7 @@ export interface RetryChoice {
   keepSteps?: boolean;
 }
 
-export function retrySteps(jobId: string, choice: RetryChoice): Call {
+export function retrySteps(jobId: string, choice: RetryChoice) {
   const { fromStep, fromStart, keepSteps } = choice;
   const flags = [...flag("from-step", fromStep), ...flag("from-start", fromStart), ...flag("keep-steps", keepSteps)];
   return call(retryJob, { jobId, ...choice }, corvo("retry", jobId, ...flags));

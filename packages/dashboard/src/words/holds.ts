@@ -33,3 +33,9 @@ export const decidedText =
   (decision: string) =>
   ({ status }: { status: string }): string =>
     `${decision}. The job ${outlooks[status] ?? "will continue"}`;
+
+/** Returns the toast for the response to a retry, which is `usual` unless the job is now held. */
+export const retriedText =
+  (usual: string) =>
+  ({ holdReason }: { holdReason: string }): string =>
+    holdReason === "" ? usual : `Job retried, but it is held: ${holdReason}. Approve it to let it run, or reject it.`;

@@ -145,6 +145,11 @@ export interface JobHooks {
   interrupted(s: State, row: number): void;
   /** Returns true if the job is cancelling from now on, instead of finishing at once. */
   deferCancellation(s: State, row: number, request: CancelRequest): true | undefined;
+  /**
+   * The handler of a cancelling job has ended, but its children may not have undone their steps. A feature can then suspend
+   * the job, or return the error with which the job dies.
+   */
+  awaitUndoingChildren(s: State, row: number): "suspended" | Uint8Array | undefined;
   /** The handler of a cancelling job has returned, or has failed for good. Returns true if the job ends as cancelled. */
   isCancellationDone(s: State, row: number, hasFailed: boolean): boolean | undefined;
   /** An ack has asked for another iteration. Returns true if the feature has removed records of the previous one. */
@@ -318,6 +323,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   leaseEnded: "job",
   interrupted: "job",
   deferCancellation: "job",
+  awaitUndoingChildren: "job",
   isCancellationDone: "job",
   iterationEnded: "job",
   describeLease: "job",

@@ -10,14 +10,15 @@ import {
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, isRefusal, limits, type Refusal, refuse, rejectAsInvalid } from "@corvo/protocol";
 import { type Command, isWorkSpent, listTooLong } from "../core/command.js";
-import { type ArtifactRanges, type DocumentEdit, edit } from "../core/document.js";
+import { type ArtifactRanges, type DocumentEdit, edit, updateFacts } from "../core/document.js";
 import { type Acknowledged, type Acknowledgement, always } from "../core/hooks.js";
 import { findClaimedJob, notFound } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { noBytes, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState } from "../core/tables/job-table.js";
-import { endsAsCancelled } from "./cancellation.js";
+import { awaitUndoingChildren, cancellingFlag, endsAsCancelled } from "./cancellation.js";
+import { failAttempt } from "./fail.js";
 import { finish } from "./finish.js";
 import { applyReports, isStaleLease, staleFence } from "./leases.js";
 
@@ -65,7 +66,7 @@ export function ack(s: State, c: Command): Refusal | undefined {
     r.agentStatusStart = r.ackStatusStart;
     r.agentStatusEnd = r.ackStatusEnd;
   }
-  const acknowledged = acknowledge(s, row, r, c.flags);
+  const acknowledged = acknowledge(s, row, r, c.flags, true);
   if (isRefusal(acknowledged)) return acknowledged;
   const { holdReason, iteration } = acknowledged;
   if (!s.needsResponse || iteration === 0) return undefined;
@@ -122,14 +123,23 @@ export function ackItem(
     s.measured.staleFences++;
     return AckOutcome.staleFence;
   }
-  const acknowledged = acknowledge(s, row, r, flags);
+  const acknowledged = acknowledge(s, row, r, flags, true);
   return "refused" in acknowledged ? acknowledged : acknowledged.outcome;
 }
 
 const completed: Acknowledged = { outcome: AckOutcome.acked, holdReason: noBytes, iteration: 0 };
 
-/** Applies the ack of an active job whose lease was checked. A rejected ack changes nothing. */
-export function acknowledge(s: State, row: number, r: Acknowledgement, flags: number): Acknowledged | Refusal {
+/**
+ * Applies the ack of an active job whose lease was checked. A rejected ack changes nothing. `mayReplay` is false for a commit,
+ * which would add its jobs again if the handler ran once more.
+ */
+export function acknowledge(
+  s: State,
+  row: number,
+  r: Acknowledgement,
+  flags: number,
+  mayReplay = false,
+): Acknowledged | Refusal {
   const { hooks } = s;
   const mask = r.hasUsage || r.agentStatusEnd > r.agentStatusStart ? always : s.jobs.flags(row);
   const refusal = (mask === 0 ? undefined : hooks.admitAck.first(mask, s, row, r)) ?? applyReports(s, row, r);
@@ -137,11 +147,22 @@ export function acknowledge(s: State, row: number, r: Acknowledgement, flags: nu
   const change = documentEdit(r, flags);
   if (mask !== 0) {
     hooks.recordAck.each(mask, s, row, r, change);
+    if (mayReplay && s.jobs.hasFlag(row, cancellingFlag) && isKeptByChildren(s, row, change)) return completed;
     const handled = hooks.handleAck.first(mask, s, row, r, change);
     if (handled !== undefined) return handled;
   }
   complete(s, row, change);
   return completed;
+}
+
+/** Suspends or fails a cancelling job whose children have not undone their steps. Its result is then discarded. */
+function isKeptByChildren(s: State, row: number, { facts }: DocumentEdit): boolean {
+  const ofChildren = awaitUndoingChildren(s, row);
+  if (ofChildren === undefined) return false;
+  if (facts !== undefined) updateFacts(s, row, facts);
+  if (ofChildren !== "suspended")
+    failAttempt(s, row, Object.assign(edit.clear(noBytes), { error: ofChildren }), { final: true });
+  return true;
 }
 
 /** Collects the result, checkpoint and artifacts of an ack. A missing result becomes `{}` in RPC, but not in REST. */

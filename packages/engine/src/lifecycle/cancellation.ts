@@ -21,6 +21,12 @@ export function mayAskToCancel(s: State, row: number, force: boolean): boolean {
   return mayCancel(s, row) || (!force && Boolean(s.hooks.countSteps.first(s.jobs.flags(row), s, row)));
 }
 
+/** Call this when a handler has returned or failed for good. See the hook with the same name. */
+export function awaitUndoingChildren(s: State, row: number): "suspended" | Uint8Array | undefined {
+  if (!s.jobs.hasFlag(row, cancellingFlag)) return undefined;
+  return s.hooks.awaitUndoingChildren.first(s.jobs.flags(row), s, row);
+}
+
 /** Reports whether a job is cancelled instead, although its handler has just completed it or failed it for good. */
 export function endsAsCancelled(s: State, row: number, state: FinishedState): boolean {
   if (!s.jobs.hasFlag(row, cancellingFlag)) return false;

@@ -192,7 +192,11 @@ function cancelling({ s, row, id }: ExplainSubject, found: Reason[]): void {
   if (!s.jobs.hasFlag(row, cancellingFlag)) return;
   for (const reason of found) if (reason.remedy === `corvo cancel ${id}`) reason.remedy = undefined;
   const isStuck = mayCancel(s, row) && found.some(({ code }) => code === ReasonCode.noWorker);
-  const advice = isStuck ? " Start a worker for its queue, or stop the job without undoing them." : "";
+  const advice = isStuck
+    ? " Start a worker for its queue, or stop the job without undoing them."
+    : s.jobs.state(row) === JobState.active
+      ? ` A running step is not interrupted, so only its timeout and the job's time limit bound the wait. To stop the job at once without undoing its steps, run \`corvo cancel ${id} --force\`.`
+      : "";
   found.unshift({
     code: ReasonCode.cancelling,
     message: `The job is being cancelled, and its handler has yet to undo its steps.${advice}`,

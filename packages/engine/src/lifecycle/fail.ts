@@ -24,7 +24,7 @@ import { EventType } from "../core/tables/event-types.js";
 import { hashNumber } from "../core/tables/hash-index.js";
 import { JobState, jobStateNames, Suspicion } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
-import { endsAsCancelled } from "./cancellation.js";
+import { awaitUndoingChildren, endsAsCancelled } from "./cancellation.js";
 import { suspicionAfterExpiry } from "./crash-isolation.js";
 import { finish } from "./finish.js";
 import { archivedState } from "./finished-jobs.js";
@@ -57,7 +57,12 @@ export function fail(s: State, c: Command): Refusal | undefined {
   if (refusal !== undefined) return refusal;
   // A retry of a job with steps needs to know whether its handler gave up or was interrupted.
   if (jobs.hasFlag(row, hasRecordsFlag)) updateFacts(s, row, { failedFence: jobs.fence(row) });
-  if (r.final && endsAsCancelled(s, row, JobState.dead)) {
+  const ofChildren = r.final ? awaitUndoingChildren(s, row) : undefined;
+  if (ofChildren === "suspended") {
+    if (s.needsResponse) putText(s.out, FailResponseTag.status, jobStateNames[jobs.state(row)]);
+    return undefined;
+  }
+  if (r.final && ofChildren === undefined && endsAsCancelled(s, row, JobState.dead)) {
     // This is how a handler that lets its cancellation propagate ends, so it is not counted as a failure.
     const [seq, createdMs] = [jobs.seq(row), jobs.createdMs(row)];
     s.events.add(EventType.cancelled, seq, createdMs, finish(s, row, JobState.cancelled, undefined), s.logTimeMs);
@@ -66,6 +71,7 @@ export function fail(s: State, c: Command): Refusal | undefined {
   }
 
   const change = edit.clear(c.buf);
+  change.error = ofChildren;
   change.errorStart = r.errorStart;
   change.errorEnd = cutText(c.buf, r.errorStart, r.errorEnd, limits.errorBytesMax);
   change.backtraceStart = r.backtraceStart;

@@ -1,15 +1,17 @@
 // The commands with which operators manage single jobs. Bulk operations run them for up to 60,000 jobs a second, so they
 // read their requests in place.
 
+import { putText } from "@corvo/gen/corvo/fast/runtime.js";
 import {
   CancelJobRequestReader,
   ChangeJobPriorityRequestReader,
   MoveJobRequestReader,
   RetryJobRequestReader,
+  RetryJobResponseTag,
 } from "@corvo/gen/corvo/v1/job_fast.js";
 import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
-import { type Command, respondWithStatus, staleLookup } from "../core/command.js";
+import { type Command, respondWithStatus, runDeferred, staleLookup } from "../core/command.js";
 import { rawCommand } from "../core/feature.js";
 import { always } from "../core/hooks.js";
 import { assign, enter, leave } from "../core/lists.js";
@@ -35,7 +37,7 @@ import {
   revive,
   voidRecord,
 } from "./finished-jobs.js";
-import { isHeldForReview } from "./holds.js";
+import { holdsOf, isHeldForReview } from "./holds.js";
 import { interruptWorker, revokeLease } from "./leases.js";
 import { countRun } from "./statistics.js";
 import { endSuspension } from "./suspension.js";
@@ -116,10 +118,13 @@ function retry(s: State, c: Command): Refusal | undefined {
   const { row, state } = job;
   if (state === 0) return jobNotFound(job);
   const { fromStep, fromStart } = retryOptions(c);
+  let holdReason: string | undefined;
   if (row < 0 && isFinished(state)) {
     const refusal = revivalRefusal(s, "retried");
     if (refusal !== undefined) return refusal;
-    revive(s, c, EventType.retried);
+    const revived = revive(s, c, EventType.retried);
+    if (!c.inBulk) runDeferred(s); // That adds the holds that the response reports.
+    if (s.needsResponse) holdReason = holdsOf(s, revived).at(0)?.reason;
   } else if (s.jobs.hasFlag(row, cancellingFlag) && (state !== JobState.retrying || fromStep !== "" || fromStart)) {
     const message = `Job "${job.id}" is being cancelled. Retry it when it has finished, or stop it now with "force" (corvo cancel --force).`;
     return wrongState(message);
@@ -134,6 +139,7 @@ function retry(s: State, c: Command): Refusal | undefined {
     s.emitJobEvent(EventType.retried, row, bringForward(s, row));
   } else return wrongState(`job "${job.id}" cannot be retried from state "${jobStateNames[state]}"`);
   if (s.needsResponse) respondWithStatus(s.out, "retried");
+  if (holdReason !== undefined) putText(s.out, RetryJobResponseTag.holdReason, holdReason || "no reason was given");
   return undefined;
 }
 

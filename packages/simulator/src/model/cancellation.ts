@@ -5,10 +5,12 @@ import { reopenCall } from "./continuation.js";
 import { endHold, isBudgetHold } from "./holds.js";
 import { cancelJob } from "./operator-verbs.js";
 import type { Job, State } from "./state.js";
+import { suspend } from "./step-verbs.js";
 import {
   alignChild,
   changeStep,
   finishStep,
+  hasAttemptsLeft,
   inOrderOfChange,
   isOpen,
   removeSteps,
@@ -47,7 +49,7 @@ export function requestCancellation(
   job: Job,
   { reason, force = false, isOverBudget = false }: { reason?: string; force?: boolean; isOverBudget?: boolean },
 ): void {
-  if (job.cancellation && !force && (!isOverBudget || stopsFunctions(job))) return;
+  if (job.cancellation && !force && (!isOverBudget || isAboutToReceive(job))) return;
   if (reason) job.releaseReason = reason;
   const hasFailed = job.holds.some(({ kind }) => kind === "failed_sequence") && job.holds.every(allowsCancel);
   if (force || job.cancellation || job.steps.length === 0 || hasFailed) {
@@ -81,14 +83,16 @@ export function startCancelling(state: State, job: Job): void {
     for (const step of job.steps) {
       if (step.createdVersion === version) useAllowance(cancellation, step);
       const earlier = job.steps.filter((one) => one.createdVersion < version);
-      if ((hasWaitedInVain(step) ? step.finishedVersion : step.handledVersion) === version)
-        allow(cancellation, earlier.length, version);
+      if (setbackVersion(step) === version) allow(cancellation, earlier.length, version);
     }
   const doomed = inOrderOfChange(job.steps).filter((step) => isOpen(step) && step.createdVersion < handledAt(job));
   cancellation.calls = doomed.filter((step) => endsWithChild(step) && !cancellation.protectedSteps.includes(step));
   for (const call of cancellation.calls) alignChild(state, job, call);
   if (doomed.some(({ kind }) => kind === "question")) cancelWaits(state, job);
 }
+
+export const setbackVersion = (step: Step): number =>
+  hasWaitedInVain(step) ? step.finishedVersion : step.handledVersion;
 
 function hasWaitedInVain({ kind, state, trigger, approved, signals, steps }: Step): boolean {
   if (kind === "question") return state === "completed" && !approved;
@@ -141,7 +145,14 @@ export function isRefused(job: Job, write: StepWrite, open: Step | undefined): b
   const { protectedSteps, allowance, protectedAfter } = cancellation;
   if (write.inserted || write.uncancellable) return false;
   if (open ? protectedSteps.includes(open) : allowance > 0 && write.afterVersion >= protectedAfter) return false;
-  if (write.call || write.run?.retryable) return true;
+  if (write.call) return true;
+  const failures = open?.failures ?? 0;
+  if (write.run?.retryable) {
+    if (open?.settledFence === job.fence && open.reservedNanos === 0) return false;
+    const next = { failures: failures + 1, maxAttempts: write.maxAttempts || (open?.maxAttempts ?? 0) };
+    return (failures > 0 && job.fence > cancellation.fence) || !hasAttemptsLeft(job, next);
+  }
+  if (failures > 0) return false;
   if (!write.begin && !write.reserveUsd) return false;
   return open?.begunFence !== job.fence && write.afterVersion >= (job.uncertainBefore ?? 0);
 }
@@ -158,7 +169,7 @@ export function noteHandled(job: Job): void {
   allow(cancellation, job.steps.length, job.stepsVersion);
 }
 
-export function stopsFunctions(job: Job): boolean {
+function isAboutToReceive(job: Job): boolean {
   const cancellation = unhandled(job);
   const running = job.steps.filter((step) => step.kind === "run" && isOpen(step));
   return (
@@ -174,6 +185,31 @@ export function noteInterruption(job: Job): void {
 
 export const hasReceivedCancellation = (job: Job): boolean =>
   job.cancellation !== undefined && job.steps.some(isJobCancelled);
+
+export const isFailedUndo = (step: Step): boolean => step.errorReason === "CHILD_UNDO_FAILED";
+
+/** Reports whether a retry could only let a job go on undoing its steps. */
+export const isUndoing = (job: Job): boolean =>
+  job.cancellation !== undefined &&
+  job.steps.some((step) => isFailedUndo(step) || (hasReceivedCancellation(job) && step.handledVersion > 0));
+
+/** Suspends a job whose handler has ended before its cancelled children, or returns the error of one that has died. */
+export function awaitUndoingChildren(state: State, job: Job): "suspended" | { error: string } | undefined {
+  const failed = inOrderOfChange(job.steps).find(isFailedUndo);
+  if (!job.cancellation || !(failed || hasReceivedCancellation(job))) return undefined;
+  const steps = inOrderOfChange(job.cancellation.calls.filter((call) => isOpen(call) && job.steps.includes(call))).map(
+    ({ name }) => name,
+  );
+  if (steps.length > 0) {
+    suspend(state, job, { steps, count: steps.length });
+    return "suspended";
+  }
+  return (
+    failed && {
+      error: `The child job of step ${JSON.stringify(failed.name)} could not undo its steps. Retry this job to continue it. Its error was: ${failed.childError}`,
+    }
+  );
+}
 
 /** Reports whether a job whose handler has failed for good ends as cancelled, and not as dead. */
 export function failsAsCancelled(job: Job): boolean {

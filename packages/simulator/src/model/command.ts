@@ -175,7 +175,6 @@ export interface StepUpdateOutcome {
   attemptsLeft?: number;
   /** Whether a reservation has to be tried again later. */
   mustWait?: boolean;
-  stopFunctions?: boolean;
 }
 
 export interface OutputChunk {
@@ -413,7 +412,7 @@ export type Outcome =
   | { kind: "ackedBatch"; acked: number; statuses: AckStatus[] }
   | {
       kind: "failed";
-      status: "retrying" | "dead" | "held" | "cancelled";
+      status: "retrying" | "dead" | "held" | "cancelled" | "scheduled";
       nextAttemptMs?: number;
       attemptsRemaining: number;
     }

@@ -1,6 +1,6 @@
 // How a call keeps its child in the model, when either the parent or the child is retried.
 
-import { cancelWithJob } from "./cancellation.js";
+import { cancelWithJob, isFailedUndo } from "./cancellation.js";
 import type { CommandOf, Outcome } from "./command.js";
 import { deadlock, failIfDeadlocked } from "./deadlocks.js";
 import { retryFinishedJob } from "./operator-verbs.js";
@@ -13,6 +13,7 @@ export function reopenCall(state: State, job: Job, call: Step): void {
   const child = state.jobs.get(call.childJobId);
   const dormant = !child || ended(child) ? "until leased" : undefined;
   changeStep(state, job, call, {
+    inserted: call.inserted || isFailedUndo(call),
     state: "open",
     errorReason: "",
     finishedVersion: 0,

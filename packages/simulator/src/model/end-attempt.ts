@@ -2,7 +2,7 @@
 
 import { agentLimits, agentWord, endIteration } from "./agent.js";
 import { charge, isReport, nanos, perJobVerdict } from "./budgets.js";
-import { hasReceivedCancellation } from "./cancellation.js";
+import { awaitUndoingChildren, hasReceivedCancellation } from "./cancellation.js";
 import type { AckItem, AckStatus, Outcome } from "./command.js";
 import { hold } from "./holds.js";
 import { claimStatus } from "./lease.js";
@@ -61,7 +61,13 @@ interface Settled {
 /**
  * Checks an ack's lease, status and budget, in this order. Then it completes the job, or lets an agent job continue.
  */
-export function acknowledge(state: State, item: AckItem, keepAbsentResult: boolean, frameOf?: string): Settled {
+export function acknowledge(
+  state: State,
+  item: AckItem,
+  keepAbsentResult: boolean,
+  frameOf?: string,
+  mayReplay = true,
+): Settled {
   const job = state.jobs.get(item.jobId);
   const lease = claimStatus(state, job, item.fence, frameOf);
   if (!job || lease !== "acked") return { status: lease };
@@ -90,6 +96,9 @@ export function acknowledge(state: State, item: AckItem, keepAbsentResult: boole
   if (stray) return { status: "refused", refusal: stray };
   if (isReport(item.usage)) charge(state, job, item.usage, true);
   applyReports(state, job, item.limits);
+  const ofChildren = mayReplay ? awaitUndoingChildren(state, job) : undefined;
+  if (typeof ofChildren === "object") failAttempt(state, job, ofChildren.error, "", { final: true });
+  if (ofChildren) return { status: "acked" };
   const { iteration } = job;
   const isCancelled = hasReceivedCancellation(job);
   const wantsMore = word === "continue" || word === "hold";

@@ -93,12 +93,16 @@ export function repetitionHold(
   state: State,
   job: Job,
   before: Pick<Job, "state" | "steps">,
-  { changesCourse = false, hasOutdatedChild = false, keepsUndoneWork = false } = {},
+  {
+    changesCourse = false,
+    hasOutdatedChild = false,
+    undoneStep,
+  }: { changesCourse?: boolean; hasOutdatedChild?: boolean; undoneStep?: string } = {},
 ): Omit<Hold, "id"> | undefined {
-  if (keepsUndoneWork)
+  if (undoneStep)
     return {
       kind: "repetition",
-      reason: "the job would rely on earlier steps that it may have undone after the failure",
+      reason: `the job would rely on step "${undoneStep}", which a later step may have undone`,
     };
   const removed = before.steps.filter((step) => !job.steps.includes(step));
   const { hasApproval, hasIntervention } = state.totals.get(job) ?? {};

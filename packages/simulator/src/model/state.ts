@@ -436,7 +436,7 @@ export class State {
     this.endings.push({ job, outcome, next, last: batch && isDone(batch) ? batch : undefined });
     leaveSequence(this, job);
     addOutput(job, "end", job.state);
-    reportToParent(this, job, outcome, sentResult);
+    reportToParent(this, job, outcome, sentResult, error);
     closeSteps(this, job);
   }
 

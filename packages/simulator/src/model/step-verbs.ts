@@ -2,14 +2,7 @@
 
 import { refusalOfAll } from "./admit.js";
 import { chargeStep, enforcePerJobBudget, exceededBy, holdForBudget, isReport, nanos, reserve } from "./budgets.js";
-import {
-  cancelWithJob,
-  isRefused,
-  noteHandled,
-  noteNewStep,
-  shortenSuspension,
-  stopsFunctions,
-} from "./cancellation.js";
+import { cancelWithJob, isRefused, noteHandled, noteNewStep, shortenSuspension } from "./cancellation.js";
 import type { CommandOf, Outcome, StepUpdate, StepUpdateOutcome, StepWrite } from "./command.js";
 import { continueCall } from "./continuation.js";
 import { failIfDeadlocked } from "./deadlocks.js";
@@ -109,7 +102,7 @@ function update(state: State, given: StepUpdate): StepUpdateOutcome {
   enforceBudgets(state, job, spending);
   if (given.suspend && job.state === "active") suspend(state, job, given.suspend);
   return job.state === "active"
-    ? { state: job.state, attemptsLeft, mustWait: spending.mustWait, stopFunctions: stopsFunctions(job) || undefined }
+    ? { state: job.state, attemptsLeft, mustWait: spending.mustWait }
     : { state: job.state };
 }
 
@@ -122,7 +115,7 @@ function enforceBudgets(state: State, job: Job, { held, isUnreserved }: Spending
   holdForBudget(state, job, { kind: "reservation", reason: "reservation", ...held });
 }
 
-function suspend(state: State, job: Job, { steps, count }: NonNullable<StepUpdate["suspend"]>): void {
+export function suspend(state: State, job: Job, { steps, count }: NonNullable<StepUpdate["suspend"]>): void {
   job.attempt--;
   state.endLease(job);
   job.suspicion = undefined;

@@ -6,9 +6,12 @@ import {
   cancelWithJob,
   handledAt,
   hasUndoneSteps,
+  isFailedUndo,
   isJobCancelled,
+  isUndoing,
   noteFinished,
   requestCancellation,
+  setbackVersion,
   startCancelling,
   staysCancelling,
   withdrawCancellation,
@@ -35,6 +38,8 @@ export interface Step extends StepRecord {
   settledFence?: number;
   /** The fencing token of the lease under which the worker has said that the step's function is running. */
   begunFence?: number;
+  /** The error of a call's child that could not undo its steps. */
+  childError?: string;
   /** Set for an open call whose child has finished or is gone. A lease of the job asks the leader to continue it. */
   dormant?: "until leased" | "requested";
 }
@@ -68,7 +73,7 @@ export function finishStep(state: State, job: Job, step: Step, outcome: Partial<
   updateSuspension(state, job);
 }
 
-export function hasAttemptsLeft(job: Job, { failures, maxAttempts }: Step): boolean {
+export function hasAttemptsLeft(job: Job, { failures, maxAttempts }: Pick<Step, "failures" | "maxAttempts">): boolean {
   const isOverJobLimit = job.attempt - job.attemptsBefore >= Math.max(maxAttempts, job.maxRetries);
   return failures < (maxAttempts || job.maxRetries) && !isOverJobLimit;
 }
@@ -150,7 +155,8 @@ export function alignChild(state: State, job: Job, step: Step): void {
 const wasLeftOpen = (step: Step): boolean => step.state === "cancelled" && step.errorReason !== "STEP_CANCELLED";
 
 /** Writes the outcome of a child into the step that called it, unless that step has finished. */
-export function reportToParent(state: State, child: Job, outcome: JobOutcome, result: string): void {
+export function reportToParent(state: State, child: Job, outcome: JobOutcome, result: string, error = ""): void {
+  const wasUndoing = outcome === "failed" && isUndoing(child);
   const errorReason = { failed: "CHILD_DEAD", cancelled: "CHILD_CANCELLED", deleted: "CHILD_DELETED" }[
     outcome as string
   ];
@@ -159,7 +165,10 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
     const step = parent?.steps.find((one) => one.childJobId === child.id && isOpen(one));
     if (!parent || !step) return;
     if (outcome === "cancelled" && parent.cancellation?.calls.includes(step)) cancelWithJob(state, parent, step);
-    else finishStep(state, parent, step, errorReason ? { state: "failed", errorReason } : { result });
+    else if (wasUndoing && parent.cancellation?.calls.includes(step)) {
+      const childError = error.slice(0, 1024) || "The child job is dead.";
+      finishStep(state, parent, step, { state: "failed", errorReason: "CHILD_UNDO_FAILED", childError });
+    } else finishStep(state, parent, step, errorReason ? { state: "failed", errorReason } : { result });
   });
 }
 
@@ -176,11 +185,12 @@ const handledSteps = (job: Job): Step[] =>
   job.steps.filter((one) => one.handledVersion > 0 && (!isJobCancelled(one) || one.handledVersion === handledAt(job)));
 
 export const isUnhandledFailure = (job: Job, step: Step): boolean =>
-  step.state === "failed" && followsAllHandled(job, step);
+  (step.state === "failed" && followsAllHandled(job, step)) || isFailedUndo(step);
 
 /** Reports whether a finished job has completed or compensated, so that a plain retry is rejected. */
 export function needsFromStep(job: Job): boolean {
   if (job.state === "completed") return job.steps.length > 0;
+  if (job.state === "dead" && job.steps.some(isFailedUndo)) return false;
   if (job.state === "cancelled" && hasUndoneSteps(job)) return true;
   if (job.failedFence !== job.fence) return false;
   const later = job.steps.filter((step) => followsAllHandled(job, step));
@@ -206,17 +216,20 @@ export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart =
   const isUnfinishedCall = ({ childJobId, state }: Step): boolean => childJobId !== "" && state !== "completed";
   const isCancelling = staysCancelling(job, from, fromStart, keepSteps);
   const work = job.steps.filter(({ kind, state }) => state === "completed" && (kind === "run" || kind === "call"));
-  const handled = keepSteps ? 0 : (from?.handledVersion ?? 0);
+  const isContinued = (step: Step): boolean =>
+    isCancelling ? (wasLeftOpen(step) && !isJobCancelled(step)) || isFailedUndo(step) : wasLeftOpen(step);
+  const runsAgain = (step: Step): boolean => isRepeated(step) || isContinued(step);
+  const setbacks = (from && !keepSteps ? job.steps.filter(runsAgain) : [])
+    .map(setbackVersion)
+    .filter((version) => work.some((one) => runsAgain(one) && one.afterVersion >= version));
   const risks = {
-    keepsUndoneWork:
-      work.some((one) => one.finishedVersion < handled) && work.some((one) => one.afterVersion >= handled),
+    undoneStep: inOrderOfChange(work).findLast((one) => !runsAgain(one) && one.finishedVersion < Math.max(...setbacks))
+      ?.name,
     changesCourse: job.steps.some((one) => one.state === "failed" && isRepeated(one) && !isUnhandledFailure(job, one)),
     hasOutdatedChild: keepSteps && job.steps.some((one) => from && isUnfinishedCall(one) && follows(one, from)),
   };
   if (from || fromStart) job.keptDeadlines.clear();
-  const cancelled = job.steps.filter(
-    (step) => wasLeftOpen(step) && !isRepeated(step) && !(isCancelling && isJobCancelled(step)),
-  );
+  const cancelled = job.steps.filter((step) => isContinued(step) && !isRepeated(step));
   for (const { kind, name, question, deadlineMs } of cancelled)
     if (kind === "wait" && !question && deadlineMs) job.keptDeadlines.set(name, deadlineMs);
   const undone = inOrderOfChange(job.steps).filter((step) => isRepeated(step) || cancelled.includes(step));
@@ -225,6 +238,7 @@ export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart =
   removeSteps(
     job,
     undone.filter((step) => !continued.includes(step)),
+    (fromStart || from !== undefined) && !keepSteps,
   );
   for (const call of continued) reopenCall(state, job, call);
   job.cancellation = undefined;
@@ -252,15 +266,22 @@ export function reviseSteps(
   if (removed.length === 0) return;
   closeSteps(state, job, removed);
   job.holds = job.holds.filter((one) => !isQuestion(one));
-  removeSteps(job, removed);
+  removeSteps(job, removed, Boolean(from || fromStart));
 }
 
-export function removeSteps(job: Job, removed: Step[]): void {
+/** Reports whether the handler has gone on after a step had failed or was cancelled. */
+function mayBeVoided(job: Job, { errorReason, finishedVersion }: Step): boolean {
+  const version = errorReason === "STEP_CANCELLED" ? "createdVersion" : "handledVersion";
+  return job.steps.some((one) => one[version] > finishedVersion);
+}
+
+export function removeSteps(job: Job, removed: Step[], startsOver = false): void {
+  const renewed = removed.filter((step) => step.state === "completed" || (startsOver && mayBeVoided(job, step)));
   job.steps = job.steps.filter((step) => !removed.includes(step));
   job.stepsVersion = Math.max(0, ...job.steps.map(({ version }) => version));
   job.uncertainBefore &&= Math.min(job.uncertainBefore, job.stepsVersion + 1);
-  for (const { name, kind, state } of removed)
-    if (kind === "run" && state === "completed") {
+  for (const { name, kind } of renewed)
+    if (kind === "run") {
       job.generations[name] = (job.generations[name] ?? 0) + 1;
       job.keptDeadlines.delete(name);
     }
@@ -281,6 +302,7 @@ export function stepsRecord({ steps, signals, generations }: Job): StepsRecord {
         settledFence: _settledFence,
         begunFence: _begunFence,
         dormant: _dormant,
+        childError: _childError,
         ...record
       }) => record,
     ),

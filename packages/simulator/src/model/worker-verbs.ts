@@ -4,7 +4,7 @@ import { addItem, addJob } from "./add.js";
 import { refusalOf, refusalOfAll } from "./admit.js";
 import { replayed } from "./agent.js";
 import { charge, enforcePerJobBudget, fetchRefusal, isReport, perJobVerdict } from "./budgets.js";
-import { failsAsCancelled, noteInterruption } from "./cancellation.js";
+import { awaitUndoingChildren, failsAsCancelled, noteInterruption } from "./cancellation.js";
 import type { CommandOf, EnqueueStatus, NewJob, Outcome } from "./command.js";
 import { accepted, acknowledge, endAsCancelled, failAttempt } from "./end-attempt.js";
 import { grant, withStartNow, workerKey } from "./grant.js";
@@ -138,11 +138,13 @@ function fail(state: State, command: CommandOf<"fail">): Outcome {
   if (stray) return stray;
   applyReports(state, job, command.limits);
   job.failedFence = job.fence;
-  if (command.final && failsAsCancelled(job)) {
+  const ofChildren = command.final ? awaitUndoingChildren(state, job) : undefined;
+  if (ofChildren === "suspended") return { kind: "failed", status: "scheduled", attemptsRemaining: 0 };
+  if (command.final && !ofChildren && failsAsCancelled(job)) {
     endAsCancelled(state, job);
     return { kind: "failed", status: "cancelled", attemptsRemaining: 0 };
   }
-  const remaining = failAttempt(state, job, command.error, command.backtrace, command);
+  const remaining = failAttempt(state, job, ofChildren?.error ?? command.error, command.backtrace, command);
   return remaining === 0
     ? { kind: "failed", status: job.state as "dead" | "held", attemptsRemaining: 0 }
     : { kind: "failed", status: "retrying", nextAttemptMs: job.dueMs, attemptsRemaining: remaining };
@@ -181,6 +183,8 @@ function step(state: State, command: CommandOf<"step">): Outcome {
       state,
       { jobId: job.id, fence: command.fence, result: command.result, checkpoint: command.checkpoint },
       command.keepAbsentResult ?? false,
+      undefined,
+      false,
     );
     return { ...response, state: "completed" };
   }

@@ -22,7 +22,7 @@ export function decodeOutcome(verb: Verb, bytes: Uint8Array): Outcome {
   const response = decodePlain(method.output, bytes);
   const convert = converters[verb] as ((response: unknown) => Outcome) | undefined;
   if (convert) return convert(response);
-  const { status = "", decision: _forAuditLog, ...fields } = response;
+  const { status = "", decision: _forAuditLog, holdReason: _alsoInJob, ...fields } = response;
   return { kind: "done", status: status as string, ...(Object.keys(fields).length > 0 && { fields }) };
 }
 
@@ -70,11 +70,9 @@ const converters: { [V in Verb]?: (response: ResponseOf<V>) => Outcome } = {
   }),
   writeSteps: ({ results }) => ({
     kind: "stepsWritten",
-    results: results.map(({ error, state, attemptsLeft, retryAfterMs, stopFunctions }) => {
+    results: results.map(({ error, state, attemptsLeft, retryAfterMs }) => {
       if (error) return { error: error.reason };
-      return state === "active"
-        ? { state, attemptsLeft, mustWait: retryAfterMs > 0 || undefined, stopFunctions: stopFunctions || undefined }
-        : { state };
+      return state === "active" ? { state, attemptsLeft, mustWait: retryAfterMs > 0 || undefined } : { state };
     }),
   }),
   appendOutput: ({ results }) => ({ kind: "outputAppended", errors: results.map(({ error }) => error?.reason ?? "") }),

@@ -1578,7 +1578,7 @@ class ClientBase(Calls):
         result: int = response.deleted
         return result
 
-    async def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, request_id: str | None = None) -> None:
+    async def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, request_id: str | None = None) -> str | None:
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
         back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The
         request fails with `WRONG_STATE` if the job is pending or has a hold other than a question, and with
@@ -1590,11 +1590,13 @@ class ClientBase(Calls):
         Args:
             job_id: The ID of the job.
             from_step: Runs a finished job again from this step, by removing the step's record and the
-                records of all steps that followed it. The completed steps among them get new idempotency keys.
-                By default, a job continues after its completed steps, and a job with steps that has completed or
+                records of all steps that followed it. Their functions get new idempotency keys as with
+                `from_start`. The job is held if the retry keeps work that the removed steps may have undone. By
+                default, a job continues after its completed steps, and a job with steps that has completed or
                 compensated for a failure is rejected with `WRONG_STATE`.
-            from_start: Runs a finished job again from the beginning, by removing all of its steps. The
-                completed steps get new idempotency keys.
+            from_start: Runs a finished job again from the beginning, by removing all of its steps. A
+                function gets a new idempotency key if it has completed, or if the handler went on with further
+                steps after its failure or cancellation.
             keep_steps: Keeps the records of all steps that you do not name. With `from_step`, only that step
                 runs again, and not those that followed it. Without it, the job continues after its recorded
                 steps even if it has completed or compensated. If the named step is a call that has not
@@ -1602,6 +1604,10 @@ class ClientBase(Calls):
                 `jobs:approve`, because the records that are kept can contradict the new result.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
+
+        Returns:
+            Why the job is held after the retry. It then runs only when that hold has ended, for example
+            through `approve`. The field is empty if the job is not held.
         """
         request = job_pb2.RetryJobRequest(
             job_id=job_id,
@@ -1609,14 +1615,16 @@ class ClientBase(Calls):
             from_start=from_start,
             keep_steps=keep_steps,
         )
-        await self._change(request, job_pb2.RetryJobResponse, request_id)
+        response = await self._change(request, job_pb2.RetryJobResponse, request_id)
+        result: str | None = response.hold_reason or None
+        return result
 
     async def cancel(self, job_id: str, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
         """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
         failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at
         the latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo
-        them, unless you set `force`. You can ask that of a job with any hold, but its handler runs only when the
-        hold has ended.
+        them, unless you set `force`. Without `force`, the step functions that it is running are not interrupted.
+        You can ask that of a job with any hold, but its handler runs only when the hold has ended.
 
         Args:
             job_id: The ID of the job.
@@ -3215,7 +3223,7 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.delete_signals(job_id, name, request_id=request_id))
 
-    def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, request_id: str | None = None) -> None:
+    def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, request_id: str | None = None) -> str | None:
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
         back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The
         request fails with `WRONG_STATE` if the job is pending or has a hold other than a question, and with
@@ -3227,11 +3235,13 @@ class SyncClientBase(SyncCalls):
         Args:
             job_id: The ID of the job.
             from_step: Runs a finished job again from this step, by removing the step's record and the
-                records of all steps that followed it. The completed steps among them get new idempotency keys.
-                By default, a job continues after its completed steps, and a job with steps that has completed or
+                records of all steps that followed it. Their functions get new idempotency keys as with
+                `from_start`. The job is held if the retry keeps work that the removed steps may have undone. By
+                default, a job continues after its completed steps, and a job with steps that has completed or
                 compensated for a failure is rejected with `WRONG_STATE`.
-            from_start: Runs a finished job again from the beginning, by removing all of its steps. The
-                completed steps get new idempotency keys.
+            from_start: Runs a finished job again from the beginning, by removing all of its steps. A
+                function gets a new idempotency key if it has completed, or if the handler went on with further
+                steps after its failure or cancellation.
             keep_steps: Keeps the records of all steps that you do not name. With `from_step`, only that step
                 runs again, and not those that followed it. Without it, the job continues after its recorded
                 steps even if it has completed or compensated. If the named step is a call that has not
@@ -3239,6 +3249,10 @@ class SyncClientBase(SyncCalls):
                 `jobs:approve`, because the records that are kept can contradict the new result.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
+
+        Returns:
+            Why the job is held after the retry. It then runs only when that hold has ended, for example
+            through `approve`. The field is empty if the job is not held.
         """
         return run(self._calls.retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps, request_id=request_id))
 
@@ -3246,8 +3260,8 @@ class SyncClientBase(SyncCalls):
         """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
         failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at
         the latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo
-        them, unless you set `force`. You can ask that of a job with any hold, but its handler runs only when the
-        hold has ended.
+        them, unless you set `force`. Without `force`, the step functions that it is running are not interrupted.
+        You can ask that of a job with any hold, but its handler runs only when the hold has ended.
 
         Args:
             job_id: The ID of the job.

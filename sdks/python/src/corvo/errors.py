@@ -157,7 +157,8 @@ class StepFailed(CorvoError):
     Attributes:
         step: The step's name.
         error: The stored error message. The original exception is not available, because a replay would not have it.
-        reason: `STEP_FAILED` if the step's function failed. Otherwise it is `CHILD_DEAD`, `CHILD_CANCELLED`,
+        reason: `STEP_FAILED` if the step's function failed. Otherwise it is `CHILD_DEAD`, `CHILD_UNDO_FAILED`,
+            `CHILD_CANCELLED`,
             `CHILD_DELETED`, `TOO_LARGE`, `INVALID_JSON`, `TIMED_OUT`, `INTERRUPTED` (its worker or its attempt ended),
             `DEADLOCK`, `BUDGET_EXCEEDED` or `STEP_CANCELLED` (your handler has cancelled the step).
         key: The step's idempotency key. Use it to void an action whose outcome you do not know, as after a timeout.

@@ -235,8 +235,9 @@ class PreviewedStep:
         kind: What the step does.
         state: The step's state before the retry.
         new_key: True if the step's function gets a new idempotency key, so that other services perform its
-            action a second time. For a call, it is true if a new child starts, and false if the call continues
-            its child.
+            action a second time. That is so if it has completed, or if the handler went on with further steps
+            after its failure or cancellation. For a call, it is true if a new child starts, and false if the
+            call continues its child.
     """
 
     name: str

@@ -78,6 +78,7 @@ type JobServiceClient interface {
 	// Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
 	// sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
 	// has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
+	// Without `force`, the step functions that it is running are not interrupted.
 	// You can ask that of a job with any hold, but its handler runs only when the hold has ended.
 	CancelJob(context.Context, *connect.Request[v1.CancelJobRequest]) (*connect.Response[v1.CancelJobResponse], error)
 	// Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
@@ -271,6 +272,7 @@ type JobServiceHandler interface {
 	// Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
 	// sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
 	// has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
+	// Without `force`, the step functions that it is running are not interrupted.
 	// You can ask that of a job with any hold, but its handler runs only when the hold has ended.
 	CancelJob(context.Context, *connect.Request[v1.CancelJobRequest]) (*connect.Response[v1.CancelJobResponse], error)
 	// Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has

@@ -197,6 +197,99 @@ export function encodeRetryJobRequest(w: Writer, init: RetryJobRequestInit): voi
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
+/** Reads corvo.v1.RetryJobResponse. */
+export class RetryJobResponseReader extends Reader {
+  statusStart = 0;
+  statusEnd = 0;
+  holdReasonStart = 0;
+  holdReasonEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.statusStart = 0;
+    this.statusEnd = 0;
+    this.holdReasonStart = 0;
+    this.holdReasonEnd = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.statusEnd !== 0) this.hasUnknown = true;
+          this.statusStart = pos;
+          this.statusEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.holdReasonEnd !== 0) this.hasUnknown = true;
+          this.holdReasonStart = pos;
+          this.holdReasonEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.v1.RetryJobResponse for the put functions. */
+export const RetryJobResponseTag = {
+  status: 10,
+  holdReason: 18,
+} as const;
+
+/** What `encodeRetryJobResponse` writes. What is absent or zero is not written. */
+export interface RetryJobResponseInit {
+  status?: string | Uint8Array;
+  holdReason?: string | Uint8Array;
+}
+
+/** Writes the fields of corvo.v1.RetryJobResponse, without a length before them. */
+export function encodeRetryJobResponse(w: Writer, init: RetryJobResponseInit): void {
+  if (init.status !== undefined && init.status.length > 0) putStringOrBytes(w, 10, init.status);
+  if (init.holdReason !== undefined && init.holdReason.length > 0) putStringOrBytes(w, 18, init.holdReason);
+}
+
 /** Reads corvo.v1.CancelJobRequest. */
 export class CancelJobRequestReader extends Reader {
   jobIdStart = 0;

@@ -2310,7 +2310,6 @@ export class StepUpdateResultReader extends Reader {
   retryAfterMs = -0;
   action = 0;
   cancelling = false;
-  stopFunctions = false;
   lingerMs = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
@@ -2332,7 +2331,6 @@ export class StepUpdateResultReader extends Reader {
     this.retryAfterMs = 0;
     this.action = 0;
     this.cancelling = false;
-    this.stopFunctions = false;
     this.lingerMs = 0;
     let seen = 0;
     let pos = start;
@@ -2526,22 +2524,6 @@ export class StepUpdateResultReader extends Reader {
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
-            this.stopFunctions = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.stopFunctions = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 12: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 128) !== 0) this.hasUnknown = true;
-          seen |= 128;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
             this.lingerMs = b;
           } else {
             this.pos = pos;
@@ -2570,8 +2552,7 @@ export const StepUpdateResultTag = {
   retryAfterMs: 64,
   action: 72,
   cancelling: 80,
-  stopFunctions: 88,
-  lingerMs: 96,
+  lingerMs: 88,
 } as const;
 
 /** What `encodeStepUpdateResult` writes. What is absent or zero is not written. */
@@ -2586,7 +2567,6 @@ export interface StepUpdateResultInit {
   retryAfterMs?: number;
   action?: number;
   cancelling?: boolean;
-  stopFunctions?: boolean;
   lingerMs?: number;
 }
 
@@ -2614,8 +2594,7 @@ export function encodeStepUpdateResult(w: Writer, init: StepUpdateResultInit): v
   if (init.retryAfterMs !== undefined && init.retryAfterMs !== 0) putUint32(w, 64, init.retryAfterMs);
   if (init.action !== undefined && init.action !== 0) putInt32(w, 72, init.action);
   if (init.cancelling !== undefined && init.cancelling) putBool(w, 80, init.cancelling);
-  if (init.stopFunctions !== undefined && init.stopFunctions) putBool(w, 88, init.stopFunctions);
-  if (init.lingerMs !== undefined && init.lingerMs !== 0) putUint32(w, 96, init.lingerMs);
+  if (init.lingerMs !== undefined && init.lingerMs !== 0) putUint32(w, 88, init.lingerMs);
 }
 
 /** Reads corvo.v1.WriteStepsResponse. */

@@ -2690,7 +2690,8 @@ export const FailRequestSchema: GenMessage<FailRequest> = /*@__PURE__*/
 export type FailResponse = Message<"corvo.v1.FailResponse"> & {
   /**
    * The job's new state: `retrying` if it will run again, `dead` if it will not, or `held` if its sequence has the
-   * option `hold_on_failure`. It is `cancelled` if the handler of a job with steps has let its cancellation propagate.
+   * option `hold_on_failure`. It is `cancelled` if the handler of a job with steps has let its cancellation propagate,
+   * or `scheduled` if that job first has to wait for children that are undoing their steps.
    *
    * @generated from field: string status = 1;
    */

@@ -13,7 +13,7 @@ import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
 import type { MenuItem } from "../../components/menu.js";
 import { NoteDialog } from "../../components/note-dialog.js";
-import { decidedText, holdText, isQuestion } from "../../words/holds.js";
+import { decidedText, holdText, isQuestion, retriedText } from "../../words/holds.js";
 import { isFinished } from "../../words/states.js";
 import { EnqueueDialog } from "../enqueue/enqueue-dialog.js";
 import { RetryDialog } from "../steps/retry-dialog.js";
@@ -36,10 +36,7 @@ export function useJobActions(onDeleted: () => void, steps: readonly StepRecord[
   const act = useAct();
   const [dialog, setDialog] = useState<ReactNode>(null);
   const close = (): void => setDialog(null);
-  const retry =
-    (id: string, done = "Job queued to run") =>
-    (): void =>
-      void act(calls.retry(id), { done });
+  const retry = (id: string) => (): void => void act(calls.retry(id), { done: retriedText("Job queued to run") });
   const cancel = (id: string, stepCount: number) => (): void =>
     void act(calls.cancel(id), { done: cancelledText(stepCount), undo: stepCount > 0 ? undefined : retry(id) });
   const force = (id: string) => (): void => setDialog(<ForceDialog jobId={id} onClose={close} />);
@@ -59,11 +56,7 @@ export function useJobActions(onDeleted: () => void, steps: readonly StepRecord[
           kind="main"
           icon="retrying"
           data-key="r"
-          onClick={
-            steps.length > 0
-              ? () => setDialog(<RetryDialog jobId={id} onClose={close} />)
-              : retry(id, holds.length > 0 ? "Job retried. It is held again" : undefined)
-          }
+          onClick={steps.length > 0 ? () => setDialog(<RetryDialog jobId={id} onClose={close} />) : retry(id)}
         >
           Retry
         </ActionButton>

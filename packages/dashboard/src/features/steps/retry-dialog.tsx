@@ -9,6 +9,7 @@ import { Button } from "../../components/button.js";
 import { StateMark } from "../../components/data.js";
 import { Dialog } from "../../components/dialog.js";
 import { Failed } from "../../components/panel-state.js";
+import { retriedText } from "../../words/holds.js";
 import { exact } from "../../words/numbers.js";
 
 interface RetryDialogProps {
@@ -37,7 +38,7 @@ export function RetryDialog({ jobId, from = {}, onClose }: RetryDialogProps) {
       guarded={!needsChoice}
       blocked={data || needsChoice ? undefined : "Available when the steps have been loaded"}
       call={needsChoice ? undefined : call}
-      onAct={needsChoice ? undefined : () => act(call, { done: "Job retried" })}
+      onAct={needsChoice ? undefined : () => act(call, { done: retriedText("Job retried") })}
       onClose={onClose}
     >
       {needsChoice ? (
@@ -59,7 +60,7 @@ export function RetryDialog({ jobId, from = {}, onClose }: RetryDialogProps) {
       {data && repeated.length === 0 && <p>No recorded step will run again.</p>}
       <StepList
         title="Run again with a new key"
-        hint="These steps have completed, so their actions will happen a second time."
+        hint="These steps have completed or may have been undone, so their actions will happen again."
         steps={having(false, true)}
       />
       <StepList

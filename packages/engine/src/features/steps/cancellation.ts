@@ -3,8 +3,8 @@
 // the rules are in ARCHITECTURE.md, under "Cancelling steps".
 
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
-import type { StepRecordInit, StepRecordReader } from "@corvo/gen/corvo/v1/step_fast.js";
-import { StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
+import type { StepRecordInit } from "@corvo/gen/corvo/v1/step_fast.js";
+import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { type Refusal, refuse } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import { readDocument, updateFacts } from "../../core/document.js";
@@ -25,11 +25,12 @@ import { alignChildLater, type Call } from "./calls.js";
 import { keepDeadline, takeDeadlineMs } from "./carry-over.js";
 import { type CostWrite, chargeExecution, isReported, type Spending, saveOpenStep } from "./costs.js";
 import { finishStep, isAwaited } from "./finish.js";
-import type { Outcome } from "./functions.js";
+import { hasAttemptsLeft, type Outcome } from "./functions.js";
 import { listening, stopListening } from "./listeners.js";
 import { addStep, findStep, readStep, toTimestamp, workOfRow } from "./records.js";
 import { repeatSteps } from "./retry.js";
 import { hasChild, isJobCancelled } from "./selection.js";
+import { hasWaitedInVain, setbackVersion } from "./setbacks.js";
 import { type Cancellation, cancellationTable, findRun, type Run, type Step, stepsOf } from "./tables.js";
 import type { Wait } from "./waits.js";
 
@@ -47,7 +48,7 @@ function findUnhandled(run: Run): Cancellation | undefined {
   return cancellation?.handledVersion === 0 ? cancellation : undefined;
 }
 
-function allSteps({ s, journal }: Run): Step[] {
+export function allSteps({ s, journal }: Run): Step[] {
   s.work.archivedBytes += journal.steps * workOfRow;
   return stepsOf(s, journal);
 }
@@ -63,7 +64,7 @@ export function deferCancellation(s: State, row: number, request: CancelRequest)
     run.journal.isForced = true;
     return undefined;
   }
-  if (s.jobs.hasFlag(row, cancellingFlag)) return !request.isOverBudget || stopsFunctions(run) || undefined;
+  if (s.jobs.hasFlag(row, cancellingFlag)) return !request.isOverBudget || isAboutToReceive(run) || undefined;
   // A job that is held instead of dying has already shown its handler the failure.
   const hasFailed = holdsOf(s, row).some(({ kind }) => kind === HoldKind.FAILED_SEQUENCE) && mayCancel(s, row);
   if (run.journal.steps === 0 || hasFailed) return undefined;
@@ -108,7 +109,7 @@ function findProtectedSteps(cancellation: Cancellation, steps: Step[]): void {
   const history = steps.flatMap((step) => {
     const r = readStep(step);
     const created = { step, version: r.createdVersion, isSetback: false };
-    const version = hasWaitedInVain(r) ? r.finishedVersion : r.handledVersion;
+    const version = setbackVersion(r);
     return version === 0 ? created : [created, { step, version, isSetback: true }];
   });
   cancellation.allowance = 0;
@@ -119,12 +120,6 @@ function findProtectedSteps(cancellation: Cancellation, steps: Step[]): void {
       count++;
       useAllowance(cancellation, step);
     }
-}
-
-/** A handler often undoes its work after a rejection or a timeout, although it gets no error. A sleep always times out. */
-function hasWaitedInVain({ kind, trigger, approved, signalsCount, stepsCount }: StepRecordReader): boolean {
-  if (kind === StepKind.QUESTION) return trigger !== WaitTrigger.UNSPECIFIED && !approved;
-  return trigger === WaitTrigger.TIMEOUT && signalsCount + stepsCount > 0;
 }
 
 /** Protects enough steps after a handled failure, or a wait in vain, to undo each earlier step. */
@@ -216,17 +211,30 @@ export function writeUnlessCancelled(
   if (added !== undefined) useAllowance(cancellation, added);
 }
 
-function mayProceed({ s, row }: Run, cancellation: Cancellation, write: Write, open?: Step): boolean {
+function mayProceed(run: Run, cancellation: Cancellation, write: Write, open?: Step): boolean {
+  const { s, row } = run;
   const { afterVersion, outcome } = write;
   if (write.wait !== undefined) return false;
   // A handler that got the cancellation before the end of its replay would not undo the steps that it has not reached.
   if (write.inserted || write.uncancellable) return true;
   if (open ? open.isProtected : isAllowed(cancellation, afterVersion)) return true;
   if (write.call !== undefined) return false;
-  if (outcome !== undefined) return !outcome.isRetryable;
+  if (outcome !== undefined) return !outcome.isRetryable || getsAnotherAttempt(run, cancellation, write, open);
+  if (open !== undefined && readStep(open).failures > 0) return true;
   const isStarting = write.verb === "begin" || write.reserveUsd > 0;
   const isResent = open?.begunFence === s.jobs.fence(row);
   return !isStarting || isResent || afterVersion < readDocument(s, row).uncertainBefore;
+}
+
+/**
+ * A function that has failed may have had its effect, or its request may still be on its way. One more attempt with the
+ * same key usually settles that before the handler undoes the step.
+ */
+function getsAnotherAttempt(run: Run, { fence }: Cancellation, write: Write, open: Step | undefined): boolean {
+  if (isReported(run, open)) return true;
+  const { failures, maxAttempts } = open ? readStep(open) : { failures: 0, maxAttempts: 0 };
+  const wasThatAttempt = failures > 0 && run.s.jobs.fence(run.row) > fence;
+  return !wasThatAttempt && hasAttemptsLeft(run, failures + 1, write.maxAttempts || maxAttempts);
 }
 
 /** The record has all that a replay compares with its own call. */
@@ -273,8 +281,8 @@ export function outlastsCancellation({ s, row, journal }: Run, step: Step): bool
   return s.jobs.hasFlag(row, cancellingFlag) && !journal.isForced && readStep(step).uncancellable;
 }
 
-/** Reports whether the functions that a job is running only delay its cancellation. */
-export function stopsFunctions(run: Run): boolean {
+/** Reports whether a job only finishes its running functions before it receives its cancellation, and is not yet undoing anything. */
+function isAboutToReceive(run: Run): boolean {
   if (findUnhandled(run)?.allowance !== 0) return false;
   return !listening(run, "attempt").some((step) => step.isProtected || readStep(step).inserted);
 }

@@ -10,7 +10,7 @@ import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { decode } from "../../core/tables/bytes.js";
 import type { RetryOptions } from "../../lifecycle/job-commands.js";
 import { nameOf, timestampMs, workOfRow } from "./records.js";
-import { getsNewKey, type Selection } from "./selection.js";
+import { type Selection, selectNewKeys } from "./selection.js";
 import { carryOversOf, carryOverTable, keyOf, link, type Run, unlink } from "./tables.js";
 
 type Carried = Pick<StepCarryOver, "generation" | "deadlineMs">;
@@ -32,16 +32,18 @@ export function reviveCarryOvers(
   steps: Uint8Array[],
   isRepeated: Selection,
   isContinued: Selection,
-  { fromStep, fromStart }: RetryOptions,
+  options: RetryOptions,
 ): void {
+  const { fromStep, fromStart } = options;
+  const getsNewKey = selectNewKeys(steps, options);
   for (const bytes of archivedOwnedRecords(carryOverTable, job)) {
     const { name, generation, deadlineMs } = decode(StepCarryOverSchema, bytes);
     save(run, name, { generation, deadlineMs: fromStep !== "" || fromStart ? 0 : deadlineMs });
   }
   for (const bytes of steps) {
     const r = record.read(bytes);
-    if (isRepeated(r)) renewKey(run, r);
-    else if (isContinued(r)) keepDeadline(run, r);
+    if ((isRepeated(r) || isContinued(r)) && getsNewKey(r)) renewKey(run, nameOf(r));
+    else if (!isRepeated(r) && isContinued(r)) keepDeadline(run, r);
   }
 }
 
@@ -52,9 +54,9 @@ export function keepDeadline(run: Run, r: StepRecordReader): void {
   save(run, name, { ...load(run, name), deadlineMs });
 }
 
-/** Raises the generation of a step that is about to run again, if its function has completed. */
-export function renewKey(run: Run, r: StepRecordReader): void {
-  if (getsNewKey(r)) save(run, nameOf(r), { generation: load(run, nameOf(r)).generation + 1, deadlineMs: 0 });
+/** Raises the generation of a function that is about to run again. */
+export function renewKey(run: Run, name: string): void {
+  save(run, name, { generation: load(run, name).generation + 1, deadlineMs: 0 });
 }
 
 /** Returns and forgets the deadline that a wait had when its job was cancelled, or 0 if there is none. */

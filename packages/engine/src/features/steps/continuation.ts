@@ -30,6 +30,7 @@ import { cancelWithJob } from "./cancellation.js";
 import { failLaterIfDeadlocked, needsChild } from "./deadlocks.js";
 import { finishStep, isAwaited } from "./finish.js";
 import { changeStep, findStep, nameOf, readStep, workOfRow } from "./records.js";
+import { isFailedUndo } from "./selection.js";
 import {
   continuationTable,
   endDormancy,
@@ -54,6 +55,8 @@ export function childIdOf(call: Step): string {
 export function reopenCall(run: Run, call: Step): void {
   const { s, row, journal } = run;
   changeStep(run, call, {
+    // A replay must not wait for the steps that followed the failure before it delivers the new outcome.
+    inserted: readStep(call).inserted || isFailedUndo(readStep(call)),
     state: StepState.OPEN,
     error: "",
     errorReason: "",

@@ -15,7 +15,7 @@ import { approveCommand } from "../../lifecycle/holds.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
 import { childIdOf } from "./continuation.js";
 import { isAwaited } from "./finish.js";
-import { waitForSignal } from "./listeners.js";
+import { listening, waitForSignal } from "./listeners.js";
 import { awaitedQuestion } from "./questions.js";
 import { findStep, nameOf, readStep, timestampMs } from "./records.js";
 import { findRun, type Run, type Step, stepsOf } from "./tables.js";
@@ -24,7 +24,7 @@ const code = ReasonCode.waitsForStep;
 
 /** Gives one reason for each wait, starting with the question that holds the job, and one reason for all children. */
 export function explainSteps({ s, row }: ExplainSubject, reasons: Reason[]): void {
-  if (!s.jobs.hasFlag(row, suspendedFlag)) return;
+  if (!s.jobs.hasFlag(row, suspendedFlag)) return nameRunningStep(findRun(s, row), reasons);
   const run = findRun(s, row)!;
   const steps = stepsOf(s, run.journal);
   const awaited = steps.filter((step) => isAwaited(run, step));
@@ -36,6 +36,13 @@ export function explainSteps({ s, row }: ExplainSubject, reasons: Reason[]): voi
   if (calls.length > 0) reasons.push(explainCalls(calls));
   const taken = waits.slice(0, listedMax).flatMap((wait) => explainTakenSignal(run, wait, steps));
   reasons.push(...new Map(taken.map((reason) => [reason.message, reason])).values());
+}
+
+/** The server knows of a running function only if the worker has announced it. */
+function nameRunningStep(run: Run | undefined, reasons: Reason[]): void {
+  const running = reasons.find((reason) => reason.code === ReasonCode.running);
+  const step = running && run && listening(run, "attempt").find((one) => one.begunFence === run.s.jobs.fence(run.row));
+  if (step) running.message += ` It is in step ${quoted(nameOf(readStep(step)))}.`;
 }
 
 /** Names another step that has taken a signal that a wait listens for, or that is ahead of it in line for that signal. */

@@ -59,7 +59,7 @@ export function recordOutcome(
 }
 
 /** The job's own count also limits a step, because crashes before the last attempt are not counted for any step. */
-function hasAttemptsLeft({ s, row }: Run, failures: number, maxAttempts: number): boolean {
+export function hasAttemptsLeft({ s, row }: Run, failures: number, maxAttempts: number): boolean {
   const ofJob = s.jobs.maxRetries(row);
   const counted = s.jobs.attempt(row) - readDocument(s, row).attemptsBefore;
   return failures < (maxAttempts || ofJob) && counted < Math.max(maxAttempts, ofJob);

@@ -58,6 +58,7 @@ import {
   usesSteps,
 } from "./tables.js";
 import { admitImport, exportWorkflow, importWorkflow, usesWorkflow } from "./transfer.js";
+import { awaitUndoingChildren } from "./undoing-children.js";
 import { deleteSignals } from "./unread-signals.js";
 import { checkWaitingSteps, listWaitingSteps, restoreWaitingSteps } from "./waiting.js";
 import { signalJob, timeOut } from "./waits.js";
@@ -122,6 +123,7 @@ export const steps = defineFeature({
     leaseEnded: forfeitReservations,
     interrupted: noteInterruption,
     deferCancellation,
+    awaitUndoingChildren,
     isCancellationDone,
     iterationEnded(s, row) {
       cancelAfterIteration(s, row);

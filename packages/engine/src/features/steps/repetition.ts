@@ -4,12 +4,13 @@
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { StepRecordReader } from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { quoted } from "@corvo/protocol";
 import { readDocument } from "../../core/document.js";
 import type { State } from "../../core/state.js";
 import { ancestorsOf, hasUnrecordedChildren, rowOfAncestor, totalsOf } from "../../lifecycle/ancestors.js";
 import type { NewHold } from "../../lifecycle/holds.js";
 import { readStep } from "./records.js";
-import { getsNewKey } from "./selection.js";
+import { isCompletedFunction } from "./selection.js";
 import { findJournal, stepsOf } from "./tables.js";
 
 const record = new StepRecordReader();
@@ -31,18 +32,18 @@ interface Retry {
   hasCompleted?: boolean;
   /** See `repeatsSettledFailure`. */
   changesCourse?: boolean;
-  /** See `mayKeepUndoneWork`. */
-  keepsUndoneWork?: boolean;
+  /** See `keptUndoneWork`. */
+  undoneStep?: string;
   /** See `keepsOutdatedChild`. */
   hasOutdatedChild?: boolean;
 }
 
 /** Returns the hold, if any, for a job that runs again after it has finished or failed for good. */
 export function holdForRetry(s: State, row: number, removed: Uint8Array[], retry: Retry = {}): NewHold | undefined {
-  if (retry.keepsUndoneWork)
+  if (retry.undoneStep !== undefined)
     return {
       kind: HoldKind.REPETITION,
-      reason: "the job would rely on earlier steps that it may have undone after the failure",
+      reason: `the job would rely on step ${quoted(retry.undoneStep)}, which a later step may have undone`,
     };
   const startsChild = s.jobs.hasFlag(row, hasUnrecordedChildren) || removed.some(isCall);
   if (startsChild && totalsOf(s, row)?.hasIntervention) return replacesChild;
@@ -52,7 +53,7 @@ export function holdForRetry(s: State, row: number, removed: Uint8Array[], retry
     startsChild || retry.hasCompleted || removed.some((bytes) => record.read(bytes).state === StepState.COMPLETED);
   if ((retry.changesCourse && isCovered) || ((retry.changesCourse || repeatsWork) && keepsApproval(s, row)))
     return { kind: HoldKind.REPETITION, reason: "the job may repeat work without asking for approval again" };
-  if (isCovered && (startsChild || removed.some((bytes) => getsNewKey(record.read(bytes)))))
+  if (isCovered && (startsChild || removed.some((bytes) => isCompletedFunction(record.read(bytes)))))
     return { kind: HoldKind.REPETITION, reason: "the job would repeat approved work with new keys" };
   if (!retry.hasOutdatedChild) return undefined;
   return { kind: HoldKind.REPETITION, reason: "a child job would continue with input from a step that runs again" };

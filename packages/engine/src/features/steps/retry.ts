@@ -36,13 +36,15 @@ import {
   continuesChild,
   hasChild,
   hasLostWinner,
+  isCompletedFunction,
   keepsOutdatedChild,
-  mayKeepUndoneWork,
+  keptUndoneWork,
   noSuchStep,
   repeatsSettledFailure,
   type Selection,
   selectContinued,
   selectFrom,
+  selectNewKeys,
   selectRepeated,
   selectUnhandledFailures,
   staysCancelling,
@@ -102,11 +104,12 @@ export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void
   const steps = archivedOwnedRecords(stepTable, job);
   const options = retryOptions(s.command);
   const isRepeated = selectRepeated(steps, options);
+  const isContinued = selectContinued(job, steps, options);
   const removed = job.jobFlags & usesSteps ? restoreSteps(findOrAddRun(s, row), job, steps, isRepeated) : [];
   const hold = holdForRetry(s, row, removed, {
     hasCompleted: job.state === JobState.completed,
     changesCourse: repeatsSettledFailure(steps, isRepeated),
-    keepsUndoneWork: mayKeepUndoneWork(steps, options),
+    undoneStep: keptUndoneWork(steps, (r) => isRepeated(r) || isContinued(r), options),
     hasOutdatedChild: keepsOutdatedChild(steps, options),
   });
   if (hold !== undefined) holdLater(s, row, hold);
@@ -155,10 +158,11 @@ export function reviseSteps(s: State, row: number, { hasNewInput, fromStep, from
   const run = findRun(s, row);
   if (run === undefined) return;
   if (fromStep !== "" || fromStart) forgetDeadlines(run);
-  const removed = repeatSteps(run, (steps) => {
-    const isChosen = fromStep === "" ? () => fromStart : selectFrom(steps, fromStep);
-    return (r) => isChosen(r) || (hasNewInput && r.questionEnd > 0);
-  });
+  const steps = stepsOf(s, run.journal).map(({ bytes }) => bytes);
+  const isChosen = fromStep === "" ? () => fromStart : selectFrom(steps, fromStep);
+  const isRepeated: Selection = (r) => isChosen(r) || (hasNewInput && r.questionEnd > 0);
+  const getsNewKey = selectNewKeys(steps, { fromStep, fromStart, keepSteps: false });
+  const removed = repeatSteps(run, () => isRepeated, undefined, getsNewKey);
   const hold = holdForRevision(s, row, removed);
   if (hold !== undefined) addHold(s, row, hold);
 }
@@ -170,7 +174,8 @@ export function reviseSteps(s: State, row: number, { hasNewInput, fromStep, from
 export function repeatSteps(
   run: Run,
   select: typeof selectUnhandledFailures,
-  continues: typeof hasChild = () => false,
+  continues: Selection = () => false,
+  getsNewKey: Selection = isCompletedFunction,
 ): Uint8Array[] {
   const { s, row } = run;
   const steps = stepsOf(s, run.journal);
@@ -189,7 +194,7 @@ export function repeatSteps(
   endSuspension(s, row);
   cancelOpenSteps(run, removed);
   returnSignals(run, removed);
-  for (const step of removed) renewKey(run, readStep(step));
+  for (const step of removed) if (getsNewKey(readStep(step))) renewKey(run, nameOf(readStep(step)));
   removeSteps(run, removed);
   forgetInterruption(run, run.journal.version + 1);
   for (const call of continued) reopenCall(run, call);

@@ -15,6 +15,7 @@ import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import type { RetryOptions } from "../../lifecycle/job-commands.js";
 import { childRetryRefusal } from "./continuation.js";
 import { nameOf } from "./records.js";
+import { setbackVersion } from "./setbacks.js";
 import { stepTable } from "./tables.js";
 
 /** A test for the steps that run again. */
@@ -31,8 +32,9 @@ export function retryRefusal(job: ArchivedJobReader, options: RetryOptions): Ref
   const id = formatJobId(job.createdMs, job.seq);
   if (fromStep !== "") return findRecord(steps, fromStep) ? undefined : noSuchStep(id, fromStep);
   if (steps.length === 0) return undefined;
+  if (job.state === JobState.dead && steps.some((bytes) => isFailedUndo(record.read(bytes)))) return undefined;
   const choices =
-    'Use "from_start" (--from-start) to run all steps again, or "from_step" (--from-step) to run one step and those that followed it. Completed steps then get new keys, so their actions happen again.';
+    'Use "from_start" (--from-start) to run all steps again, or "from_step" (--from-step) to run one step and those that followed it. Steps that have completed or may have been undone then get new keys, so their actions happen again.';
   if (job.state === JobState.completed)
     return refuse("WRONG_STATE", `Job "${id}" has completed its steps. ${choices}`, { field: "from_step" });
   if (job.state === JobState.cancelled && hasUndoneSteps(steps)) {
@@ -102,7 +104,7 @@ export function selectFrom(steps: Uint8Array[], name: string): Selection {
 /** A step that started before the last handled failure stays failed, because the handler may have undone what it needs. */
 export function selectUnhandledFailures(steps: Uint8Array[]): Selection {
   const handled = lastHandledVersion(steps);
-  return withLostRaces(steps, (r) => r.state === StepState.FAILED && r.afterVersion >= handled);
+  return withLostRaces(steps, (r) => (r.state === StepState.FAILED && r.afterVersion >= handled) || isFailedUndo(r));
 }
 
 /** Adds the races whose winners are selected. A winner has finished before its race. */
@@ -134,6 +136,11 @@ export function isJobCancelled(r: StepRecordReader): boolean {
   return rangeIs(r.buf, r.errorReasonStart, r.errorReasonEnd, "JOB_CANCELLED");
 }
 
+/** Reports whether a call's child has died while it was undoing its steps. A retry continues it even if the handler has gone on. */
+export function isFailedUndo(r: StepRecordReader): boolean {
+  return rangeIs(r.buf, r.errorReasonStart, r.errorReasonEnd, "CHILD_UNDO_FAILED");
+}
+
 /** Returns the version at which a handler went on from its job's cancellation, or Infinity. */
 function cancellationHandledVersion(steps: Uint8Array[]): number {
   return steps.reduce((min, bytes) => {
@@ -159,12 +166,29 @@ export function staysCancelling(job: ArchivedJobReader, steps: Uint8Array[], opt
 
 /** Selects the cancelled steps that a retry continues, unless it repeats them. */
 export function selectContinued(job: ArchivedJobReader, steps: Uint8Array[], options: RetryOptions): Selection {
-  return staysCancelling(job, steps, options) ? (r) => wasLeftOpen(r) && !isJobCancelled(r) : wasLeftOpen;
+  if (!staysCancelling(job, steps, options)) return wasLeftOpen;
+  return (r) => (wasLeftOpen(r) && !isJobCancelled(r)) || isFailedUndo(r);
 }
 
-/** Reports whether a step gets a new key if it runs again. A function that did not complete may have had its effect. */
-export function getsNewKey(r: StepRecordReader): boolean {
+export function isCompletedFunction(r: StepRecordReader): boolean {
   return r.kind === StepKind.RUN && r.state === StepState.COMPLETED;
+}
+
+/**
+ * Selects the functions that get a new key if they run again. One that did not complete may have had its effect, so it keeps
+ * its key. But if the handler has gone on since, it may have voided that key, and an operator who starts over needs a new one.
+ */
+export function selectNewKeys(steps: Uint8Array[], { fromStep, fromStart, keepSteps }: RetryOptions): Selection {
+  if ((fromStep === "" && !fromStart) || keepSteps) return isCompletedFunction;
+  const last = (version: "handledVersion" | "createdVersion"): number =>
+    steps.reduce((max, bytes) => Math.max(max, record.read(bytes)[version]), 0);
+  const [handled, created] = [last("handledVersion"), last("createdVersion")];
+  return (r) => {
+    if (r.kind !== StepKind.RUN || r.state === StepState.OPEN) return false;
+    // A handler that has received one error of a parallel group undoes the whole group. It knows what it has cancelled itself.
+    const wentOnAt = r.state === StepState.CANCELLED && !wasLeftOpen(r) ? created : handled;
+    return r.state === StepState.COMPLETED || r.finishedVersion < wentOnAt;
+  };
 }
 
 export function hasChild(r: StepRecordReader): boolean {
@@ -182,27 +206,29 @@ export function repeatsSettledFailure(steps: Uint8Array[], isRepeated: Selection
   const handled = lastHandledVersion(steps);
   return steps.some((bytes) => {
     const r = record.read(bytes);
-    return r.state === StepState.FAILED && r.afterVersion < handled && isRepeated(r);
+    return r.state === StepState.FAILED && r.afterVersion < handled && isRepeated(r) && !isFailedUndo(r);
   });
 }
 
 /**
- * Reports whether a retry repeats a failure that the handler has reacted to, but none of the work before it. If that
- * reaction was a refund, the job would then ship an order that is no longer paid.
+ * Returns the last function or call that a retry keeps from before a setback, if it repeats that setback and removes work that
+ * followed it. If that work was a refund, the job would ship an order that is no longer paid.
  */
-export function mayKeepUndoneWork(steps: Uint8Array[], { fromStep, keepSteps }: RetryOptions): boolean {
-  if (fromStep === "" || keepSteps) return false;
-  const { handledVersion } = record.read(findRecord(steps, fromStep)!);
-  const hasWork = (isOnThisSide: Selection): boolean =>
-    steps.some((bytes) => {
-      const r = record.read(bytes);
-      return r.state === StepState.COMPLETED && (r.kind === StepKind.RUN || hasChild(r)) && isOnThisSide(r);
-    });
-  return (
-    handledVersion > 0 &&
-    hasWork((r) => r.finishedVersion < handledVersion) &&
-    hasWork((r) => r.afterVersion >= handledVersion)
+export function keptUndoneWork(steps: Uint8Array[], runsAgain: Selection, options: RetryOptions): string | undefined {
+  if (options.fromStep === "" || options.keepSteps) return undefined;
+  const isWork: Selection = (r) => r.state === StepState.COMPLETED && (r.kind === StepKind.RUN || hasChild(r));
+  const removed = steps.filter((bytes) => runsAgain(record.read(bytes)));
+  const lastWork = removed.reduce(
+    (max, bytes) => (isWork(record.read(bytes)) ? Math.max(max, record.afterVersion) : max),
+    0,
   );
+  const setbacks = removed.map((bytes) => setbackVersion(record.read(bytes)));
+  const setback = setbacks.reduce((max, version) => (version <= lastWork ? Math.max(max, version) : max), 0);
+  const kept = sortedBy("finishedVersion", steps).findLast((bytes) => {
+    const r = record.read(bytes);
+    return isWork(r) && !runsAgain(r) && r.finishedVersion < setback;
+  });
+  return kept && nameOf(record.read(kept));
 }
 
 /** Reports whether a retry repeats a step, but keeps a later child that could still ask for approval of its old result. */
@@ -232,6 +258,7 @@ export function previewRetry(
   const steps = archivedOwnedRecords(stepTable, job);
   const isRepeated = selectRepeated(steps, options);
   const isContinued = selectContinued(job, steps, options);
+  const getsNewKey = selectNewKeys(steps, options);
   const repeatedSteps: Previewed[] = [];
   const keptSteps: Previewed[] = [];
   for (const bytes of sortedBy("createdVersion", steps)) {

@@ -31,13 +31,7 @@ import { budgetsOfPayer, tagBudgets } from "../budgets/budgets.js";
 import { reservedByJob } from "../budgets/reservations.js";
 import { emptyUsage, readUsage } from "../budgets/usage.js";
 import { type Call, callsRefusal, startCall } from "./calls.js";
-import {
-  forgetInterruption,
-  noteHandled,
-  shortenSuspension,
-  stopsFunctions,
-  writeUnlessCancelled,
-} from "./cancellation.js";
+import { forgetInterruption, noteHandled, shortenSuspension, writeUnlessCancelled } from "./cancellation.js";
 import { type CostWrite, enforceBudgets, reserveStep, type Spending, settleStep } from "./costs.js";
 import { checkAwaitedCalls } from "./deadlocks.js";
 import { resumeOrWait } from "./finish.js";
@@ -81,7 +75,6 @@ interface Update {
   lateMs: number;
   /** Set when the update is applied, if a budget makes the job wait. */
   snoozeMs?: number;
-  stopFunctions?: boolean;
 }
 
 const requestReader = new WriteStepsRequestReader();
@@ -377,7 +370,6 @@ function applyUpdate(s: State, update: Update): void {
   if (s.jobs.state(row) === JobState.active) update.snoozeMs = enforceBudgets(run, spending, update.hasRunningSteps);
   if (suspension !== undefined && s.jobs.state(row) === JobState.active) suspendRun(run, suspension);
   if (lateMs > 0 && s.jobs.state(row) !== 0) allowForLateBranch(run, lateMs);
-  update.stopFunctions = s.jobs.state(row) === JobState.active && stopsFunctions(run);
 }
 
 function applyWrite(run: Run, write: Write, spending: Spending, inheritance: Inheritance | undefined): void {
@@ -405,7 +397,7 @@ function markHandled(run: Run, failure: Step, position: number): void {
 }
 
 /** Counts the steps that have finished in the same command that suspends the job, so that no wake-up can be lost. */
-function suspendRun(run: Run, { names, count }: Suspension): void {
+export function suspendRun(run: Run, { names, count }: Suspension): void {
   const { s, row, journal } = run;
   const steps = Array.from(names, (name) => findStep(run, name)!);
   journal.suspension++;
@@ -439,7 +431,6 @@ function putResult(s: State, update: Update | Refusal): void {
       retryAfterMs,
       lingerMs,
       cancelling: jobs.hasFlag(row, cancellingFlag),
-      stopFunctions: update.stopFunctions,
     });
     putChanges(s, row, update.cursor, update.writes.length);
   }

@@ -34,8 +34,6 @@ if TYPE_CHECKING:
     from ..delivery import LeaseState
     from .step_run import StepRun
 
-_STOP_FUNCTIONS_S = 10.0
-"""How long a function may keep running after its job was asked to cancel."""
 _WATCH_S = 3.0
 """How often a handler's process, which sees no heartbeats, looks for a cancellation while a function is running."""
 
@@ -169,7 +167,7 @@ class Execution:
         self._reserving.discard(step.name)
         self._branches.in_steps.add(caller)
         if step._timeout:
-            function.timer = self.loop.call_later(step._timeout, self._abort, function, "TIMED_OUT")
+            function.timer = self.loop.call_later(step._timeout, self._abort, function)
         if self._host.is_in_process and not self._watch_timer:
             self._watch_timer = self.loop.call_later(_WATCH_S, self._watch)
         return None
@@ -225,13 +223,11 @@ class Execution:
             # function goes on, and its next reservation must not have to wait for this one.
             self._journal.submit(function.write_of(settle=UsageReport(cost_usd=usd)))
 
-    def _abort(self, function: _Function, reason: str) -> None:
-        """Tells a function to stop, because of its timeout or because its job was asked to cancel."""
+    def _abort(self, function: _Function) -> None:
+        """Tells a function to stop, because its timeout has passed."""
         if self._functions.get(function.step.name) is not function or function.step._stop_reason:
             return
-        if function.timer:
-            function.timer.cancel()
-        function.step._stop(reason)
+        function.step._stop("TIMED_OUT")
         function.timer = self.loop.call_later(self._host.stuck_grace, self._abandon, function)
 
     def _abandon(self, function: _Function) -> None:
@@ -445,9 +441,6 @@ class Execution:
             name = next((write.name for write in writes if write.reserve_usd), None)
             subject = f'step "{name}"' if name else "the job"
             self._stop(Snooze(result.retry_after_ms / 1000, reason=f"{subject} is waiting for a budget"))
-        if result.stop_functions:
-            for function in self._functions.values():
-                self.loop.call_later(_STOP_FUNCTIONS_S, self._abort, function, "JOB_CANCELLED")
 
     def on_rejection(self, name: str, rejection: Rejection) -> None:
         error = rejection.error

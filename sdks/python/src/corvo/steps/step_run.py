@@ -31,7 +31,7 @@ class StepRun:
         name: The step's name.
         key: `<job id>/<iteration>/<name>`. A step can run more than once, so pass this value to other systems as an
             idempotency key. It is the same in every attempt, and changes only if `from_step` or `from_start` repeats
-            the step after it has completed. It then has `<iteration>.<generation>`.
+            the step after it has completed or may have been undone. It then has `<iteration>.<generation>`.
     """
 
     def __init__(self, context: StepContext, name: str, timeout: float | None = None) -> None:
@@ -49,8 +49,8 @@ class StepRun:
     def cancelled(self) -> str | None:
         """Why the function should stop, or None if it may continue. An async function also gets a `CancelledError`.
 
-        The reasons are `TIMED_OUT` (the step's `timeout` has passed), `JOB_CANCELLED` (the job was asked to cancel more
-        than ten seconds ago), and those of `job.cancelled`.
+        The reasons are `TIMED_OUT` (the step's `timeout` has passed) and those of `job.cancelled`. A cancellation
+        of the job stops a function only with `force`.
         """
         return self._stop_reason or self._context.lease.cancelled or self._context.interruption
 
@@ -92,9 +92,7 @@ class StepRun:
 
     def _stopped(self) -> Outcome:
         """Returns the outcome of a function that has failed after `_stop`, and adds it to the report."""
-        timed_out = self._stop_reason == "TIMED_OUT"
-        cause = f"took longer than its timeout of {self._timeout:g} s" if timed_out else "was stopped by a cancellation"
-        message = f'TIMED_OUT: step "{self.name}" {cause}'
+        message = f'TIMED_OUT: step "{self.name}" took longer than its timeout of {self._timeout:g} s'
         fill(self._report, error=message, error_reason="TIMED_OUT")
         return Failed(CorvoError(message, reason="TIMED_OUT", code="aborted"))
 

@@ -1,0 +1,42 @@
+// A cancellation covers a whole family, so a job is not `cancelled` while one of its children has yet to undo its steps.
+// The job waits for such a child even if its handler does not, and is dead if the child has died.
+
+import { quoted } from "@corvo/protocol";
+import type { State } from "../../core/state.js";
+import { encodeUtf8 } from "../../core/tables/bytes.js";
+import { allSteps, findCancellation } from "./cancellation.js";
+import { nameOf, readStep } from "./records.js";
+import { isFailedUndo } from "./selection.js";
+import { findRun } from "./tables.js";
+import { suspendRun } from "./write.js";
+
+/**
+ * Reports whether a job has begun to undo its steps after a cancellation, so that a retry can only go on with that. A job
+ * that a retry could complete does not count, because its parent may have undone what that work needs.
+ */
+export function isUndoing(s: State, row: number): boolean {
+  const run = findRun(s, row);
+  const cancellation = run && findCancellation(run);
+  if (run === undefined || cancellation === undefined) return false;
+  return allSteps(run).some(
+    (step) => isFailedUndo(readStep(step)) || (cancellation.isRaised && readStep(step).handledVersion > 0),
+  );
+}
+
+/** Suspends a cancelling job whose handler has ended before its children, or returns the error of a child that has died. */
+export function awaitUndoingChildren(s: State, row: number): "suspended" | Uint8Array | undefined {
+  const run = findRun(s, row)!;
+  const steps = allSteps(run);
+  const failed = steps.find((step) => isFailedUndo(readStep(step)));
+  if (failed === undefined && !findCancellation(run)!.isRaised) return undefined;
+  const names = new Set(steps.filter((step) => step.isOpen && step.isCancelling).map((step) => nameOf(readStep(step))));
+  if (names.size > 0) {
+    suspendRun(run, { names, count: names.size });
+    return "suspended";
+  }
+  if (failed === undefined) return undefined;
+  const { name, error } = failed.load();
+  return encodeUtf8(
+    `The child job of step ${quoted(name)} could not undo its steps. Retry this job to continue it. Its error was: ${error}`,
+  );
+}
