@@ -205,6 +205,7 @@ func (w *Worker) release(d *Delivery, o *outcome) {
 		w.fail(d, outcomeOf(err))
 		return
 	}
+	request.BetweenSteps = d.isBetweenSteps()
 	_, err = callUntilDone(w.over, w.client, w.client.rpc.worker.Release, request)
 	w.forget(d)
 	if err != nil {

@@ -47,6 +47,7 @@ type execution struct {
 	functions    map[string]*StepRun  // the functions that are running or being recorded
 	reports      []*corvov1.StepWrite // are sent before the next step starts
 	busy         int                  // calls that run their function or talk to the server
+	unfinished   int                  // functions that may have started, and have no finished record
 	isReading    bool                 // a read for the waiting calls is in flight
 	timer        *time.Timer          // calls advance, or abandons a halted handler
 	timerDueAt   time.Time

@@ -37,12 +37,28 @@ func (c *Child[R]) Result(ctx context.Context) (result R, err error) {
 // their position in the list. By default, another queue or payload fails the attempt with [StepChanged].
 //
 // Pass it directly to one of those functions. Anywhere else, it fails with [InvalidArgument].
-func WithPayloadMayVary() EnqueueOption { return payloadMayVary{} }
+func WithPayloadMayVary() EnqueueOption { return payloadMayVary }
 
-type payloadMayVary struct{}
+// WithUncancellableChild lets the children of [Call], [CallAll], [Start] and [StartDetached] start and finish although their
+// parent has been asked to cancel, unless that is forced. Set it for children that undo work, such as a refund.
+//
+// Pass it directly to one of those functions. Anywhere else, it fails with [InvalidArgument].
+func WithUncancellableChild() EnqueueOption { return uncancellableChild }
 
-func (payloadMayVary) applyToJob(*corvov1.EnqueueRequest) error {
-	return invalid("options", "can have WithPayloadMayVary only if you pass it directly to Call, CallAll, Start or StartDetached")
+// callOption is an option of the step that enqueues a job, and not of that job. Its value is the name of its function.
+type callOption string
+
+const (
+	payloadMayVary     callOption = "WithPayloadMayVary"
+	uncancellableChild callOption = "WithUncancellableChild"
+)
+
+func (o callOption) isAmong(options []EnqueueOption) bool {
+	return slices.Contains(options, EnqueueOption(o))
+}
+
+func (o callOption) applyToJob(*corvov1.EnqueueRequest) error {
+	return invalid("options", "can have "+string(o)+" only if you pass it directly to Call, CallAll, Start or StartDetached")
 }
 
 // Start enqueues a child job once, and returns without waiting for it. The child is cancelled if its parent finishes first.
@@ -126,13 +142,14 @@ func awaitChild(ctx context.Context, name string) (*stepCall, error) {
 
 // children are the jobs that one call asks for.
 type children struct {
-	calls   []*corvov1.StepCall
-	problem string // why one of them is invalid
+	calls           []*corvov1.StepCall
+	isUncancellable bool
+	problem         string // why one of them is invalid
 }
 
 func newChildren(payloads []Payload, options []EnqueueOption, detached bool) *children {
-	jobOptions := slices.DeleteFunc(slices.Clone(options), func(o EnqueueOption) bool { _, is := o.(payloadMayVary); return is })
-	list := new(children)
+	jobOptions := slices.DeleteFunc(slices.Clone(options), func(o EnqueueOption) bool { _, is := o.(callOption); return is })
+	list := &children{isUncancellable: uncancellableChild.isAmong(options)}
 	for _, payload := range payloads {
 		job, err := Add(payload, jobOptions...).request()
 		switch {
@@ -142,7 +159,7 @@ func newChildren(payloads []Payload, options []EnqueueOption, detached bool) *ch
 			return &children{problem: "enqueues a new job, which cannot have a unique key, an idempotency key, dependencies, a chain or a batch"}
 		}
 		call := &corvov1.StepCall{Job: job, Detached: detached}
-		if len(jobOptions) == len(options) {
+		if !payloadMayVary.isAmong(options) {
 			call.Fingerprint = fingerprintOf(job)
 		}
 		list.calls = append(list.calls, call)
@@ -176,7 +193,7 @@ func (list *children) start(c *stepCall) error {
 		for i, call := range list.calls {
 			if c.e.record(c.names[i]) == nil {
 				call.Job.Traceparent = cmp.Or(call.Job.Traceparent, trace)
-				writes = append(writes, c.placed(&corvov1.StepWrite{Name: c.names[i], Call: call}))
+				writes = append(writes, c.placed(&corvov1.StepWrite{Name: c.names[i], Call: call, Uncancellable: list.isUncancellable}))
 			}
 		}
 		return c.e.write(c.name, writes...)

@@ -78,6 +78,8 @@ type StepInfo struct {
 	Failures, MaxAttempts int
 	// Inserted is true if the step started during a replay, which usually means that newer code has added it.
 	Inserted bool
+	// Uncancellable is true if the step has [WithUncancellableStep] or [WithUncancellableChild].
+	Uncancellable bool
 	// SkippedSignals is how many signals the wait has skipped because they did not fit its type.
 	SkippedSignals int
 	// Fingerprint identifies the queue and the payload of a call. It is empty after [WithPayloadMayVary].
@@ -140,7 +142,8 @@ func stepInfoOf(r *corvov1.StepRecord) StepInfo {
 		TriggerName: r.TriggerName, Approved: r.Approved, Actor: r.Actor, Note: r.Note, ChildJobID: r.ChildJobId,
 		Detached: r.Detached, ReservedUSD: r.ReservedUsd, CostEstimated: r.CostEstimated, HoldID: r.HoldId,
 		Failures: int(r.Failures), MaxAttempts: int(r.MaxAttempts), Inserted: r.Inserted, SkippedSignals: int(r.SkippedSignals),
-		Fingerprint: r.Fingerprint,
+		Uncancellable: r.Uncancellable,
+		Fingerprint:   r.Fingerprint,
 	}
 	if r.Trigger != corvov1.WaitTrigger_WAIT_TRIGGER_UNSPECIFIED {
 		info.Trigger = enumWord("WAIT_TRIGGER_", r.Trigger)

@@ -117,8 +117,8 @@ func (r *replay) undecidedPatch() *outcome {
 	if len(r.patches) == 0 {
 		return nil
 	}
-	const problem = "cannot tell whether the job has passed this point, because no recorded step follows it; " +
-		"restore the steps that were removed after it"
+	const problem = "cannot tell whether the job has passed this point, because no recorded step directly follows it; " +
+		"if you have added a step after it, put that step behind Patched too, and if you have removed steps, restore them"
 	return outcomeOf(stepProblem(StepChanged, r.patches[0].Name, problem))
 }
 
@@ -144,8 +144,8 @@ func (e *execution) keepLog(entry *corvov1.OutputEntry) bool {
 // Patched guards a change to a handler that jobs past this point must skip. It returns false for a job that had already
 // recorded later steps when it first reached this call, and true for all other jobs. The answer is recorded as a step.
 //
-// If you have removed all of a job's later steps, nobody can tell whether it has passed this point, and its attempt fails
-// with [StepChanged].
+// After a false, the handler's next step must be one that the job has recorded. Otherwise nobody can tell whether the job has
+// passed this point, and its attempt fails with [StepChanged]. If you add a step right after this call, guard it too.
 func Patched(ctx context.Context, name string) (bool, error) {
 	c, err := newCall(ctx, kindRun, name)
 	if err != nil || c.postponePatch() {

@@ -37,6 +37,10 @@ func WithStepAttempts(n int) StepOption { return func(s *StepRun) { s.maxAttempt
 // with that reason. A result that still arrives in time is recorded, because the action has happened. Default: no limit.
 func WithStepTimeout(d time.Duration) StepOption { return func(s *StepRun) { s.timeout = &d } }
 
+// WithUncancellableStep lets the step's function start and finish although the job has been asked to cancel. Set it for steps
+// that undo work, such as a refund. A forced cancellation still stops the job, and so does cancelling the step's context.
+func WithUncancellableStep() StepOption { return func(s *StepRun) { s.isUncancellable = true } }
+
 // StepRun is the argument of a step's function. Its methods are safe for concurrent use.
 type StepRun struct {
 	// Name is the step's name.
@@ -45,14 +49,15 @@ type StepRun struct {
 	// changes only if [WithFromStep] or [WithFromStart] repeats the step after it has completed. It then has "<iteration>.<generation>".
 	Key string
 
-	call        *stepCall
-	reserveUSD  float64
-	maxAttempts *int
-	timeout     *time.Duration
-	resultType  reflect.Type
-	stop        context.CancelCauseFunc // cancels the function's context
-	stopTimer   *time.Timer             // the execution's mutex guards it
-	hasOutput   bool                    // the mutex of the job's output guards it
+	call            *stepCall
+	reserveUSD      float64
+	maxAttempts     *int
+	timeout         *time.Duration
+	isUncancellable bool
+	resultType      reflect.Type
+	stop            context.CancelCauseFunc // cancels the function's context
+	stopTimer       *time.Timer             // the execution's mutex guards it
+	hasOutput       bool                    // the mutex of the job's output guards it
 
 	mu       sync.Mutex
 	usage    Usage
@@ -146,7 +151,8 @@ func (s *StepRun) run(do stepFunction) *outcome {
 
 // named makes a write refer to this step.
 func (s *StepRun) named(write *corvov1.StepWrite) *corvov1.StepWrite {
-	if write.Name = s.Name; s.maxAttempts != nil {
+	write.Name, write.Uncancellable = s.Name, s.isUncancellable
+	if s.maxAttempts != nil {
 		write.MaxAttempts = uint32(*s.maxAttempts)
 	}
 	return s.call.placed(write)
@@ -157,8 +163,9 @@ func (s *StepRun) named(write *corvov1.StepWrite) *corvov1.StepWrite {
 func (s *StepRun) begin() (mayRun bool, _ *outcome) {
 	e, write := s.call.e, s.named(&corvov1.StepWrite{ReserveUsd: s.reserveUSD})
 	e.mu.Lock()
+	e.unfinished++
 	if s.reserveUSD == 0 { // a function that a budget may still reject must not delay the hold
-		write.Begin = len(e.records.byName) == 0 || e.attemptsLeft <= 0 || e.records.isCancelling || s.maxAttempts != nil
+		write.Begin = len(e.records.byName) == 0 || e.attemptsLeft <= 0 || e.records.isCancelling || s.maxAttempts != nil || s.isUncancellable
 		e.functions[s.Name] = s
 	}
 	e.mu.Unlock()
@@ -180,11 +187,26 @@ func (s *StepRun) begin() (mayRun bool, _ *outcome) {
 func (s *StepRun) end() {
 	e := s.call.e
 	s.stop(nil)
+	hasOutcome := isFinished(e.record(s.Name))
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	if hasOutcome {
+		e.unfinished--
+	}
 	if delete(e.functions, s.Name); s.stopTimer != nil {
 		s.stopTimer.Stop()
 	}
+}
+
+// isBetweenSteps reports whether the job has steps, and none of its functions has been left without an outcome.
+func (d *Delivery) isBetweenSteps() bool {
+	e := d.currentExecution()
+	if e == nil {
+		return false
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.unfinished == 0
 }
 
 // stopSoon aborts the function of a job that has been asked to cancel. The caller holds the execution's mutex.

@@ -290,6 +290,45 @@
     - *refunded
     - *nothingElseRan
 
+- name: "a cancellation does not cut short {what}"
+  each:
+    - { what: a refund after a timeout, wait: { waitFor: delivery, timeoutMs: 0 }, refund: { step: refund } }
+    - { what: an uncancellable function, wait: { pause: 0 }, refund: { step: refund, uncancellable: true } }
+    - { what: an uncancellable child, wait: { pause: 0 }, refund: { call: repay, queue: =child, payload: 1, uncancellable: true } }
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - { queue: =q, program: [{ step: charge }, $wait, { step: check, program: [{ wait: check }] }, $refund, { waitFor: receipt }] }
+          - { queue: =child, program: [{ step: refund }] }
+    - *enqueue
+    - { event: { event: waiting, label: check }, as: check }
+    - *cancel
+    - finish: { run: $check.run, outcome: { return: false } }
+    - *cancelled
+    - *refunded
+
+- name: a job that was released between two steps runs no further function after a cancellation
+  steps:
+    - work: { worker: =old, handlers: [{ queue: =q, program: [{ step: charge, program: [{ wait: charge }] }, { wait: gap }] }] }
+    - *enqueue
+    - outcomes: [{ label: charge, outcomes: [{ return: paid }] }]
+    - { event: { event: waiting, label: gap }, as: gap }
+    - pauseQueue: { queue: =q }
+    - finish: { run: $gap.run, outcome: { release: {} } }
+    - { job: { id: $job.id }, gives: { state: pending }, eventually: true }
+    - stop: { worker: =old }
+    - event: { event: stopped, worker: =old }
+    - *cancel
+    - work:
+        worker: =w
+        handlers: [{ queue: =q, program: [{ try: [{ step: charge }, { step: ship }], catch: [{ step: refund }], cancellable: true, rethrow: true }] }]
+    - resumeQueue: { queue: =q }
+    - *cancelled
+    - *charged
+    - *refunded
+    - *nothingElseRan
+
 - name: a forced cancellation stops a job without running its handler
   steps:
     - &workOrders { work: { worker: =w, handlers: [{ queue: =q, program: *waitingOrder }] } }

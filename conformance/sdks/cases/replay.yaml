@@ -316,6 +316,18 @@
     - { finished: { id: $job.id }, gives: { state: completed, attempt: 1 } }
     - *nothingElseRan
 
+- name: a new step directly after a new patch fails an older job with an error that names the remedy
+  steps:
+    - work: { worker: =old, handlers: [{ queue: =q, program: [{ waitFor: go }] }] }
+    - { enqueue: { queue: =q, payload: 1, options: { maxAttempts: 1 } }, as: job }
+    - *suspended
+    - *stop
+    - *stopped
+    - *go
+    - work: { worker: =w, handlers: [{ queue: =q, program: [{ patched: fraud, program: [{ step: check }] }, { step: added }, { waitFor: go }] }] }
+    - { finished: { id: $job.id }, gives: { state: dead, errors: [{ error: "/put that step behind .* too/" }] } }
+    - *nothingElseRan
+
 - name: a step with a random name does not give a failing step new attempts
   steps:
     - work: { worker: =w, handlers: [{ queue: =q, program: [{ step: id, suffix: random }, { step: ship, program: [{ throw: broken }] }] }] }

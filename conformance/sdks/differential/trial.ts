@@ -108,7 +108,6 @@ export class Trial {
 
   workerStopped(): void {
     this.history.note("the worker is stopped");
-    this.history.releases++;
   }
 
   /** Notes that the worker was killed. It may have had any job that is not finished, even one whose handler had ended. */
@@ -179,7 +178,7 @@ export class Trial {
     const interruption = runs.length <= 1 ? node.interruption : undefined;
     if (interruption === "lost lease") await this.takeLease(execution);
     if (interruption === "release") {
-      history.releases++;
+      if (node.kind === "step") history.releases++;
       return { release: {} };
     }
     const fails = node.kind === "step" && (node.fails === "always" || (node.fails && history.retriedAt.length === 0));

@@ -2,7 +2,16 @@
 // names the step.
 import type { History } from "./history.js";
 import { canonical, Model, type Platform } from "./model.js";
-import { allNodes, countedName, ownNodes, type Program, type Scenario, type Step, textOf } from "./programs.js";
+import {
+  allNodes,
+  countedName,
+  type Node,
+  ownNodes,
+  type Program,
+  type Scenario,
+  type Step,
+  textOf,
+} from "./programs.js";
 
 export type Verdict = { kind: "right" } | { kind: "failed by name" | "wrong" | "stuck"; reason: string };
 
@@ -72,8 +81,8 @@ function findLostText(program: Program, history: History): string | undefined {
 }
 
 /**
- * A job must not start new work after a cancellation. The exceptions are the steps after a caught failure, and one function
- * that an interrupted execution may have started without the server's knowledge.
+ * A job must not start new work after a cancellation. The exceptions are the steps after a caught failure or a timeout, and
+ * one function that an interrupted execution may have started without the server's knowledge.
  */
 function findIgnoredCancellation(program: Program, history: History): string | undefined {
   const { cancelledAt, retriedAt, failedAttempts, releases } = history;
@@ -81,14 +90,20 @@ function findIgnoredCancellation(program: Program, history: History): string | u
   const catches = allNodes(program).filter((node) => node.kind === "try" && node.clause === "catch");
   if (cleanupSteps(catches).some((label) => history.runs.has(label))) return undefined;
   const work = program[0].kind === "try" && program[0].clause === "undo" ? [...program[0].body, ...program] : program;
-  const late = work.filter(
-    (node): node is Step =>
-      node.kind === "step" && !node.moved && history.runsOf(node.label)[0]?.execution.startedAt > cancelledAt,
-  );
+  const timeout = work.findIndex((node) => ownNodes([node]).some(mayTimeOut));
+  const late = work
+    .slice(0, timeout < 0 ? undefined : timeout)
+    .filter(
+      (node): node is Step =>
+        node.kind === "step" && !node.moved && history.runsOf(node.label)[0]?.execution.startedAt > cancelledAt,
+    );
   return late.length > failedAttempts + releases
     ? `${late[0].label} ran although the job had been cancelled.`
     : undefined;
 }
+
+const mayTimeOut = (node: Node): boolean =>
+  node.kind === "wait" && node.timeoutMs !== undefined && node.sent !== "early";
 
 /**
  * A retry must get a job past a failure whose cause is gone. If the handler has undone steps, the server may reject the retry. It

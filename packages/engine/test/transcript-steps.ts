@@ -8,7 +8,7 @@
 //   replace:NAME:QUEUE:SEQUENCE
 //   begin:NAME:ATTEMPTS   throw:NAME:ATTEMPTS   cancel:NAME   skip:NAME:VERSION   payload:NAME:QUEUE:FINGERPRINT
 //
-// `after=VERSION`, `inserted=1`, `running=1`, `further=COUNT` and `late=MS` set the fields with similar names.
+// `after=VERSION`, `inserted=1`, `uncancellable=1`, `running=1`, `further=COUNT` and `late=MS` set the fields with similar names.
 //
 // `continue-calls` does what the leader does by itself after a retried job has got its lease.
 
@@ -60,6 +60,7 @@ export function stepLine(
     steps: words.slice(1).map((word) => ({
       afterVersion: Number(args.get("after") ?? page?.version ?? 0),
       inserted: args.has("inserted"),
+      uncancellable: args.has("uncancellable"),
       ...parseWrite(word),
     })),
     hasRunningSteps: args.has("running"),

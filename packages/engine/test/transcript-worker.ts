@@ -181,6 +181,7 @@ export function workerLine(
             delayMs: Number(args.get("delay") ?? 0),
             cancel: args.has("cancel"),
             countAttempt: args.has("counted"),
+            betweenSteps: args.has("between_steps"),
             reason: args.get("because"),
             ...claim,
             requestId,

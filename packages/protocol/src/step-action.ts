@@ -10,8 +10,8 @@ function actionFor({ code, reason, field = "", retryAfterMs }: Refusal): StepAct
   if (isAboutJob && ["STALE_FENCE", "WRONG_STATE", "NOT_FOUND"].includes(reason)) return StepAction.LEASE_LOST;
   if (reason === "STEP_CHANGED") return StepAction.FAIL;
   if (reason === "TOO_LARGE") return field.endsWith("run.result_json") ? StepAction.FAIL_STEP : StepAction.DISCARD;
-  // The job's own children may be what fills the queue or the quota, so it must not keep its worker while it waits.
-  if (reason === "QUEUE_FULL" || (reason === "QUOTA_EXCEEDED" && retryAfterMs)) return StepAction.SNOOZE;
+  // The job's own children may be what fills the quota, so it must not keep its worker while it waits.
+  if (reason === "QUOTA_EXCEEDED" && retryAfterMs) return StepAction.SNOOZE;
   if (retryAfterMs || code === "unavailable") return StepAction.RESEND;
   return code === "invalid_argument" ? StepAction.DISCARD : StepAction.FAIL;
 }

@@ -198,7 +198,13 @@ function randomWrite(rng: Rng, mix: Mix): StepWrite {
       return { ...write, inserted: rng.oneIn(8), run: { ...outcome, usage: randomUsage(rng) } };
     }
     case "begin":
-      return { ...write, begin: true, inserted: rng.oneIn(8), maxAttempts: rng.pick([0, 0, 1, 5]) };
+      return {
+        ...write,
+        begin: true,
+        inserted: rng.oneIn(8),
+        uncancellable: rng.oneIn(6),
+        maxAttempts: rng.pick([0, 0, 1, 5]),
+      };
     case "cancel":
       return { ...write, cancel: true };
     case "skip":
@@ -222,7 +228,7 @@ function randomWrite(rng: Rng, mix: Mix): StepWrite {
       // The payload tells `workflow-invariants.ts` that the job is not the callback of a batch.
       const payload = rng.pick(['"child"', largeObject("child")]);
       const job = { queue, payload, priority, maxRetries, tags, delayMs, expireAfterMs };
-      return { ...write, call: { job, detached: rng.oneIn(4) } };
+      return { ...write, uncancellable: rng.oneIn(6), call: { job, detached: rng.oneIn(4) } };
     }
   }
 }

@@ -195,6 +195,7 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
         ...rng.pick([
           {},
           { unstarted: true },
+          { betweenSteps: true },
           { countAttempt: true },
           { cancel: true },
           { delayMs: 1 },

@@ -138,11 +138,12 @@ function bareCommand(spec: Exclude<Spec, { do: "again" }>, { model, nowMs, seen 
       };
     }
     case "release": {
-      const { checkpoint, delayMs, cancel, reason, countAttempt, unstarted } = spec;
+      const { checkpoint, delayMs, cancel, reason, countAttempt, unstarted, betweenSteps } = spec;
       const jobId = idOf(spec.job);
       const fence = fenceOf(jobId, spec.fence);
       const limits = reportsOf(jobId, spec.limits);
-      return { verb: "release", jobId, fence, checkpoint, delayMs, cancel, reason, countAttempt, unstarted, limits };
+      const flags = { cancel, countAttempt, unstarted, betweenSteps };
+      return { verb: "release", jobId, fence, checkpoint, delayMs, reason, limits, ...flags };
     }
     case "heartbeat":
       return {

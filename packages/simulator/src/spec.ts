@@ -118,6 +118,7 @@ export type Spec = { requestId?: string; namespace?: string } & (
       reason?: string;
       countAttempt?: boolean;
       unstarted?: boolean;
+      betweenSteps?: boolean;
       limits?: LimitReport[];
     }
   | {

@@ -184,6 +184,19 @@ func fulfil(ship, refund func(context.Context) error, options ...corvo.StepOptio
 
 var packed = map[string]any{"pack/0": 1}
 
+func TestAScriptDoesNotCancelARefund(t *testing.T) {
+	refund := func(options ...corvo.StepOption) func(context.Context, *anyJob) error {
+		return func(ctx context.Context, _ *anyJob) error {
+			_, _, err := corvo.WaitFor[bool](ctx, "paid", time.Hour)
+			return errors.Join(err, step(ctx, "refund", succeed, options...), corvo.Sleep(ctx, "pause", time.Hour))
+		}
+	}
+	const expected = "cancel: paid=completed refund=completed pause=cancelled"
+	expectRun(t, play(t, corvotest.Script{CancelAt: "refund"}, refund()), expected)
+	declined := corvotest.Script{CancelAt: "refund", Signals: map[string][]any{"paid": {false}}}
+	expectRun(t, play(t, declined, refund(corvo.WithUncancellableStep())), expected)
+}
+
 func TestAScriptCancelsAJobAtAStep(t *testing.T) {
 	for _, name := range []string{"charge", "delay", "pack", "ship"} {
 		done := play(t, corvotest.Script{Children: packed, CancelAt: name}, fulfil(succeed, func(ctx context.Context) error { return ctx.Err() }))

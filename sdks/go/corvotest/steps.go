@@ -81,7 +81,7 @@ type stepStore struct {
 	lingerMs   uint32
 	isWoken    bool // by a late branch
 	phase      cancellationPhase
-	// protected is how many more steps are safe from the cancellation, because they probably undo work after a failure.
+	// protected is how many more steps are safe from the cancellation, because they probably undo work after a failure or a timeout.
 	protected int
 }
 
@@ -109,6 +109,10 @@ func (s *stepStore) attempts() int32 { return s.job.Attempt - s.job.AttemptsBefo
 
 func (s *stepStore) finish(record *corvov1.StepRecord, state corvov1.StepState) {
 	record.State, record.ReservedUsd, record.FinishedVersion, record.FinishedAt = state, 0, s.version(), timestamppb.New(s.now)
+	isRejected := record.Question != "" && record.Trigger != 0 && !record.Approved
+	if isRejected || (record.Trigger == byTimeout && len(record.Signals)+len(record.Steps) > 0) {
+		s.protected = len(s.records) + 1
+	}
 	if delete(s.begun, record.Name); !record.Inserted {
 		s.job.AttemptsBefore = s.job.Attempt - 1
 	}
@@ -126,7 +130,8 @@ func (s *stepStore) resume() bool {
 		s.isWoken = false
 		return true
 	}
-	if s.phase == cancellationRequested {
+	isUncancellable := slices.ContainsFunc(s.suspension.Steps, func(name string) bool { return s.byName[name].Uncancellable })
+	if s.phase == cancellationRequested && !isUncancellable {
 		s.cancelWaits()
 	}
 	for _, record := range s.openRecords() {
@@ -237,7 +242,7 @@ func (s *stepStore) jsonOr(record *corvov1.StepRecord, value any, fallback strin
 func (s *stepStore) add(write *corvov1.StepWrite) *corvov1.StepRecord {
 	record := &corvov1.StepRecord{
 		Name: write.Name, Kind: kindRun, State: stateOpen, AfterVersion: write.AfterVersion, Inserted: write.Inserted,
-		CreatedVersion: s.version(), StartedAt: timestamppb.New(s.now),
+		Uncancellable: write.Uncancellable, CreatedVersion: s.version(), StartedAt: timestamppb.New(s.now),
 	}
 	if call := write.Call; call != nil {
 		record.Kind, record.Detached, record.Fingerprint = corvov1.StepKind_STEP_KIND_CALL, call.Detached, call.Fingerprint
@@ -263,13 +268,14 @@ func (s *stepStore) isCancelled(write *corvov1.StepWrite) bool {
 	if s.protected--; write.Wait != nil {
 		s.protected = -1
 	}
-	return s.phase == cancellationRequested && s.protected < 0 && write.Run == nil && !write.Cancel && (write.Wait != nil || !write.Inserted)
+	isProtected := s.protected >= 0 || write.Uncancellable
+	return s.phase == cancellationRequested && !isProtected && write.Run == nil && !write.Cancel && (write.Wait != nil || !write.Inserted)
 }
 
 // cancelWaits gives the job's cancellation to all open steps that do not run a function, and to those in the arguments.
 func (s *stepStore) cancelWaits(others ...*corvov1.StepRecord) {
 	for _, record := range s.openRecords() {
-		if record.Kind != kindRun || slices.Contains(others, record) {
+		if (record.Kind != kindRun && !record.Uncancellable) || slices.Contains(others, record) {
 			record.Error, record.ErrorReason = "The job was cancelled.", string(corvo.JobCancelled)
 			s.finish(record, stateCancelled)
 		}

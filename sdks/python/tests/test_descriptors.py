@@ -96,9 +96,8 @@ async def test_every_field_of_the_requests_for_jobs_can_be_set() -> None:
     await client.ack("j", hold_reason="r", artifacts=files, **end)
     await client.commit("j", hold_reason="r", add=[corvo.add("q", 1)], keep=True, **end)
     await client.fail("j", "e", backtrace="b", fence=1, retry_after=1, final=True, limits=limits)
-    await client.release(
-        "j", fence=1, checkpoint=1, delay=1, cancel=True, reason="r", count_attempt=True, unstarted=True, limits=limits
-    )
+    flags: Any = {"cancel": True, "count_attempt": True, "unstarted": True, "between_steps": True}
+    await client.release("j", fence=1, checkpoint=1, delay=1, reason="r", limits=limits, **flags)
     await client.heartbeat({"j": corvo.Heartbeat(fence=1, lease=1, progress={}, checkpoint={}, usage=USAGE)})
     job = corvo.FetchedJob(pb.FetchBatchJob(job_id="j", fence=1), str)
     for outcome in (corvo.Done(1, artifacts=files), corvo.Hold("r", checkpoint=1, usage=USAGE)):

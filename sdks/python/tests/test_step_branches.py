@@ -300,6 +300,17 @@ async def test_a_step_has_its_own_timeout_and_attempts() -> None:
         assert (await run(one, attempt_number=2)).result == ["TIMED_OUT", "job_0/1/ship", 0]
 
 
+@pytest.mark.parametrize(("signals", "uncancellable"), [({"paid": [False]}, True), ({}, False)])
+async def test_a_test_does_not_cancel_a_refund(signals: dict[str, Any], uncancellable: bool) -> None:
+    async def handler(_: None, job: corvo.Job) -> None:
+        await job.wait_for("paid", timeout=60, default=False)
+        await job.step("refund", lambda: 1, uncancellable=uncancellable)
+        await job.sleep("pause", 60)
+
+    worked = await run(handler, signals=signals, cancel_at="refund")
+    assert [step.state for step in worked.steps.values()] == ["completed", "completed", "cancelled"]
+
+
 @pytest.mark.parametrize(
     ("cancel_at", "ran"), [("charge", []), ("delivery", ["charge"]), ("label", ["charge"]), ("ship", ["charge"])]
 )

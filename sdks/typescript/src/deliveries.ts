@@ -296,7 +296,8 @@ export class Deliveries {
   private async release(delivery: Delivery, how: ReleaseOptions): Promise<void> {
     const { job } = delivery;
     try {
-      const options = { ...how, limits: delivery.limitReports, fence: job.fence };
+      const betweenSteps = delivery.execution?.isBetweenSteps;
+      const options = { ...how, betweenSteps, limits: delivery.limitReports, fence: job.fence };
       await this.persist(
         (once) => this.worker.client.release(job.id, { ...options, ...once }),
         how.timeoutMs === undefined,

@@ -127,6 +127,11 @@ export interface StepOptions {
    * before then is stored. Default: no limit.
    */
   timeoutMs?: number;
+  /**
+   * Lets the function start and finish although the job has been asked to cancel. Set it for steps that undo work, such
+   * as a refund. A forced cancellation still stops the job. Default: false.
+   */
+  uncancellable?: boolean;
 }
 
 interface ParsedBy<T> {
@@ -185,6 +190,8 @@ export interface ChildOptions
    * timestamp. `callAll` then matches children by their position. By default, the attempt fails with `STEP_CHANGED`.
    */
   payloadMayVary?: boolean;
+  /** Lets the child start and finish although this job has been asked to cancel, unless that is forced. Default: false. */
+  uncancellable?: boolean;
 }
 
 /** A child job that `job.start` has enqueued. */

@@ -29,9 +29,9 @@ const outputIntervalMs = 100;
 /** True if the server has no room for a write. */
 export const isServerFull = ({ reason }: CorvoError): boolean => reason === "MEMORY_FULL" || reason === "DISK_FULL";
 
-/** True if the same request may succeed soon. A full queue or quota may need the slot of this job to drain. */
+/** True if the same request may succeed soon. A full quota may need the slot of this job to drain. */
 function isTransient(error: CorvoError): boolean {
-  if (isServerFull(error) || error.reason === "QUEUE_FULL" || error.reason === "QUOTA_EXCEEDED") return false;
+  if (isServerFull(error) || error.reason === "QUOTA_EXCEEDED") return false;
   return error.retryable || error.outcomeUnknown || error.reason === "BEHIND" || error.code === "unauthenticated";
 }
 

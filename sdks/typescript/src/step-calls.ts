@@ -2,7 +2,7 @@
 // execution has written it, waits until the record has finished, and returns what the record says.
 import { timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { StepKind, type StepRecord, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
-import { checkedDelayMs, checkedInteger, checkedList, checkedText, validDate } from "./conversions.js";
+import { checkedDelayMs, checkedInteger, checkedList, checkedText, checkedType, validDate } from "./conversions.js";
 import { CorvoError } from "./errors.js";
 import { describe } from "./failure.js";
 import { parseExactly } from "./json.js";
@@ -25,6 +25,14 @@ import type { Call } from "./step-execution.js";
 import { runStep } from "./step-function.js";
 import type { StepWrite } from "./step-journal.js";
 
+const stepOptionNames = {
+  reserveUsd: true,
+  maxAttempts: true,
+  timeoutMs: true,
+  uncancellable: true,
+  schema: true,
+} as const;
+
 export async function step(
   call: Call,
   run: (step: StepRun) => unknown,
@@ -32,8 +40,9 @@ export async function step(
 ): Promise<unknown> {
   const { execution, name } = call;
   const stored = execution.claim(name, StepKind.RUN);
-  checkOptions("step", options, { reserveUsd: true, maxAttempts: true, timeoutMs: true, schema: true });
-  const { reserveUsd = 0, maxAttempts, timeoutMs, schema } = options;
+  checkOptions("step", options, stepOptionNames);
+  const { reserveUsd = 0, maxAttempts, timeoutMs, uncancellable = false, schema } = options;
+  checkedType("uncancellable", uncancellable, "boolean");
   if (typeof run !== "function") throw new TypeError("Pass the step's function as the second argument.");
   if (!Number.isFinite(reserveUsd) || reserveUsd < 0)
     throw new RangeError(`Invalid reserveUsd ${reserveUsd}: use a number that is 0 or more.`);

@@ -14,7 +14,7 @@ import { stepChanged } from "./step-errors.js";
 import type { Call } from "./step-execution.js";
 import { traced } from "./work-calls.js";
 
-const childOptionNames = { ...enqueueOptionNames, detached: true, payloadMayVary: true } as const;
+const childOptionNames = { ...enqueueOptionNames, detached: true, payloadMayVary: true, uncancellable: true } as const;
 
 const remedy =
   "Compute changing values in an earlier step, give the step a new name, or set payloadMayVary if the difference does not matter.";
@@ -23,6 +23,7 @@ const remedy =
 interface Wanted {
   readonly job: EnqueueRequest;
   readonly detached: boolean;
+  readonly uncancellable: boolean;
   readonly fingerprint: string;
 }
 
@@ -65,12 +66,13 @@ async function childResult(call: Call): Promise<unknown> {
 
 function wanted(job: AnyJob, payloads: readonly unknown[], given: ChildOptions = {}): Wanted[] {
   checkOptions("a child job", given, childOptionNames);
-  const { detached = false, payloadMayVary = false, ...options } = given;
+  const { detached = false, payloadMayVary = false, uncancellable = false, ...options } = given;
   checkedType("detached", detached, "boolean");
   checkedType("payloadMayVary", payloadMayVary, "boolean");
+  checkedType("uncancellable", uncancellable, "boolean");
   return Array.from(payloads, (payload) => {
     const request = enqueueRequest(job, payload, options);
-    return { job: request, detached, fingerprint: payloadMayVary ? "" : fingerprintOf(request) };
+    return { job: request, detached, uncancellable, fingerprint: payloadMayVary ? "" : fingerprintOf(request) };
   });
 }
 
@@ -129,9 +131,9 @@ async function enqueue({ execution }: Call, job: AnyJob, names: readonly string[
   const requests = traced(missing.map(({ call }) => call.job));
   const origin = await execution.startStep();
   await Promise.all(requests.map((request) => checked(job, request)).filter((check) => check !== undefined));
-  const writes = missing.map(({ name, call }, i) =>
+  const writes = missing.map(({ name, call: { uncancellable, ...call } }, i) =>
     execution.journal
-      .write({ name, ...origin, call: { ...call, job: requests[i] } })
+      .write({ name, ...origin, uncancellable, call: { ...call, job: requests[i] } })
       .catch((thrown) => execution.fail(name, thrown)),
   );
   await Promise.all(writes);

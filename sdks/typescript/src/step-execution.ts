@@ -65,6 +65,8 @@ export class Execution {
   readonly branches: SlowBranches;
   /** The steps whose functions are running. */
   readonly functions = new Set<RunningStep>();
+  /** The names of the steps whose functions this execution may have started. */
+  readonly started: string[] = [];
   replay = new Replay(new Map());
   halt: Halt | undefined;
   private order = new Order(this.replay.unreached);
@@ -109,6 +111,11 @@ export class Execution {
   /** True if the handler is no longer given results, and can start no more steps. */
   private get isClosing(): boolean {
     return this.halt !== undefined || this.onIdle !== undefined;
+  }
+
+  /** True if no function has been left without an outcome, and no other can start. */
+  get isBetweenSteps(): boolean {
+    return this.isClosing && this.started.every((name) => this.journal.records.isFinished(name));
   }
 
   /** Returns the idempotency key of a step. */
@@ -211,8 +218,9 @@ export class Execution {
   private failOpenPatch(): boolean {
     if (this.patches.length === 0) return false;
     const difference =
-      "The handler reached no recorded step after this call of patched(), so it is unknown whether the job had passed it.";
-    const remedy = "Restore the step that followed it until such jobs have finished, or retry the job from that step.";
+      "No recorded step directly follows this call of patched(), so it is unknown whether the job had passed it.";
+    const remedy =
+      "If you have added a step after it, put that step behind patched() too. If you have removed steps, restore them until such jobs have finished.";
     this.fail(this.patches[0].name, stepChanged(difference, remedy));
     return true;
   }

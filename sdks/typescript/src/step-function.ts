@@ -117,12 +117,13 @@ export async function runStep(
   { execution, name }: Call,
   stored: StepRecord | undefined,
   run: (step: StepRun) => unknown,
-  { reserveUsd = 0, maxAttempts, timeoutMs, schema }: StepOptions & { schema?: StandardSchema },
+  { reserveUsd = 0, maxAttempts, timeoutMs, uncancellable, schema }: StepOptions & { schema?: StandardSchema },
 ): Promise<string> {
   const { journal, delivery } = execution;
   execution.releaseIfStopping();
-  const common = { name, maxAttempts, ...(await execution.startStep(stored)) };
-  if (reserveUsd > 0 || maxAttempts !== undefined || journal.needsBegin) {
+  execution.started.push(name);
+  const common = { name, maxAttempts, uncancellable, ...(await execution.startStep(stored)) };
+  if (reserveUsd > 0 || maxAttempts !== undefined || uncancellable || journal.needsBegin) {
     await journal.write(reserveUsd > 0 ? { ...common, reserveUsd } : { ...common, begin: true });
     if (journal.records.isFinished(name)) return "";
     // The response's action has halted the execution if a budget has denied the reservation.

@@ -147,6 +147,21 @@ test("a cancelled job fails if its refund fails, and a step that is never reache
   await expect(run(order(vi.fn()), { cancelAt: "shipp", children })).rejects.toThrow('never reached the step "shipp"');
 });
 
+test.each([
+  ["an uncancellable step", { paid: [false] }, true],
+  ["a step after a timeout", {}, false],
+])("a test's cancellation does not cut short %s", async (_what, signals, uncancellable) => {
+  const { steps } = await run(
+    async (job) => {
+      await job.waitFor("paid", { timeoutMs: 1000 });
+      await job.step("refund", () => 1, { uncancellable });
+      await job.sleep("pause", 1000);
+    },
+    { signals, cancelAt: "refund" },
+  );
+  expect(steps.map(({ state }) => state)).toEqual(["completed", "completed", "cancelled"]);
+});
+
 test("text outside of steps is written once, and again with a reset if it has changed", async () => {
   const write = async (...texts: string[]) => {
     const { output } = await run(async (job) => {

@@ -67,7 +67,7 @@ export class InMemorySteps {
   private isWoken = false;
   /** How far the cancellation has come. It is raised once a step has got it, and handled once another step follows. */
   cancellation: "none" | "requested" | "raised" | "handled" = "none";
-  /** How many more steps are safe from a cancellation, because they probably undo work after a failure. */
+  /** How many more steps are safe from a cancellation, because they probably undo work after a failure or a timeout. */
   private protectedSteps = 0;
 
   constructor(
@@ -137,7 +137,8 @@ export class InMemorySteps {
 
   /** Lets things happen until `count` of the named steps have finished. Returns false if they never will. */
   async advance(names: readonly string[], count: number): Promise<boolean> {
-    if (this.cancellation === "requested") this.raiseCancellation();
+    const isUncancellable = names.some((name) => this.records.get(name)?.uncancellable);
+    if (this.cancellation === "requested" && !isUncancellable) this.raiseCancellation();
     const { isWoken } = this;
     this.isWoken = false;
     if (isWoken) return true;
@@ -172,11 +173,11 @@ export class InMemorySteps {
     this.unstarted.set(name, call.job);
   }
 
-  private add({ name, afterVersion, inserted, maxAttempts, wait, call }: StepWrite): StepRecord {
+  private add({ name, afterVersion, inserted, uncancellable, maxAttempts, wait, call }: StepWrite): StepRecord {
     const kind = call ? StepKind.CALL : !wait ? StepKind.RUN : wait.question ? StepKind.QUESTION : StepKind.WAIT;
     const { signals, steps, question, timeoutMs } = wait ?? {};
     const record = create(StepRecordSchema, {
-      ...{ name, kind, afterVersion, inserted, maxAttempts, signals, steps, question },
+      ...{ name, kind, afterVersion, inserted, uncancellable, maxAttempts, signals, steps, question },
       state: StepState.OPEN,
       createdVersion: this.changes.length + 1,
       startedAt: timestampFromMs(this.nowMs),
@@ -214,21 +215,21 @@ export class InMemorySteps {
   }
 
   /** Returns whether a new step gets the job's cancellation instead of starting. */
-  private isCancelled({ name, wait, run, inserted }: StepWrite): boolean {
+  private isCancelled({ name, wait, run, inserted, uncancellable }: StepWrite): boolean {
     const { cancelAt } = this.inputs;
     if (this.cancellation === "none" && cancelAt !== undefined && [cancelAt, `${cancelAt}/0`].includes(name))
       this.cancellation = "requested";
     if (wait) this.protectedSteps = 0;
-    const isProtected = this.protectedSteps-- > 0 || (inserted && !wait) || run !== undefined;
+    const isProtected = this.protectedSteps-- > 0 || uncancellable || (inserted && !wait) || run !== undefined;
     return !isProtected && (this.cancellation === "requested" || this.cancellation === "raised");
   }
 
   /** Cancels a step that was about to start, and everything that the job is waiting for. */
   private raiseCancellation(starting?: StepRecord): void {
     this.cancellation = "raised";
-    this.unstarted.clear();
+    for (const name of this.unstarted.keys()) if (!this.records.get(name)!.uncancellable) this.unstarted.delete(name);
     for (const record of this.open())
-      if (record === starting || record.kind !== StepKind.RUN)
+      if (record === starting || (record.kind !== StepKind.RUN && !record.uncancellable))
         this.finish(record, {
           state: StepState.CANCELLED,
           error: "The job was cancelled.",
@@ -270,12 +271,18 @@ export class InMemorySteps {
     const state = fields.state ?? (fields.error ? StepState.FAILED : StepState.COMPLETED);
     const finishedAt = timestampFromMs(this.nowMs);
     this.change(record, { ...fields, state, finishedVersion: this.changes.length + 1, finishedAt });
+    if (hasWaitedInVain(record)) this.protectedSteps = this.records.size + 1;
     if (!record.inserted) this.job.attemptsBefore = this.job.attempt - 1;
   }
 
   private change(record: StepRecord, fields: Partial<StepRecord>): void {
     this.job.stepsCursor = String(this.changes.push(Object.assign(record, fields)));
   }
+}
+
+function hasWaitedInVain({ question, trigger, approved, signals, steps }: StepRecord): boolean {
+  if (question !== "") return trigger !== WaitTrigger.UNSPECIFIED && !approved;
+  return trigger === WaitTrigger.TIMEOUT && signals.length + steps.length > 0;
 }
 
 function givenOutcome(given: unknown): Partial<StepRecord> {

@@ -58,6 +58,7 @@ const releaseNames: OptionNames<ReleaseOptions> = {
   reason: true,
   countAttempt: true,
   unstarted: true,
+  betweenSteps: true,
 };
 const heartbeatNames: OptionNames<Heartbeat> = { fence: true, leaseSeconds: true, progress: true, checkpoint: true };
 
@@ -313,6 +314,7 @@ export class WorkCalls extends Connection {
       reason: options.reason ?? "",
       countAttempt: options.countAttempt ?? false,
       unstarted: options.unstarted ?? false,
+      betweenSteps: options.betweenSteps ?? false,
       limits: encodeReports(options.limits),
       checkpointJson: jsonText(options.checkpoint, "checkpoint"),
       fence: BigInt(options.fence ?? 0),
@@ -398,6 +400,8 @@ export interface ReleaseOptions extends LeaseOptions, LimitReportOptions {
   countAttempt?: boolean;
   /** True says that the job was fetched ahead and never started, so its count of `releases` does not rise. Default false. */
   unstarted?: boolean;
+  /** True says that no step's function was cut short, so none has to run again before a cancellation. Default false. */
+  betweenSteps?: boolean;
 }
 
 /** The heartbeat of one job, which can also save its progress and a checkpoint. */

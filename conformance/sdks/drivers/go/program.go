@@ -30,7 +30,7 @@ type instruction struct {
 	Pause                     *float64
 	Attempts, FailFirst, Text *int
 
-	Cancellable, Rethrow, Details, Stubborn, PayloadMayVary, Shuffle bool
+	Cancellable, Rethrow, Details, Stubborn, PayloadMayVary, Shuffle, Uncancellable bool
 
 	Program, Try, Catch   []instruction
 	CatchAll              []instruction
@@ -58,10 +58,14 @@ func (i instruction) timeout() time.Duration {
 }
 
 func (i instruction) childOptions() []corvo.EnqueueOption {
+	options := i.Options.list()
 	if i.PayloadMayVary {
-		return append(i.Options.list(), corvo.WithPayloadMayVary())
+		options = append(options, corvo.WithPayloadMayVary())
 	}
-	return i.Options.list()
+	if i.Uncancellable {
+		options = append(options, corvo.WithUncancellableChild())
+	}
+	return options
 }
 
 var edgeValues = map[string]any{
@@ -225,6 +229,9 @@ func (p interpreter) step(ctx context.Context, i instruction) (any, error) {
 		i.Step += fmt.Sprint("-", rand.Uint64())
 	}
 	options := []corvo.StepOption{corvo.WithReserveUSD(i.ReserveUsd)}
+	if i.Uncancellable {
+		options = append(options, corvo.WithUncancellableStep())
+	}
 	if i.Attempts != nil {
 		options = append(options, corvo.WithStepAttempts(*i.Attempts))
 	}

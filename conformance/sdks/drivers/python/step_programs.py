@@ -24,7 +24,7 @@ Args = dict[str, Any]
 logger = logging.getLogger("program")
 logger.addHandler(corvo.LogHandler())
 _LEAVES = object()
-_OPTIONS = ("timeoutMs", "signal", "signals", "detached", "payloadMayVary")
+_OPTIONS = ("timeoutMs", "signal", "signals", "detached", "payloadMayVary", "uncancellable")
 _planned_failures: Counter[str] = Counter()
 _EDGE_VALUES = {"nan": math.nan, "infinity": math.inf, "opaque": {1}, "odd keys": {1: 1}, "function": print}
 

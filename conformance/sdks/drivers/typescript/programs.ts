@@ -47,13 +47,22 @@ const arrivals = new Map<string | undefined, number>();
 const branches = (programs: Args[][], env: Environment) => programs.map((program) => execute(program, env));
 
 const instructions: Record<string, (args: Args, env: Environment) => unknown> = {
-  step({ step: prefix, suffix, label, program, reserveUsd, attempts: maxAttempts, timeoutMs, returns }, env) {
+  step(
+    { step: prefix, suffix, label, program, reserveUsd, attempts: maxAttempts, timeoutMs, uncancellable, returns },
+    env,
+  ) {
     const name = suffix ? `${prefix}-${suffix === "counter" ? env.counter.next++ : randomUUID()}` : prefix;
     const run = (step: StepRun) => {
       env.report({ event: "ran", step: name, key: step.key, label });
       return execute(program, { ...env, step });
     };
-    return env.job.step(name, run, { reserveUsd, maxAttempts, timeoutMs, ...(returns && { schema: integer }) });
+    return env.job.step(name, run, {
+      reserveUsd,
+      maxAttempts,
+      timeoutMs,
+      uncancellable,
+      ...(returns && { schema: integer }),
+    });
   },
   sleep: ({ sleep, ms, until }, { job }) => (until ? job.sleepUntil(sleep, new Date(until)) : job.sleep(sleep, ms)),
   sleepUntilStored: async ({ sleepUntilStored: name, time }, { job }) =>
@@ -64,19 +73,28 @@ const instructions: Record<string, (args: Args, env: Environment) => unknown> = 
   },
   edge: ({ edge }) => edgeValues[edge],
   approval: ({ approval, question, ...options }, { job }) => job.approval(approval, question, options),
-  async start({ start, queue, payload, options, detached, payloadMayVary }, { job, children }) {
-    const child = await job.start(start, queue, payload, { ...optionsOf(options), detached, payloadMayVary });
+  async start({ start, queue, payload, options, detached, payloadMayVary, uncancellable }, { job, children }) {
+    const child = await job.start(start, queue, payload, {
+      ...optionsOf(options),
+      detached,
+      payloadMayVary,
+      uncancellable,
+    });
     children.set(start, child);
     return child.id;
   },
   result: ({ result }, { children }) => children.get(result)!.result(),
-  call: ({ call, queue, payload, options, payloadMayVary }, { job }) =>
-    job.call(call, queue, payload, { ...optionsOf(options), payloadMayVary }),
-  async callAll({ callAll, queue, payloads, options, payloadMayVary, shuffle }, { job }) {
+  call: ({ call, queue, payload, options, payloadMayVary, uncancellable }, { job }) =>
+    job.call(call, queue, payload, { ...optionsOf(options), payloadMayVary, uncancellable }),
+  async callAll({ callAll, queue, payloads, options, payloadMayVary, uncancellable, shuffle }, { job }) {
     const ranks = (payloads as unknown[]).map((_, i) => (shuffle ? Math.random() : i));
     const order = [...ranks.keys()].sort((a, b) => ranks[a] - ranks[b]);
     const shuffled = order.map((i) => payloads[i]);
-    const results = await job.callAll(callAll, queue, shuffled, { ...optionsOf(options), payloadMayVary });
+    const results = await job.callAll(callAll, queue, shuffled, {
+      ...optionsOf(options),
+      payloadMayVary,
+      uncancellable,
+    });
     return ranks.map((_, i) => results[order.indexOf(i)]);
   },
   first: ({ first, children, ...options }, env) =>

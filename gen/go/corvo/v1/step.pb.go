@@ -357,8 +357,10 @@ type StepRecord struct {
 	Inserted bool `protobuf:"varint,35,opt,name=inserted,proto3" json:"inserted,omitempty"`
 	// How many signals the wait has skipped because they did not fit the type that the handler expects.
 	SkippedSignals uint32 `protobuf:"varint,36,opt,name=skipped_signals,json=skippedSignals,proto3" json:"skipped_signals,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// True if only a forced cancellation of the job stops this function or child.
+	Uncancellable bool `protobuf:"varint,37,opt,name=uncancellable,proto3" json:"uncancellable,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StepRecord) Reset() {
@@ -629,6 +631,13 @@ func (x *StepRecord) GetSkippedSignals() uint32 {
 	return 0
 }
 
+func (x *StepRecord) GetUncancellable() bool {
+	if x != nil {
+		return x.Uncancellable
+	}
+	return false
+}
+
 // A change to one step. Set exactly one of `begin`, `run`, `wait`, `call`, `reserve_usd`, `settle`, `handled`, `cancel`
 // and `skip_signal`.
 type StepWrite struct {
@@ -668,7 +677,10 @@ type StepWrite struct {
 	MaxAttempts uint32 `protobuf:"varint,14,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
 	// True if the function started before the handler had reached the end of its replay. Such a step is not progress, so it
 	// does not give the job new attempts.
-	Inserted      bool `protobuf:"varint,15,opt,name=inserted,proto3" json:"inserted,omitempty"`
+	Inserted bool `protobuf:"varint,15,opt,name=inserted,proto3" json:"inserted,omitempty"`
+	// Lets a function or a call start and finish although its job has been asked to cancel, for example because it is a
+	// refund. A forced cancellation still stops it. Send `begin` for such a function. A wait cannot have this field.
+	Uncancellable bool `protobuf:"varint,16,opt,name=uncancellable,proto3" json:"uncancellable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -790,6 +802,13 @@ func (x *StepWrite) GetMaxAttempts() uint32 {
 func (x *StepWrite) GetInserted() bool {
 	if x != nil {
 		return x.Inserted
+	}
+	return false
+}
+
+func (x *StepWrite) GetUncancellable() bool {
+	if x != nil {
+		return x.Uncancellable
 	}
 	return false
 }
@@ -2217,7 +2236,8 @@ var File_corvo_v1_step_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_step_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe6\t\n" +
+	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8c\n" +
+	"\n" +
 	"\n" +
 	"StepRecord\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12.\n" +
@@ -2258,7 +2278,8 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\bfailures\x18! \x01(\rR\bfailures\x12!\n" +
 	"\fmax_attempts\x18\" \x01(\rR\vmaxAttempts\x12\x1a\n" +
 	"\binserted\x18# \x01(\bR\binserted\x12'\n" +
-	"\x0fskipped_signals\x18$ \x01(\rR\x0eskippedSignals\"\xf4\x03\n" +
+	"\x0fskipped_signals\x18$ \x01(\rR\x0eskippedSignals\x12$\n" +
+	"\runcancellable\x18% \x01(\bR\runcancellable\"\x9a\x04\n" +
 	"\tStepWrite\x12\x1d\n" +
 	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12#\n" +
 	"\rafter_version\x18\x02 \x01(\rR\fafterVersion\x12'\n" +
@@ -2275,7 +2296,8 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\vskip_signal\x18\r \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80\bR\n" +
 	"skipSignal\x120\n" +
 	"\fmax_attempts\x18\x0e \x01(\rB\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x00@\x8f@R\vmaxAttempts\x12\x1a\n" +
-	"\binserted\x18\x0f \x01(\bR\binserted\"\xb6\x02\n" +
+	"\binserted\x18\x0f \x01(\bR\binserted\x12$\n" +
+	"\runcancellable\x18\x10 \x01(\bR\runcancellable\"\xb6\x02\n" +
 	"\vStepOutcome\x12,\n" +
 	"\vresult_json\x18\x01 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\n" +
 	"resultJson\x12!\n" +

@@ -4505,6 +4505,9 @@ type ReleaseRequest struct {
 	// Set this if the worker prefetched the job but never started it. The release is then not counted in the job's
 	// `releases` field.
 	Unstarted bool `protobuf:"varint,124,opt,name=unstarted,proto3" json:"unstarted,omitempty"`
+	// Set this if every step's function that has started under this lease has a recorded outcome. Otherwise Corvo assumes
+	// that the release has cut a function short, and lets that function run again even if the job is then cancelled.
+	BetweenSteps bool `protobuf:"varint,127,opt,name=between_steps,json=betweenSteps,proto3" json:"between_steps,omitempty"`
 	// Reports the attempt's real cost to the job's limits, or pauses their keys.
 	Limits        []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -4621,6 +4624,13 @@ func (x *ReleaseRequest) GetCountAttempt() bool {
 func (x *ReleaseRequest) GetUnstarted() bool {
 	if x != nil {
 		return x.Unstarted
+	}
+	return false
+}
+
+func (x *ReleaseRequest) GetBetweenSteps() bool {
+	if x != nil {
+		return x.BetweenSteps
 	}
 	return false
 }
@@ -5978,7 +5988,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"holdReason\x12\x1c\n" +
 	"\titeration\x18\x04 \x01(\x05R\titeration\x12<\n" +
 	"\boutcomes\x18e \x03(\x0e2\x18.corvo.v1.EnqueueOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\x80\x04\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\xa5\x04\n" +
 	"\x0eReleaseRequest\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04@\x03X\x01R\x05jobId\x124\n" +
 	"\x0fcheckpoint_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\x0echeckpointJson\x12\x14\n" +
@@ -5992,7 +6002,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x06cancel\x18y \x01(\bR\x06cancel\x12\x1f\n" +
 	"\x06reason\x18z \x01(\tB\a\x8a\xb5\x18\x03\xb8\x01\x01R\x06reason\x12#\n" +
 	"\rcount_attempt\x18{ \x01(\bR\fcountAttempt\x12\x1c\n" +
-	"\tunstarted\x18| \x01(\bR\tunstarted\x128\n" +
+	"\tunstarted\x18| \x01(\bR\tunstarted\x12#\n" +
+	"\rbetween_steps\x18\x7f \x01(\bR\fbetweenSteps\x128\n" +
 	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits:\x06\x9a\xb5\x18\x02\b\x01\"1\n" +
 	"\x0fReleaseResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xe7\x02\n" +

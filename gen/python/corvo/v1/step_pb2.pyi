@@ -106,6 +106,7 @@ class StepRecord(_message.Message):
     MAX_ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
     INSERTED_FIELD_NUMBER: _ClassVar[int]
     SKIPPED_SIGNALS_FIELD_NUMBER: _ClassVar[int]
+    UNCANCELLABLE_FIELD_NUMBER: _ClassVar[int]
     name: str
     kind: StepKind
     state: StepState
@@ -140,7 +141,8 @@ class StepRecord(_message.Message):
     max_attempts: int
     inserted: bool
     skipped_signals: int
-    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., error_reason: _Optional[str] = ..., after_version: _Optional[int] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., signals: _Optional[_Iterable[str]] = ..., steps: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., trigger: _Optional[_Union[WaitTrigger, str]] = ..., trigger_name: _Optional[str] = ..., approved: _Optional[bool] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ..., handled_version: _Optional[int] = ..., received_version: _Optional[int] = ..., fingerprint: _Optional[str] = ..., failures: _Optional[int] = ..., max_attempts: _Optional[int] = ..., inserted: _Optional[bool] = ..., skipped_signals: _Optional[int] = ...) -> None: ...
+    uncancellable: bool
+    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., error_reason: _Optional[str] = ..., after_version: _Optional[int] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., signals: _Optional[_Iterable[str]] = ..., steps: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., trigger: _Optional[_Union[WaitTrigger, str]] = ..., trigger_name: _Optional[str] = ..., approved: _Optional[bool] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ..., handled_version: _Optional[int] = ..., received_version: _Optional[int] = ..., fingerprint: _Optional[str] = ..., failures: _Optional[int] = ..., max_attempts: _Optional[int] = ..., inserted: _Optional[bool] = ..., skipped_signals: _Optional[int] = ..., uncancellable: _Optional[bool] = ...) -> None: ...
 
 class StepWrite(_message.Message):
     __slots__ = ()
@@ -157,6 +159,7 @@ class StepWrite(_message.Message):
     SKIP_SIGNAL_FIELD_NUMBER: _ClassVar[int]
     MAX_ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
     INSERTED_FIELD_NUMBER: _ClassVar[int]
+    UNCANCELLABLE_FIELD_NUMBER: _ClassVar[int]
     name: str
     after_version: int
     run: StepOutcome
@@ -170,7 +173,8 @@ class StepWrite(_message.Message):
     skip_signal: str
     max_attempts: int
     inserted: bool
-    def __init__(self, name: _Optional[str] = ..., after_version: _Optional[int] = ..., run: _Optional[_Union[StepOutcome, _Mapping]] = ..., wait: _Optional[_Union[StepWait, _Mapping]] = ..., call: _Optional[_Union[StepCall, _Mapping]] = ..., reserve_usd: _Optional[float] = ..., settle: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., handled: _Optional[bool] = ..., begin: _Optional[bool] = ..., cancel: _Optional[bool] = ..., skip_signal: _Optional[str] = ..., max_attempts: _Optional[int] = ..., inserted: _Optional[bool] = ...) -> None: ...
+    uncancellable: bool
+    def __init__(self, name: _Optional[str] = ..., after_version: _Optional[int] = ..., run: _Optional[_Union[StepOutcome, _Mapping]] = ..., wait: _Optional[_Union[StepWait, _Mapping]] = ..., call: _Optional[_Union[StepCall, _Mapping]] = ..., reserve_usd: _Optional[float] = ..., settle: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., handled: _Optional[bool] = ..., begin: _Optional[bool] = ..., cancel: _Optional[bool] = ..., skip_signal: _Optional[str] = ..., max_attempts: _Optional[int] = ..., inserted: _Optional[bool] = ..., uncancellable: _Optional[bool] = ...) -> None: ...
 
 class StepOutcome(_message.Message):
     __slots__ = ()

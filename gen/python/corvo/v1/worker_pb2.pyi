@@ -829,6 +829,7 @@ class ReleaseRequest(_message.Message):
     REASON_FIELD_NUMBER: _ClassVar[int]
     COUNT_ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     UNSTARTED_FIELD_NUMBER: _ClassVar[int]
+    BETWEEN_STEPS_FIELD_NUMBER: _ClassVar[int]
     LIMITS_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     checkpoint_json: str
@@ -842,8 +843,9 @@ class ReleaseRequest(_message.Message):
     reason: str
     count_attempt: bool
     unstarted: bool
+    between_steps: bool
     limits: _containers.RepeatedCompositeFieldContainer[_flow_pb2.LimitReport]
-    def __init__(self, job_id: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., delay_ms: _Optional[int] = ..., cancel: _Optional[bool] = ..., reason: _Optional[str] = ..., count_attempt: _Optional[bool] = ..., unstarted: _Optional[bool] = ..., limits: _Optional[_Iterable[_Union[_flow_pb2.LimitReport, _Mapping]]] = ...) -> None: ...
+    def __init__(self, job_id: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., delay_ms: _Optional[int] = ..., cancel: _Optional[bool] = ..., reason: _Optional[str] = ..., count_attempt: _Optional[bool] = ..., unstarted: _Optional[bool] = ..., between_steps: _Optional[bool] = ..., limits: _Optional[_Iterable[_Union[_flow_pb2.LimitReport, _Mapping]]] = ...) -> None: ...
 
 class ReleaseResponse(_message.Message):
     __slots__ = ()

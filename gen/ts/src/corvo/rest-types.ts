@@ -1279,6 +1279,7 @@ export interface StepRecord {
   max_attempts?: number;
   inserted?: boolean;
   skipped_signals?: number;
+  uncancellable?: boolean;
 }
 
 export interface UnreadSignal {

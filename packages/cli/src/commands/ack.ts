@@ -97,7 +97,7 @@ export const release = rpcCommand("release", {
     "corvo release job_18a3f7c2e41b9a000000000c41 --cancel -o json",
   ],
   notes: ["The job becomes pending again, ahead of other jobs with the same priority. Use --delay to postpone it."],
-  omit: [...leaseFields, "count_attempt", "unstarted"],
+  omit: [...leaseFields, "count_attempt", "unstarted", "between_steps"],
   overrides: { fence },
   prepare: ({ flags }) => rejectTogether(flags, "delay", "cancel"),
   success: (_, { request }) => `Job ${request.job_id} ${request.cancel ? "cancelled" : "released"}`,

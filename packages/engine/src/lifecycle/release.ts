@@ -33,7 +33,7 @@ export function release(s: State, c: Command): Refusal | undefined {
   const refusal = applyReports(s, row, r);
   if (refusal !== undefined) return refusal;
   // A worker that shuts down may have cut its handler short. A snooze is the handler's own decision.
-  if (!r.unstarted && !r.cancel && r.delayMs <= 0) announceInterruption(s, row);
+  if (!r.unstarted && !r.betweenSteps && !r.cancel && r.delayMs <= 0) announceInterruption(s, row);
   const seq = jobs.seq(row);
   const createdMs = jobs.createdMs(row);
   const change = changeOf(s, row, r);

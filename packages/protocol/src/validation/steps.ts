@@ -86,6 +86,7 @@ function writeViolation(r: readers.StepWriteReader, options: ValidationOptions):
       return o.retryable || o.errorReasonEnd > o.errorReasonStart ? missing("run.error") : undefined;
     return o.resultJsonEnd > o.resultJsonStart ? conflict("run.error", "result_json") : undefined;
   }
+  if (r.hasWait && r.uncancellable) return conflict("uncancellable", "wait");
   if (r.hasWait) return waitViolation(wait.read(buf, r.waitStart, r.waitEnd));
   if (!r.hasCall) return undefined;
   if (!call.read(buf, r.callStart, r.callEnd).hasJob) return missing("call.job");

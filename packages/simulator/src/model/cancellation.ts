@@ -81,12 +81,23 @@ export function startCancelling(state: State, job: Job): void {
     for (const step of job.steps) {
       if (step.createdVersion === version) useAllowance(cancellation, step);
       const earlier = job.steps.filter((one) => one.createdVersion < version);
-      if (step.handledVersion === version) allow(cancellation, earlier.length, version);
+      if ((hasWaitedInVain(step) ? step.finishedVersion : step.handledVersion) === version)
+        allow(cancellation, earlier.length, version);
     }
   const doomed = inOrderOfChange(job.steps).filter((step) => isOpen(step) && step.createdVersion < handledAt(job));
   cancellation.calls = doomed.filter((step) => endsWithChild(step) && !cancellation.protectedSteps.includes(step));
   for (const call of cancellation.calls) alignChild(state, job, call);
   if (doomed.some(({ kind }) => kind === "question")) cancelWaits(state, job);
+}
+
+function hasWaitedInVain({ kind, state, trigger, approved, signals, steps }: Step): boolean {
+  if (kind === "question") return state === "completed" && !approved;
+  return trigger === "timeout" && signals.length + steps.length > 0;
+}
+
+export function noteFinished(job: Job, step: Step): void {
+  const cancellation = unhandled(job);
+  if (cancellation && hasWaitedInVain(step)) allow(cancellation, job.steps.length, job.stepsVersion);
 }
 
 function allow(cancellation: Cancellation, stepCount: number, version: number): void {
@@ -96,6 +107,7 @@ function allow(cancellation: Cancellation, stepCount: number, version: number): 
 
 function useAllowance(cancellation: Cancellation, step: Step): void {
   if (step.kind === "wait" || step.kind === "question") cancellation.allowance = 0;
+  if (step.uncancellable) cancellation.protectedSteps.push(step);
   if (cancellation.allowance === 0 || step.afterVersion < cancellation.protectedAfter) return;
   cancellation.allowance--;
   cancellation.protectedSteps.push(step);
@@ -127,7 +139,7 @@ export function isRefused(job: Job, write: StepWrite, open: Step | undefined): b
   const cancellation = unhandled(job);
   if (!cancellation || write.wait) return cancellation !== undefined;
   const { protectedSteps, allowance, protectedAfter } = cancellation;
-  if (write.inserted) return false;
+  if (write.inserted || write.uncancellable) return false;
   if (open ? protectedSteps.includes(open) : allowance > 0 && write.afterVersion >= protectedAfter) return false;
   if (write.call || write.run?.retryable) return true;
   if (!write.begin && !write.reserveUsd) return false;

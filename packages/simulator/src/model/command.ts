@@ -158,6 +158,7 @@ export interface StepWrite {
   skipSignal?: string;
   maxAttempts?: number;
   inserted?: boolean;
+  uncancellable?: boolean;
 }
 
 export interface StepUpdate {
@@ -264,6 +265,7 @@ type HandWrittenCommand =
       reason?: string;
       countAttempt?: boolean;
       unstarted?: boolean;
+      betweenSteps?: boolean;
       limits?: LimitReport[];
     }
   | { verb: "heartbeat"; jobs: Record<string, HeartbeatUpdate> }

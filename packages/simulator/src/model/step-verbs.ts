@@ -151,6 +151,7 @@ function addStep(state: State, job: Job, write: StepWrite, asks = true): Step {
     maxAttempts: write.maxAttempts ?? 0,
     inserted: write.inserted ?? false,
     skippedSignals: 0,
+    uncancellable: write.uncancellable ?? false,
     version: 0,
     createdVersion: job.stepsVersion + 1,
     signals: write.wait?.signals ?? [],

@@ -7,6 +7,7 @@ import {
   handledAt,
   hasUndoneSteps,
   isJobCancelled,
+  noteFinished,
   requestCancellation,
   startCancelling,
   staysCancelling,
@@ -54,11 +55,13 @@ export const inOrderOfChange = (steps: Step[]): Step[] => steps.toSorted((a, b) 
 /** Finishes a step and the waits for it, and resumes the job if it has been waiting for that. */
 export function finishStep(state: State, job: Job, step: Step, outcome: Partial<Step>): void {
   changeStep(state, job, step, { state: "completed", ...outcome });
+  noteFinished(job, step);
   const finished = [step.name];
   for (const triggerName of finished)
     for (const wait of job.steps.filter((one) => isOpen(one) && one.steps.includes(triggerName))) {
       const trigger = isLate(state, wait) ? { trigger: "timeout" } : { trigger: "step", triggerName };
       changeStep(state, job, wait, { state: "completed", ...trigger });
+      noteFinished(job, wait);
       finished.push(wait.name);
     }
   if (!step.inserted) job.attemptsBefore = job.attempt - (job.state === "active" ? 1 : 0);
@@ -125,7 +128,7 @@ export function closeSteps(state: State, job: Job, among = job.steps): void {
   job.suspension = undefined;
   for (const step of inOrderOfChange(among).filter(isOpen)) {
     changeStep(state, job, step, { state: "cancelled" });
-    alignChild(state, job, step);
+    if (!(step.uncancellable && job.cancellation && !job.isForced)) alignChild(state, job, step);
   }
 }
 
@@ -178,12 +181,14 @@ export const isUnhandledFailure = (job: Job, step: Step): boolean =>
 /** Reports whether a finished job has completed or compensated, so that a plain retry is rejected. */
 export function needsFromStep(job: Job): boolean {
   if (job.state === "completed") return job.steps.length > 0;
-  if (job.state === "cancelled") return hasUndoneSteps(job);
-  if (job.state !== "dead" || job.failedFence !== job.fence) return false;
+  if (job.state === "cancelled" && hasUndoneSteps(job)) return true;
+  if (job.failedFence !== job.fence) return false;
   const later = job.steps.filter((step) => followsAllHandled(job, step));
   const last = inOrderOfChange(handledSteps(job)).at(-1);
-  const hasHandled = last !== undefined && !isJobCancelled(last);
-  return hasHandled && later.length > 0 && later.every((step) => step.state !== "failed" && !wasLeftOpen(step));
+  if (!last || later.length === 0 || later.some((step) => step.state === "failed" || wasLeftOpen(step))) return false;
+  if (isJobCancelled(last)) return job.steps.some((step) => step.state === "failed" && step.handledVersion === 0);
+  const isCancelledLater = (step: Step): boolean => isJobCancelled(step) && step.finishedVersion > last.handledVersion;
+  return job.state === "dead" || !job.steps.some(isCancelledLater);
 }
 
 /**

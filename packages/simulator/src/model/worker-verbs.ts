@@ -137,11 +137,11 @@ function fail(state: State, command: CommandOf<"fail">): Outcome {
   const stray = strayReport(job, command.limits);
   if (stray) return stray;
   applyReports(state, job, command.limits);
+  job.failedFence = job.fence;
   if (command.final && failsAsCancelled(job)) {
     endAsCancelled(state, job);
     return { kind: "failed", status: "cancelled", attemptsRemaining: 0 };
   }
-  job.failedFence = job.fence;
   const remaining = failAttempt(state, job, command.error, command.backtrace, command);
   return remaining === 0
     ? { kind: "failed", status: job.state as "dead" | "held", attemptsRemaining: 0 }
@@ -217,7 +217,7 @@ function release(state: State, command: CommandOf<"release">): Outcome {
     endAsCancelled(state, job);
     return { kind: "released", status: "cancelled" };
   }
-  if (!command.unstarted && !command.delayMs) noteInterruption(job);
+  if (!command.unstarted && !command.betweenSteps && !command.delayMs) noteInterruption(job);
   if (!command.unstarted) job.releases++;
   if (!command.countAttempt) job.attempt--;
   state.endLease(job);

@@ -75,6 +75,7 @@ async def _report(
             delay=delay,
             reason=reason,
             unstarted=isinstance(outcome, Unstarted),
+            between_steps=bool(job._context.execution and job._context.execution.is_between_steps),
             limits=limits,
             request_id=request_id,
         )

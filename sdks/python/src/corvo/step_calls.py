@@ -58,6 +58,7 @@ class StepInfo:
         handled: True if the handler has received the step's failure and has gone on to another step.
         inserted: True if the step started during a replay, which usually means that newer code has added it.
         skipped_signals: How many signals the wait has skipped because they did not fit its type.
+        uncancellable: True if only a forced cancellation of the job stops this function or child.
         fingerprint: Identifies the queue and payload of a child job.
     """
 
@@ -90,6 +91,7 @@ class StepInfo:
     handled: bool
     inserted: bool
     skipped_signals: int
+    uncancellable: bool
     fingerprint: str | None
 
 
@@ -233,6 +235,7 @@ def decode_step(record: step_pb2.StepRecord) -> StepInfo:
         handled=bool(record.handled_version),
         inserted=record.inserted,
         skipped_signals=record.skipped_signals,
+        uncancellable=record.uncancellable,
         fingerprint=record.fingerprint or None,
     )
 

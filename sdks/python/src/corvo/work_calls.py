@@ -255,6 +255,7 @@ class WorkCalls(EnqueueCalls):
         reason: str = "",
         count_attempt: bool = False,
         unstarted: bool = False,
+        between_steps: bool = False,
         limits: Sequence[LimitReport] = (),
         request_id: str | None = None,
     ) -> None:
@@ -266,6 +267,7 @@ class WorkCalls(EnqueueCalls):
             reason: Why the job was released or cancelled.
             count_attempt: True uses up an attempt, and puts the job behind the other jobs with the same priority.
             unstarted: You fetched the job ahead and never started it, so its count of `releases` does not rise.
+            between_steps: No step's function was cut short, so none has to run again before a cancellation.
             limits: Reports the attempt's real cost to the job's limits, or pauses their keys.
         """
         request = pb.ReleaseRequest(
@@ -278,6 +280,7 @@ class WorkCalls(EnqueueCalls):
             reason=reason,
             count_attempt=count_attempt,
             unstarted=unstarted,
+            between_steps=between_steps,
             limits=encode_reports(limits),
         )
         await self._connection.call(request, pb.ReleaseResponse)

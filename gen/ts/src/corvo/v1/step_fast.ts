@@ -73,6 +73,7 @@ export class StepRecordReader extends Reader {
   maxAttempts = -0;
   inserted = false;
   skippedSignals = -0;
+  uncancellable = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -132,6 +133,7 @@ export class StepRecordReader extends Reader {
     this.maxAttempts = 0;
     this.inserted = false;
     this.skippedSignals = 0;
+    this.uncancellable = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -725,6 +727,22 @@ export class StepRecordReader extends Reader {
           }
           break;
         }
+        case 37: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 131072) !== 0) this.hasUnknown = true;
+          seen |= 131072;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.uncancellable = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.uncancellable = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -770,6 +788,7 @@ export const StepRecordTag = {
   maxAttempts: 272,
   inserted: 280,
   skippedSignals: 288,
+  uncancellable: 296,
 } as const;
 
 /** What `encodeStepRecord` writes. What is absent or zero is not written. */
@@ -808,6 +827,7 @@ export interface StepRecordInit {
   maxAttempts?: number;
   inserted?: boolean;
   skippedSignals?: number;
+  uncancellable?: boolean;
 }
 
 let startedAtOfStepRecord = 0;
@@ -866,6 +886,7 @@ export function encodeStepRecord(w: Writer, init: StepRecordInit): void {
   if (init.maxAttempts !== undefined && init.maxAttempts !== 0) putUint32(w, 272, init.maxAttempts);
   if (init.inserted !== undefined && init.inserted) putBool(w, 280, init.inserted);
   if (init.skippedSignals !== undefined && init.skippedSignals !== 0) putUint32(w, 288, init.skippedSignals);
+  if (init.uncancellable !== undefined && init.uncancellable) putBool(w, 296, init.uncancellable);
 }
 
 /** Reads corvo.v1.StepWrite. */
@@ -893,6 +914,7 @@ export class StepWriteReader extends Reader {
   skipSignalEnd = 0;
   maxAttempts = -0;
   inserted = false;
+  uncancellable = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -922,6 +944,7 @@ export class StepWriteReader extends Reader {
     this.skipSignalEnd = 0;
     this.maxAttempts = 0;
     this.inserted = false;
+    this.uncancellable = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -937,6 +960,7 @@ export class StepWriteReader extends Reader {
           pos = this.pos;
         }
       }
+      if (tag < 128) {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
@@ -1156,6 +1180,28 @@ export class StepWriteReader extends Reader {
         default:
           pos = this.unknown(tag, pos);
       }
+      } else {
+      switch (tag >>> 3) {
+        case 16: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 128) !== 0) this.hasUnknown = true;
+          seen |= 128;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.uncancellable = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.uncancellable = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
     }
     return this;
   }
@@ -1176,6 +1222,7 @@ export const StepWriteTag = {
   skipSignal: 106,
   maxAttempts: 112,
   inserted: 120,
+  uncancellable: 128,
 } as const;
 
 /** What `encodeStepWrite` writes. What is absent or zero is not written. */
@@ -1193,6 +1240,7 @@ export interface StepWriteInit {
   skipSignal?: string | Uint8Array;
   maxAttempts?: number;
   inserted?: boolean;
+  uncancellable?: boolean;
 }
 
 let runOfStepWrite = 0;
@@ -1230,6 +1278,7 @@ export function encodeStepWrite(w: Writer, init: StepWriteInit): void {
   if (init.skipSignal !== undefined && init.skipSignal.length > 0) putStringOrBytes(w, 106, init.skipSignal);
   if (init.maxAttempts !== undefined && init.maxAttempts !== 0) putUint32(w, 112, init.maxAttempts);
   if (init.inserted !== undefined && init.inserted) putBool(w, 120, init.inserted);
+  if (init.uncancellable !== undefined && init.uncancellable) putBool(w, 128, init.uncancellable);
 }
 
 /** Reads corvo.v1.StepOutcome. */

@@ -9538,6 +9538,7 @@ export class ReleaseRequestReader extends Reader {
   reasonEnd = 0;
   countAttempt = false;
   unstarted = false;
+  betweenSteps = false;
   limitsCount = 0;
   limitsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   limitsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
@@ -9568,6 +9569,7 @@ export class ReleaseRequestReader extends Reader {
     this.reasonEnd = 0;
     this.countAttempt = false;
     this.unstarted = false;
+    this.betweenSteps = false;
     this.limitsCount = 0;
     let seen = 0;
     let pos = start;
@@ -9782,6 +9784,22 @@ export class ReleaseRequestReader extends Reader {
           }
           break;
         }
+        case 127: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 128) !== 0) this.hasUnknown = true;
+          seen |= 128;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.betweenSteps = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.betweenSteps = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         case 140: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -9843,6 +9861,7 @@ export const ReleaseRequestTag = {
   reason: 978,
   countAttempt: 984,
   unstarted: 992,
+  betweenSteps: 1016,
   limits: 1122,
 } as const;
 
@@ -9860,6 +9879,7 @@ export interface ReleaseRequestInit {
   reason?: string | Uint8Array;
   countAttempt?: boolean;
   unstarted?: boolean;
+  betweenSteps?: boolean;
   limits?: readonly LimitReportInit[];
 }
 
@@ -9877,6 +9897,7 @@ export function encodeReleaseRequest(w: Writer, init: ReleaseRequestInit): void 
   if (init.reason !== undefined && init.reason.length > 0) putStringOrBytes(w, 978, init.reason);
   if (init.countAttempt !== undefined && init.countAttempt) putBool(w, 984, init.countAttempt);
   if (init.unstarted !== undefined && init.unstarted) putBool(w, 992, init.unstarted);
+  if (init.betweenSteps !== undefined && init.betweenSteps) putBool(w, 1016, init.betweenSteps);
   if (init.limits !== undefined) {
     for (const one of init.limits) {
       const at = beginMessage(w, 1122, limitsOfReleaseRequest);

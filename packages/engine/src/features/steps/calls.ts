@@ -27,7 +27,7 @@ import { checkJobs } from "../../lifecycle/enqueue-list.js";
 import { textBytes } from "../../lifecycle/fetch.js";
 import { cancelJob } from "../../lifecycle/finish.js";
 import { Inheritance } from "../../lifecycle/inheritance.js";
-import { cancelWithJob, withdrawCancellation } from "./cancellation.js";
+import { cancelWithJob, outlastsCancellation, withdrawCancellation } from "./cancellation.js";
 import type { CostWrite } from "./costs.js";
 import { failIfDeadlocked } from "./deadlocks.js";
 import { finishStep } from "./finish.js";
@@ -75,13 +75,14 @@ export function callsRefusal(s: State, row: number, calls: ReadonlyMap<string, C
 
 /** Records a new call, and enqueues its child, which `callsRefusal` has accepted. */
 export function startCall(run: Run, write: CostWrite, call: Call, inheritance: Inheritance): void {
-  const { name, afterVersion, inserted } = write;
+  const { name, afterVersion, inserted, uncancellable } = write;
   const { s } = run;
   inheritance.putChild(w.reset(), call.job);
   const child = insertPrevalidated(s, request.read(w.view()));
   const childJobId = isRefusal(child) ? "" : formatJobId(child.createdMs, child.seq);
   const { detached, fingerprint } = call;
-  const step = addStep(run, name, { kind: StepKind.CALL, afterVersion, inserted, childJobId, detached, fingerprint });
+  const fields = { afterVersion, inserted, uncancellable, childJobId, detached, fingerprint };
+  const step = addStep(run, name, { kind: StepKind.CALL, ...fields });
   // Validation rejects the options that lead here, but a bad log entry must not leave the parent waiting.
   if (isRefusal(child) || child.outcome > EnqueueOutcome.scheduled)
     return finishStep(run, step, failed("CHILD_DELETED", "The child job was not enqueued."));
@@ -160,7 +161,7 @@ export function cancelOpenSteps(run: Run, among = stepsOf(run.s, run.journal)): 
     if (!step.isOpen) continue;
     stopListening(run, step);
     changeStep(run, step, { state: StepState.CANCELLED });
-    alignChildLater(run, step);
+    if (!outlastsCancellation(run, step)) alignChildLater(run, step);
   }
 }
 

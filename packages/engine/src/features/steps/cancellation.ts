@@ -3,8 +3,8 @@
 // the rules are in ARCHITECTURE.md, under "Cancelling steps".
 
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
-import type { StepRecordInit } from "@corvo/gen/corvo/v1/step_fast.js";
-import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import type { StepRecordInit, StepRecordReader } from "@corvo/gen/corvo/v1/step_fast.js";
+import { StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { type Refusal, refuse } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import { readDocument, updateFacts } from "../../core/document.js";
@@ -106,23 +106,30 @@ export function startCancelling(run: Run): Step[] {
 /** Goes through the job's history as if it had been cancelling all along. */
 function findProtectedSteps(cancellation: Cancellation, steps: Step[]): void {
   const history = steps.flatMap((step) => {
-    const { createdVersion, handledVersion } = readStep(step);
-    const created = { step, version: createdVersion, isHandled: false };
-    return handledVersion === 0 ? created : [created, { step, version: handledVersion, isHandled: true }];
+    const r = readStep(step);
+    const created = { step, version: r.createdVersion, isSetback: false };
+    const version = hasWaitedInVain(r) ? r.finishedVersion : r.handledVersion;
+    return version === 0 ? created : [created, { step, version, isSetback: true }];
   });
   cancellation.allowance = 0;
   let count = 0;
-  for (const { step, version, isHandled } of history.sort((a, b) => a.version - b.version))
-    if (isHandled) allowSteps(cancellation, count, version);
+  for (const { step, version, isSetback } of history.sort((a, b) => a.version - b.version))
+    if (isSetback) allowSteps(cancellation, count, version);
     else {
       count++;
       useAllowance(cancellation, step);
     }
 }
 
-/** Protects enough steps after a handled failure to undo each earlier step. */
-function allowSteps(cancellation: Cancellation, stepCount: number, handledVersion: number): void {
-  if (cancellation.allowance === 0) cancellation.protectedAfter = handledVersion;
+/** A handler often undoes its work after a rejection or a timeout, although it gets no error. A sleep always times out. */
+function hasWaitedInVain({ kind, trigger, approved, signalsCount, stepsCount }: StepRecordReader): boolean {
+  if (kind === StepKind.QUESTION) return trigger !== WaitTrigger.UNSPECIFIED && !approved;
+  return trigger === WaitTrigger.TIMEOUT && signalsCount + stepsCount > 0;
+}
+
+/** Protects enough steps after a handled failure, or a wait in vain, to undo each earlier step. */
+function allowSteps(cancellation: Cancellation, stepCount: number, version: number): void {
+  if (cancellation.allowance === 0) cancellation.protectedAfter = version;
   cancellation.allowance = stepCount + 1;
 }
 
@@ -132,8 +139,10 @@ function isAllowed({ allowance, protectedAfter }: Cancellation, afterVersion: nu
 
 function useAllowance(cancellation: Cancellation, step: Step): void {
   if (isWait(step)) cancellation.allowance = 0;
-  step.isProtected = isAllowed(cancellation, readStep(step).afterVersion);
-  if (step.isProtected) cancellation.allowance--;
+  const { afterVersion, uncancellable } = readStep(step);
+  const isCovered = isAllowed(cancellation, afterVersion);
+  if (isCovered) cancellation.allowance--;
+  step.isProtected = isCovered || uncancellable;
 }
 
 /** Lets a job that is not suspended learn of its cancellation as soon as its holds allow. */
@@ -211,7 +220,7 @@ function mayProceed({ s, row }: Run, cancellation: Cancellation, write: Write, o
   const { afterVersion, outcome } = write;
   if (write.wait !== undefined) return false;
   // A handler that got the cancellation before the end of its replay would not undo the steps that it has not reached.
-  if (write.inserted) return true;
+  if (write.inserted || write.uncancellable) return true;
   if (open ? open.isProtected : isAllowed(cancellation, afterVersion)) return true;
   if (write.call !== undefined) return false;
   if (outcome !== undefined) return !outcome.isRetryable;
@@ -250,6 +259,18 @@ export function noteHandled(run: Run, step: Step): void {
     cancellation.renewals++;
     allowSteps(cancellation, steps, version);
   }
+}
+
+/** Call this when an open step has finished. No wait starts after the request, so this cannot delay a cancellation for ever. */
+export function noteFinished(run: Run, step: Step): void {
+  const cancellation = findUnhandled(run);
+  if (cancellation !== undefined && hasWaitedInVain(readStep(step)))
+    allowSteps(cancellation, run.journal.steps, run.journal.version);
+}
+
+/** Reports whether a call's child goes on although its parent ends as the result of a plain cancellation. */
+export function outlastsCancellation({ s, row, journal }: Run, step: Step): boolean {
+  return s.jobs.hasFlag(row, cancellingFlag) && !journal.isForced && readStep(step).uncancellable;
 }
 
 /** Reports whether the functions that a job is running only delay its cancellation. */

@@ -41,6 +41,7 @@ export interface CostWrite {
   afterVersion: number;
   maxAttempts: number;
   inserted: boolean;
+  uncancellable: boolean;
   reserveUsd: number;
   /** The usage of an outcome, or of a failed execution that is being settled. A report of no usage is `emptyUsage` itself. */
   usage?: Usage;
@@ -77,12 +78,19 @@ export function settleStep(run: Run, write: CostWrite, open: Step | undefined, s
 
 /** Adds or changes the record of a function that has not finished. */
 export function saveOpenStep(run: Run, write: CostWrite, open: Step | undefined, fields: StepRecordInit): Step {
-  const { name, afterVersion, maxAttempts, inserted } = write;
+  const { name, afterVersion, maxAttempts, inserted, uncancellable } = write;
   if (open !== undefined) {
     changeStep(run, open, maxAttempts > 0 ? { ...fields, maxAttempts } : fields);
     return open;
   }
-  const step = addStep(run, name, { ...fields, kind: StepKind.RUN, afterVersion, maxAttempts, inserted });
+  const step = addStep(run, name, {
+    ...fields,
+    kind: StepKind.RUN,
+    afterVersion,
+    maxAttempts,
+    inserted,
+    uncancellable,
+  });
   listen(run, step, "attempt");
   return step;
 }

@@ -6,6 +6,7 @@ import { StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js
 import { readDocument, updateFacts } from "../../core/document.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { resume, suspend, suspendedFlag } from "../../lifecycle/suspension.js";
+import { noteFinished } from "./cancellation.js";
 import { isInTime, oldestWait, stopListening } from "./listeners.js";
 import { asHold, awaitedQuestion } from "./questions.js";
 import { changeStep, nameOf, readStep } from "./records.js";
@@ -51,6 +52,7 @@ function close(run: Run, step: Step, outcome: StepRecordInit): string {
   }
   stopListening(run, step);
   changeStep(run, step, outcome);
+  noteFinished(run, step);
   return nameOf(readStep(step));
 }
 

@@ -52,6 +52,7 @@ export function recordOutcome(
   fields.kind = StepKind.RUN;
   fields.afterVersion = afterVersion;
   fields.inserted = inserted;
+  fields.uncancellable = write.uncancellable;
   fields.startedAt = toTimestamp(Math.max(0, s.logTimeMs - Math.max(0, durationMs)));
   addStep(run, write.name, fields);
   if (!inserted) resetAttempts(run);

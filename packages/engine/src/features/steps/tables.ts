@@ -44,7 +44,7 @@ export type Journal = RowIn<typeof journalTable>;
  * - `begunFence` is the fencing token of the lease under which the step's function is running, if the worker has said so.
  * - `isDormant` marks an open call whose child has finished or is gone. See `continuation.ts`.
  * - While the job is cancelling, `isCancelling` marks a call whose child is cancelled too, and `isProtected` a step that
- *   may be undoing an earlier failure.
+ *   is uncancellable or may be undoing earlier work.
  */
 export const stepTable = defineTable({
   kind: 26,

@@ -152,7 +152,7 @@ function textsOf(buf: Uint8Array, count: number, starts: Int32Array, ends: Int32
 const recordOverhead = 80;
 
 function readWrite(s: State, r: StepWriteReader): Write {
-  const { buf, afterVersion, reserveUsd, maxAttempts, inserted } = r;
+  const { buf, afterVersion, reserveUsd, maxAttempts, inserted, uncancellable } = r;
   const name = textOf(buf, r.nameStart, r.nameEnd);
   const write: Write = {
     name,
@@ -160,6 +160,7 @@ function readWrite(s: State, r: StepWriteReader): Write {
     afterVersion,
     maxAttempts,
     inserted,
+    uncancellable,
     reserveUsd,
     size: recordOverhead + r.nameEnd - r.nameStart,
   };

@@ -82,6 +82,7 @@ class Steps:
         reserve_usd: float = 0,
         max_attempts: int | None = None,
         timeout: Duration | None = None,
+        uncancellable: bool = False,
     ) -> T: ...
     @overload
     async def step(
@@ -93,6 +94,7 @@ class Steps:
         reserve_usd: float = 0,
         max_attempts: int | None = None,
         timeout: Duration | None = None,
+        uncancellable: bool = False,
     ) -> T: ...
     async def step(
         self,
@@ -103,6 +105,7 @@ class Steps:
         reserve_usd: float = 0,
         max_attempts: int | None = None,
         timeout: Duration | None = None,
+        uncancellable: bool = False,
     ) -> Any:
         """Runs a function and stores its result, or returns the stored result if the step has already finished.
 
@@ -120,6 +123,8 @@ class Steps:
             timeout: How long each attempt of the function may take. It then gets a `CancelledError`, and
                 `step.cancelled` is set. That counts as an error, unless it still returns a result within the worker's
                 `stuck_grace`. Default: no limit.
+            uncancellable: True lets the function start and finish although the job has been asked to cancel, unless
+                that is forced. Set it for steps that undo work, such as a refund.
 
         Raises:
             StepFailed: The function failed in its last attempt or raised `Discard`, its result cannot be stored, or a
@@ -134,7 +139,7 @@ class Steps:
             codec = codec_for(return_type(function) if returns is MISSING else returns, keeps_times=True)
             attempts = 0 if max_attempts is None else whole("max_attempts", max_attempts, 1, 1000)
             step = StepRun(self._context, name, None if timeout is None else seconds("timeout", timeout, 0.001))
-        record = await self._on_loop(execution.begin_run(step, self._caller, attempts, reserve_usd))
+        record = await self._on_loop(execution.begin_run(step, self._caller, attempts, reserve_usd, uncancellable))
         return await self._decode(record or await self._run(execution, step, function, codec), codec)
 
     async def sleep(self, name: str, duration: Duration) -> None:
@@ -225,6 +230,7 @@ class Steps:
         *,
         detached: bool = False,
         payload_may_vary: bool = False,
+        uncancellable: bool = False,
         **options: Unpack[JobOptions],
     ) -> Child[T]:
         """Enqueues a child job exactly once, and returns without waiting for it.
@@ -234,10 +240,12 @@ class Steps:
             detached: True lets the child keep running when this job finishes. By default, it is then cancelled.
             payload_may_vary: True lets a replay pass another payload or queue, such as one with a timestamp, and still
                 get the recorded child. By default, that fails the attempt with `STEP_CHANGED`.
+            uncancellable: True lets the child start and finish although this job has been asked to cancel, unless that
+                is forced. Set it for children that undo work, such as a refund.
             **options: See `JobOptions`. A child cannot have `unique_key`, `depends_on`, `chain` or `batch_id`.
         """
         execution = await self._enter(name)
-        write = _child(name, job, payload, detached, payload_may_vary, options)
+        write = _child(name, job, payload, detached, payload_may_vary, uncancellable, options)
         [record] = await self._on_loop(execution.open([write], self._caller, is_start=True))
         return Child(self, record if record.child_job_id else self._completed(record), _result_codec(job))
 
@@ -249,11 +257,12 @@ class Steps:
         *,
         detached: bool = False,
         payload_may_vary: bool = False,
+        uncancellable: bool = False,
         **options: Unpack[JobOptions],
     ) -> T:
         """Enqueues a child job like `start`, and returns its result. Raises `StepFailed` if it does not complete."""
         execution = await self._enter(name)
-        write = _child(name, job, payload, detached, payload_may_vary, options)
+        write = _child(name, job, payload, detached, payload_may_vary, uncancellable, options)
         [record] = await self._on_loop(execution.open([write], self._caller))
         return await self._decode(record, _result_codec(job))
 
@@ -265,6 +274,7 @@ class Steps:
         *,
         detached: bool = False,
         payload_may_vary: bool = False,
+        uncancellable: bool = False,
         **options: Unpack[JobOptions],
     ) -> list[T]:
         """Runs one child job for each payload, as the steps `name/0`, `name/1` and so on, and returns their results.
@@ -274,7 +284,9 @@ class Steps:
         replaced another, the attempt fails with `STEP_CHANGED`. With `payload_may_vary`, only the index counts.
         """
         execution = await self._enter(name)
-        child = partial(_child, job=job, detached=detached, may_vary=payload_may_vary, options=options)
+        child = partial(
+            _child, job=job, detached=detached, may_vary=payload_may_vary, uncancellable=uncancellable, options=options
+        )
         writes = [child(f"{name}/{at}", payload=payload) for at, payload in enumerate(payloads)]
         records = await self._on_loop(execution.open_list(name, writes, self._caller))
         if failure := failure_among(records):
@@ -444,12 +456,18 @@ def _misfit(codec: Codec[Any], record: pb.StepRecord) -> str | None:
 
 
 def _child(
-    name: str, job: JobDefinition[Any, Any] | str, payload: Any, detached: bool, may_vary: bool, options: JobOptions
+    name: str,
+    job: JobDefinition[Any, Any] | str,
+    payload: Any,
+    detached: bool,
+    may_vary: bool,
+    uncancellable: bool,
+    options: JobOptions,
 ) -> pb.StepWrite:
     with _naming(name):
         request = enqueue_request(job, payload, options)
     call = pb.StepCall(job=request, detached=detached, fingerprint="" if may_vary else fingerprint(request))
-    return pb.StepWrite(name=name, call=call)
+    return pb.StepWrite(name=name, call=call, uncancellable=uncancellable)
 
 
 def _result_codec(job: JobDefinition[Any, T] | str) -> Codec[T]:

@@ -70,6 +70,7 @@ class Execution:
     Attributes:
         verdict: The attempt's outcome, once the steps have decided it.
         interrupted: Is set when the handler has been told to stop.
+        is_between_steps: True once the execution has finished, if it has left no function without an outcome.
     """
 
     def __init__(
@@ -94,6 +95,8 @@ class Execution:
         self._used: set[str] = set()
         self._loaded_version = 0
         self._functions: dict[str, _Function] = {}
+        self._started: list[str] = []
+        self.is_between_steps = False
         self._reserving: set[str] = set()
         self._cancelled: list[tuple[list[pb.StepWrite], bool]] = []
         """The writes for each call that the handler has cancelled, and whether no step's result has caused that."""
@@ -131,10 +134,10 @@ class Execution:
     # Functions.
 
     async def begin_run(
-        self, step: StepRun, caller: Caller, max_attempts: int, reserve_usd: float
+        self, step: StepRun, caller: Caller, max_attempts: int, reserve_usd: float, uncancellable: bool
     ) -> pb.StepRecord | None:
         """Returns a finished record, or None if the caller must run the function and then report how that went."""
-        write = pb.StepWrite(name=step.name, max_attempts=max_attempts)
+        write = pb.StepWrite(name=step.name, max_attempts=max_attempts, uncancellable=uncancellable)
         if is_finished(record := await self._claim(write, caller)):
             return (await self.receive([step.name], caller, "always"))[0]
         function = _Function(step, write, caller)
@@ -142,7 +145,8 @@ class Execution:
             await self._prepare([write], caller)
             if self._lease.is_stopping:  # The shutdown timeout could cut the function short.
                 await self.halt(Release())
-            is_announced = bool(reserve_usd or max_attempts) or self._must_announce()
+            is_announced = bool(reserve_usd or max_attempts or uncancellable) or self._must_announce()
+            self._started.append(step.name)
             self._functions[step.name] = function
             if reserve_usd:
                 self._reserving.add(step.name)
@@ -555,6 +559,7 @@ class Execution:
             self.output.end(has_returned=isinstance(outcome, (Done, Continue, Hold)))
             await self.output.flush()
         self._journal.close()
+        self.is_between_steps = all(is_finished(self._record(name)) for name in self._started)
         if self._journal.records.cursor and not isinstance(outcome, (Done, Continue)):
             self._host.cache.put(self._job.job_id, self._journal.records)
         self._journal.records = Records()

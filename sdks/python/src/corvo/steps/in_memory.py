@@ -50,7 +50,7 @@ class InMemorySteps:
         self._cancel_at, self._is_cancelling, self._handled_cancellation = cancel_at, False, 0
         self._protected: set[str] = set()
         self._allowance = 0
-        """How many more steps may undo earlier ones after a handled failure, although the job is being cancelled."""
+        """How many more steps may undo earlier ones after a failure or timeout, although the job is cancelling."""
         self._changes: list[pb.StepRecord] = []
         self.records: dict[str, pb.StepRecord] = {}
         self.output: list[output_pb2.OutputEntry] = []
@@ -203,6 +203,9 @@ class InMemorySteps:
             fields = {"kind": kind, "signals": wait.signals, "steps": wait.steps, "question": wait.question}
             self._allowance = 0
         self._change(write.name, after_version=write.after_version, inserted=write.inserted, **fields)
+        if write.uncancellable:
+            self._protected.add(write.name)
+            fill(self.records[write.name], uncancellable=True)
         if self._allowance:
             self._allowance -= 1
             self._protected.add(write.name)
@@ -273,8 +276,12 @@ class InMemorySteps:
     def _finish(self, name: str, **fields: Any) -> None:
         state = pb.STEP_STATE_FAILED if fields.get("error") else pb.STEP_STATE_COMPLETED
         self._change(name, **{"state": state, "finished_version": len(self._changes) + 1, **fields})
-        self.records[name].finished_at.FromMilliseconds(self._now_ms)
-        if not self.records[name].inserted:
+        record = self.records[name]
+        record.finished_at.FromMilliseconds(self._now_ms)
+        is_rejected = record.question and record.trigger and not record.approved
+        if is_rejected or (record.trigger == pb.WAIT_TRIGGER_TIMEOUT and (record.signals or record.steps)):
+            self._allowance = len(self.records) + 1
+        if not record.inserted:
             fill(self._job, attempts_before=self._job.attempt - 1)
 
     def _change(self, name: str, **fields: Any) -> None:

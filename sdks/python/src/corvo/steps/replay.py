@@ -18,8 +18,9 @@ _RENAME = "Give the new step another name, or restore the earlier code."
 _VARY = "Build payloads from the job's payload or from earlier steps, or pass payload_may_vary=True."
 CHANGED_LIST = f"has a new payload in place of a recorded one. {_VARY}"
 UNDECIDED_PATCH = (
-    "cannot tell whether the job had passed it, because the handler did not reach the job's last recorded step "
-    "afterwards. Keep that step in the code until the jobs that wait there have finished."
+    "cannot tell whether the job had passed it, because no recorded step directly follows it. If you have added a "
+    "step after it, put that step behind patched() too. If you have removed steps, restore them until such jobs have "
+    "finished."
 )
 
 

@@ -53,6 +53,7 @@ class SyncSteps:
         reserve_usd: float = 0,
         max_attempts: int | None = None,
         timeout: Duration | None = None,
+        uncancellable: bool = False,
     ) -> T:
         """Runs a function on this thread and stores its result, or returns the stored result. See `Job.step`.
 
@@ -60,7 +61,13 @@ class SyncSteps:
         """
         return run(
             self._steps.step(
-                name, function, returns=returns, reserve_usd=reserve_usd, max_attempts=max_attempts, timeout=timeout
+                name,
+                function,
+                returns=returns,
+                reserve_usd=reserve_usd,
+                max_attempts=max_attempts,
+                timeout=timeout,
+                uncancellable=uncancellable,
             )
         )
 
@@ -120,11 +127,22 @@ class SyncSteps:
         *,
         detached: bool = False,
         payload_may_vary: bool = False,
+        uncancellable: bool = False,
         **options: Unpack[JobOptions],
     ) -> SyncChild[T]:
         """Enqueues a child job exactly once, and returns without waiting for it. See `Job.start`."""
         return SyncChild(
-            run(self._steps.start(name, job, payload, detached=detached, payload_may_vary=payload_may_vary, **options))
+            run(
+                self._steps.start(
+                    name,
+                    job,
+                    payload,
+                    detached=detached,
+                    payload_may_vary=payload_may_vary,
+                    uncancellable=uncancellable,
+                    **options,
+                )
+            )
         )
 
     def call(
@@ -135,11 +153,20 @@ class SyncSteps:
         *,
         detached: bool = False,
         payload_may_vary: bool = False,
+        uncancellable: bool = False,
         **options: Unpack[JobOptions],
     ) -> T:
         """Enqueues a child job like `start`, and returns its result. Raises `StepFailed` if it does not complete."""
         return run(
-            self._steps.call(name, job, payload, detached=detached, payload_may_vary=payload_may_vary, **options)
+            self._steps.call(
+                name,
+                job,
+                payload,
+                detached=detached,
+                payload_may_vary=payload_may_vary,
+                uncancellable=uncancellable,
+                **options,
+            )
         )
 
     def call_all(
@@ -150,11 +177,20 @@ class SyncSteps:
         *,
         detached: bool = False,
         payload_may_vary: bool = False,
+        uncancellable: bool = False,
         **options: Unpack[JobOptions],
     ) -> list[T]:
         """Runs one child job for each payload, and returns their results. See `Job.call_all`."""
         return run(
-            self._steps.call_all(name, job, payloads, detached=detached, payload_may_vary=payload_may_vary, **options)
+            self._steps.call_all(
+                name,
+                job,
+                payloads,
+                detached=detached,
+                payload_may_vary=payload_may_vary,
+                uncancellable=uncancellable,
+                **options,
+            )
         )
 
     def first(
