@@ -55,6 +55,8 @@ export function fail(s: State, c: Command): Refusal | undefined {
   if (isStaleLease(s, row, r)) return staleFence(s, id, r);
   const refusal = applyReports(s, row, r);
   if (refusal !== undefined) return refusal;
+  // A retry of a job with steps needs to know whether its handler gave up or was interrupted.
+  if (jobs.hasFlag(row, hasRecordsFlag)) updateFacts(s, row, { failedFence: jobs.fence(row) });
   if (r.final && endsAsCancelled(s, row, JobState.dead)) {
     // This is how a handler that lets its cancellation propagate ends, so it is not counted as a failure.
     const [seq, createdMs] = [jobs.seq(row), jobs.createdMs(row)];
@@ -62,8 +64,6 @@ export function fail(s: State, c: Command): Refusal | undefined {
     if (s.needsResponse) putText(s.out, FailResponseTag.status, "cancelled");
     return undefined;
   }
-  // A retry of a job with steps needs to know whether its handler gave up or was interrupted.
-  if (jobs.hasFlag(row, hasRecordsFlag)) updateFacts(s, row, { failedFence: jobs.fence(row) });
 
   const change = edit.clear(c.buf);
   change.errorStart = r.errorStart;

@@ -45,18 +45,26 @@ export function retryRefusal(job: ArchivedJobReader, options: RetryOptions): Ref
   return refuse("WRONG_STATE", message, { field: "from_step" });
 }
 
-/** Returns the step whose failure a job has handled last, if the handler then finished its steps and reported an error. */
+/** Returns the failed step that a retry would only replay, if the handler has since finished its steps and reported an error. */
 function compensatedFailure(job: ArchivedJobReader, steps: Uint8Array[]): string | undefined {
   const handled = lastHandledVersion(steps);
   const { failedFence } = document.read(job.buf, job.documentStart, job.documentEnd);
-  if (job.state !== JobState.dead || handled === 0 || failedFence !== job.fence) return undefined;
-  // A retry goes on with a cancellation, so it does not rely on the work that was undone.
-  if (handled === cancellationHandledVersion(steps)) return undefined;
+  if (handled === 0 || failedFence !== job.fence) return undefined;
   const later = steps.filter((bytes) => record.read(bytes).afterVersion >= handled);
   // A failure is marked as handled just before the next step starts. If no later step has a record, that one was interrupted.
   const isUnfinished = (r: StepRecordReader): boolean => r.state === StepState.FAILED || wasLeftOpen(r);
   if (later.length === 0 || later.some((bytes) => isUnfinished(record.read(bytes)))) return undefined;
-  return nameOf(record.read(steps.find((bytes) => record.read(bytes).handledVersion === handled)!));
+  const find = (test: Selection): string | undefined => {
+    const found = steps.find((bytes) => test(record.read(bytes)));
+    return found && nameOf(record.read(found));
+  };
+  // A retry goes on with a cancellation, but it would pass over an earlier failure, such as a child's failed refund.
+  if (handled === cancellationHandledVersion(steps))
+    return find((r) => r.state === StepState.FAILED && r.handledVersion === 0);
+  // The error may have been the cancellation of another branch, which a retry continues.
+  if (job.state === JobState.cancelled && find((r) => isJobCancelled(r) && r.finishedVersion > handled))
+    return undefined;
+  return find((r) => r.handledVersion === handled);
 }
 
 /** All steps that a cancellation has ended are one event, so only the first of them to be handled counts. */
