@@ -46,7 +46,7 @@ test("every order is shipped, refunded or cancelled, and no provider acts twice"
   }
   const kinds = [
     { address: "Lisbon", paid: true, result: "shipped", actions: "ship" },
-    { address: "Atlantis", paid: true, result: "refunded", actions: "refund, release-stock" },
+    { address: "Atlantis", paid: true, result: "refunded", actions: "cancel-shipment, cancel-payment, release-stock" },
     { address: "Lisbon", paid: false, result: "unpaid", actions: "cancel-payment, release-stock" },
   ];
   const orders = Array.from({ length: scaled(3, 90) }, (_, n) => ({ id: String(n), ...kinds[n % 3] }));
