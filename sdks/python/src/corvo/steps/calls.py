@@ -284,7 +284,9 @@ class Steps:
         replaced another, the attempt fails with `STEP_CHANGED`. With `payload_may_vary`, only the index counts.
         """
         execution = await self._enter(name)
-        child = partial(_child, job=job, detached=detached, may_vary=payload_may_vary, uncancellable=uncancellable, options=options)
+        child = partial(
+            _child, job=job, detached=detached, may_vary=payload_may_vary, uncancellable=uncancellable, options=options
+        )
         writes = [child(f"{name}/{at}", payload=payload) for at, payload in enumerate(payloads)]
         records = await self._on_loop(execution.open_list(name, writes, self._caller))
         if failure := failure_among(records):
@@ -454,7 +456,13 @@ def _misfit(codec: Codec[Any], record: pb.StepRecord) -> str | None:
 
 
 def _child(
-    name: str, job: JobDefinition[Any, Any] | str, payload: Any, detached: bool, may_vary: bool, uncancellable: bool, options: JobOptions
+    name: str,
+    job: JobDefinition[Any, Any] | str,
+    payload: Any,
+    detached: bool,
+    may_vary: bool,
+    uncancellable: bool,
+    options: JobOptions,
 ) -> pb.StepWrite:
     with _naming(name):
         request = enqueue_request(job, payload, options)

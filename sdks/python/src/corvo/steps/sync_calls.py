@@ -61,7 +61,13 @@ class SyncSteps:
         """
         return run(
             self._steps.step(
-                name, function, returns=returns, reserve_usd=reserve_usd, max_attempts=max_attempts, timeout=timeout, uncancellable=uncancellable
+                name,
+                function,
+                returns=returns,
+                reserve_usd=reserve_usd,
+                max_attempts=max_attempts,
+                timeout=timeout,
+                uncancellable=uncancellable,
             )
         )
 
@@ -126,7 +132,17 @@ class SyncSteps:
     ) -> SyncChild[T]:
         """Enqueues a child job exactly once, and returns without waiting for it. See `Job.start`."""
         return SyncChild(
-            run(self._steps.start(name, job, payload, detached=detached, payload_may_vary=payload_may_vary, uncancellable=uncancellable, **options))
+            run(
+                self._steps.start(
+                    name,
+                    job,
+                    payload,
+                    detached=detached,
+                    payload_may_vary=payload_may_vary,
+                    uncancellable=uncancellable,
+                    **options,
+                )
+            )
         )
 
     def call(
@@ -142,7 +158,15 @@ class SyncSteps:
     ) -> T:
         """Enqueues a child job like `start`, and returns its result. Raises `StepFailed` if it does not complete."""
         return run(
-            self._steps.call(name, job, payload, detached=detached, payload_may_vary=payload_may_vary, uncancellable=uncancellable, **options)
+            self._steps.call(
+                name,
+                job,
+                payload,
+                detached=detached,
+                payload_may_vary=payload_may_vary,
+                uncancellable=uncancellable,
+                **options,
+            )
         )
 
     def call_all(
@@ -158,7 +182,15 @@ class SyncSteps:
     ) -> list[T]:
         """Runs one child job for each payload, and returns their results. See `Job.call_all`."""
         return run(
-            self._steps.call_all(name, job, payloads, detached=detached, payload_may_vary=payload_may_vary, uncancellable=uncancellable, **options)
+            self._steps.call_all(
+                name,
+                job,
+                payloads,
+                detached=detached,
+                payload_may_vary=payload_may_vary,
+                uncancellable=uncancellable,
+                **options,
+            )
         )
 
     def first(
