@@ -127,11 +127,21 @@ export function isRefused(job: Job, write: StepWrite, open: Step | undefined): b
   const cancellation = unhandled(job);
   if (!cancellation || write.wait) return cancellation !== undefined;
   const { protectedSteps, allowance, protectedAfter } = cancellation;
-  if (write.inserted) return false;
+  if (write.inserted && hasUnreachedWork(job, write.afterVersion, open)) return false;
   if (open ? protectedSteps.includes(open) : allowance > 0 && write.afterVersion >= protectedAfter) return false;
   if (write.call || write.run?.retryable) return true;
   if (!write.begin && !write.reserveUsd) return false;
   return open?.begunFence !== job.fence && write.afterVersion >= (job.uncertainBefore ?? 0);
+}
+
+/** Reports whether a handler at this position has yet to reach a step that it may have to undo. */
+function hasUnreachedWork(job: Job, position: number, own: Step | undefined): boolean {
+  const isWork = (one: Step): boolean =>
+    !isJobCancelled(one) || (one.childJobId ? Boolean(one.detached) : one.kind === "run" && !one.inserted);
+  const decisive = inOrderOfChange(job.steps)
+    .filter((one) => one !== own && (one.kind === "run" || one.kind === "call") && one.createdVersion > position)
+    .findLast((one) => isWork(one) || (!one.childJobId && one.afterVersion <= position));
+  return decisive !== undefined && isWork(decisive);
 }
 
 export function noteNewStep(job: Job, step: Step | undefined): void {

@@ -15,6 +15,7 @@ import type { State } from "../../core/state.js";
 import { encodeUtf8, numericKey } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { JobState } from "../../core/tables/job-table.js";
+import { workOfSkippedRow } from "../../core/wait-links.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { cancelJob } from "../../lifecycle/finish.js";
 import { holdsOf, mayCancel, removeHold } from "../../lifecycle/holds.js";
@@ -30,7 +31,7 @@ import { listening, stopListening } from "./listeners.js";
 import { addStep, findStep, readStep, toTimestamp, workOfRow } from "./records.js";
 import { repeatSteps } from "./retry.js";
 import { hasChild, isJobCancelled } from "./selection.js";
-import { type Cancellation, cancellationTable, findRun, type Run, type Step, stepsOf } from "./tables.js";
+import { type Cancellation, cancellationTable, findRun, type Run, type Step, stepsOf, stepTable } from "./tables.js";
 import type { Wait } from "./waits.js";
 
 /** After the request, at most this many further failures protect the steps that follow them. */
@@ -207,17 +208,35 @@ export function writeUnlessCancelled(
   if (added !== undefined) useAllowance(cancellation, added);
 }
 
-function mayProceed({ s, row }: Run, cancellation: Cancellation, write: Write, open?: Step): boolean {
+function mayProceed(run: Run, cancellation: Cancellation, write: Write, open?: Step): boolean {
+  const { s, row } = run;
   const { afterVersion, outcome } = write;
   if (write.wait !== undefined) return false;
-  // A handler that got the cancellation before the end of its replay would not undo the steps that it has not reached.
-  if (write.inserted) return true;
+  if (write.inserted && hasUnreachedWork(run, afterVersion, open)) return true;
   if (open ? open.isProtected : isAllowed(cancellation, afterVersion)) return true;
   if (write.call !== undefined) return false;
   if (outcome !== undefined) return !outcome.isRetryable;
   const isStarting = write.verb === "begin" || write.reserveUsd > 0;
   const isResent = open?.begunFence === s.jobs.fence(row);
   return !isStarting || isResent || afterVersion < readDocument(s, row).uncertainBefore;
+}
+
+/**
+ * Reports whether a handler that is at this position has yet to reach a step that it may have to undo. The end of the replay
+ * cannot serve as that point, because a replay never ends if new code has removed the job's last step.
+ */
+function hasUnreachedWork({ s, journal }: Run, position: number, own: Step | undefined): boolean {
+  let step = stepTable.bySerial(s, journal.lastStep);
+  for (; step !== undefined && step.version > position; step = stepTable.bySerial(s, step.prev)) {
+    s.work.archivedBytes += workOfSkippedRow;
+    const r = readStep(step);
+    if (isWait(step) || r.createdVersion <= position || step.serial === own?.serial) continue;
+    if (!isJobCancelled(r)) return true;
+    // A cancelled function may have run, and a detached child goes on. Any other child has undone its own steps.
+    if (hasChild(r) ? r.detached : step.kind === StepKind.RUN && !r.inserted) return true;
+    if (!hasChild(r) && r.afterVersion <= position) return false; // A parallel step has already been cancelled here.
+  }
+  return false;
 }
 
 /** The record has all that a replay compares with its own call. */
