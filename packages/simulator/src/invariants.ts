@@ -248,6 +248,7 @@ export class Invariants {
     const job = this.#jobs.get(jobId);
     if (job?.mayLackKey) return false;
     if (untilMs !== undefined) return this.#nowMs < untilMs;
+    if (job?.mayBeCancelling) return false;
     return job?.active === true && !job.maybe && job.leaseEndsMs >= this.#servingMs && !this.#cancelled.has(jobId);
   }
 

@@ -45,7 +45,7 @@ export function addJob(state: State, given: NewJob, of?: JobOrigin): { jobId: st
   const first = state.holder(again);
   if (first) return { jobId: first, status: "duplicate" };
   const lock = given.uniqueKey ? lockName(given.queue, given.uniqueKey) : "";
-  const holder = state.holder(lock);
+  const holder = state.blocker(lock);
   if (holder) {
     if (again) state.locks.set(again, { jobId: holder, untilMs: state.nowMs + idempotencyMs });
     return { jobId: holder, status: "duplicate" };

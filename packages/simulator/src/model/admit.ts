@@ -51,7 +51,7 @@ function noRoom(state: State, given: NewJob, before: Admitted): Refused | undefi
   if (idempotencyKey && before.idempotencyKeys.has(lockName(queue, idempotencyKey))) return undefined;
   if (idempotencyKey) before.idempotencyKeys.add(lockName(queue, idempotencyKey));
   const key = uniqueKey ? lockName(queue, uniqueKey) : "";
-  if (key && (before.keys.has(key) || state.holder(key))) return undefined;
+  if (key && (before.keys.has(key) || state.blocker(key))) return undefined;
   before.keys.add(key);
   const merges = willMerge(state, given, before.requests);
   before.requests.push(given);

@@ -402,6 +402,12 @@ export class State {
     return held && this.nowMs < (held.untilMs ?? Infinity) ? held.jobId : undefined;
   }
 
+  /** Returns the ID of the job that keeps another one from taking a unique key. A cancelling job gives way. */
+  blocker(lock: string): string | undefined {
+    const job = this.jobs.get(this.holder(lock) ?? "");
+    return job?.cancellation && !ended(job) ? undefined : this.holder(lock);
+  }
+
   /** Releases the unique key if the job holds it. */
   release(job: Job): void {
     if (this.locks.get(job.lock)?.jobId === job.id) this.locks.delete(job.lock);
@@ -423,7 +429,7 @@ export class State {
     job.approved = undefined;
     forfeitReservations(this, job);
     leaveFamily(this, job);
-    if (outcome === "succeeded" && job.uniquePeriodMs > 0 && job.lock)
+    if (outcome === "succeeded" && job.uniquePeriodMs > 0 && this.holder(job.lock) === job.id)
       this.locks.set(job.lock, { jobId: job.id, untilMs: this.nowMs + job.uniquePeriodMs });
     else this.release(job);
     const next = moveChain(this, job, outcome, { error, result, exit });

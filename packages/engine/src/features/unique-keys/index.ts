@@ -21,6 +21,7 @@ import { ensure } from "../../core/tables/invariant.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { tenantOf, writtenNameFor } from "../../core/tenant.js";
+import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { UniqueLocks } from "./locks.js";
 
 const locks = definePagedTable((s, slot) => new UniqueLocks(s, slot));
@@ -112,9 +113,11 @@ export const uniqueKeys = defineFeature({
   },
 });
 
-/** Returns the job that holds the request's unique key in this queue. */
+/** Returns the job that keeps a request from taking its unique key in this queue. A cancelling job gives way. */
 export function uniqueKeyHolder(s: State, queue: Queue, r: EnqueueRequestReader): JobRef | undefined {
-  return r.uniqueKeyEnd === r.uniqueKeyStart ? undefined : holderOf(s, queue.serial, uniqueKey(r));
+  const holder = r.uniqueKeyEnd === r.uniqueKeyStart ? undefined : holderOf(s, queue.serial, uniqueKey(r));
+  const row = holder === undefined ? -1 : liveJobRow(s, holder.seq);
+  return row !== -1 && s.jobs.hasFlag(row, cancellingFlag) ? undefined : holder;
 }
 
 /** Returns the job that holds a unique key in this queue. The job may have completed or moved to another queue. */
@@ -132,7 +135,7 @@ function holderOf(s: State, scope: number, key: Uint8Array): JobRef | undefined 
   return isHeld ? { seq: table.seq(lock), createdMs: table.createdMs(lock) } : undefined;
 }
 
-/** Returns the lock that a job holds, or -1. After the job was cleared, another job may have taken the lock. */
+/** Returns the lock that a job holds, or -1. Another job may have taken it from a cleared or cancelling job. */
 function lockOfJob(s: State, row: number): number {
   const lock = s.jobs.lock(row);
   const table = locks.of(s);
