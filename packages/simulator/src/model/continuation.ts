@@ -1,6 +1,6 @@
 // How a call keeps its child in the model, when either the parent or the child is retried.
 
-import { cancelWithJob } from "./cancellation.js";
+import { cancelWithJob, handledAt, staysCancelling } from "./cancellation.js";
 import type { CommandOf, Outcome } from "./command.js";
 import { deadlock, failIfDeadlocked } from "./deadlocks.js";
 import { retryFinishedJob } from "./operator-verbs.js";
@@ -72,11 +72,18 @@ export function takesOutcome(parent: Job, call: Step): boolean {
 }
 
 /** Reports whether a finished job may be retried without its parent. */
-export function mayRetryAlone(state: State, job: Job): boolean {
+export function mayRetryAlone(
+  state: State,
+  job: Job,
+  { fromStep = "", fromStart = false, keepSteps = false } = {},
+): boolean {
   if (!job.call || job.call.detached) return true;
   const origin = originOf(state, job);
-  if (!origin || job.state === "completed") return false;
-  return origin[0].holds.every(({ kind }) => kind === "question") && takesOutcome(...origin);
+  if (job.state === "completed" || origin?.[0].holds.some(({ kind }) => kind !== "question")) return false;
+  const from = findStep(job, fromStep);
+  const wasUndoing = job.state === "dead" && handledAt(job) < Infinity;
+  if (wasUndoing && (from || !fromStep) && staysCancelling(job, from, fromStart, keepSteps)) return true;
+  return origin !== undefined && takesOutcome(...origin);
 }
 
 /** Makes the parent wait for a child that runs again, if it still can. */

@@ -70,12 +70,13 @@ function jobVerb(state: State, command: CommandOf<PlainVerb>): Outcome {
     };
   }
   if (!ended(job) || verb === "delete") return { kind: "done", status: steps[verb](state, job, command.force) };
-  if (!mayRetryAlone(state, job)) return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
+  if (!mayRetryAlone(state, job, command))
+    return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
   return retryFinishedJob(state, job, command);
 }
 
 export function retryFinishedJob(state: State, job: Job, command: CommandOf<PlainVerb>): Outcome {
-  const holder = state.holder(job.lock);
+  const holder = state.blocker(job.lock);
   if (holder && holder !== job.id)
     return { kind: "refused", code: "already_exists", reason: "ALREADY_EXISTS", message: undefined };
   const unknown = unknownLimit(state, job);

@@ -23,13 +23,14 @@ import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { dueOf, expiryOf } from "../../lifecycle/enqueue.js";
 import { archivedJob, revivalRefusal, revive } from "../../lifecycle/finished-jobs.js";
 import { isHeldForReview } from "../../lifecycle/holds.js";
-import { findTargetJob } from "../../lifecycle/job-commands.js";
+import { findTargetJob, type RetryOptions } from "../../lifecycle/job-commands.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
 import { alignChildLater, failed, outcomeOfChild } from "./calls.js";
 import { cancelWithJob } from "./cancellation.js";
 import { failLaterIfDeadlocked, needsChild } from "./deadlocks.js";
 import { finishStep, isAwaited } from "./finish.js";
 import { changeStep, findStep, nameOf, readStep, workOfRow } from "./records.js";
+import { continuesUndoing } from "./selection.js";
 import {
   continuationTable,
   endDormancy,
@@ -194,7 +195,12 @@ function canReopen({ s, row, journal }: Run, call: Step): boolean {
 }
 
 /** Returns why a finished child cannot be retried by itself. A detached child can always be retried. */
-export function childRetryRefusal(s: State, job: ArchivedJobReader, queue: Queue): Refusal | undefined {
+export function childRetryRefusal(
+  s: State,
+  job: ArchivedJobReader,
+  queue: Queue,
+  options: RetryOptions,
+): Refusal | undefined {
   const origin = originOf(s, job, queue);
   if (origin === undefined || origin.isDetached) return undefined;
   const { parentId, name, run, call } = origin;
@@ -203,6 +209,8 @@ export function childRetryRefusal(s: State, job: ArchivedJobReader, queue: Queue
     const message = `Job "${id}" belongs to step ${quoted(name)} of job "${parentId}", ${problem}`;
     return refuse("WRONG_STATE", message, { field: "job_id" });
   };
+  // No parent needs the outcome of such a retry, and one that has finished could not ask for it.
+  if (!(run && isHeldForReview(s, run.row)) && continuesUndoing(job, options)) return undefined;
   if (job.state === JobState.completed)
     return because("and has completed. To repeat its work, retry that job from that step.");
   if (run === undefined)

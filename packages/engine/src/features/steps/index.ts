@@ -144,7 +144,7 @@ export const steps = defineFeature({
     failedJobReleased: removeUnhandledFailures,
     admitRetry(s, job, _request, _action, queue) {
       const options = retryOptions(s.command);
-      const asChild = s.command.verb === Verb.CONTINUE_CALL ? undefined : childRetryRefusal(s, job, queue);
+      const asChild = s.command.verb === Verb.CONTINUE_CALL ? undefined : childRetryRefusal(s, job, queue, options);
       return asChild ?? retryRefusal(job, options) ?? carryOverRefusal(job, options);
     },
     revived(s, row, _request, job, queue) {

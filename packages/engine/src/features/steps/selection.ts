@@ -149,6 +149,14 @@ export function staysCancelling(job: ArchivedJobReader, steps: Uint8Array[], opt
   return options.keepSteps ? !isJobCancelled(from) : from.createdVersion > handled;
 }
 
+/** Reports whether a job has died while it was undoing its steps, and a retry only goes on with that. */
+export function continuesUndoing(job: ArchivedJobReader, options: RetryOptions): boolean {
+  if (job.state !== JobState.dead || !(job.jobFlags & cancellingFlag)) return false;
+  const steps = archivedOwnedRecords(stepTable, job);
+  if (options.fromStep !== "" && !findRecord(steps, options.fromStep)) return false;
+  return cancellationHandledVersion(steps) < Infinity && staysCancelling(job, steps, options);
+}
+
 /** Selects the cancelled steps that a retry continues, unless it repeats them. */
 export function selectContinued(job: ArchivedJobReader, steps: Uint8Array[], options: RetryOptions): Selection {
   return staysCancelling(job, steps, options) ? (r) => wasLeftOpen(r) && !isJobCancelled(r) : wasLeftOpen;
@@ -218,7 +226,7 @@ export function previewRetry(
 ): { repeatedSteps: Previewed[]; keptSteps: Previewed[] } | Refusal {
   const job = new ArchivedJobReader().read(archived);
   const queue = findQueueByFullName(s, job.buf, job.queueStart, job.queueEnd);
-  const asChild = queue && childRetryRefusal(s, job, queue);
+  const asChild = queue && childRetryRefusal(s, job, queue, options);
   const refusal = asChild ?? retryRefusal(job, options);
   if (refusal !== undefined) return refusal;
   const steps = archivedOwnedRecords(stepTable, job);
