@@ -265,7 +265,10 @@ function markHandled(job: Job, step: Step, position: number): void {
 
 const hasSignal = (wait: Step, { afterVersion }: StepWrite): boolean =>
   wait.trigger === "signal" && wait.finishedVersion === afterVersion;
-const isFollowed = (job: Job, step: Step): boolean => job.steps.some((one) => one.afterVersion >= step.finishedVersion);
+const isFollowed = (job: Job, step: Step): boolean =>
+  job.steps.some(
+    (one) => one.afterVersion >= step.finishedVersion || (one.trigger === "step" && one.triggerName === step.name),
+  );
 const noSignal = { trigger: "", triggerName: "", result: "" };
 
 /** A wait that has already taken a signal gives it back, unless the job has gone on since. */

@@ -9,8 +9,9 @@ import { OutputWriter } from "../output/entries.js";
 import { alignChildLater } from "./calls.js";
 import { type CostWrite, chargeExecution, type Spending } from "./costs.js";
 import { finishStep } from "./finish.js";
-import { addStep, changeStep, findStep, readStep, timestampMs, workOfRow } from "./records.js";
+import { addStep, changeStep, findStep, nameOf, readStep, timestampMs, workOfRow } from "./records.js";
 import { returnSignals } from "./retry.js";
+import { hasLostWinner } from "./selection.js";
 import { type Run, type Step, stepsOf, stepTable } from "./tables.js";
 import { awaitOutcome, offerUnreadSignal } from "./waits.js";
 
@@ -40,12 +41,13 @@ export function cancelStep(run: Run, write: CostWrite, step: Step | undefined, s
   }
 }
 
-/** Reports whether a step has started since the handler could have received this step's result. */
+/** Reports whether a step has won a race, or another has started since the handler could have received its result. */
 function isFollowed({ s, journal }: Run, step: Step): boolean {
   const { finishedVersion } = readStep(step);
+  const name = new Set([nameOf(readStep(step))]);
   const later = stepsOf(s, journal, finishedVersion);
   s.work.archivedBytes += later.length * workOfRow;
-  return later.some((one) => readStep(one).afterVersion >= finishedVersion);
+  return later.some((one) => readStep(one).afterVersion >= finishedVersion || hasLostWinner(readStep(one), name));
 }
 
 /** Returns the wait whose signal a write is about. A resent write finds none, because the wait has changed since. */
