@@ -49,6 +49,8 @@ type deliveryOrder struct {
 	ownCalls             int       // the calls from the handler's own goroutine
 	// skipped has the overdue steps that a goroutine has stopped waiting for, with the value of ownCalls at that time.
 	skipped map[string]int
+	// hasWaitedInVain is true once an inserted result has given up waiting for a busy goroutine.
+	hasWaitedInVain bool
 }
 
 // place is where an outcome stands in the order of deliveries.
@@ -216,8 +218,24 @@ func (e *execution) takeReady(now time.Time) (c *stepCall, wait time.Duration) {
 	if left := schedulingTime - now.Sub(c.calledAt); left > 0 && c.goroutine != 0 && e.isCatchingUp() {
 		return nil, min(left, cmp.Or(wait, left)) // other goroutines may be about to take earlier results
 	}
+	if left := e.timeForSlowBranches(c, now); left > 0 {
+		return nil, min(left, cmp.Or(wait, left))
+	}
 	e.readyInserted = e.readyInserted[1:]
 	return c, 0
+}
+
+// timeForSlowBranches returns how long an inserted result still has to wait for goroutines that are busy outside of steps. A
+// step that runs again after a retry is inserted too, and they may have received their results before it.
+func (e *execution) timeForSlowBranches(c *stepCall, now time.Time) time.Duration {
+	if c.goroutine == 0 || e.hasWaitedInVain || e.nextExpected() == nil {
+		return 0
+	}
+	left := overdueTime + e.records.linger - now.Sub(e.progressAt)
+	if e.hasWaitedInVain = left <= 0; e.hasWaitedInVain {
+		return 0
+	}
+	return min(left, e.timeForSiblings(now))
 }
 
 // timeForExpected returns how long a call still has to wait for the recorded steps that started before a place.
@@ -233,7 +251,7 @@ func (e *execution) timeForExpected(c *stepCall, at place, now time.Time) time.D
 			wait = 0
 		case wasEarlier: // or else its goroutine has not been scheduled yet
 			wait = schedulingTime - waited
-		case e.inserting > 0:
+		case e.inserting > 0 || len(e.readyInserted) > 0: // the step may lie behind an inserted one
 			wait = overdueTime
 		case wait <= 0 && c.goroutine != 0:
 			if wait = e.timeForSiblings(now); wait == 0 {

@@ -240,3 +240,38 @@ func BenchmarkStepsAndTheirReplay(b *testing.B) {
 		})
 	}
 }
+
+func TestAStepThatStartedDuringAReplayDoesNotOvertakeASlowGoroutineLater(t *testing.T) {
+	var firsts []string
+	done := play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
+		var count atomic.Int32
+		isRetried, slowIsDone := len(firsts) > 0, make(chan struct{})
+		mail := func(ctx context.Context, branch string) error {
+			n := count.Add(1)
+			if n == 1 {
+				firsts = append(firsts, branch)
+			}
+			return step(ctx, fmt.Sprint("mail-", n), succeed)
+		}
+		err := group(ctx, func(ctx context.Context) error {
+			if !isRetried { // the step has no record yet, as after a retry of its failure
+				return nil
+			}
+			if err := step(ctx, "retried", func(context.Context) error { <-slowIsDone; return nil }); err != nil {
+				return err
+			}
+			return mail(ctx, "retried")
+		}, func(ctx context.Context) error {
+			defer close(slowIsDone)
+			time.Sleep(200 * time.Millisecond)
+			if err := step(ctx, "slow", succeed); err != nil {
+				return err
+			}
+			return mail(ctx, "slow")
+		})
+		return errors.Join(err, corvo.Sleep(ctx, "a", time.Hour), corvo.Sleep(ctx, "b", time.Hour))
+	})
+	if done.Outcome != "complete" || !slices.Equal(firsts, []string{"slow", "slow", "slow"}) {
+		t.Fatalf("%v: %q", done.Err, firsts)
+	}
+}

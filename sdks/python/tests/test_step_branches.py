@@ -340,3 +340,34 @@ async def test_a_wait_skips_signals_of_another_type() -> None:
 
     worked = await run(handler, signals={"amount": ["12", None, 12]})
     assert (worked.result, worked.steps["amount"].skipped_signals) == (12, 2)
+
+
+async def test_a_step_that_started_during_a_replay_does_not_overtake_a_slow_branch_later() -> None:
+    firsts: list[str] = []
+
+    async def handler(_: None, job: corvo.Job) -> None:
+        is_retried, slow_is_done, mailed = bool(firsts), asyncio.Event(), []
+
+        async def mail(branch: str) -> None:
+            mailed.append(branch)
+            if len(mailed) == 1:
+                firsts.append(branch)
+            await job.step(f"mail-{len(mailed)}", lambda: None)
+
+        async def retried() -> None:
+            if is_retried:  # The step has no record yet, as after a retry of its failure.
+                await job.step("retried", slow_is_done.wait)
+                await mail("retried")
+
+        async def slow() -> None:
+            await asyncio.sleep(0.1)
+            await job.step("slow", lambda: None)
+            await mail("slow")
+            slow_is_done.set()
+
+        await asyncio.gather(retried(), slow())
+        await job.sleep("a", 60)
+        await job.sleep("b", 60)
+
+    await run(handler)
+    assert firsts == ["slow"] * 3

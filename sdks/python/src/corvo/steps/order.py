@@ -75,6 +75,15 @@ class Order:
         """Whether the handler is still expected to call a recorded step."""
         return bool(self._ahead)
 
+    @property
+    def may_overtake(self) -> bool:
+        """Whether an inserted result is next, although the handler has yet to reach a recorded step."""
+        ordered, inserted = _first(self._ordered), _first(self._inserted)
+        return bool(inserted and self._ahead and not self._precedes(ordered, inserted))
+
+    def _precedes(self, ordered: Result | None, inserted: Result | None) -> bool:
+        return bool(ordered and not (inserted and inserted.place < ordered.place) and not self._must_wait(ordered))
+
     def add(self, taken: asyncio.Future[None], records: Sequence[pb.StepRecord]) -> None:
         """Adds the result of a call whose steps have all finished."""
         last = max(records, key=lambda one: one.finished_version)
@@ -98,7 +107,7 @@ class Order:
     def deliver(self, *, is_idle: bool) -> bool:
         """Wakes the caller whose turn it is, if there is one. `is_idle` says that no function or write is under way."""
         ordered, inserted, failure = _first(self._ordered), _first(self._inserted), _first(self._failures)
-        if ordered and not (inserted and inserted.place < ordered.place) and not self._must_wait(ordered):
+        if ordered and self._precedes(ordered, inserted):
             result = ordered
         elif inserted:
             result = inserted

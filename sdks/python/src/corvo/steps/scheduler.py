@@ -85,6 +85,8 @@ class Scheduler:
         self._turn: asyncio.Handle | None = None
         self._timer: asyncio.TimerHandle | None = None
         self._stalled_at: float | None = None
+        self._overtaking_at: float | None = None
+        self._has_waited_in_vain = False
         self._thread_turn: tuple[Caller, float] = (None, 0)
         """The thread that has received the latest result, and when its time to make another call is up."""
         self._poll_timer: asyncio.TimerHandle | None = None
@@ -196,6 +198,8 @@ class Scheduler:
         now = time.monotonic()
         if now < self._thread_turn[1]:
             self._review_in(self._thread_turn[1] - now)
+        elif self._awaits_slow_branch(now):
+            self._review_in(0.01)
         elif self._deliver():
             self.review()
         else:
@@ -208,6 +212,20 @@ class Scheduler:
                 self.is_catching_up &= self.order.has_unreached
                 self._stall(now - self._stalled_at)
             self._poll_later()
+
+    def _awaits_slow_branch(self, now: float) -> bool:
+        """Whether an inserted result has to wait for a branch that is busy outside of steps.
+
+        A step that runs again after a retry is inserted too, and that branch may have received its results before it.
+        """
+        may_wait = self._branches.has_tasks and not self._has_waited_in_vain and self.order.may_overtake
+        obstacle = self._branches.obstacle() if may_wait else None
+        if not obstacle or obstacle.timeout_at is not None:
+            self._overtaking_at = None
+            return False
+        self._overtaking_at = self._overtaking_at or now + _OVERDUE_S + self._journal.records.linger_ms / 1000
+        self._has_waited_in_vain = now >= self._overtaking_at
+        return not self._has_waited_in_vain
 
     def _deliver(self) -> bool:
         if not self.order.deliver(is_idle=self._steps.is_idle):
