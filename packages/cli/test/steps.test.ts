@@ -90,14 +90,14 @@ test("a refunded order needs a choice, and the operator sees which steps run aga
   ]);
 
   expect((await corvo(`retry ${id} --from-step ship --dry-run`)).out).toContain(
-    "  Run again with a new key: refund (completed)\n  Run again: ship (failed)\n  Kept: charge (completed)\n  If a later step has undone",
+    "  Run again with a new key: ship (failed), refund (completed)\n  Kept: charge (completed)\n  If a later step has undone",
   );
   const answer = (typed: string) =>
     runCli(["retry", id, "--from-start"], { env: { CORVO_SERVER: server.url }, tty: true, typed });
   expect(await answer("n")).toMatchObject({
     code: exitCodes.failed,
-    err: expect.stringContaining("new key: charge (completed), refund (completed)"),
-    asked: [expect.stringContaining("Run 2 completed steps again")],
+    err: expect.stringContaining("new key: charge (completed), ship (failed), refund (completed)"),
+    asked: [expect.stringContaining("Run 2 completed steps and 1 failed or cancelled step again")],
   });
   expect((await corvo(`steps ${id} -o name`)).out).toBe("charge\nship\nrefund\n");
   expect((await answer("y")).code).toBe(0);

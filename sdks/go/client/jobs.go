@@ -176,7 +176,10 @@ func (c *Client) ResumeQueue(name string) error {
 
 // RetryJob runs a job again.
 func (c *Client) RetryJob(id string) error {
-	return doNothing(c, func(ctx context.Context) error { return c.c.Retry(ctx, id) })
+	return doNothing(c, func(ctx context.Context) error {
+		_, err := c.c.Retry(ctx, id)
+		return err
+	})
 }
 
 // CancelJob cancels a job.
