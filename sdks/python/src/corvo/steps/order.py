@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import math
 from collections import OrderedDict
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from heapq import heappop, heappush
 from itertools import count
@@ -95,12 +95,16 @@ class Order:
         queue = self._inserted if record.inserted else self._ordered
         heappush(queue, (result.place, result.version, next(self._numbers), result))
 
-    def deliver(self, *, is_idle: bool) -> bool:
-        """Wakes the caller whose turn it is, if there is one. `is_idle` says that no function or write is under way."""
+    def deliver(self, *, is_idle: bool, has_slow_branch: Callable[[], bool]) -> bool:
+        """Wakes the caller whose turn it is, if there is one. `is_idle` says that no function or write is under way.
+
+        An inserted result overtakes an earlier result that is held back, because its branch may lead to the missing
+        step. It does not while a slow branch may get there instead, since a step that was retried is inserted too.
+        """
         ordered, inserted, failure = _first(self._ordered), _first(self._inserted), _first(self._failures)
         if ordered and not (inserted and inserted.place < ordered.place) and not self._must_wait(ordered):
             result = ordered
-        elif inserted:
+        elif inserted and not (ordered and ordered.place < inserted.place and has_slow_branch()):
             result = inserted
         elif failure and is_idle and not ordered and not self._must_wait(failure):
             result = failure

@@ -210,11 +210,18 @@ class Scheduler:
             self._poll_later()
 
     def _deliver(self) -> bool:
-        if not self.order.deliver(is_idle=self._steps.is_idle):
+        if not self.order.deliver(is_idle=self._steps.is_idle, has_slow_branch=self._has_slow_branch):
             return False
         self.is_reacting = True
         self._branches.stir()
         return True
+
+    def _has_slow_branch(self) -> bool:
+        """Whether a branch is busy outside of steps, and is not overdue yet."""
+        if self._stalled_at is not None and time.monotonic() - self._stalled_at >= _OVERDUE_S:
+            return False
+        obstacle = self._branches.obstacle()
+        return obstacle is not None and obstacle.timeout_at is None
 
     def _release_starts(self, waited: float) -> None:
         """Lets the waiting steps start, unless a slow branch may still be on its way to a recorded step."""
