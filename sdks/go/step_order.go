@@ -216,6 +216,10 @@ func (e *execution) takeReady(now time.Time) (c *stepCall, wait time.Duration) {
 	if left := schedulingTime - now.Sub(c.calledAt); left > 0 && c.goroutine != 0 && e.isCatchingUp() {
 		return nil, min(left, cmp.Or(wait, left)) // other goroutines may be about to take earlier results
 	}
+	// An earlier result is held back. A step that was retried is inserted too, so a slow branch gets its chance first.
+	if left := overdueTime/2 - now.Sub(e.progressAt); left > 0 && wait > 0 {
+		return nil, min(left, wait)
+	}
 	e.readyInserted = e.readyInserted[1:]
 	return c, 0
 }
