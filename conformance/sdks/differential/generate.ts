@@ -24,7 +24,31 @@ interface Place {
   guarded?: boolean;
 }
 
+/** Seed 0 is written by hand, because few seeds reach this: a retried step must not overtake a result that waits for a slow branch. */
+const retryBesideSlowBranch: Program = [
+  {
+    kind: "settle",
+    branches: [
+      [
+        { kind: "step", label: "step1", fails: "until retried", workMs: 60 },
+        { kind: "step", label: "step2", counted: true },
+      ],
+      [
+        { kind: "step", label: "step3", workMs: 250 },
+        { kind: "step", label: "step4", counted: true },
+      ],
+      [
+        { kind: "pause", ms: 120 },
+        { kind: "step", label: "step5" },
+      ],
+    ],
+  },
+  { kind: "sleep", label: "sleep6", ms: 500 },
+  { kind: "step", label: "step7" },
+];
+
 export function generateScenario(seed: number): Scenario {
+  if (seed === 0) return { seed, program: retryBesideSlowBranch, maxAttempts: 12, retries: true };
   return new Generator(seed).scenario();
 }
 

@@ -91,6 +91,8 @@ class ServerRun {
   private readonly running = new Map<Trial, { events: number; sinceMs: number }>();
   /** The jobs that were waiting for their next attempt in the previous tick. */
   private retrying: string[] = [];
+  /** When anything last happened to any job. */
+  private progressMs = performance.now();
 
   constructor(
     private readonly sdk: string,
@@ -155,7 +157,10 @@ class ServerRun {
       this.running.get(trial)!,
       history.events.filter((event) => !event.startsWith("the worker")).length,
     ];
-    if (events > seen.events) Object.assign(seen, { events, sinceMs: performance.now() });
+    if (events > seen.events) seen.sinceMs = this.progressMs = performance.now();
+    // After a kill, an isolated job has to wait for as long as other jobs of that worker are running.
+    if (trial.jobIds.some((id) => this.retrying.includes(id))) seen.sinceMs = this.progressMs;
+    seen.events = events;
     if (events < eventsMax && performance.now() - seen.sinceMs < this.patienceMs) return;
     const { steps } = (await (await this.bed.call("GET", `jobs/${trial.id}/steps`)).json()) as {
       steps: { name: string; state: string }[];
