@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	batonTime = 2 * time.Millisecond
+	// batonTime is longer than the time for which a busy operating system usually leaves a thread without a core.
+	batonTime = 20 * time.Millisecond
 	// After this many batons have not come back, the results that have piled up are those of a fan-out whose goroutines
 	// just end. They still get their results in order, but without a pause.
 	batonsLostMax = 3
