@@ -229,7 +229,10 @@ class Scheduler:
         if self.order.has_unreached and not is_overdue:
             obstacle = self._branches.obstacle()
             if (obstacle and obstacle.timeout_at is None) or (self._branches.has_threads and waited < _THREAD_GRACE_S):
+                self._has_looked_once = False
                 self._review_in(0.01)
+                return
+            if self._looks_again():
                 return
         self.is_catching_up = self.order.has_unreached and not is_overdue
         _wake(self._starts)
@@ -254,13 +257,11 @@ class Scheduler:
             should_wait = not held and (bool(withdrawn) or is_in_time)
         else:
             should_wait = bool(obstacle) and waited < least + BRANCH_WAIT_MAX_S
-        # A future that has just finished needs a few turns to wake its branch, which looks idle until then.
-        self._has_looked_once = self._branches.has_tasks and not (should_wait or self._has_looked_once)
         if should_wait:
+            self._has_looked_once = False
             self._review_in(min(max(0.01, waited / 10), 1))
-        elif self._has_looked_once:
-            self._branches.stir()
-            self.review()
+        elif self._looks_again():
+            return
         elif held:
             self.order.give_up(held)
             self.review()
@@ -271,6 +272,17 @@ class Scheduler:
         else:
             fewest = min(len(call.open_steps) for calls in self._open.values() for call in calls)
             self._steps.suspend(list(self._open), fewest)
+
+    def _looks_again(self) -> bool:
+        """Returns True every other time, after scheduling a second look at branches that seem to be idle.
+
+        A future that has just finished needs a few turns to wake its branch, which looks idle until then.
+        """
+        self._has_looked_once = self._branches.has_tasks and not self._has_looked_once
+        if self._has_looked_once:
+            self._branches.stir()
+            self.review()
+        return self._has_looked_once
 
     def _review_in(self, seconds: float) -> None:
         self._timer = self._loop.call_later(seconds, self.review)
