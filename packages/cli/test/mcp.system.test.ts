@@ -156,7 +156,8 @@ test("tasks ask only callers who may approve, and belong to the key that created
   expect((await forger.post("enqueue", { queue: "research", tags, creator })).json.field).toBe("creator");
   expect(await app.get(appsId)).toMatchObject({ status: "working", statusMessage: expect.stringContaining("review") });
   await app.cancel(appsId);
-  expect((await app.get(appsId)).status).toBe("cancelled");
+  // The job has steps, so it is cancelled only when a worker has let its handler undo them.
+  expect(await app.get(appsId)).toMatchObject({ status: "working", statusMessage: expect.stringMatching(/cancel/) });
 
   const task = await operator.get(id);
   const [[key, request]] = Object.entries(task.status === "input_required" ? task.inputRequests : {});

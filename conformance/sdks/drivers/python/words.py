@@ -131,7 +131,8 @@ def outcome(words: dict[str, Any]) -> Any:
 
 
 def job_filter(words: dict[str, Any]) -> JobFilter:
-    return JobFilter(**keywords(words))
+    times = {name: datetime.fromisoformat(text) for name, text in words.items() if name.endswith(("After", "Before"))}
+    return JobFilter(**keywords(words | times))
 
 
 def added(job: corvo.Enqueued) -> dict[str, Any]:
