@@ -158,6 +158,8 @@ test("tasks ask only callers who may approve, and belong to the key that created
   await app.cancel(appsId);
   // The job has steps, so it is cancelled only when a worker has let its handler undo them.
   expect(await app.get(appsId)).toMatchObject({ status: "working", statusMessage: expect.stringMatching(/cancel/) });
+  await rest.post(`jobs/${appsId}/cancel`, { force: true });
+  expect((await app.get(appsId)).status).toBe("cancelled");
 
   const task = await operator.get(id);
   const [[key, request]] = Object.entries(task.status === "input_required" ? task.inputRequests : {});
