@@ -17,7 +17,15 @@ import { always } from "../core/hooks.js";
 import { assign, enter, leave } from "../core/lists.js";
 import { countJobMemory, replaceRequest } from "../core/memory.js";
 import { attachRecords, detachRecords } from "../core/owned-records.js";
-import { createQueue, findJob, notFound, queueRefusal, tenantOfJob, tenantOfQueue } from "../core/resolve.js";
+import {
+  createQueue,
+  findJob,
+  liveJobRow,
+  notFound,
+  queueRefusal,
+  tenantOfJob,
+  tenantOfQueue,
+} from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { replaceField, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
@@ -122,9 +130,10 @@ function retry(s: State, c: Command): Refusal | undefined {
   if (row < 0 && isFinished(state)) {
     const refusal = revivalRefusal(s, "retried");
     if (refusal !== undefined) return refusal;
-    const revived = revive(s, c, EventType.retried);
-    if (!c.inBulk) runDeferred(s); // That adds the holds that the response reports.
-    if (s.needsResponse) holdReason = holdsOf(s, revived).at(0)?.reason;
+    const seq = s.jobs.seq(revive(s, c, EventType.retried));
+    if (!c.inBulk) runDeferred(s); // That adds the holds that the response reports, and can cancel a child again.
+    const revived = liveJobRow(s, seq);
+    if (s.needsResponse && revived !== -1) holdReason = holdsOf(s, revived).at(0)?.reason;
   } else if (s.jobs.hasFlag(row, cancellingFlag) && (state !== JobState.retrying || fromStep !== "" || fromStart)) {
     const message = `Job "${job.id}" is being cancelled. Retry it when it has finished, or stop it now with "force" (corvo cancel --force).`;
     return wrongState(message);
