@@ -222,10 +222,15 @@ export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart =
   const setbacks = (from && !keepSteps ? job.steps.filter(runsAgain) : [])
     .map(setbackVersion)
     .filter((version) => work.some((one) => runsAgain(one) && one.afterVersion >= version));
+  const startsOver = (fromStart || from !== undefined) && !keepSteps;
+  const losesKey = (step: Step): boolean =>
+    startsOver && step.kind === "run" && step.state === "cancelled" && runsAgain(step) && mayBeVoided(job, step);
   const risks = {
     undoneStep: inOrderOfChange(work).findLast((one) => !runsAgain(one) && one.finishedVersion < Math.max(...setbacks))
       ?.name,
-    changesCourse: job.steps.some((one) => one.state === "failed" && isRepeated(one) && !isUnhandledFailure(job, one)),
+    changesCourse: job.steps.some(
+      (one) => losesKey(one) || (one.state === "failed" && isRepeated(one) && !isUnhandledFailure(job, one)),
+    ),
     hasOutdatedChild: keepSteps && job.steps.some((one) => from && isUnfinishedCall(one) && follows(one, from)),
   };
   if (from || fromStart) job.keptDeadlines.clear();
@@ -238,7 +243,7 @@ export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart =
   removeSteps(
     job,
     undone.filter((step) => !continued.includes(step)),
-    (fromStart || from !== undefined) && !keepSteps,
+    startsOver,
   );
   for (const call of continued) reopenCall(state, job, call);
   job.cancellation = undefined;

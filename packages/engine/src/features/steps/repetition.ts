@@ -30,7 +30,7 @@ export function holdForRevision(s: State, row: number, removed: Uint8Array[]): N
 /** What a retry does besides removing records. */
 interface Retry {
   hasCompleted?: boolean;
-  /** See `repeatsSettledFailure`. */
+  /** See `repeatsSettledFailure` and `renewsCancelledKey`. */
   changesCourse?: boolean;
   /** See `keptUndoneWork`. */
   undoneStep?: string;

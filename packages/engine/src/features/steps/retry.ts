@@ -40,6 +40,7 @@ import {
   keepsOutdatedChild,
   keptUndoneWork,
   noSuchStep,
+  renewsCancelledKey,
   repeatsSettledFailure,
   type Selection,
   selectContinued,
@@ -106,10 +107,11 @@ export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void
   const isRepeated = selectRepeated(steps, options);
   const isContinued = selectContinued(job, steps, options);
   const removed = job.jobFlags & usesSteps ? restoreSteps(findOrAddRun(s, row), job, steps, isRepeated) : [];
+  const runsAgain: Selection = (r) => isRepeated(r) || isContinued(r);
   const hold = holdForRetry(s, row, removed, {
     hasCompleted: job.state === JobState.completed,
-    changesCourse: repeatsSettledFailure(steps, isRepeated),
-    undoneStep: keptUndoneWork(steps, (r) => isRepeated(r) || isContinued(r), options),
+    changesCourse: repeatsSettledFailure(steps, isRepeated) || renewsCancelledKey(steps, runsAgain, options),
+    undoneStep: keptUndoneWork(steps, runsAgain, options),
     hasOutdatedChild: keepsOutdatedChild(steps, options),
   });
   if (hold !== undefined) holdLater(s, row, hold);

@@ -218,6 +218,15 @@ export function repeatsSettledFailure(steps: Uint8Array[], isRepeated: Selection
   });
 }
 
+/** Reports whether a retry gives a new key to a cancelled function, which may have had its effect. */
+export function renewsCancelledKey(steps: Uint8Array[], runsAgain: Selection, options: RetryOptions): boolean {
+  const getsNewKey = selectNewKeys(steps, options);
+  return steps.some((bytes) => {
+    const r = record.read(bytes);
+    return r.state === StepState.CANCELLED && runsAgain(r) && getsNewKey(r);
+  });
+}
+
 /**
  * Returns the last function or call that a retry keeps from before a setback, if it repeats that setback and removes work that
  * followed it. If that work was a refund, the job would ship an order that is no longer paid.
