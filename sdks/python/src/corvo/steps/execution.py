@@ -356,6 +356,8 @@ class Execution:
         """Waits until new steps may start, and gives them the handler's position."""
         self._starting += 1
         try:
+            if self._order.unhandled:  # A failure may be about to cancel this branch, which then has not handled it.
+                await self._scheduler.let_branches_run(caller)
             await self._await_reports()
             for write in writes:
                 fill(write, after_version=self._order.position)

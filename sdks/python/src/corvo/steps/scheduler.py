@@ -128,7 +128,12 @@ class Scheduler:
 
     async def catch_up(self, caller: Caller) -> None:
         """Lets the other branches replay their results before a step starts, which may already have lost a race."""
-        if not (self.is_catching_up and (self._branches.has_tasks or self._branches.has_threads)) or self._is_stopped:
+        if self.is_catching_up:
+            await self.let_branches_run(caller)
+
+    async def let_branches_run(self, caller: Caller) -> None:
+        """Returns when the other branches have come to rest."""
+        if not (self._branches.has_tasks or self._branches.has_threads) or self._is_stopped:
             return
         self._starts.append(turn := self._loop.create_future())
         self._branches.in_steps.add(caller)
