@@ -34,8 +34,8 @@
 
 - name: a retried job goes ahead of the job of its sequence that depends on it
   steps:
-    - { enqueue: { queue: =q, payload: 1, options: { flow: { sequence: { key: k } } } }, as: first }
-    - { enqueue: { queue: =q, payload: 2, options: { flow: { sequence: { key: k } }, dependsOn: [$first.id] } }, as: second }
+    - { enqueue: { queue: =q, payload: { n: 1 }, options: { flow: { sequence: { key: k } } } }, as: first }
+    - { enqueue: { queue: =q, payload: { n: 2 }, options: { flow: { sequence: { key: k } }, dependsOn: [$first.id] } }, as: second }
     - cancel: { id: $first.id }
     - retry: { id: $first.id }
     - work: { worker: =w, handlers: [{ queue: =q, echo: true }] }

@@ -253,7 +253,7 @@ export const plantedInSteps: Record<string, InjectedBug> = {
     }
     return outcome;
   }),
-  "a retry that loses the signals which its steps had taken": foundBy(34, ({ state }, command, run) => {
+  "a retry that loses the signals which its steps had taken": foundBy(9, ({ state }, command, run) => {
     const job = command.verb === "retry" ? state.jobs.get(command.jobId) : undefined;
     const signals = [...(job?.signals ?? [])];
     const outcome = run(command);
@@ -271,7 +271,7 @@ export const plantedInSteps: Record<string, InjectedBug> = {
     const isAnswer = steps.some(({ holdId }) => holdId === command.holdId);
     return run({ ...command, holdId: (isAnswer && steps.find(isOpenQuestion)?.holdId) || command.holdId });
   }),
-  "an approval that covers the reservation of another step": foundBy(14, ({ state }, command, run) => {
+  "an approval that covers the reservation of another step": foundBy(182, ({ state }, command, run) => {
     for (const { jobId, steps } of command.verb === "writeSteps" ? command.updates : []) {
       const { approved } = state.jobs.get(jobId) ?? {};
       const write = steps.find(({ reserveUsd }) => reserveUsd);
@@ -283,7 +283,7 @@ export const plantedInSteps: Record<string, InjectedBug> = {
     for (const job of state.jobs.values()) job.lineage = undefined;
     return run(command);
   }),
-  "a retry that replaces a child": foundBy(1, ({ state }, command, run) => {
+  "a retry that replaces a child": foundBy(2, ({ state }, command, run) => {
     const outcome = run(command);
     for (const job of state.jobs.values()) job.steps = job.steps.filter(({ dormant }) => !dormant);
     return outcome;
@@ -293,7 +293,7 @@ export const plantedInSteps: Record<string, InjectedBug> = {
       if (final) Object.assign(final, { budgets: [], maxCostNanos: Infinity });
     return run(command);
   }),
-  "a reservation that outlives an expired lease": foundBy(3, ({ state }, command, run) => {
+  "a reservation that outlives an expired lease": foundBy(2, ({ state }, command, run) => {
     const steps = command.verb === "tick" ? state.unfinished().flatMap((job) => job.steps) : [];
     const amounts = steps.map(({ reservedNanos }) => reservedNanos);
     const outcome = run(command);
