@@ -240,6 +240,28 @@ async def test_a_short_asyncio_timeout_ends_a_wait_in_every_replay(limit: Any) -
     assert (worked.result, worked.steps["paid"].error_reason) == ("late", "STEP_CANCELLED")
 
 
+@pytest.mark.parametrize("turns", range(12))
+async def test_an_asyncio_timeout_is_not_lost_in_any_turn_before_a_suspension(turns: int) -> None:
+    async def handler(_: None, job: corvo.Job) -> Any:
+        loop = asyncio.get_running_loop()
+
+        def expire_after(left: int) -> None:
+            if left:
+                loop.call_soon(expire_after, left - 1)
+            else:
+                timeout.reschedule(loop.time() + 0.02)
+                time.sleep(0.02)  # The timer is now due in the next turn.
+
+        try:
+            async with asyncio.timeout(10) as timeout:
+                expire_after(turns)
+                return await job.wait_for("paid")
+        except TimeoutError:
+            return "late"
+
+    assert (await run(handler)).result == "late"
+
+
 @pytest.mark.parametrize("limit", TIMEOUTS)
 async def test_a_long_asyncio_timeout_fails_by_name(limit: Any) -> None:
     async def handler(_: None, job: corvo.Job) -> None:

@@ -267,6 +267,8 @@ class Scheduler:
         if waited < least:
             self._review_in(least - waited)
             return
+        if any(taken.done() for taken in self._calls):  # A timeout has just cancelled a call, and its branch goes on.
+            return
         obstacle = self._branches.obstacle()
         if obstacle and obstacle.timeout_at is not None:
             is_in_time = max(obstacle.timeout_at - time.monotonic(), 0) + waited < least + BRANCH_WAIT_MAX_S
