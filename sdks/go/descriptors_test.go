@@ -35,6 +35,7 @@ var notOffered = map[string][]string{
 		"ListQueuesRequest.trend", "GetQueueRequest.trend", "SearchJobsRequest.why", "DeleteApiKeyRequest.by_name",
 		"EnqueueRequest.ending", "DeclareSchedulesRequest.take_over",
 	},
+	"a worker sets it for a job with steps":         {"ReleaseRequest.between_steps"},
 	"a worker repeats its declaration instead":      {"DeclareSchedulesRequest.force"},
 	"Client.Fetch fetches nothing ahead":            {"FetchBatchRequest.free_slots"},
 	"the SDK writes the bytes of an EnqueueRequest": {"LifecycleStreamRequest.enqueues"},

@@ -222,6 +222,10 @@ func (e *execution) takeReady(now time.Time) (c *stepCall, wait time.Duration) {
 	if left := e.timeForSlowBranches(c, now); left > 0 {
 		return nil, min(left, cmp.Or(wait, left))
 	}
+	// An earlier result is held back. A look at the goroutines can miss its slow branch, so that branch gets its chance first.
+	if left := overdueTime/2 - now.Sub(e.progressAt); left > 0 && wait > 0 {
+		return nil, min(left, wait)
+	}
 	e.readyInserted = e.readyInserted[1:]
 	return c, 0
 }
