@@ -122,7 +122,8 @@ test("verbs over jobs say what Corvo says for one job and name each of several",
 test("a retry that is held says why, and what to do", async () => {
   server.on(`POST /api/v1/jobs/${jobA}/retry`, 200, { status: "retried", hold_reason: "it may repeat work" });
   const { out, err } = await corvo(`retry ${jobA}`);
-  expect(out).toBe("Job retried, but it is held: it may repeat work\n");
+  expect(out).toBe("Job retried\n");
+  expect(err).toContain("The job is held: it may repeat work\n");
   expect(err).toMatch(new RegExp(`corvo approve ${jobA}\n.*corvo reject ${jobA}\n`));
 });
 

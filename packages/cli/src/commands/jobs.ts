@@ -26,10 +26,10 @@ export const retry = rpcCommand("retryJob", {
     "A job that was rejected, or that finished while it was waiting for a decision, is held again until someone approves it.",
   ],
   confirm: confirmRetry,
-  success: ({ hold_reason }, { jobs, request }) =>
-    `${subject(jobs, request.job_id)} retried${hold_reason ? `, but it is held: ${oneLine(hold_reason)}` : ""}`,
+  success: (_, { jobs, request }) => `${subject(jobs, request.job_id)} retried`,
   after({ hold_reason }, { session, request: { job_id } }) {
     if (!hold_reason) return;
+    session.note(`The job is held: ${oneLine(hold_reason)}`);
     session.note(`To let it run: corvo approve ${job_id}`);
     session.note(`To stop it, for example to retry from an earlier step: corvo reject ${job_id}`);
   },
