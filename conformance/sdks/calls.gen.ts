@@ -24,9 +24,9 @@ import * as webhook from "@corvo/gen/corvo/v1/webhook_pb.js";
 
 export const generatedCalls = {
   "serverInfo": { method: worker.WorkerService.method.getServerInfo, ...{"args":[],"fields":{}} },
-  "previewRetry": { method: step.StepService.method.previewRetry, ...{"args":["jobId"],"fields":{"jobId":"job_id","fromStep":"from_step","fromStart":"from_start","keepSteps":"keep_steps"}} },
+  "previewRetry": { method: step.StepService.method.previewRetry, ...{"args":["jobId"],"fields":{"jobId":"job_id","fromStep":"from_step","fromStart":"from_start","keepSteps":"keep_steps","force":"force"}} },
   "deleteSignals": { method: step.StepService.method.deleteSignals, ...{"args":["jobId","name"],"fields":{"jobId":"job_id","name":"name"},"result":"deleted"} },
-  "retry": { method: job.JobService.method.retryJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","fromStep":"from_step","fromStart":"from_start","keepSteps":"keep_steps"},"result":"holdReason"} },
+  "retry": { method: job.JobService.method.retryJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","fromStep":"from_step","fromStart":"from_start","keepSteps":"keep_steps","force":"force"},"result":"holdReason"} },
   "cancel": { method: job.JobService.method.cancelJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note","force":"force"},"result":"status"} },
   "hold": { method: job.JobService.method.holdJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note"}} },
   "approve": { method: job.JobService.method.approveJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note","holdId":"hold_id"}} },

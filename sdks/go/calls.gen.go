@@ -167,6 +167,10 @@ type PreviewRetryOptions struct {
 
 	// KeepSteps previews a retry that keeps the records of all other steps.
 	KeepSteps bool
+
+	// Force previews a retry that repeats work although a step that may have been meant to undo it has not
+	// completed.
+	Force bool
 }
 
 // PreviewRetry lists the steps that `Retry` would run again with the same options, and those that it would keep.
@@ -180,6 +184,7 @@ func (c *Client) PreviewRetry(ctx context.Context, jobID string, o PreviewRetryO
 	request.FromStep = o.FromStep
 	request.FromStart = o.FromStart
 	request.KeepSteps = o.KeepSteps
+	request.Force = o.Force
 	response, err := checkedCall(ctx, c, check, c.rpc.step.PreviewRetry, request)
 	return decodePreviewRetryResult(response), err
 }

@@ -80,6 +80,8 @@ type StepInfo struct {
 	Inserted bool
 	// Uncancellable is true if the step has [WithUncancellableStep] or [WithUncancellableChild].
 	Uncancellable bool
+	// ChildUndoUnfinished is true if the call has failed, and its child has not completed a step that may undo earlier work.
+	ChildUndoUnfinished bool
 	// SkippedSignals is how many signals the wait has skipped because they did not fit its type.
 	SkippedSignals int
 	// Fingerprint identifies the queue and the payload of a call. It is empty after [WithPayloadMayVary].
@@ -142,8 +144,7 @@ func stepInfoOf(r *corvov1.StepRecord) StepInfo {
 		TriggerName: r.TriggerName, Approved: r.Approved, Actor: r.Actor, Note: r.Note, ChildJobID: r.ChildJobId,
 		Detached: r.Detached, ReservedUSD: r.ReservedUsd, CostEstimated: r.CostEstimated, HoldID: r.HoldId,
 		Failures: int(r.Failures), MaxAttempts: int(r.MaxAttempts), Inserted: r.Inserted, SkippedSignals: int(r.SkippedSignals),
-		Uncancellable: r.Uncancellable,
-		Fingerprint:   r.Fingerprint,
+		Uncancellable: r.Uncancellable, ChildUndoUnfinished: r.ChildUndoUnfinished, Fingerprint: r.Fingerprint,
 	}
 	if r.Trigger != corvov1.WaitTrigger_WAIT_TRIGGER_UNSPECIFIED {
 		info.Trigger = enumWord("WAIT_TRIGGER_", r.Trigger)

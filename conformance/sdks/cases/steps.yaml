@@ -119,6 +119,71 @@
     - { taken: { event: ran, key: "${job.id}/1.2/charge" }, gives: { count: 1 } }
     - *nothingElseRan
 
+- name: "a failed refund is named, and the job starts over only {what}"
+  each:
+    - { what: after the refund, from: refund, keep: true, force: false, label: refund, state: dead, charges: 1 }
+    - { what: by force, from: charge, keep: false, force: true, label: ship, state: completed, charges: 2 }
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - queue: =q
+            program:
+              - { step: charge }
+              - try: [{ step: ship, program: [{ wait: ship }] }]
+                catch: [{ try: [{ step: refund, program: [{ wait: refund }] }], catch: [] }, { step: mail }]
+                rethrow: true
+    - *enqueue
+    - *shipFails
+    - outcomes: [{ label: refund, outcomes: [{ discard: { cause: declined } }] }]
+    - { finished: { id: $job.id }, gives: { state: dead, errors: [{ error: /"refund" did not complete.*no stock/ }] } }
+    - { retry: { id: $job.id, fromStart: true }, fails: WRONG_STATE }
+    - retry: { id: $job.id, fromStep: $from, keepSteps: $keep, force: $force }
+    - outcomes: [{ label: $label, outcomes: [{ return: done }] }]
+    - { finished: { id: $job.id }, gives: { state: $state } }
+    - { taken: { event: ran, step: charge }, gives: { count: $charges } }
+    - { taken: { event: ran, step: mail }, gives: { count: 1 } }
+
+- name: a child that completes in spite of a cancellation wins its race, so nothing is refunded
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - &shipper { queue: =child, program: [{ step: send, program: [{ wait: send }] }] }
+          - queue: =q
+            program:
+              - try: [{ start: ship, queue: =child, payload: 1 }, { first: race, children: [ship], signals: [stop] }]
+                catch: [{ step: refund }]
+                cancellable: true
+    - *enqueue
+    - &sending { event: { event: waiting, label: send }, as: send }
+    - cancel: { id: $job.id }
+    - &sent { finish: { run: $send.run, outcome: { return: sent } } }
+    - *completes
+    - { taken: { event: ran, step: refund }, gives: { count: 0 } }
+
+- name: a running handler undoes its steps only after its cancelled child has finished
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - *shipper
+          - queue: =q
+            program:
+              - try: [{ start: ship, queue: =child, payload: 1 }, { step: mail, program: [{ wait: mail }] }, { step: next }]
+                catch: [{ step: recall }]
+                cancellable: true
+    - *enqueue
+    - *sending
+    - { event: { event: waiting, label: mail }, as: mail }
+    - cancel: { id: $job.id }
+    - finish: { run: $mail.run, outcome: { return: mailed } }
+    - *suspended
+    - { taken: { event: ran, step: recall }, gives: { count: 0 } }
+    - *sent
+    - { finished: { id: $job.id }, gives: { state: cancelled } }
+    - { taken: { event: ran, step: recall }, gives: { count: 1 } }
+
 - name: a job that went on with a fallback is retried at the later step that failed
   steps:
     - work:

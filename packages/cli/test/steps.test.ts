@@ -104,6 +104,42 @@ test("a refunded order needs a choice, and the operator sees which steps run aga
   expect((await corvo(`steps ${id}`)).out).toBe("No steps\n");
 });
 
+test("an order whose refund has failed starts over only by force", async () => {
+  const lease = await runningJob("unrefunded");
+  const id = lease.job_id;
+  const steps = [
+    { name: "charge", run: {} },
+    { name: "ship", after_version: 1, run: { error: "no stock" } },
+    { name: "ship", handled: true },
+    { name: "refund", after_version: 3, run: { error: "declined" } },
+  ];
+  for (const step of steps) await server.rest.post("steps", { updates: [{ ...lease, steps: [step] }] });
+  await server.rest.post(`fail/${id}`, { error: "no stock", final: true });
+
+  expect((await corvo(`explain ${id}`)).out).toContain('"refund"');
+  expect(await corvo(`retry ${id} --from-start`)).toMatchObject({
+    code: exitCodes.wrongState,
+    err: expect.stringMatching(/"refund".*--keep-steps.*--force/),
+  });
+  expect((await corvo(`retry ${id} --force`)).err).toContain("no effect by itself");
+  expect(await corvo(`retry ${id} --from-start --force`)).toMatchObject({
+    code: 0,
+    err: expect.stringContaining("new key: charge (completed)"),
+  });
+});
+
+test("explain says where a cancellation has stopped a job that undid nothing", async () => {
+  const lease = await runningJob("stopped");
+  const id = lease.job_id;
+  await server.rest.post("steps", { updates: [{ ...lease, steps: [{ name: "charge", run: {} }] }] });
+  await corvo(`cancel ${id}`);
+  await server.rest.post("steps", {
+    updates: [{ ...lease, steps: [{ name: "refund", after_version: 1, begin: true }] }],
+  });
+  await server.rest.post(`fail/${id}`, { error: "cancelled", final: true });
+  expect((await server.rest.get(`jobs/${id}/explain`)).json.summary).toMatch(/"refund".*undid nothing.*"charge"/);
+});
+
 test("a reviewer reads a question without its control characters, and copies the command that answers it", async () => {
   const lease = await runningJob("refunds");
   const id = lease.job_id;

@@ -115,6 +115,27 @@ it("does not let a user retry a refunded order without choosing where it starts"
   await expect.poll(() => stepsOf(job.id)).toEqual([]);
 });
 
+it("names a failed refund before it lets a user charge again", async () => {
+  const job = await start("unrefunded");
+  await job.record([{ name: "charge", run: {} }]);
+  await job.record([{ name: "ship", run: { error: "no stock" } }]);
+  await job.record([{ name: "ship", handled: true }]);
+  await job.record([{ name: "refund", run: { error: "declined" } }]);
+  await job.record([{ name: "refund", handled: true }]);
+  await job.record([{ name: "mail", run: {} }]);
+  await server.rpc.worker.fail({ jobId: job.id, error: "no stock", final: true });
+
+  const { page } = await open(`${server.url}/ui/jobs/${job.id}`);
+  const button = (name: string) => page.getByRole("button", { name, exact: true });
+  await button("Retry").click();
+  await button("Retry from the start").click();
+  await page.getByText('its earlier work, because step "refund" did not complete').last().waitFor();
+  await page.getByLabel("nothing is left to undo").check();
+  await page.getByRole("list", { name: "Run again with a new key" }).waitFor();
+  await button("Retry job").click();
+  await expect.poll(() => stepsOf(job.id)).toEqual([]);
+});
+
 it("asks a job with steps to cancel, and then stops it at once", async () => {
   const job = await start("refundable");
   await job.record(

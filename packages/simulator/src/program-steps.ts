@@ -128,7 +128,9 @@ function randomSpec(rng: Rng, mix: Mix): Spec {
     case "retry": {
       const from = rng.oneIn(6) ? { fromStart: true } : { fromStep: rng.oneIn(2) ? rng.pick(allNames) : "" };
       const keepSteps = from.fromStep?.endsWith("1");
-      return { do: "onJob", job: job("finishedWithSteps"), command: { verb: "retry", ...from, keepSteps } };
+      const target = job("finishedWithSteps");
+      const force = Boolean(from.fromStart || from.fromStep) && !keepSteps && target.n % 2 === 0;
+      return { do: "onJob", job: target, command: { verb: "retry", ...from, keepSteps, force } };
     }
     case "family": {
       const among = rng.weighted({ parent: 3, child: 1, finishedParent: 4, finishedChild: 1 });

@@ -1263,12 +1263,13 @@ export class ClientBase extends WorkCalls {
    * @param jobId The ID of the job.
    */
   async previewRetry(jobId: string, options: PreviewRetryOptions = {}): Promise<PreviewRetryResult> {
-    checkOptions("previewRetry", options, { ...callOptionNames, fromStep: true, fromStart: true, keepSteps: true });
+    checkOptions("previewRetry", options, { ...callOptionNames, fromStep: true, fromStart: true, keepSteps: true, force: true });
     const request = {
       jobId: convert.checkedType("jobId", jobId, "string"),
       fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", options.fromStep, "string"),
       fromStart: options.fromStart === undefined ? undefined : convert.checkedType("fromStart", options.fromStart, "boolean"),
       keepSteps: options.keepSteps === undefined ? undefined : convert.checkedType("keepSteps", options.keepSteps, "boolean"),
+      force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(stepPb.StepService).previewRetry(request, call));
     return decodePreviewRetryResult(response);
@@ -1310,12 +1311,13 @@ export class ClientBase extends WorkCalls {
    * through `approve`. The field is empty if the job is not held.
    */
   async retry(jobId: string, options: RetryJobOptions = {}): Promise<string> {
-    checkOptions("retry", options, { ...changeOptionNames, fromStep: true, fromStart: true, keepSteps: true });
+    checkOptions("retry", options, { ...changeOptionNames, fromStep: true, fromStart: true, keepSteps: true, force: true });
     const request = {
       jobId: convert.checkedType("jobId", jobId, "string"),
       fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", convert.notEmpty("fromStep", options.fromStep), "string"),
       fromStart: options.fromStart === undefined ? undefined : convert.checkedType("fromStart", options.fromStart, "boolean"),
       keepSteps: options.keepSteps === undefined ? undefined : convert.checkedType("keepSteps", options.keepSteps, "boolean"),
+      force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
     };
     const response = await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).retryJob({ ...request, requestId }, call));
     return response.holdReason;

@@ -2343,6 +2343,8 @@ export interface PreviewRetryOptions extends CallOptions {
   fromStart?: boolean;
   /** Previews a retry that keeps the records of all other steps. */
   keepSteps?: boolean;
+  /** Previews a retry that repeats work although a step that may have been meant to undo it has not completed. */
+  force?: boolean;
 }
 
 /** The options of `client.retry`. */
@@ -2368,6 +2370,12 @@ export interface RetryJobOptions extends ChangeOptions {
    * result.
    */
   keepSteps?: boolean;
+  /**
+   * Lets `fromStart` or `fromStep` repeat work although a step that may have been meant to undo it has not
+   * completed. By default such a retry is rejected, so that a charge whose refund has failed is not made a
+   * second time. Set this field only if those steps undo nothing, or if their work has been done in another way.
+   */
+  force?: boolean;
 }
 
 /** The options of `client.cancel`. */

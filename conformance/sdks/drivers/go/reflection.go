@@ -135,7 +135,9 @@ func invoke(ctx context.Context, c *corvo.Client, a args) (any, error) {
 	var callOptions []reflect.Value
 	for name, with := range callOptionFunctions {
 		if raw, ok := a.Options[name]; ok && method.Type().IsVariadic() {
-			callOptions = append(callOptions, callWith(with, name, raw))
+			if string(raw) != "false" { // A flag's option has no argument, and always turns the flag on.
+				callOptions = append(callOptions, callWith(with, name, raw))
+			}
 			delete(a.Options, name)
 		}
 	}

@@ -1051,7 +1051,11 @@ type RetryJobRequest struct {
 	// that followed it. Without it, the job continues after its recorded steps even if it has completed or compensated.
 	// If the named step is a call that has not completed, it continues its child instead of starting a new one.
 	// You need the permission `jobs:approve`, because the records that are kept can contradict the new result.
-	KeepSteps     bool `protobuf:"varint,122,opt,name=keep_steps,json=keepSteps,proto3" json:"keep_steps,omitempty"`
+	KeepSteps bool `protobuf:"varint,122,opt,name=keep_steps,json=keepSteps,proto3" json:"keep_steps,omitempty"`
+	// Lets `from_start` or `from_step` repeat work although a step that may have been meant to undo it has not completed.
+	// By default such a retry is rejected, so that a charge whose refund has failed is not made a second time. Set this
+	// field only if those steps undo nothing, or if their work has been done in another way.
+	Force         bool `protobuf:"varint,124,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1124,6 +1128,13 @@ func (x *RetryJobRequest) GetFromStart() bool {
 func (x *RetryJobRequest) GetKeepSteps() bool {
 	if x != nil {
 		return x.KeepSteps
+	}
+	return false
+}
+
+func (x *RetryJobRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
 	}
 	return false
 }
@@ -2354,7 +2365,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"f\n" +
 	"\x13BulkGetJobsResponse\x12)\n" +
 	"\x04jobs\x18\x01 \x03(\v2\r.corvo.v1.JobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xed\x01\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x83\x02\n" +
 	"\x0fRetryJobRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
@@ -2365,7 +2376,8 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\n" +
 	"from_start\x18y \x01(\bR\tfromStart\x12\x1d\n" +
 	"\n" +
-	"keep_steps\x18z \x01(\bR\tkeepSteps:\x06\x9a\xb5\x18\x02\b\x01\"[\n" +
+	"keep_steps\x18z \x01(\bR\tkeepSteps\x12\x14\n" +
+	"\x05force\x18| \x01(\bR\x05force:\x06\x9a\xb5\x18\x02\b\x01\"[\n" +
 	"\x10RetryJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x1f\n" +
 	"\vhold_reason\x18\x02 \x01(\tR\n" +

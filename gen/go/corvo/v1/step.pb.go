@@ -360,8 +360,10 @@ type StepRecord struct {
 	SkippedSignals uint32 `protobuf:"varint,36,opt,name=skipped_signals,json=skippedSignals,proto3" json:"skipped_signals,omitempty"`
 	// True if only a forced cancellation of the job stops this function or child.
 	Uncancellable bool `protobuf:"varint,37,opt,name=uncancellable,proto3" json:"uncancellable,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// True if the call has failed, and its child has not completed a step that may have been meant to undo earlier work.
+	ChildUndoUnfinished bool `protobuf:"varint,38,opt,name=child_undo_unfinished,json=childUndoUnfinished,proto3" json:"child_undo_unfinished,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *StepRecord) Reset() {
@@ -639,6 +641,13 @@ func (x *StepRecord) GetUncancellable() bool {
 	return false
 }
 
+func (x *StepRecord) GetChildUndoUnfinished() bool {
+	if x != nil {
+		return x.ChildUndoUnfinished
+	}
+	return false
+}
+
 // A change to one step. Set exactly one of `begin`, `run`, `wait`, `call`, `reserve_usd`, `settle`, `handled`, `cancel`
 // and `skip_signal`.
 type StepWrite struct {
@@ -663,6 +672,7 @@ type StepWrite struct {
 	Settle *UsageReport `protobuf:"bytes,7,opt,name=settle,proto3" json:"settle,omitempty"`
 	// Reports that the handler has received this step's failure, and is about to start another step. Wait for the
 	// response before you start that step. If this step has not failed, the update fails with `STEP_CHANGED`.
+	// If children are still being cancelled with the job, the job is suspended instead, and the action is `lease_lost`.
 	Handled bool `protobuf:"varint,10,opt,name=handled,proto3" json:"handled,omitempty"`
 	// Reports that the step's function is about to run. Run it only if the step's record is then open. If the attempt fails
 	// or its lease expires before the function's outcome is recorded, that counts as a failed attempt of the step.
@@ -1312,7 +1322,8 @@ type StepUpdateResult struct {
 	// How many milliseconds to wait for the actions `resend` and `snooze`.
 	RetryAfterMs uint32 `protobuf:"varint,8,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
 	// What the worker has to do. Without an `error`, it is `snooze` if a budget makes the job wait, and `lease_lost` if a
-	// budget has stopped the job. The update's other steps were recorded in both cases.
+	// budget has stopped the job or the job has to wait for its cancelled children. The outcomes of functions were recorded
+	// in both cases.
 	Action StepAction `protobuf:"varint,9,opt,name=action,proto3,enum=corvo.v1.StepAction" json:"action,omitempty"`
 	// True if the job has been asked to cancel. Send `begin` before you run a function.
 	Cancelling bool `protobuf:"varint,10,opt,name=cancelling,proto3" json:"cancelling,omitempty"`
@@ -1727,6 +1738,8 @@ type PreviewRetryRequest struct {
 	FromStart bool `protobuf:"varint,3,opt,name=from_start,json=fromStart,proto3" json:"from_start,omitempty"`
 	// Previews a retry that keeps the records of all other steps.
 	KeepSteps bool `protobuf:"varint,4,opt,name=keep_steps,json=keepSteps,proto3" json:"keep_steps,omitempty"`
+	// Previews a retry that repeats work although a step that may have been meant to undo it has not completed.
+	Force bool `protobuf:"varint,5,opt,name=force,proto3" json:"force,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
 	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
@@ -1788,6 +1801,13 @@ func (x *PreviewRetryRequest) GetFromStart() bool {
 func (x *PreviewRetryRequest) GetKeepSteps() bool {
 	if x != nil {
 		return x.KeepSteps
+	}
+	return false
+}
+
+func (x *PreviewRetryRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
 	}
 	return false
 }
@@ -2229,7 +2249,7 @@ var File_corvo_v1_step_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_step_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8c\n" +
+	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc0\n" +
 	"\n" +
 	"\n" +
 	"StepRecord\x12\x1a\n" +
@@ -2272,7 +2292,8 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\fmax_attempts\x18\" \x01(\rR\vmaxAttempts\x12\x1a\n" +
 	"\binserted\x18# \x01(\bR\binserted\x12'\n" +
 	"\x0fskipped_signals\x18$ \x01(\rR\x0eskippedSignals\x12$\n" +
-	"\runcancellable\x18% \x01(\bR\runcancellable\"\x9a\x04\n" +
+	"\runcancellable\x18% \x01(\bR\runcancellable\x122\n" +
+	"\x15child_undo_unfinished\x18& \x01(\bR\x13childUndoUnfinished\"\x9a\x04\n" +
 	"\tStepWrite\x12\x1d\n" +
 	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12#\n" +
 	"\rafter_version\x18\x02 \x01(\rR\fafterVersion\x12'\n" +
@@ -2369,14 +2390,15 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x1a>\n" +
 	"\x10GenerationsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xb6\x01\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xcc\x01\n" +
 	"\x13PreviewRetryRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12$\n" +
 	"\tfrom_step\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\bfromStep\x12\x1d\n" +
 	"\n" +
 	"from_start\x18\x03 \x01(\bR\tfromStart\x12\x1d\n" +
 	"\n" +
-	"keep_steps\x18\x04 \x01(\bR\tkeepSteps\x12\x1c\n" +
+	"keep_steps\x18\x04 \x01(\bR\tkeepSteps\x12\x14\n" +
+	"\x05force\x18\x05 \x01(\bR\x05force\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xa7\x01\n" +
 	"\rPreviewedStep\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12.\n" +

@@ -218,13 +218,15 @@ class RetryJobRequest(_message.Message):
     FROM_STEP_FIELD_NUMBER: _ClassVar[int]
     FROM_START_FIELD_NUMBER: _ClassVar[int]
     KEEP_STEPS_FIELD_NUMBER: _ClassVar[int]
+    FORCE_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     request_id: str
     validate_only: bool
     from_step: str
     from_start: bool
     keep_steps: bool
-    def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., from_step: _Optional[str] = ..., from_start: _Optional[bool] = ..., keep_steps: _Optional[bool] = ...) -> None: ...
+    force: bool
+    def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., from_step: _Optional[str] = ..., from_start: _Optional[bool] = ..., keep_steps: _Optional[bool] = ..., force: _Optional[bool] = ...) -> None: ...
 
 class RetryJobResponse(_message.Message):
     __slots__ = ()

@@ -107,6 +107,7 @@ class StepRecord(_message.Message):
     INSERTED_FIELD_NUMBER: _ClassVar[int]
     SKIPPED_SIGNALS_FIELD_NUMBER: _ClassVar[int]
     UNCANCELLABLE_FIELD_NUMBER: _ClassVar[int]
+    CHILD_UNDO_UNFINISHED_FIELD_NUMBER: _ClassVar[int]
     name: str
     kind: StepKind
     state: StepState
@@ -142,7 +143,8 @@ class StepRecord(_message.Message):
     inserted: bool
     skipped_signals: int
     uncancellable: bool
-    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., error_reason: _Optional[str] = ..., after_version: _Optional[int] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., signals: _Optional[_Iterable[str]] = ..., steps: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., trigger: _Optional[_Union[WaitTrigger, str]] = ..., trigger_name: _Optional[str] = ..., approved: _Optional[bool] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ..., handled_version: _Optional[int] = ..., received_version: _Optional[int] = ..., fingerprint: _Optional[str] = ..., failures: _Optional[int] = ..., max_attempts: _Optional[int] = ..., inserted: _Optional[bool] = ..., skipped_signals: _Optional[int] = ..., uncancellable: _Optional[bool] = ...) -> None: ...
+    child_undo_unfinished: bool
+    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., error_reason: _Optional[str] = ..., after_version: _Optional[int] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., signals: _Optional[_Iterable[str]] = ..., steps: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., trigger: _Optional[_Union[WaitTrigger, str]] = ..., trigger_name: _Optional[str] = ..., approved: _Optional[bool] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ..., handled_version: _Optional[int] = ..., received_version: _Optional[int] = ..., fingerprint: _Optional[str] = ..., failures: _Optional[int] = ..., max_attempts: _Optional[int] = ..., inserted: _Optional[bool] = ..., skipped_signals: _Optional[int] = ..., uncancellable: _Optional[bool] = ..., child_undo_unfinished: _Optional[bool] = ...) -> None: ...
 
 class StepWrite(_message.Message):
     __slots__ = ()
@@ -339,13 +341,15 @@ class PreviewRetryRequest(_message.Message):
     FROM_STEP_FIELD_NUMBER: _ClassVar[int]
     FROM_START_FIELD_NUMBER: _ClassVar[int]
     KEEP_STEPS_FIELD_NUMBER: _ClassVar[int]
+    FORCE_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     from_step: str
     from_start: bool
     keep_steps: bool
+    force: bool
     min_index: int
-    def __init__(self, job_id: _Optional[str] = ..., from_step: _Optional[str] = ..., from_start: _Optional[bool] = ..., keep_steps: _Optional[bool] = ..., min_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, job_id: _Optional[str] = ..., from_step: _Optional[str] = ..., from_start: _Optional[bool] = ..., keep_steps: _Optional[bool] = ..., force: _Optional[bool] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class PreviewedStep(_message.Message):
     __slots__ = ()

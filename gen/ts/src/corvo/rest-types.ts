@@ -1280,6 +1280,7 @@ export interface StepRecord {
   inserted?: boolean;
   skipped_signals?: number;
   uncancellable?: boolean;
+  child_undo_unfinished?: boolean;
 }
 
 export interface UnreadSignal {

@@ -86,7 +86,7 @@ async function addStateHint(session: Session, id: string, rejection: ServerError
       hint: `to see what the job is waiting for now, and the --hold-id to pass, run: corvo explain ${id}`,
     });
   if (rejection.reason !== "WRONG_STATE") return rejection;
-  if (rejection.field === "from_step")
+  if (rejection.field === "from_step" || rejection.field === "force")
     return new Failure(rejection.exitCode, rejection.message, { hint: `to list its steps, run: corvo steps ${id}` });
   // The list of commands below would recommend the retry of a child that the server has just rejected.
   if (rejection.field === "job_id")

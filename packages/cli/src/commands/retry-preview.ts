@@ -9,14 +9,19 @@ const listedMax = 20;
 
 /** Returns false if the user declines. A plain retry never repeats a completed step, so only its dry run has a preview. */
 export async function confirmRetry({ session, request, jobs }: Invocation): Promise<boolean> {
-  const { from_step, from_start, keep_steps } = request as { from_step?: string; from_start?: true; keep_steps?: true };
+  const { from_step, from_start, keep_steps, force } = request as {
+    from_step?: string;
+    from_start?: true;
+    keep_steps?: true;
+    force?: true;
+  };
   if (!session.dryRun && !from_step && !from_start) return true;
   let completed = 0;
   let children = 0;
   let undone = 0;
   for (const job_id of jobs) {
     const preview = await session.client
-      .call("previewRetry", { job_id, from_step, from_start, keep_steps })
+      .call("previewRetry", { job_id, from_step, from_start, keep_steps, force })
       .catch((error) => {
         // The retry itself reports why it is rejected, together with the outcomes of the other jobs.
         if (error instanceof ServerError && error.exitCode !== exitCodes.unreachable) return undefined;

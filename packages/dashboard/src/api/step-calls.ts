@@ -17,10 +17,16 @@ export interface RetryChoice {
   fromStep?: string;
   fromStart?: boolean;
   keepSteps?: boolean;
+  force?: boolean;
 }
 
 export function retrySteps(jobId: string, choice: RetryChoice) {
-  const { fromStep, fromStart, keepSteps } = choice;
-  const flags = [...flag("from-step", fromStep), ...flag("from-start", fromStart), ...flag("keep-steps", keepSteps)];
+  const { fromStep, fromStart, keepSteps, force } = choice;
+  const flags = [
+    ...flag("from-step", fromStep),
+    ...flag("from-start", fromStart),
+    ...flag("keep-steps", keepSteps),
+    ...flag("force", force),
+  ];
   return call(retryJob, { jobId, ...choice }, corvo("retry", jobId, ...flags));
 }

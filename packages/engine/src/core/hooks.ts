@@ -168,6 +168,8 @@ export interface JobHooks {
   handleAck(s: State, row: number, ack: Acknowledgement, change: DocumentEdit): Acknowledged | undefined;
   /** An attempt that could be retried is about to fail. Returns the job's number of attempts, if it is not the usual one. */
   attemptFailing(s: State, row: number, error: Uint8Array): number | undefined;
+  /** The job has failed for good. Returns a longer error if this one leaves out something that an operator must know. */
+  extendFinalError(s: State, row: number, error: Uint8Array): Uint8Array | undefined;
   /** The job has failed for good. Returns a hold if the job is to be held instead of dying. */
   holdFailedJob(s: State, row: number): Pick<Hold, "kind" | "reason"> | undefined;
   /** A job that was held instead of dying is going to run again. */
@@ -333,6 +335,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   recordAck: "job",
   handleAck: "job",
   attemptFailing: "job",
+  extendFinalError: "job",
   holdFailedJob: "job",
   failedJobReleased: "job",
   revised: "job",

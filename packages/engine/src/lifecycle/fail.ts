@@ -133,6 +133,8 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   jobs.setFailedMs(row, s.logTimeMs);
   s.touchQueue(s.queues.of(jobs.queue(row)));
   s.queues.of(jobs.queue(row)).failed++;
+  if (remaining === 0)
+    change.error = s.hooks.extendFinalError.first(jobs.flags(row), s, row, errorOf(change)) ?? change.error;
   const newHold = remaining > 0 ? undefined : s.hooks.holdFailedJob.first(jobs.flags(row), s, row);
   if (remaining === 0 && newHold === undefined) {
     assign(s, row, 0);

@@ -159,12 +159,14 @@ export interface RetryOptions {
   readonly fromStep: string;
   readonly fromStart: boolean;
   readonly keepSteps: boolean;
+  readonly force?: boolean;
 }
 
 /** Returns which steps a retry asks to repeat. Other commands have the defaults. */
 export function retryOptions(c: Command): RetryOptions {
   const r = retryRequest.read(c.buf, c.start, c.verb === Verb.RETRY ? c.end : c.start);
-  return { fromStep: textOf(c.buf, r.fromStepStart, r.fromStepEnd), fromStart: r.fromStart, keepSteps: r.keepSteps };
+  const { fromStart, keepSteps, force } = r;
+  return { fromStep: textOf(c.buf, r.fromStepStart, r.fromStepEnd), fromStart, keepSteps, force };
 }
 
 /** Runs a dead job once more. Its attempts are not reset, so it is dead again after its next failure. */

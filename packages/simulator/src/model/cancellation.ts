@@ -8,7 +8,6 @@ import type { Job, State } from "./state.js";
 import { suspend } from "./step-verbs.js";
 import {
   alignChild,
-  changeStep,
   finishStep,
   hasAttemptsLeft,
   inOrderOfChange,
@@ -39,7 +38,15 @@ const jobCancelled = { state: "cancelled", errorReason: "JOB_CANCELLED" };
 export const handledAt = (job: Job): number =>
   Math.min(...job.steps.filter(isJobCancelled).map(({ handledVersion }) => handledVersion || Infinity));
 const undoingSteps = (job: Job): Step[] => job.steps.filter((step) => step.createdVersion > handledAt(job));
-const unhandled = (job: Job): Cancellation | undefined => (handledAt(job) === Infinity ? job.cancellation : undefined);
+export const unhandled = (job: Job): Cancellation | undefined =>
+  handledAt(job) === Infinity ? job.cancellation : undefined;
+
+export const waitsForChild = (job: Job, step: Step): boolean =>
+  endsWithChild(step) || job.steps.some((one) => step.steps.includes(one.name) && isOpen(one) && endsWithChild(one));
+
+/** Returns the calls that must finish before the handler may undo its steps. */
+export const cancellingCalls = (job: Job): Step[] =>
+  inOrderOfChange(unhandled(job)?.calls.filter((call) => isOpen(call) && job.steps.includes(call)) ?? []);
 
 export const allowsCancel = (one: Job["holds"][number]): boolean =>
   one.kind === "question" || one.kind === "failed_sequence" || isBudgetHold(one);
@@ -94,7 +101,7 @@ export function startCancelling(state: State, job: Job): void {
 export const setbackVersion = (step: Step): number =>
   hasWaitedInVain(step) ? step.finishedVersion : step.handledVersion;
 
-function hasWaitedInVain({ kind, state, trigger, approved, signals, steps }: Step): boolean {
+export function hasWaitedInVain({ kind, state, trigger, approved, signals, steps }: Step): boolean {
   if (kind === "question") return state === "completed" && !approved;
   return trigger === "timeout" && signals.length + steps.length > 0;
 }
@@ -121,16 +128,16 @@ export function shortenSuspension(state: State, job: Job): void {
   const { suspension } = job;
   if (!suspension || !unhandled(job)) return;
   const finished = suspension.steps.filter((step) => !isOpen(step)).length;
-  const children = suspension.steps.filter((step) => isOpen(step) && endsWithChild(step)).length;
+  const children = suspension.steps.filter((step) => isOpen(step) && waitsForChild(job, step)).length;
   if (children > 0) suspension.count = Math.min(suspension.count, finished + children);
   else cancelWaits(state, job);
 }
 
 function cancelWaits(state: State, job: Job): void {
-  const waits = inOrderOfChange(job.steps).filter((one) => isOpen(one) && one.kind !== "run" && !endsWithChild(one));
-  for (const wait of waits) changeStep(state, job, wait, jobCancelled);
-  if (waits.some(({ inserted }) => !inserted)) job.attemptsBefore = job.attempt - (job.state === "active" ? 1 : 0);
-  updateSuspension(state, job);
+  const waits = inOrderOfChange(job.steps).filter(
+    (one) => isOpen(one) && one.kind !== "run" && !waitsForChild(job, one),
+  );
+  for (const wait of waits) if (isOpen(wait)) finishStep(state, job, wait, jobCancelled);
 }
 
 export function cancelWithJob(state: State, job: Job, step: Step): void {
@@ -141,7 +148,9 @@ export function cancelWithJob(state: State, job: Job, step: Step): void {
 /** Reports whether a write that starts or ends a step gets the outcome `JOB_CANCELLED` instead. */
 export function isRefused(job: Job, write: StepWrite, open: Step | undefined): boolean {
   const cancellation = unhandled(job);
-  if (!cancellation || write.wait) return cancellation !== undefined;
+  if (!cancellation) return false;
+  const rivals = job.steps.filter((one) => write.wait?.steps?.includes(one.name) && !isJobCancelled(one));
+  if (write.wait) return !rivals.some((one) => endsWithChild(one) && one.createdVersion <= cancellation.version);
   const { protectedSteps, allowance, protectedAfter } = cancellation;
   if (write.uncancellable) return false;
   if (write.inserted && hasUnreachedWork(job, write.afterVersion, open)) return false;
@@ -208,7 +217,7 @@ export const isUndoing = (job: Job): boolean =>
 export function awaitUndoingChildren(state: State, job: Job): "suspended" | { error: string } | undefined {
   const failed = inOrderOfChange(job.steps).find(isFailedUndo);
   if (!job.cancellation || !(failed || hasReceivedCancellation(job))) return undefined;
-  const steps = inOrderOfChange(job.cancellation.calls.filter((call) => isOpen(call) && job.steps.includes(call))).map(
+  const steps = inOrderOfChange(job.steps.filter((call) => isOpen(call) && endsWithChild(call))).map(
     ({ name }) => name,
   );
   if (steps.length > 0) {
@@ -247,17 +256,18 @@ export function withdrawCancellation(state: State, job: Job): void {
   if (!cancellation) return;
   job.cancellation = undefined;
   for (const call of inOrderOfChange(cancellation.calls)) alignChild(state, job, call);
-  const cancelled = inOrderOfChange(job.steps).filter(isJobCancelled);
-  if (cancelled.length === 0) return;
+  if (job.suspension) job.suspension.count = 0;
+  updateSuspension(state, job);
+  if (!job.steps.some(isJobCancelled)) return;
+  const cancelled = inOrderOfChange(job.steps).filter(
+    (one) => isJobCancelled(one) || (isOpen(one) && one.steps.length > 0),
+  );
   for (const { kind, name, deadlineMs } of cancelled)
     if (kind === "wait" && deadlineMs) job.keptDeadlines.set(name, deadlineMs);
   if (job.state === "active") {
     noteInterruption(job);
     job.leaseLost = true;
     state.makePending(job);
-  } else if (job.suspension) {
-    job.suspension.count = 0;
-    updateSuspension(state, job);
   }
   removeSteps(
     job,

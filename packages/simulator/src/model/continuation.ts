@@ -6,6 +6,7 @@ import { deadlock, failIfDeadlocked } from "./deadlocks.js";
 import { retryFinishedJob } from "./operator-verbs.js";
 import type { Job, State } from "./state.js";
 import { alignChild, changeStep, findStep, finishStep, isOpen, isUnhandledFailure, type Step } from "./steps.js";
+import { unfinishedUndos } from "./unfinished-undos.js";
 import { ended } from "./workflows.js";
 
 /** Makes a failed or cancelled call wait for its child again. */
@@ -16,6 +17,7 @@ export function reopenCall(state: State, job: Job, call: Step): void {
     inserted: call.inserted || isFailedUndo(call),
     state: "open",
     errorReason: "",
+    childUndoUnfinished: false,
     finishedVersion: 0,
     handledVersion: 0,
     finishedAtMs: undefined,
@@ -46,6 +48,8 @@ export function continueCall(state: State, { jobId, parentId, step }: CommandOf<
     if (outcome.kind !== "refused") keepDelay(state, child);
     else if (child.state === "cancelled" && parent.cancellation?.calls.includes(call))
       cancelWithJob(state, parent, call);
+    else if (unfinishedUndos(child).length > 0)
+      finishStep(state, parent, call, { state: "failed", errorReason: "CHILD_DEAD", childUndoUnfinished: true });
     else finishStep(state, parent, call, { state: "failed", errorReason });
   }
   return { kind: "silent" };
@@ -80,8 +84,10 @@ export function mayRetryAlone(
 ): boolean {
   if (!job.call || job.call.detached) return true;
   const origin = originOf(state, job);
-  if (job.state === "completed" || origin?.[0].holds.some(({ kind }) => kind !== "question")) return false;
+  if (origin?.[0].holds.some(({ kind }) => kind !== "question")) return false;
   const from = findStep(job, fromStep);
+  if (keepSteps && from && unfinishedUndos(job).includes(from)) return true;
+  if (job.state === "completed") return false;
   const wasUndoing = job.state === "dead" && handledAt(job) < Infinity;
   if (wasUndoing && (from || !fromStep) && staysCancelling(job, from, fromStart, keepSteps)) return true;
   return origin !== undefined && takesOutcome(...origin);

@@ -10,6 +10,7 @@ import { applyReports, strayReport } from "./limits.js";
 import { cancelJob } from "./operator-verbs.js";
 import type { Job, State } from "./state.js";
 import { closeSteps, interruptFunctions } from "./steps.js";
+import { finalError } from "./unfinished-undos.js";
 
 const delayMsMax = 366 * 86_400_000;
 
@@ -21,15 +22,16 @@ export function accepted(status: AckStatus): boolean {
 export function failAttempt(
   state: State,
   job: Job,
-  error: string,
+  reported: string,
   backtrace: string,
   { retryAfterMs, final }: { retryAfterMs?: number; final?: boolean } = {},
 ): number {
   const attempts = final ? 0 : interruptFunctions(state, job);
+  const remaining = Math.max(0, attempts - (job.attempt - job.attemptsBefore));
+  const error = remaining === 0 ? finalError(job, reported) : reported;
   state.noteFailure(job, error, backtrace);
   job.suspicion = undefined;
   state.queue(job.queue).failed++;
-  const remaining = Math.max(0, attempts - (job.attempt - job.attemptsBefore));
   if (remaining === 0 && job.flow?.sequence?.holdOnFailure) {
     hold(state, job, { kind: "failed_sequence", reason: "the job failed, and its sequence has hold_on_failure" });
     job.failedMs = state.nowMs;

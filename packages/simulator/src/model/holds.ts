@@ -16,6 +16,7 @@ import {
   rewindSteps,
   type Step,
 } from "./steps.js";
+import { abandonsUndo } from "./unfinished-undos.js";
 import { ended } from "./workflows.js";
 
 export interface Hold {
@@ -204,6 +205,8 @@ function revise(state: State, job: Job, decided: Hold, command: CommandOf<"revis
   if (refusal) return refusal;
   if (job.cancellation && (payload || checkpoint || fromStep || command.fromStart)) return refused("WRONG_STATE");
   if (fromStep && !findStep(job, fromStep)) return refused("NOT_FOUND");
+  if (job.holds.some(({ kind }) => kind === "failed_sequence") && abandonsUndo(job, command))
+    return refused("WRONG_STATE");
   if ((payload || checkpoint) && job.steps.length > 0 && !(fromStep || command.fromStart || command.keepSteps))
     return { kind: "refused", code: "invalid_argument", reason: "REQUIRED" };
   const from = findStep(job, fromStep ?? "");

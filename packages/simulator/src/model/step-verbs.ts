@@ -2,7 +2,17 @@
 
 import { refusalOfAll } from "./admit.js";
 import { chargeStep, enforcePerJobBudget, exceededBy, holdForBudget, isReport, nanos, reserve } from "./budgets.js";
-import { cancelWithJob, isRefused, noteHandled, noteNewStep, shortenSuspension } from "./cancellation.js";
+import {
+  cancellingCalls,
+  cancelWithJob,
+  hasReceivedCancellation,
+  isJobCancelled,
+  isRefused,
+  noteHandled,
+  noteNewStep,
+  shortenSuspension,
+  unhandled,
+} from "./cancellation.js";
 import type { CommandOf, Outcome, StepUpdate, StepUpdateOutcome, StepWrite } from "./command.js";
 import { continueCall } from "./continuation.js";
 import { failIfDeadlocked } from "./deadlocks.js";
@@ -85,7 +95,13 @@ function update(state: State, given: StepUpdate): StepUpdateOutcome {
   const error = updateError(state, job, given);
   if (error) return { error };
   const spending: Spending = {};
-  for (const write of given.steps) {
+  const reacts = given.steps.some(({ name, handled, cancel }) => {
+    const step = findStep(job, name)!;
+    if (handled) return step.handledVersion === 0;
+    return cancel && hasReceivedCancellation(job) && cancellingCalls(job).includes(step);
+  });
+  const calls = reacts ? cancellingCalls(job).map(({ name }) => name) : [];
+  for (const write of given.steps.filter(({ run, settle }) => calls.length === 0 || run || settle)) {
     const known = findStep(job, write.name);
     if (write.handled) markHandled(job, known!, write.afterVersion);
     else if (write.cancel) cancelStep(state, job, known ?? addStep(state, job, write));
@@ -100,7 +116,8 @@ function update(state: State, given: StepUpdate): StepUpdateOutcome {
   }
   const attemptsLeft = Math.max(0, job.maxRetries - (job.attempt - job.attemptsBefore));
   enforceBudgets(state, job, spending);
-  if (given.suspend && job.state === "active") suspend(state, job, given.suspend);
+  const until = calls.length > 0 ? { steps: calls, count: calls.length } : given.suspend;
+  if (until && job.state === "active") suspend(state, job, until);
   return job.state === "active"
     ? { state: job.state, attemptsLeft, mustWait: spending.mustWait }
     : { state: job.state };
@@ -156,6 +173,7 @@ function addStep(state: State, job: Job, write: StepWrite, asks = true): Step {
     approved: false,
     note: "",
     childJobId: "",
+    childUndoUnfinished: false,
     detached: write.call?.detached ?? false,
     costNanos: 0,
     reservedNanos: 0,
@@ -234,7 +252,7 @@ function startWait(state: State, job: Job, write: StepWrite): void {
 
 function awaitOutcome(state: State, job: Job, step: Step): void {
   const [first] = job.steps
-    .filter((other) => step.steps.includes(other.name) && !isOpen(other))
+    .filter((other) => step.steps.includes(other.name) && !isOpen(other) && !(isJobCancelled(other) && unhandled(job)))
     .sort((a, b) => a.finishedVersion - b.finishedVersion);
   const unread = job.signals.findIndex(({ name }) => step.signals.includes(name));
   if (first && first.finishedAtMs! <= (job.signals[unread]?.sentMs ?? Infinity))

@@ -3,6 +3,7 @@
 
 import { charge, chargeStep, reservedBy } from "./budgets.js";
 import {
+  cancellingCalls,
   cancelWithJob,
   handledAt,
   hasUndoneSteps,
@@ -14,12 +15,14 @@ import {
   setbackVersion,
   startCancelling,
   staysCancelling,
+  waitsForChild,
   withdrawCancellation,
 } from "./cancellation.js";
 import type { CommandOf, StepRecord, StepsRecord } from "./command.js";
 import { reopenCall } from "./continuation.js";
 import { isQuestion, questionHold } from "./holds.js";
 import type { Job, State } from "./state.js";
+import { unfinishedUndos } from "./unfinished-undos.js";
 import { ended, type JobOutcome } from "./workflows.js";
 
 export interface Signal {
@@ -64,8 +67,9 @@ export function finishStep(state: State, job: Job, step: Step, outcome: Partial<
   const finished = [step.name];
   for (const triggerName of finished)
     for (const wait of job.steps.filter((one) => isOpen(one) && one.steps.includes(triggerName))) {
+      if (isJobCancelled(step) && waitsForChild(job, wait)) continue;
       const trigger = isLate(state, wait) ? { trigger: "timeout" } : { trigger: "step", triggerName };
-      changeStep(state, job, wait, { state: "completed", ...trigger });
+      changeStep(state, job, wait, isJobCancelled(step) ? outcome : { state: "completed", ...trigger });
       noteFinished(job, wait);
       finished.push(wait.name);
     }
@@ -106,6 +110,11 @@ export function updateSuspension(state: State, job: Job): void {
   if (!job.suspension) return;
   const { steps, count } = job.suspension;
   const isOver = steps.filter((step) => !isOpen(step)).length >= count;
+  const calls = isOver ? cancellingCalls(job) : [];
+  if (calls.length > 0) {
+    job.suspension = { steps: calls, count: calls.length };
+    return updateSuspension(state, job);
+  }
   if (isOver) job.suspension = undefined;
   const question = isOver ? undefined : job.steps.find((step) => steps.includes(step) && isOpenQuestion(step));
   job.holds = [...job.holds.filter((one) => !isQuestion(one)), ...(question ? [questionHold(question)] : [])];
@@ -157,6 +166,7 @@ const wasLeftOpen = (step: Step): boolean => step.state === "cancelled" && step.
 /** Writes the outcome of a child into the step that called it, unless that step has finished. */
 export function reportToParent(state: State, child: Job, outcome: JobOutcome, result: string, error = ""): void {
   const wasUndoing = outcome === "failed" && isUndoing(child);
+  const childUndoUnfinished = outcome === "failed" && unfinishedUndos(child).length > 0;
   const errorReason = { failed: "CHILD_DEAD", cancelled: "CHILD_CANCELLED", deleted: "CHILD_DELETED" }[
     outcome as string
   ];
@@ -167,8 +177,14 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
     if (outcome === "cancelled" && parent.cancellation?.calls.includes(step)) cancelWithJob(state, parent, step);
     else if (wasUndoing && parent.cancellation?.calls.includes(step)) {
       const childError = error.slice(0, 1024) || "The child job is dead.";
-      finishStep(state, parent, step, { state: "failed", errorReason: "CHILD_UNDO_FAILED", childError });
-    } else finishStep(state, parent, step, errorReason ? { state: "failed", errorReason } : { result });
+      finishStep(state, parent, step, {
+        state: "failed",
+        errorReason: "CHILD_UNDO_FAILED",
+        childError,
+        childUndoUnfinished: true,
+      });
+    } else
+      finishStep(state, parent, step, errorReason ? { state: "failed", errorReason, childUndoUnfinished } : { result });
   });
 }
 

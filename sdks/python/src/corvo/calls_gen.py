@@ -1535,7 +1535,7 @@ class ClientBase(Calls):
         result: ServerInfo = decode_server_info(response)
         return result
 
-    async def preview_retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None) -> PreviewRetryResult:
+    async def preview_retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None) -> PreviewRetryResult:
         """Lists the steps that `retry` would run again with the same options, and those that it would keep. It
         changes nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that
         has not finished, the response is empty.
@@ -1545,12 +1545,15 @@ class ClientBase(Calls):
             from_step: Previews a retry from this step.
             from_start: Previews a retry from the beginning.
             keep_steps: Previews a retry that keeps the records of all other steps.
+            force: Previews a retry that repeats work although a step that may have been meant to undo it has
+                not completed.
         """
         request = step_pb2.PreviewRetryRequest(
             job_id=job_id,
             from_step=from_step,
             from_start=from_start,
             keep_steps=keep_steps,
+            force=force,
         )
         response = await self._connection.call(request, step_pb2.PreviewRetryResponse)
         result: PreviewRetryResult = decode_preview_retry_result(response)
@@ -1578,7 +1581,7 @@ class ClientBase(Calls):
         result: int = response.deleted
         return result
 
-    async def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, request_id: str | None = None) -> str | None:
+    async def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None, request_id: str | None = None) -> str | None:
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
         back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The
         request fails with `WRONG_STATE` if the job is pending or has a hold other than a question, and with
@@ -1602,6 +1605,10 @@ class ClientBase(Calls):
                 steps even if it has completed or compensated. If the named step is a call that has not
                 completed, it continues its child instead of starting a new one. You need the permission
                 `jobs:approve`, because the records that are kept can contradict the new result.
+            force: Lets `from_start` or `from_step` repeat work although a step that may have been meant to
+                undo it has not completed. By default such a retry is rejected, so that a charge whose refund has
+                failed is not made a second time. Set this field only if those steps undo nothing, or if their
+                work has been done in another way.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -1614,6 +1621,7 @@ class ClientBase(Calls):
             from_step=None if from_step is None else convert.not_empty("from_step", from_step),
             from_start=from_start,
             keep_steps=keep_steps,
+            force=force,
         )
         response = await self._change(request, job_pb2.RetryJobResponse, request_id)
         result: str | None = response.hold_reason or None
@@ -3194,7 +3202,7 @@ class SyncClientBase(SyncCalls):
         """Returns the server's version and limits. You do not need credentials to call this method."""
         return run(self._calls.server_info())
 
-    def preview_retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None) -> PreviewRetryResult:
+    def preview_retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None) -> PreviewRetryResult:
         """Lists the steps that `retry` would run again with the same options, and those that it would keep. It
         changes nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that
         has not finished, the response is empty.
@@ -3204,8 +3212,10 @@ class SyncClientBase(SyncCalls):
             from_step: Previews a retry from this step.
             from_start: Previews a retry from the beginning.
             keep_steps: Previews a retry that keeps the records of all other steps.
+            force: Previews a retry that repeats work although a step that may have been meant to undo it has
+                not completed.
         """
-        return run(self._calls.preview_retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps))
+        return run(self._calls.preview_retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps, force=force))
 
     def delete_signals(self, job_id: str, name: str, *, request_id: str | None = None) -> int:
         """Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's
@@ -3223,7 +3233,7 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.delete_signals(job_id, name, request_id=request_id))
 
-    def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, request_id: str | None = None) -> str | None:
+    def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None, request_id: str | None = None) -> str | None:
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
         back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The
         request fails with `WRONG_STATE` if the job is pending or has a hold other than a question, and with
@@ -3247,6 +3257,10 @@ class SyncClientBase(SyncCalls):
                 steps even if it has completed or compensated. If the named step is a call that has not
                 completed, it continues its child instead of starting a new one. You need the permission
                 `jobs:approve`, because the records that are kept can contradict the new result.
+            force: Lets `from_start` or `from_step` repeat work although a step that may have been meant to
+                undo it has not completed. By default such a retry is rejected, so that a charge whose refund has
+                failed is not made a second time. Set this field only if those steps undo nothing, or if their
+                work has been done in another way.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -3254,7 +3268,7 @@ class SyncClientBase(SyncCalls):
             Why the job is held after the retry. It then runs only when that hold has ended, for example
             through `approve`. The field is empty if the job is not held.
         """
-        return run(self._calls.retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps, request_id=request_id))
+        return run(self._calls.retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps, force=force, request_id=request_id))
 
     def cancel(self, job_id: str, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
         """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its

@@ -59,6 +59,8 @@ class StepInfo:
         inserted: True if the step started during a replay, which usually means that newer code has added it.
         skipped_signals: How many signals the wait has skipped because they did not fit its type.
         uncancellable: True if only a forced cancellation of the job stops this function or child.
+        child_undo_unfinished: True if the call has failed, and its child has not completed a step that may undo
+            earlier work.
         fingerprint: Identifies the queue and payload of a child job.
     """
 
@@ -92,6 +94,7 @@ class StepInfo:
     inserted: bool
     skipped_signals: int
     uncancellable: bool
+    child_undo_unfinished: bool
     fingerprint: str | None
 
 
@@ -236,6 +239,7 @@ def decode_step(record: step_pb2.StepRecord) -> StepInfo:
         inserted=record.inserted,
         skipped_signals=record.skipped_signals,
         uncancellable=record.uncancellable,
+        child_undo_unfinished=record.child_undo_unfinished,
         fingerprint=record.fingerprint or None,
     )
 

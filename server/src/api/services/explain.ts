@@ -2,7 +2,8 @@
 
 import { type Explanation, jobStateNames, type Reason, ReasonCode } from "@corvo/engine";
 import { type ExplainReason, ExplainReasonSchema, type ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
-import { isRefusal, parseJobId, toMessage } from "@corvo/protocol";
+import { type PreviewedStep, StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { isRefusal, parseJobId, quoted, toMessage } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { readsOf } from "../../rpc/context.js";
 import { findJob, jobNotFound } from "../../rpc/find-job.js";
@@ -105,6 +106,8 @@ async function recommendRetry(deps: ServiceDeps, call: Call, jobId: string, reas
     if (!/[.!?]$/.test(reason.message)) reason.message += "."; // It may end with the text of a handler's error.
     reason.message += ` A plain retry is not possible. ${refusal.message}`;
   }
+  if (preview !== undefined && !isRefusal(preview) && depth === 0 && reason.name === "cancelled")
+    reason.message += describeLeftWork(preview);
   reason.remedy = `corvo ${refusal ? "steps" : "retry"} ${jobId}`;
   if (refusal?.reason === "DEADLOCK") reason.remedy = "remedy" in refusal ? (refusal.remedy as string) : undefined;
   const child = refusal?.field === "job_id" ? await findJob(deps, call, jobId) : undefined;
@@ -113,6 +116,18 @@ async function recommendRetry(deps: ServiceDeps, call: Call, jobId: string, reas
   if (jobStateNames[child.state] === "completed") reason.remedy = `corvo steps ${parent.id}`;
   else if (parent.endedIndex === 0 || depth === parentsMax) reason.remedy = `corvo explain ${parent.id}`;
   else await recommendRetry(deps, call, parent.id, reason, depth + 1);
+}
+
+type Steps = readonly Pick<PreviewedStep, "name" | "kind" | "state">[];
+
+/** A cancellation can arrive at a step that no `catch` block covers, or at the refund itself. */
+function describeLeftWork({ repeatedSteps, keptSteps }: { repeatedSteps: Steps; keptSteps: Steps }): string {
+  const stopped = repeatedSteps.findLast(({ state }) => state === StepState.CANCELLED);
+  const done = keptSteps.findLast(
+    ({ kind, state }) => state === StepState.COMPLETED && (kind === StepKind.RUN || kind === StepKind.CALL),
+  );
+  if (stopped === undefined || done === undefined) return "";
+  return ` It was stopped at step ${quoted(stopped.name)}, and its handler undid nothing afterwards. Its last completed step is ${quoted(done.name)}.`;
 }
 
 /** Returns the main reason why a job is not running, or undefined if the job is not live. */

@@ -16,12 +16,12 @@ export function previewRetry(
   deps: RpcDeps,
   call: Call,
   jobId: string,
-  { fromStep = "", fromStart = false, keepSteps = false }: Partial<PreviewRetryRequest> = {},
+  { fromStep = "", fromStart = false, keepSteps = false, force = false }: Partial<PreviewRetryRequest> = {},
 ) {
   return queryJob(deps, () => callerOf(call), jobId, {
     live: (engine, id) => (engine.findLive(id)?.id === jobId ? { repeatedSteps: [], keptSteps: [] } : undefined),
     archived(engine, bytes) {
-      const preview = engine.previewRetry(bytes, { fromStep, fromStart, keepSteps });
+      const preview = engine.previewRetry(bytes, { fromStep, fromStart, keepSteps, force });
       return (isRefusal(preview) ? undefined : engine.retryDeadlock(bytes)) ?? preview;
     },
   });

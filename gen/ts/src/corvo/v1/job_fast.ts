@@ -19,6 +19,7 @@ export class RetryJobRequestReader extends Reader {
   fromStepEnd = 0;
   fromStart = false;
   keepSteps = false;
+  force = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -34,6 +35,7 @@ export class RetryJobRequestReader extends Reader {
     this.fromStepEnd = 0;
     this.fromStart = false;
     this.keepSteps = false;
+    this.force = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -142,6 +144,22 @@ export class RetryJobRequestReader extends Reader {
           }
           break;
         }
+        case 124: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.force = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.force = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
@@ -175,6 +193,7 @@ export const RetryJobRequestTag = {
   fromStep: 962,
   fromStart: 968,
   keepSteps: 976,
+  force: 992,
 } as const;
 
 /** What `encodeRetryJobRequest` writes. What is absent or zero is not written. */
@@ -185,6 +204,7 @@ export interface RetryJobRequestInit {
   fromStep?: string | Uint8Array;
   fromStart?: boolean;
   keepSteps?: boolean;
+  force?: boolean;
 }
 
 /** Writes the fields of corvo.v1.RetryJobRequest, without a length before them. */
@@ -194,6 +214,7 @@ export function encodeRetryJobRequest(w: Writer, init: RetryJobRequestInit): voi
   if (init.fromStep !== undefined && init.fromStep.length > 0) putStringOrBytes(w, 962, init.fromStep);
   if (init.fromStart !== undefined && init.fromStart) putBool(w, 968, init.fromStart);
   if (init.keepSteps !== undefined && init.keepSteps) putBool(w, 976, init.keepSteps);
+  if (init.force !== undefined && init.force) putBool(w, 992, init.force);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 

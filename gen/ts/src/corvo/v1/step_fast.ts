@@ -74,6 +74,7 @@ export class StepRecordReader extends Reader {
   inserted = false;
   skippedSignals = -0;
   uncancellable = false;
+  childUndoUnfinished = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -134,6 +135,7 @@ export class StepRecordReader extends Reader {
     this.inserted = false;
     this.skippedSignals = 0;
     this.uncancellable = false;
+    this.childUndoUnfinished = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -743,6 +745,22 @@ export class StepRecordReader extends Reader {
           }
           break;
         }
+        case 38: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 262144) !== 0) this.hasUnknown = true;
+          seen |= 262144;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.childUndoUnfinished = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.childUndoUnfinished = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -789,6 +807,7 @@ export const StepRecordTag = {
   inserted: 280,
   skippedSignals: 288,
   uncancellable: 296,
+  childUndoUnfinished: 304,
 } as const;
 
 /** What `encodeStepRecord` writes. What is absent or zero is not written. */
@@ -828,6 +847,7 @@ export interface StepRecordInit {
   inserted?: boolean;
   skippedSignals?: number;
   uncancellable?: boolean;
+  childUndoUnfinished?: boolean;
 }
 
 let startedAtOfStepRecord = 0;
@@ -887,6 +907,7 @@ export function encodeStepRecord(w: Writer, init: StepRecordInit): void {
   if (init.inserted !== undefined && init.inserted) putBool(w, 280, init.inserted);
   if (init.skippedSignals !== undefined && init.skippedSignals !== 0) putUint32(w, 288, init.skippedSignals);
   if (init.uncancellable !== undefined && init.uncancellable) putBool(w, 296, init.uncancellable);
+  if (init.childUndoUnfinished !== undefined && init.childUndoUnfinished) putBool(w, 304, init.childUndoUnfinished);
 }
 
 /** Reads corvo.v1.StepWrite. */

@@ -22,7 +22,7 @@ interface RetryDialogProps {
 export function RetryDialog({ jobId, from = {}, onClose }: RetryDialogProps) {
   const act = useAct();
   const [choice, setChoice] = useState(from);
-  const { fromStep, fromStart, keepSteps } = choice;
+  const { fromStep, fromStart, keepSteps, force } = choice;
   const { data, error } = useQuery(StepService.method.previewRetry, { jobId, ...choice }, { gcTime: 0, retry: false });
   const call = retrySteps(jobId, choice);
   const { reason, field } = error === null ? { reason: "", field: "" } : describeError(error);
@@ -57,6 +57,17 @@ export function RetryDialog({ jobId, from = {}, onClose }: RetryDialogProps) {
       ) : (
         error && <Failed error={error} />
       )}
+      {(force || field === "force") && (
+        <label className="retry-option">
+          <input
+            type="checkbox"
+            className="check"
+            checked={force === true}
+            onChange={(event) => setChoice({ ...choice, force: event.target.checked })}
+          />
+          I have checked that nothing is left to undo
+        </label>
+      )}
       {data && repeated.length === 0 && <p>No recorded step will run again.</p>}
       <StepList
         title="Run again with a new key"
@@ -76,7 +87,7 @@ export function RetryDialog({ jobId, from = {}, onClose }: RetryDialogProps) {
           <p>If a later step has undone a kept step, as a refund does, retry from that kept step instead.</p>
         )}
       {fromStep && (
-        <label className="keep-steps">
+        <label className="retry-option">
           <input
             type="checkbox"
             className="check"

@@ -35,6 +35,7 @@ import { stopListening } from "./listeners.js";
 import { addStep, changeStep, countedSize, findStep, hasRoom, readStep, workOfRow } from "./records.js";
 import { findJournal, findRun, orphanTable, type Run, type Step, stepsOf, stepTable, usesSteps } from "./tables.js";
 import { isUndoing } from "./undoing-children.js";
+import { unfinishedUndosOf } from "./unfinished-undos.js";
 
 export interface Call {
   /** The child's encoded `EnqueueRequest`. */
@@ -125,14 +126,19 @@ export function reportToParent(
   const seq = s.jobs.seq(row);
   const text = change === undefined ? noBytes : resultOrError(state, change);
   const wasUndoing = state === JobState.dead && isUndoing(s, row);
+  const childUndoUnfinished = state === JobState.dead && unfinishedUndosOf(s, row).length > 0;
   const finishCall = (): void => {
     const step = stepTable.bySerial(s, serial);
     if (step === undefined) return; // The parent has finished in the same command.
     const run = findRun(s, liveJobRow(s, step.jobSeq))!;
     if (state === JobState.cancelled && step.isCancelling) cancelWithJob(run, step);
     else if (wasUndoing && step.isCancelling)
-      finishStep(run, step, { ...outcomeOfChild(run, state, text), errorReason: "CHILD_UNDO_FAILED" });
-    else finishStep(run, step, outcomeOfChild(run, state, text));
+      finishStep(run, step, {
+        ...outcomeOfChild(run, state, text),
+        errorReason: "CHILD_UNDO_FAILED",
+        childUndoUnfinished: true,
+      });
+    else finishStep(run, step, { ...outcomeOfChild(run, state, text), childUndoUnfinished });
   };
   defer(s, { namespace: tenantOfJob(s, row).namespace, bytes: text.length + workOfRow, rank: seq, run: finishCall });
 }

@@ -27,10 +27,10 @@ import { keepDeadline, takeDeadlineMs } from "./carry-over.js";
 import { type CostWrite, chargeExecution, isReported, type Spending, saveOpenStep } from "./costs.js";
 import { finishStep, isAwaited } from "./finish.js";
 import { hasAttemptsLeft, type Outcome } from "./functions.js";
-import { listening, stopListening } from "./listeners.js";
+import { listening } from "./listeners.js";
 import { addStep, findStep, readStep, toTimestamp, workOfRow } from "./records.js";
 import { repeatSteps } from "./retry.js";
-import { hasChild, isJobCancelled } from "./selection.js";
+import { hasChild, isJobCancelled, type Selection } from "./selection.js";
 import { hasWaitedInVain, setbackVersion } from "./setbacks.js";
 import { type Cancellation, cancellationTable, findRun, type Run, type Step, stepsOf, stepTable } from "./tables.js";
 import type { Wait } from "./waits.js";
@@ -44,7 +44,7 @@ export function findCancellation({ s, row, journal }: Run): Cancellation | undef
 }
 
 /** Returns a job's cancellation, unless its handler has already gone on from it. */
-function findUnhandled(run: Run): Cancellation | undefined {
+export function findUnhandled(run: Run): Cancellation | undefined {
   const cancellation = findCancellation(run);
   return cancellation?.handledVersion === 0 ? cancellation : undefined;
 }
@@ -55,7 +55,15 @@ export function allSteps({ s, journal }: Run): Step[] {
 }
 
 const isWait = ({ kind }: Step): boolean => kind === StepKind.WAIT || kind === StepKind.QUESTION;
-const endsWithChild = (step: Step): boolean => step.kind === StepKind.CALL && !readStep(step).detached;
+export const endsWithChild = (step: Step): boolean => step.kind === StepKind.CALL && !readStep(step).detached;
+
+/** Reports whether an open step is a call that ends with its child, or a race that such a child can still win. */
+export const waitsForChild = (step: Step): boolean => endsWithChild(step) || step.openChildren > 0;
+
+/** Counts the steps with these names that are open calls and end with their child. */
+export function countOpenChildren(run: Run, names: string[]): number {
+  return names.map((name) => findStep(run, name)).filter((step) => step?.isOpen && endsWithChild(step)).length;
+}
 
 /** Returns true if the job's handler gets to undo its steps. Otherwise the caller cancels the job at once. */
 export function deferCancellation(s: State, row: number, request: CancelRequest): true | undefined {
@@ -161,22 +169,21 @@ export function shortenSuspension(run: Run, steps: Step[]): void {
   const { s, row, journal } = run;
   const cancellation = findUnhandled(run);
   if (cancellation === undefined || !s.jobs.hasFlag(row, suspendedFlag)) return;
-  const children = steps.filter((step) => isAwaited(run, step) && endsWithChild(step)).length;
+  const children = steps.filter((step) => isAwaited(run, step) && waitsForChild(step)).length;
   if (children > 0) journal.needed = Math.min(journal.needed, children);
   else cancelWaits(run, cancellation);
 }
 
-const jobCancelled = (): StepRecordInit => ({
+export const jobCancelled = (): StepRecordInit => ({
   state: StepState.CANCELLED,
   errorReason: "JOB_CANCELLED",
   error: "The job was cancelled.",
 });
 
-/** Cancels the open steps that are neither functions nor calls that end with their child. */
+/** Cancels the open steps that are neither functions nor waiting for a child. */
 function cancelWaits(run: Run, cancellation: Cancellation): void {
-  const waits = allSteps(run).filter((step) => step.isOpen && step.kind !== StepKind.RUN && !endsWithChild(step));
-  for (const wait of waits) stopListening(run, wait); // A cancelled step must not win a race.
-  for (const wait of waits) finishStep(run, wait, jobCancelled());
+  const waits = allSteps(run).filter((step) => step.isOpen && step.kind !== StepKind.RUN && !waitsForChild(step));
+  for (const wait of waits) if (wait.isOpen) finishStep(run, wait, jobCancelled());
   cancellation.isRaised = true;
 }
 
@@ -215,7 +222,7 @@ export function writeUnlessCancelled(
 function mayProceed(run: Run, cancellation: Cancellation, write: Write, open?: Step): boolean {
   const { s, row } = run;
   const { afterVersion, outcome } = write;
-  if (write.wait !== undefined) return false;
+  if (write.wait !== undefined) return write.wait.steps.some((name) => mayWinRace(cancellation, findStep(run, name)!));
   if (write.uncancellable) return true;
   if (write.inserted && hasUnreachedWork(run, afterVersion, open)) return true;
   if (open ? open.isProtected : isAllowed(cancellation, afterVersion)) return true;
@@ -225,6 +232,11 @@ function mayProceed(run: Run, cancellation: Cancellation, write: Write, open?: S
   const isStarting = write.verb === "begin" || write.reserveUsd > 0;
   const isResent = open?.begunFence === s.jobs.fence(row);
   return !isStarting || isResent || afterVersion < readDocument(s, row).uncertainBefore;
+}
+
+/** A handler must learn of a child that completes in spite of the cancellation, or it would refund an order that has shipped. */
+function mayWinRace({ version }: Cancellation, step: Step): boolean {
+  return endsWithChild(step) && readStep(step).createdVersion <= version && !isJobCancelled(readStep(step));
 }
 
 /**
@@ -288,7 +300,7 @@ export function noteHandled(run: Run, step: Step): void {
   }
 }
 
-/** Call this when an open step has finished. No wait starts after the request, so this cannot delay a cancellation for ever. */
+/** Call this when an open step has finished. After the request, only waits for earlier children start, so this cannot delay a cancellation for ever. */
 export function noteFinished(run: Run, step: Step): void {
   const cancellation = findUnhandled(run);
   if (cancellation !== undefined && hasWaitedInVain(readStep(step)))
@@ -352,19 +364,21 @@ export function withdrawCancellation(s: State, row: number): void {
   const cancellation = run && findUnhandled(run);
   if (run === undefined || cancellation === undefined) return;
   const { isRaised } = cancellation;
+  // An open race may have missed a step that was cancelled, so it starts again too.
+  const isRepeated: Selection = (r) => isJobCancelled(r) || (r.state === StepState.OPEN && r.stepsCount > 0);
   cancellation.remove();
   s.jobs.clearFlag(row, cancellingFlag);
   for (const step of allSteps(run)) {
     if (step.isCancelling) alignChildLater(run, step);
     step.isCancelling = false;
-    if (isJobCancelled(readStep(step))) keepDeadline(run, readStep(step));
+    if (isRaised && isRepeated(readStep(step))) keepDeadline(run, readStep(step));
   }
   if (s.jobs.state(row) === JobState.active) {
     // The handler may already have received the cancellation, so it has to start again.
     if (isRaised) bringForward(s, row);
     else interruptWorker(s, row);
-  } else if (isRaised && s.jobs.hasFlag(row, suspendedFlag)) resume(s, row);
-  if (isRaised) repeatSteps(run, () => isJobCancelled, hasChild);
+  } else if (s.jobs.hasFlag(row, suspendedFlag)) resume(s, row);
+  if (isRaised) repeatSteps(run, () => isRepeated, hasChild);
   s.emitJobEvent(EventType.retried, row);
   s.events.setReason(encodeUtf8("its parent waits for it again"));
 }

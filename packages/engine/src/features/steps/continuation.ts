@@ -9,6 +9,7 @@ import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId, isRefusal, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { type AttachedValue, staleLookup } from "../../core/command.js";
 import { enter, leave } from "../../core/lists.js";
+import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { copyBytes, readValue, ValueUnreadable } from "../../core/read-values.js";
 import { findJob, isVisible, liveJobRow, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
@@ -40,7 +41,9 @@ import {
   type Step,
   startEpoch,
   stepsOf,
+  stepTable,
 } from "./tables.js";
+import { adviceOnUndos, unfinishedUndos } from "./unfinished-undos.js";
 import { indexAwaitedSteps } from "./waiting.js";
 
 const request = new EnqueueRequestReader();
@@ -60,6 +63,7 @@ export function reopenCall(run: Run, call: Step): void {
     state: StepState.OPEN,
     error: "",
     errorReason: "",
+    childUndoUnfinished: false,
     finishedVersion: 0,
     handledVersion: 0,
     receivedVersion: 0,
@@ -132,8 +136,14 @@ export function continueCall(s: State, { jobId, parentId, step }: ContinueCallCo
     const wasCancelled = child.state === JobState.cancelled;
     const compensated = `It has compensated for ${wasCancelled ? "its cancellation" : "a failure"}.`;
     const cause = refusal?.field === "from_step" ? compensated : refusal?.message;
+    const undos = refusal ? unfinishedUndos(archivedOwnedRecords(stepTable, archivedJob)) : [];
     if (cause === undefined) keepDelay(s, revive(s, s.command, EventType.retried));
     else if (wasCancelled && call.isCancelling) cancelWithJob(run, call);
+    else if (undos.length > 0)
+      finishStep(run, call, {
+        ...failed("CHILD_DEAD", `The child job cannot continue. ${adviceOnUndos(jobId, undos)}`),
+        childUndoUnfinished: true,
+      });
     else if (refusal?.reason === "DEADLOCK") finishStep(run, call, failed("DEADLOCK", cause));
     else finishStep(run, call, failed("CHILD_DEAD", `The child job cannot continue. ${cause} ${remedy}`));
   }
@@ -208,7 +218,9 @@ export function childRetryRefusal(
   const { parentId, name, run, call } = origin;
   const because = (problem: string): Refusal => {
     const id = formatJobId(job.createdMs, job.seq);
-    const message = `Job "${id}" belongs to step ${quoted(name)} of job "${parentId}", ${problem}`;
+    const undos = unfinishedUndos(archivedOwnedRecords(stepTable, job));
+    const aboutUndos = undos.length > 0 ? ` ${adviceOnUndos(id, undos)}` : "";
+    const message = `Job "${id}" belongs to step ${quoted(name)} of job "${parentId}", ${problem}${aboutUndos}`;
     return refuse("WRONG_STATE", message, { field: "job_id" });
   };
   // No parent needs the outcome of such a retry, and one that has finished could not ask for it.

@@ -6,11 +6,13 @@ import { StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js
 import { readDocument, updateFacts } from "../../core/document.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { resume, suspend, suspendedFlag } from "../../lifecycle/suspension.js";
-import { noteFinished } from "./cancellation.js";
-import { isInTime, oldestWait, stopListening } from "./listeners.js";
+import { endsWithChild, jobCancelled, noteFinished } from "./cancellation.js";
+import { isInTime, listening, stopListening } from "./listeners.js";
 import { asHold, awaitedQuestion } from "./questions.js";
 import { changeStep, nameOf, readStep } from "./records.js";
 import type { Run, Step } from "./tables.js";
+import { cancellingCalls } from "./undoing-children.js";
+import { indexAwaitedSteps } from "./waiting.js";
 
 export function timedOut(): StepRecordInit {
   return { state: StepState.COMPLETED, trigger: WaitTrigger.TIMEOUT };
@@ -26,10 +28,18 @@ export function finishStep(run: Run, step: Step, outcome: StepRecordInit): void 
   const isQuestion = step.kind === StepKind.QUESTION;
   const { inserted } = readStep(step);
   const finished = [close(run, step, outcome)];
+  const isCancelled = outcome.errorReason === "JOB_CANCELLED";
   // Waits can wait for other waits, so the list grows during the loop.
-  for (const name of finished)
-    for (let wait = oldestWait(run, `step:${name}`); wait; wait = oldestWait(run, `step:${name}`))
-      finished.push(close(run, wait, isInTime(run, wait) ? triggeredByStep(name) : timedOut()));
+  for (const one of finished) {
+    const name = nameOf(readStep(one));
+    for (const wait of listening(run, `step:${name}`)) {
+      if (isCancelled && endsWithChild(one)) wait.openChildren--;
+      // A step that is cancelled with its job wins no race. The race is cancelled too when no child can win it any more.
+      if (!wait.isOpen || (isCancelled && wait.openChildren > 0)) continue;
+      const result = isCancelled ? jobCancelled() : isInTime(run, wait) ? triggeredByStep(name) : timedOut();
+      finished.push(close(run, wait, result));
+    }
+  }
   // A handler that invents a new step name in every run would otherwise never use up its attempts.
   if (!inserted) resetAttempts(run);
   if (s.jobs.hasFlag(row, suspendedFlag) && (isQuestion || journal.needed <= 0)) resumeOrWait(run);
@@ -38,13 +48,26 @@ export function finishStep(run: Run, step: Step, outcome: StepRecordInit): void 
 /** Gives a suspended job the state that its steps call for. */
 export function resumeOrWait(run: Run): void {
   const { s, row, journal } = run;
-  if (journal.needed <= 0) return resume(s, row);
+  if (journal.needed <= 0) {
+    const calls = cancellingCalls(run);
+    if (calls.length === 0) return resume(s, row);
+    awaitSteps(run, calls, calls.length);
+  }
   const question = awaitedQuestion(run);
   suspend(s, row, question && asHold(question));
 }
 
-/** Writes a step's outcome, and returns its name. */
-function close(run: Run, step: Step, outcome: StepRecordInit): string {
+/** Makes a suspended job wait until `count` of these steps have finished, including those that already have. */
+export function awaitSteps(run: Run, steps: Step[], count: number): void {
+  const { journal } = run;
+  journal.suspension++;
+  journal.needed = count - steps.filter(({ isOpen }) => !isOpen).length;
+  for (const step of steps) step.suspension = journal.suspension;
+  indexAwaitedSteps(run, steps);
+}
+
+/** Writes a step's outcome, and returns the step. */
+function close(run: Run, step: Step, outcome: StepRecordInit): Step {
   if (isAwaited(run, step)) {
     run.journal.needed--;
     run.s.waitingSteps.finish(run.row, nameOf(readStep(step)));
@@ -53,7 +76,7 @@ function close(run: Run, step: Step, outcome: StepRecordInit): string {
   stopListening(run, step);
   changeStep(run, step, outcome);
   noteFinished(run, step);
-  return nameOf(readStep(step));
+  return step;
 }
 
 /** Reports whether the job is suspended and waiting for this step, possibly among others. */

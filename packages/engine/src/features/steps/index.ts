@@ -59,6 +59,7 @@ import {
 } from "./tables.js";
 import { admitImport, exportWorkflow, importWorkflow, usesWorkflow } from "./transfer.js";
 import { awaitUndoingChildren } from "./undoing-children.js";
+import { revealUnfinishedUndos } from "./unfinished-undos.js";
 import { deleteSignals } from "./unread-signals.js";
 import { checkWaitingSteps, listWaitingSteps, restoreWaitingSteps } from "./waiting.js";
 import { signalJob, timeOut } from "./waits.js";
@@ -120,6 +121,7 @@ export const steps = defineFeature({
     },
     leased: requestContinuation,
     attemptFailing: interruptFunctions,
+    extendFinalError: revealUnfinishedUndos,
     leaseEnded: forfeitReservations,
     interrupted: noteInterruption,
     deferCancellation,

@@ -9,7 +9,7 @@ import { JobState } from "../../core/tables/job-table.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { holdsOf, isQuestion } from "../../lifecycle/holds.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
-import { findCancellation } from "./cancellation.js";
+import { findCancellation, waitsForChild } from "./cancellation.js";
 import { isAwaited } from "./finish.js";
 import { asHold, awaitedQuestion } from "./questions.js";
 import { findStep, nameOf, readStep } from "./records.js";
@@ -112,7 +112,7 @@ function checkCancellation(row: number, run: Run | undefined): void {
   if (cancellation.handledVersion > 0) return;
   const open = stepsOf(run.s, run.journal).filter(({ isOpen }) => isOpen);
   ensure(!open.some(({ kind }) => kind === StepKind.QUESTION), `the cancelling row ${row} has an open question`);
-  const children = open.filter((step) => step.kind === StepKind.CALL && isAwaited(run, step)).length;
+  const children = open.filter((step) => isAwaited(run, step) && waitsForChild(step)).length;
   const isSuspended = run.s.jobs.hasFlag(row, suspendedFlag);
   ensure(!isSuspended || run.journal.needed <= children, `the cancelling row ${row} would not wake up`);
 }

@@ -1,6 +1,7 @@
 // Removes the steps that a retry or a revision runs again. `selection.ts` decides which steps those are.
 
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { StepRecordReader, UnreadSignalReader } from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { quoted, type Refusal, refuse } from "@corvo/protocol";
@@ -12,7 +13,7 @@ import { JobState } from "../../core/tables/job-table.js";
 import { isReference, parseReference } from "../../core/tables/value-reference.js";
 import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
 import { totalsOf } from "../../lifecycle/ancestors.js";
-import { addHold, holdLater } from "../../lifecycle/holds.js";
+import { addHold, holdLater, holdsOf } from "../../lifecycle/holds.js";
 import { retryOptions } from "../../lifecycle/job-commands.js";
 import { endSuspension } from "../../lifecycle/suspension.js";
 import { alignChildLater, cancelOpenSteps } from "./calls.js";
@@ -63,6 +64,7 @@ import {
   unlink,
   usesSteps,
 } from "./tables.js";
+import { abandonedUndos, describeUndos } from "./unfinished-undos.js";
 
 const record = new StepRecordReader();
 const unread = new UnreadSignalReader();
@@ -73,10 +75,23 @@ export function revisionRefusal(s: State, row: number, revision: Revision): Refu
   const refusal = cancellingRefusal(s, row, revision);
   if (refusal !== undefined) return refusal;
   if (fromStep !== "" && !findStep(run, fromStep)) return noSuchStep(s.jobId(row), fromStep);
+  const undoRefusal = run && abandonedUndoRefusal(run, revision);
+  if (undoRefusal !== undefined) return undoRefusal;
   if (!hasNewInput || fromStart || !run?.journal.steps) return undefined;
   if (fromStep !== "" || keepSteps) return keptCallRefusal(run, fromStep);
   const message = `Job "${s.jobId(row)}" has recorded steps, which may depend on its old payload or checkpoint. Choose which steps run again with "from_step" or "from_start", or set "keep_steps".`;
   return refuse("REQUIRED", message, { field: "from_step" });
+}
+
+/** A job that is held instead of dying must not start over either while one of its undos is unfinished. */
+function abandonedUndoRefusal({ s, row, journal }: Run, { fromStep, fromStart }: Revision): Refusal | undefined {
+  const hasFailed = holdsOf(s, row).some(({ kind }) => kind === HoldKind.FAILED_SEQUENCE);
+  if (!hasFailed || (fromStep === "" && !fromStart)) return undefined;
+  const steps = stepsOf(s, journal).map(({ bytes }) => bytes);
+  const undos = abandonedUndos(steps, selectRepeated(steps, { fromStep, fromStart, keepSteps: false }), fromStep);
+  if (undos.length === 0) return undefined;
+  const message = `Job "${s.jobId(row)}" may not have undone its earlier work, because ${describeUndos(undos)}. Approve the job to let it continue, or reject it and then choose the steps of a retry.`;
+  return refuse("WRONG_STATE", message, { field: "from_step" });
 }
 
 /** A job with new input cannot keep a child that is still working on the old input, or that may have got it approved. */

@@ -17,6 +17,7 @@ import { childRetryRefusal } from "./continuation.js";
 import { nameOf } from "./records.js";
 import { setbackVersion } from "./setbacks.js";
 import { stepTable } from "./tables.js";
+import { abandonedUndos, adviceOnUndos, unfinishedUndos } from "./unfinished-undos.js";
 
 /** A test for the steps that run again. */
 export type Selection = (r: StepRecordReader) => boolean;
@@ -26,11 +27,26 @@ const document = new JobDocumentReader();
 
 /** Returns why the steps of a finished job do not allow a retry with these options. */
 export function retryRefusal(job: ArchivedJobReader, options: RetryOptions): Refusal | undefined {
-  const { fromStep, fromStart, keepSteps } = options;
-  if (fromStep === "" && (fromStart || keepSteps || job.recordsCount === 0)) return undefined;
+  const { fromStep, fromStart, keepSteps, force } = options;
+  if (fromStep === "" && job.recordsCount === 0) return undefined;
   const steps = archivedOwnedRecords(stepTable, job);
   const id = formatJobId(job.createdMs, job.seq);
-  if (fromStep !== "") return findRecord(steps, fromStep) ? undefined : noSuchStep(id, fromStep);
+  if (fromStep !== "" && !findRecord(steps, fromStep)) return noSuchStep(id, fromStep);
+  if (keepSteps || force) return undefined;
+  if (fromStep !== "" || fromStart)
+    return undoRefusal(id, abandonedUndos(steps, selectRepeated(steps, options), fromStep), "force");
+  const refusal = plainRetryRefusal(job, id, steps);
+  return refusal && (undoRefusal(id, unfinishedUndos(steps), "from_step") ?? refusal);
+}
+
+function undoRefusal(id: string, undos: Uint8Array[], field: string): Refusal | undefined {
+  if (undos.length === 0) return undefined;
+  const message = `${adviceOnUndos(id, undos)} If nothing is left to undo, you can start again by adding "force" (--force) to "from_start" or "from_step".`;
+  return refuse("WRONG_STATE", message, { field });
+}
+
+/** Returns an error if a job has no step at which a plain retry could continue. */
+function plainRetryRefusal(job: ArchivedJobReader, id: string, steps: Uint8Array[]): Refusal | undefined {
   if (steps.length === 0) return undefined;
   if (job.state === JobState.dead && steps.some((bytes) => isFailedUndo(record.read(bytes)))) return undefined;
   const choices =
@@ -117,7 +133,7 @@ function withLostRaces(steps: Uint8Array[], isChosen: Selection): Selection {
   return (r) => names.has(nameOf(r));
 }
 
-function sortedBy(version: "createdVersion" | "finishedVersion", steps: Uint8Array[]): Uint8Array[] {
+export function sortedBy(version: "createdVersion" | "finishedVersion", steps: Uint8Array[]): Uint8Array[] {
   const keyed = steps.map((bytes) => ({ bytes, key: record.read(bytes)[version] }));
   return keyed.sort((a, b) => a.key - b.key).map(({ bytes }) => bytes);
 }
@@ -164,10 +180,11 @@ export function staysCancelling(job: ArchivedJobReader, steps: Uint8Array[], opt
   return options.keepSteps ? !isJobCancelled(from) : from.createdVersion > handled;
 }
 
-/** Reports whether a job has died while it was undoing its steps, and a retry only goes on with that. */
+/** Reports whether a job has not finished undoing its steps, and a retry only goes on with that. */
 export function continuesUndoing(job: ArchivedJobReader, options: RetryOptions): boolean {
-  if (job.state !== JobState.dead || !(job.jobFlags & cancellingFlag)) return false;
   const steps = archivedOwnedRecords(stepTable, job);
+  if (options.keepSteps && findRecord(unfinishedUndos(steps), options.fromStep)) return true;
+  if (job.state !== JobState.dead) return false;
   if (options.fromStep !== "" && !findRecord(steps, options.fromStep)) return false;
   return cancellationHandledVersion(steps) < Infinity && staysCancelling(job, steps, options);
 }

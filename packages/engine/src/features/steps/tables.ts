@@ -40,6 +40,7 @@ export type Journal = RowIn<typeof journalTable>;
  * - `version` is the journal's version at the step's latest change.
  * - `suspension` is the number of the latest suspension that waited for this step.
  * - `lastListener` is the serial of an open wait's last row in `listenerTable`.
+ * - `openChildren` counts the calls in an open race whose children can still win it, apart from detached ones.
  * - `settledFence` is the fencing token of the latest lease under which a failed execution was charged.
  * - `begunFence` is the fencing token of the lease under which the step's function is running, if the worker has said so.
  * - `isDormant` marks an open call whose child has finished or is gone. See `continuation.ts`.
@@ -53,7 +54,7 @@ export const stepTable = defineTable({
   valueFields: [StepRecordSchema.field.resultJson],
   rowsOfJob: (s, row): AnyRow[] => stepsOf(s, findJournal(s, row)),
   numbers: ["prev", "next", "jobSeq", "childSeq", "suspension", "lastListener", "settledFence", "begunFence"],
-  integers: ["version", "kind", "size"],
+  integers: ["version", "kind", "size", "openChildren"],
   flags: ["isOpen", "isDormant", "isCancelling", "isProtected"],
 });
 export type Step = RowIn<typeof stepTable>;

@@ -27,6 +27,7 @@ import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { addHold, continueAfterHold, holdsOf, newHoldId, removeHold } from "../../lifecycle/holds.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
 import { appendQuestion } from "../output/entries.js";
+import { countOpenChildren } from "./cancellation.js";
 import { childIdOf } from "./continuation.js";
 import { isAwaited, resumeOrWait } from "./finish.js";
 import { listen } from "./listeners.js";
@@ -188,6 +189,7 @@ function restoreWorkflow(s: State, row: number, workflow: ExportedWorkflow): voi
     totals.hasIntervention ||= workflow.descendantHasIntervention;
   }
   for (const step of workflow.steps) restoreStep(run, step);
+  for (const { name, steps } of workflow.steps) findStep(run, name)!.openChildren = countOpenChildren(run, steps);
   if (!workflow.isBetweenSteps) updateFacts(s, row, { uncertainBefore: journal.version + 1 });
   for (const carried of workflow.carryOvers) {
     const added = carryOverTable.add(s, journal.namespace, keyOf(run, carried.name), carried);

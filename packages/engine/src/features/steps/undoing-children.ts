@@ -1,13 +1,14 @@
 // A cancellation covers a whole family, so a job is not `cancelled` while one of its children has yet to undo its steps.
-// The job waits for such a child even if its handler does not, and is dead if the child has died.
+// The job waits for such a child even if its handler does not, both before it undoes its own steps and before it ends. It
+// is dead if the child has died.
 
 import { quoted } from "@corvo/protocol";
 import type { State } from "../../core/state.js";
 import { encodeUtf8 } from "../../core/tables/bytes.js";
-import { allSteps, findCancellation } from "./cancellation.js";
-import { nameOf, readStep } from "./records.js";
+import { allSteps, endsWithChild, findCancellation, findUnhandled } from "./cancellation.js";
+import { readStep } from "./records.js";
 import { isFailedUndo } from "./selection.js";
-import { findRun } from "./tables.js";
+import { findRun, type Run, type Step } from "./tables.js";
 import { suspendRun } from "./write.js";
 
 /**
@@ -23,15 +24,21 @@ export function isUndoing(s: State, row: number): boolean {
   );
 }
 
+/** Returns the calls that must finish before a handler may undo its steps, because their children may still complete. */
+export function cancellingCalls(run: Run): Step[] {
+  return findUnhandled(run) ? allSteps(run).filter((step) => step.isOpen && step.isCancelling) : [];
+}
+
 /** Suspends a cancelling job whose handler has ended before its children, or returns the error of a child that has died. */
 export function awaitUndoingChildren(s: State, row: number): "suspended" | Uint8Array | undefined {
   const run = findRun(s, row)!;
   const steps = allSteps(run);
   const failed = steps.find((step) => isFailedUndo(readStep(step)));
   if (failed === undefined && !findCancellation(run)!.isRaised) return undefined;
-  const names = new Set(steps.filter((step) => step.isOpen && step.isCancelling).map((step) => nameOf(readStep(step))));
-  if (names.size > 0) {
-    suspendRun(run, { names, count: names.size });
+  // A child that is not being cancelled may be a refund.
+  const calls = steps.filter((step) => step.isOpen && endsWithChild(step));
+  if (calls.length > 0) {
+    suspendRun(run, calls);
     return "suspended";
   }
   if (failed === undefined) return undefined;

@@ -13,6 +13,7 @@ import { newHoldId } from "../../lifecycle/holds.js";
 import { findTargetJob, jobNotFound } from "../../lifecycle/job-commands.js";
 import { appendQuestion } from "../output/entries.js";
 import { holderOfKey } from "../unique-keys/index.js";
+import { countOpenChildren, findUnhandled } from "./cancellation.js";
 import { takeDeadlineMs } from "./carry-over.js";
 import type { CostWrite } from "./costs.js";
 import { checkAwaitedCalls } from "./deadlocks.js";
@@ -30,6 +31,7 @@ import {
   timestampMs,
   toTimestamp,
 } from "./records.js";
+import { isJobCancelled } from "./selection.js";
 import { findOrAddRun, findRun, keyOf, type Run, type Step, signalTable } from "./tables.js";
 import { overflowRefusal, unreadRefusal } from "./unread-signals.js";
 
@@ -63,6 +65,7 @@ export function awaitOutcome(run: Run, step: Step, wait: Wait): void {
   for (const signal of signals) listen(run, step, `signal:${signal}`);
   for (const other of steps) listen(run, step, `step:${other}`);
   if (question !== "") listen(run, step, "answer");
+  step.openChildren = countOpenChildren(run, steps);
   checkAwaitedCalls(
     run,
     steps.map((other) => findStep(run, other)!),
@@ -80,7 +83,7 @@ export function offerUnreadSignal(run: Run, name: string): void {
 function takeEarliest(run: Run, { signals, steps }: Pick<Wait, "signals" | "steps">): StepRecordInit | undefined {
   const step = steps
     .map((name) => findStep(run, name)!)
-    .filter(({ isOpen }) => !isOpen)
+    .filter((one) => !one.isOpen && !(isJobCancelled(readStep(one)) && findUnhandled(run)))
     .sort((a, b) => readStep(a).finishedVersion - readStep(b).finishedVersion)
     .at(0);
   const signal = signals

@@ -31,16 +31,22 @@ import { budgetsOfPayer, tagBudgets } from "../budgets/budgets.js";
 import { reservedByJob } from "../budgets/reservations.js";
 import { emptyUsage, readUsage } from "../budgets/usage.js";
 import { type Call, callsRefusal, startCall } from "./calls.js";
-import { forgetInterruption, noteHandled, shortenSuspension, writeUnlessCancelled } from "./cancellation.js";
+import {
+  findUnhandled,
+  forgetInterruption,
+  noteHandled,
+  shortenSuspension,
+  writeUnlessCancelled,
+} from "./cancellation.js";
 import { type CostWrite, enforceBudgets, reserveStep, type Spending, settleStep } from "./costs.js";
 import { checkAwaitedCalls } from "./deadlocks.js";
-import { resumeOrWait } from "./finish.js";
+import { awaitSteps, resumeOrWait } from "./finish.js";
 import { beginFunction, type Outcome, recordOutcome } from "./functions.js";
 import { allowForLateBranch } from "./late-branches.js";
 import { putChanges } from "./read.js";
 import { changeStep, countedSize, findStep, hasRoom, listenerSize, readStep, timestampMs } from "./records.js";
 import { findOrAddRun, findRun, type Run, type Step } from "./tables.js";
-import { indexAwaitedSteps } from "./waiting.js";
+import { cancellingCalls } from "./undoing-children.js";
 import { startWait, type Wait } from "./waits.js";
 import { cancelStep, skipRefusal, skipSignal } from "./withdrawal.js";
 
@@ -366,10 +372,32 @@ function applyUpdate(s: State, update: Update): void {
   const run = writes.length > 0 || suspension !== undefined ? findOrAddRun(s, row) : findRun(s, row);
   if (run === undefined) return;
   const inheritance = writes.some(({ call }) => call) ? new Inheritance(s, row) : undefined;
-  for (const write of writes) applyWrite(run, write, spending, inheritance);
+  const calls = reactsToCancellation(run, update) ? cancellingCalls(run) : [];
+  // A handler that is ahead of its children is stopped as if by a crash, except that the work of its functions is kept.
+  const applied = calls.length > 0 ? writes.filter(({ outcome, usage }) => outcome ?? usage) : writes;
+  for (const write of applied) applyWrite(run, write, spending, inheritance);
   if (s.jobs.state(row) === JobState.active) update.snoozeMs = enforceBudgets(run, spending, update.hasRunningSteps);
-  if (suspension !== undefined && s.jobs.state(row) === JobState.active) suspendRun(run, suspension);
+  if (s.jobs.state(row) === JobState.active) {
+    if (calls.length > 0) suspendRun(run, calls);
+    else if (suspension !== undefined)
+      suspendRun(
+        run,
+        Array.from(suspension.names, (name) => findStep(run, name)!),
+        suspension.count,
+      );
+  }
   if (lateMs > 0 && s.jobs.state(row) !== 0) allowForLateBranch(run, lateMs);
+}
+
+/** Reports whether the handler of a cancelling job is about to undo its steps, or to give up a child because of the cancellation. */
+function reactsToCancellation(run: Run, { writes, hasRunningSteps }: Update): boolean {
+  const cancellation = findUnhandled(run);
+  if (cancellation === undefined) return false;
+  return writes.some(({ name, verb }) => {
+    const step = findStep(run, name);
+    if (verb === "handled") return readStep(step!).handledVersion === 0;
+    return verb === "cancel" && cancellation.isRaised && !hasRunningSteps && step?.isOpen && step.isCancelling;
+  });
 }
 
 function applyWrite(run: Run, write: Write, spending: Spending, inheritance: Inheritance | undefined): void {
@@ -397,15 +425,10 @@ function markHandled(run: Run, failure: Step, position: number): void {
 }
 
 /** Counts the steps that have finished in the same command that suspends the job, so that no wake-up can be lost. */
-export function suspendRun(run: Run, { names, count }: Suspension): void {
-  const { s, row, journal } = run;
-  const steps = Array.from(names, (name) => findStep(run, name)!);
-  journal.suspension++;
-  journal.needed = count - steps.filter(({ isOpen }) => !isOpen).length;
-  for (const step of steps) step.suspension = journal.suspension;
+export function suspendRun(run: Run, steps: Step[], count = steps.length): void {
   forgetInterruption(run);
-  suspendActive(s, row);
-  indexAwaitedSteps(run, steps);
+  suspendActive(run.s, run.row);
+  awaitSteps(run, steps, count);
   resumeOrWait(run);
   checkAwaitedCalls(run, steps);
   shortenSuspension(run, steps);

@@ -1,0 +1,77 @@
+// A step that follows a setback and has not completed may be a refund that never happened. It may also be a fallback, which
+// must not run after the refund, so only a person can decide to repeat it. Corvo makes sure that they know: the job's error
+// names such steps, and a retry that would start the work again is rejected until it is forced.
+
+import { StepRecordReader } from "@corvo/gen/corvo/v1/step_fast.js";
+import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { limits, quoted } from "@corvo/protocol";
+import { listedMax } from "../../core/reasons.js";
+import type { State } from "../../core/state.js";
+import { cutText, encodeUtf8, textOf } from "../../core/tables/bytes.js";
+import { allSteps } from "./cancellation.js";
+import { nameOf } from "./records.js";
+import { isJobCancelled, type Selection, sortedBy } from "./selection.js";
+import { hasWaitedInVain } from "./setbacks.js";
+import { findRun } from "./tables.js";
+
+const record = new StepRecordReader();
+
+/** Returns the records of the steps that may have failed to undo something, in the order of their creation. */
+export function unfinishedUndos(steps: Uint8Array[]): Uint8Array[] {
+  const handled = steps.reduce((min, bytes) => Math.min(min, record.read(bytes).handledVersion || min), Infinity);
+  // Reminders and polling loops time out all the time, so a wait in vain counts only until the next wait that is not a sleep.
+  let waitedInVain = Infinity;
+  return sortedBy("createdVersion", steps).filter((bytes) => {
+    const r = record.read(bytes);
+    if (r.kind === StepKind.QUESTION || r.signalsCount + r.stepsCount > 0)
+      waitedInVain = hasWaitedInVain(r) ? r.finishedVersion : Infinity;
+    if (r.kind === StepKind.WAIT || r.kind === StepKind.QUESTION) return false;
+    if (r.state === StepState.COMPLETED || isJobCancelled(r) || (r.detached && r.state !== StepState.FAILED))
+      return false;
+    return r.childUndoUnfinished || r.uncancellable || r.afterVersion >= Math.min(handled, waitedInVain);
+  });
+}
+
+/** Returns `unfinishedUndos` for a job that is not in the archive yet. */
+export function unfinishedUndosOf(s: State, row: number): Uint8Array[] {
+  const run = findRun(s, row);
+  return run ? unfinishedUndos(allSteps(run).map(({ bytes }) => bytes)) : [];
+}
+
+/** Returns the unfinished undos whose records a job would lose by starting over. The chosen step itself only runs again. */
+export function abandonedUndos(steps: Uint8Array[], isRepeated: Selection, fromStep: string): Uint8Array[] {
+  return unfinishedUndos(steps).filter((bytes) => {
+    const r = record.read(bytes);
+    return isRepeated(r) && (nameOf(r) !== fromStep || r.childUndoUnfinished);
+  });
+}
+
+/** Returns a clause that names these steps, such as `step "refund" did not complete`. */
+export function describeUndos(undos: Uint8Array[]): string {
+  const names = undos.slice(0, listedMax).map((bytes) => {
+    const r = record.read(bytes);
+    const step = `step ${quoted(nameOf(r))}`;
+    if (!r.childUndoUnfinished) return step;
+    return `a step of the child job ${textOf(bytes, r.childJobIdStart, r.childJobIdEnd)} (${step})`;
+  });
+  if (undos.length > listedMax) names.push(`${undos.length - listedMax} more`);
+  return `${names.join(" and ")} did not complete`;
+}
+
+/** Tells an operator how to finish these steps of a finished job. */
+export function adviceOnUndos(id: string, undos: Uint8Array[]): string {
+  return `Job "${id}" may not have undone its earlier work, because ${describeUndos(undos)}. If such a step undoes something, as a refund does, run only that step again with "from_step" and "keep_steps" (--from-step NAME --keep-steps), in the job that it belongs to.`;
+}
+
+/** A handler often throws its first error again after its undo has failed. Returns an error that does not hide that. */
+export function revealUnfinishedUndos(s: State, row: number, error: Uint8Array): Uint8Array | undefined {
+  const undos = unfinishedUndosOf(s, row);
+  if (undos.length === 0) return undefined;
+  const text = textOf(error, 0, error.length);
+  const hidden = undos.filter((bytes) => !text.includes(quoted(nameOf(record.read(bytes)))));
+  if (hidden.length === 0) return undefined;
+  const whole = encodeUtf8(
+    `Some work may not have been undone, because ${describeUndos(hidden)}. The job's error was: ${text}`,
+  );
+  return whole.subarray(0, cutText(whole, 0, whole.length, limits.errorBytesMax));
+}
