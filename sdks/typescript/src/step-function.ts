@@ -113,7 +113,8 @@ export async function runStep(
   const { journal, delivery } = execution;
   execution.releaseIfStopping();
   execution.started.push(name);
-  const common = { name, maxAttempts, uncancellable, ...(await execution.startStep(stored)) };
+  const { afterVersion, inserted } = await execution.startStep(stored);
+  const common = { name, maxAttempts, uncancellable, afterVersion, inserted };
   if (reserveUsd > 0 || maxAttempts !== undefined || uncancellable || journal.needsBegin) {
     await journal.write(reserveUsd > 0 ? { ...common, reserveUsd } : { ...common, begin: true });
     if (journal.records.isFinished(name)) return "";
@@ -125,7 +126,8 @@ export async function runStep(
   const record = (outcome: StepOutcome) => {
     execution.functions.delete(step);
     const durationMs = BigInt(Math.max(0, Math.round(performance.now() - startMs)));
-    return journal.write({ ...common, run: { ...outcome, durationMs, usage: usageReport(step.used) } });
+    // V8 is much slower at adding fields after a spread than before it.
+    return journal.write({ run: { durationMs, usage: usageReport(step.used), ...outcome }, ...common });
   };
   // Without a report, the server charges the whole reservation when this attempt ends.
   const settle = async () => {

@@ -21,9 +21,11 @@ export class Records {
   /** An estimate of the memory that this object uses. */
   bytes = 400;
 
-  apply({ steps, cursor, generations = {} }: Changes): void {
-    for (const [name, generation] of Object.entries(generations)) this.generations.set(name, generation);
-    this.bytes += 600 * Object.keys(generations).length;
+  apply({ steps, cursor, generations }: Changes): void {
+    for (const name in generations) {
+      this.generations.set(name, generations[name]);
+      this.bytes += 600;
+    }
     for (const record of steps) {
       this.bytes += bytesOf(record) - bytesOf(this.byName.get(record.name));
       this.byName.set(record.name, record);
