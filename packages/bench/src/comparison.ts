@@ -67,7 +67,7 @@ export const shapes: readonly Shape[] = [
   shape("worker with 10 KB", "work", "TypeScript", 10, { payloadBytes: 10_000, must: 1, aim: 1.5 }),
   shape("enqueue with 100 KB", "enqueue", "TypeScript", 10, { payloadBytes: 100_000, must: 0.7, aim: 1 }),
   shape("worker with 100 KB", "work", "TypeScript", 10, { payloadBytes: 100_000, must: 0.7, aim: 1 }),
-  shape("workflows of ten steps", "steps", "TypeScript", 1000, { must: 3 }),
+  shape("workflows of ten steps", "steps", "TypeScript", 1000, { must: 10 }),
   shape("enqueue on three nodes", "enqueue", "TypeScript", 1, { nodes: 3 }),
   shape("enqueue on three nodes", "enqueue", "TypeScript", 100, { nodes: 3, must: 1.5, aim: 3 }),
 ];
