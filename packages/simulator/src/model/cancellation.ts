@@ -46,7 +46,16 @@ export const waitsForChild = (job: Job, step: Step): boolean =>
 
 /** Returns the calls that must finish before the handler may undo its steps. */
 export const cancellingCalls = (job: Job): Step[] =>
-  inOrderOfChange(unhandled(job)?.calls.filter((call) => isOpen(call) && job.steps.includes(call)) ?? []);
+  outstandingCalls(job).filter((call) => unhandled(job) && (isCancelledToo(job, call) || hasReceivedCancellation(job)));
+
+export const isCancelledToo = (job: Job, call: Step): boolean => job.cancellation?.calls.includes(call) === true;
+
+function outstandingCalls(job: Job): Step[] {
+  const hasLostRace = ({ name }: Step) => job.steps.some((race) => !isOpen(race) && race.steps.includes(name));
+  return inOrderOfChange(job.steps)
+    .filter((call) => isOpen(call) && endsWithChild(call))
+    .filter((call) => isCancelledToo(job, call) || call.uncancellable || !hasLostRace(call));
+}
 
 export const allowsCancel = (one: Job["holds"][number]): boolean =>
   one.kind === "question" || one.kind === "failed_sequence" || isBudgetHold(one);
@@ -101,14 +110,15 @@ export function startCancelling(state: State, job: Job): void {
 export const setbackVersion = (step: Step): number =>
   hasWaitedInVain(step) ? step.finishedVersion : step.handledVersion;
 
-export function hasWaitedInVain({ kind, state, trigger, approved, signals, steps }: Step): boolean {
+function hasWaitedInVain({ kind, state, trigger, approved, signals, steps }: Step): boolean {
   if (kind === "question") return state === "completed" && !approved;
   return trigger === "timeout" && signals.length + steps.length > 0;
 }
 
 export function noteFinished(job: Job, step: Step): void {
   const cancellation = unhandled(job);
-  if (cancellation && hasWaitedInVain(step)) allow(cancellation, job.steps.length, job.stepsVersion);
+  if (cancellation && step.steps.length === 0 && hasWaitedInVain(step))
+    allow(cancellation, job.steps.length, job.stepsVersion);
 }
 
 function allow(cancellation: Cancellation, stepCount: number, version: number): void {
@@ -150,7 +160,7 @@ export function isRefused(job: Job, write: StepWrite, open: Step | undefined): b
   const cancellation = unhandled(job);
   if (!cancellation) return false;
   const rivals = job.steps.filter((one) => write.wait?.steps?.includes(one.name) && !isJobCancelled(one));
-  if (write.wait) return !rivals.some((one) => endsWithChild(one) && one.createdVersion <= cancellation.version);
+  if (write.wait) return !rivals.some(endsWithChild);
   const { protectedSteps, allowance, protectedAfter } = cancellation;
   if (write.uncancellable) return false;
   if (write.inserted && hasUnreachedWork(job, write.afterVersion, open)) return false;
@@ -217,9 +227,7 @@ export const isUndoing = (job: Job): boolean =>
 export function awaitUndoingChildren(state: State, job: Job): "suspended" | { error: string } | undefined {
   const failed = inOrderOfChange(job.steps).find(isFailedUndo);
   if (!job.cancellation || !(failed || hasReceivedCancellation(job))) return undefined;
-  const steps = inOrderOfChange(job.steps.filter((call) => isOpen(call) && endsWithChild(call))).map(
-    ({ name }) => name,
-  );
+  const steps = outstandingCalls(job).map(({ name }) => name);
   if (steps.length > 0) {
     suspend(state, job, { steps, count: steps.length });
     return "suspended";

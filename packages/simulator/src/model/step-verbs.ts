@@ -6,6 +6,7 @@ import {
   cancellingCalls,
   cancelWithJob,
   hasReceivedCancellation,
+  isCancelledToo,
   isJobCancelled,
   isRefused,
   noteHandled,
@@ -98,7 +99,7 @@ function update(state: State, given: StepUpdate): StepUpdateOutcome {
   const reacts = given.steps.some(({ name, handled, cancel }) => {
     const step = findStep(job, name)!;
     if (handled) return step.handledVersion === 0;
-    return cancel && hasReceivedCancellation(job) && cancellingCalls(job).includes(step);
+    return cancel && hasReceivedCancellation(job) && isCancelledToo(job, step) && isOpen(step);
   });
   const calls = reacts ? cancellingCalls(job).map(({ name }) => name) : [];
   for (const write of given.steps.filter(({ run, settle }) => calls.length === 0 || run || settle)) {

@@ -1,15 +1,14 @@
 // The steps that may have failed to undo earlier work, in the model.
 
-import { hasWaitedInVain, isJobCancelled } from "./cancellation.js";
+import { isJobCancelled, setbackVersion } from "./cancellation.js";
 import type { Job } from "./state.js";
 import { findStep, follows, type Step } from "./steps.js";
 
 export function unfinishedUndos(job: Job): Step[] {
-  return job.steps.filter((step, i) => {
+  return job.steps.filter((step) => {
     if (step.kind !== "run" && step.kind !== "call") return false;
     if (step.state === "completed" || isJobCancelled(step) || (step.detached && step.state !== "failed")) return false;
-    const wait = job.steps.slice(0, i).findLast((one) => one.question || one.signals.length + one.steps.length > 0);
-    const setbacks = job.steps.filter((one) => one.handledVersion > 0 || (one === wait && hasWaitedInVain(one)));
+    const setbacks = job.steps.filter((one) => setbackVersion(one) > 0);
     return step.childUndoUnfinished || step.uncancellable || setbacks.some((one) => follows(step, one));
   });
 }

@@ -80,16 +80,16 @@ export function deferCancellation(s: State, row: number, request: CancelRequest)
   const reason = request.reason === undefined ? undefined : encodeUtf8(request.reason);
   if (reason !== undefined) updateFacts(s, row, { releaseReason: reason });
   const wasSuspended = s.jobs.hasFlag(row, suspendedFlag);
-  const steps = startCancelling(run);
-  if (wasSuspended) shortenSuspension(run, steps);
+  startCancelling(run);
+  if (wasSuspended) shortenSuspension(run);
   else runSoon(run);
   s.emitJobEvent(EventType.cancelling, row);
   if (reason !== undefined) s.events.setReason(reason);
   return true;
 }
 
-/** Makes a job cancelling, and returns its steps. After a retry, the records say how far the cancellation had come. */
-export function startCancelling(run: Run): Step[] {
+/** Makes a job cancelling. After a retry, the records say how far the cancellation had come. */
+export function startCancelling(run: Run): void {
   const { s, row, journal } = run;
   const steps = allSteps(run);
   const cancelled = steps.filter((step) => isJobCancelled(readStep(step)));
@@ -110,7 +110,6 @@ export function startCancelling(run: Run): Step[] {
     alignChildLater(run, call);
   }
   if (doomed.some(({ kind }) => kind === StepKind.QUESTION)) cancelWaits(run, cancellation);
-  return steps;
 }
 
 /** Goes through the job's history as if it had been cancelling all along. */
@@ -164,12 +163,12 @@ function runSoon({ s, row }: Run): void {
   s.emitJobEvent(EventType.promoted, row);
 }
 
-/** Keeps a cancelling job from being suspended for anything but the children among these steps. */
-export function shortenSuspension(run: Run, steps: Step[]): void {
+/** Keeps a cancelling job from being suspended for anything but its children. */
+export function shortenSuspension(run: Run): void {
   const { s, row, journal } = run;
   const cancellation = findUnhandled(run);
   if (cancellation === undefined || !s.jobs.hasFlag(row, suspendedFlag)) return;
-  const children = steps.filter((step) => isAwaited(run, step) && waitsForChild(step)).length;
+  const children = allSteps(run).filter((step) => isAwaited(run, step) && waitsForChild(step)).length;
   if (children > 0) journal.needed = Math.min(journal.needed, children);
   else cancelWaits(run, cancellation);
 }
@@ -183,8 +182,8 @@ export const jobCancelled = (): StepRecordInit => ({
 /** Cancels the open steps that are neither functions nor waiting for a child. */
 function cancelWaits(run: Run, cancellation: Cancellation): void {
   const waits = allSteps(run).filter((step) => step.isOpen && step.kind !== StepKind.RUN && !waitsForChild(step));
-  for (const wait of waits) if (wait.isOpen) finishStep(run, wait, jobCancelled());
   cancellation.isRaised = true;
+  for (const wait of waits) if (wait.isOpen) finishStep(run, wait, jobCancelled());
 }
 
 /** Gives an open step of a cancelling job the outcome `JOB_CANCELLED`. */
@@ -222,7 +221,7 @@ export function writeUnlessCancelled(
 function mayProceed(run: Run, cancellation: Cancellation, write: Write, open?: Step): boolean {
   const { s, row } = run;
   const { afterVersion, outcome } = write;
-  if (write.wait !== undefined) return write.wait.steps.some((name) => mayWinRace(cancellation, findStep(run, name)!));
+  if (write.wait !== undefined) return write.wait.steps.some((name) => mayWinRace(findStep(run, name)!));
   if (write.uncancellable) return true;
   if (write.inserted && hasUnreachedWork(run, afterVersion, open)) return true;
   if (open ? open.isProtected : isAllowed(cancellation, afterVersion)) return true;
@@ -235,8 +234,8 @@ function mayProceed(run: Run, cancellation: Cancellation, write: Write, open?: S
 }
 
 /** A handler must learn of a child that completes in spite of the cancellation, or it would refund an order that has shipped. */
-function mayWinRace({ version }: Cancellation, step: Step): boolean {
-  return endsWithChild(step) && readStep(step).createdVersion <= version && !isJobCancelled(readStep(step));
+function mayWinRace(step: Step): boolean {
+  return endsWithChild(step) && !isJobCancelled(readStep(step));
 }
 
 /**
@@ -300,10 +299,13 @@ export function noteHandled(run: Run, step: Step): void {
   }
 }
 
-/** Call this when an open step has finished. After the request, only waits for earlier children start, so this cannot delay a cancellation for ever. */
+/**
+ * Call this when an open step has finished. A race stays open only for its children, so its timeout protects nothing.
+ * No other wait starts after the request, so this cannot delay a cancellation for ever.
+ */
 export function noteFinished(run: Run, step: Step): void {
   const cancellation = findUnhandled(run);
-  if (cancellation !== undefined && hasWaitedInVain(readStep(step)))
+  if (cancellation !== undefined && readStep(step).stepsCount === 0 && hasWaitedInVain(readStep(step)))
     allowSteps(cancellation, run.journal.steps, run.journal.version);
 }
 

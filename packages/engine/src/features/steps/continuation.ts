@@ -216,21 +216,22 @@ export function childRetryRefusal(
   const origin = originOf(s, job, queue);
   if (origin === undefined || origin.isDetached) return undefined;
   const { parentId, name, run, call } = origin;
+  const isParentHeld = run !== undefined && isHeldForReview(s, run.row);
   const because = (problem: string): Refusal => {
     const id = formatJobId(job.createdMs, job.seq);
     const undos = unfinishedUndos(archivedOwnedRecords(stepTable, job));
-    const aboutUndos = undos.length > 0 ? ` ${adviceOnUndos(id, undos)}` : "";
+    const aboutUndos = undos.length > 0 && !isParentHeld ? ` ${adviceOnUndos(id, undos)}` : "";
     const message = `Job "${id}" belongs to step ${quoted(name)} of job "${parentId}", ${problem}${aboutUndos}`;
     return refuse("WRONG_STATE", message, { field: "job_id" });
   };
   // No parent needs the outcome of such a retry, and one that has finished could not ask for it.
-  if (!(run && isHeldForReview(s, run.row)) && continuesUndoing(job, options)) return undefined;
+  if (!isParentHeld && continuesUndoing(job, options)) return undefined;
   if (job.state === JobState.completed)
     return because("and has completed. To repeat its work, retry that job from that step.");
   if (run === undefined)
     return because("which has finished or was deleted. Retry that job instead, which continues this one.");
   if (call === undefined) return because("which no longer needs it. Only a new child can do its work.");
-  if (isHeldForReview(s, run.row)) return because("which is held. Approve or reject that job first.");
+  if (isParentHeld) return because("which is held. Approve or reject that job first.");
   if (call.isOpen || canReopen(run, call)) return undefined;
   return because("which has already been given its failure. If that job fails too, retry that job instead.");
 }

@@ -41,7 +41,7 @@ export function retryRefusal(job: ArchivedJobReader, options: RetryOptions): Ref
 
 function undoRefusal(id: string, undos: Uint8Array[], field: string): Refusal | undefined {
   if (undos.length === 0) return undefined;
-  const message = `${adviceOnUndos(id, undos)} If nothing is left to undo, you can start again by adding "force" (--force) to "from_start" or "from_step".`;
+  const message = `${adviceOnUndos(id, undos)} If nothing is left to undo, you can start again by adding "force" (--force) to "from_start" or "from_step". Completed steps then get new keys, so their actions happen again.`;
   return refuse("WRONG_STATE", message, { field });
 }
 

@@ -6,7 +6,7 @@ import { quoted } from "@corvo/protocol";
 import type { State } from "../../core/state.js";
 import { encodeUtf8 } from "../../core/tables/bytes.js";
 import { allSteps, endsWithChild, findCancellation, findUnhandled } from "./cancellation.js";
-import { readStep } from "./records.js";
+import { nameOf, readStep } from "./records.js";
 import { isFailedUndo } from "./selection.js";
 import { findRun, type Run, type Step } from "./tables.js";
 import { suspendRun } from "./write.js";
@@ -26,7 +26,19 @@ export function isUndoing(s: State, row: number): boolean {
 
 /** Returns the calls that must finish before a handler may undo its steps, because their children may still complete. */
 export function cancellingCalls(run: Run): Step[] {
-  return findUnhandled(run) ? allSteps(run).filter((step) => step.isOpen && step.isCancelling) : [];
+  const cancellation = findUnhandled(run);
+  if (cancellation === undefined) return [];
+  return outstandingCalls(allSteps(run)).filter(({ isCancelling }) => isCancelling || cancellation.isRaised);
+}
+
+/** A child that is not being cancelled may be a refund, so the job waits for it too, unless it has lost a race. */
+function outstandingCalls(steps: Step[]): Step[] {
+  const races = steps.filter((step) => !step.isOpen && readStep(step).stepsCount > 0);
+  const losers = new Set(races.flatMap((race) => race.load().steps));
+  return steps.filter((step) => {
+    if (!step.isOpen || !endsWithChild(step)) return false;
+    return step.isCancelling || readStep(step).uncancellable || !losers.has(nameOf(readStep(step)));
+  });
 }
 
 /** Suspends a cancelling job whose handler has ended before its children, or returns the error of a child that has died. */
@@ -35,8 +47,7 @@ export function awaitUndoingChildren(s: State, row: number): "suspended" | Uint8
   const steps = allSteps(run);
   const failed = steps.find((step) => isFailedUndo(readStep(step)));
   if (failed === undefined && !findCancellation(run)!.isRaised) return undefined;
-  // A child that is not being cancelled may be a refund.
-  const calls = steps.filter((step) => step.isOpen && endsWithChild(step));
+  const calls = outstandingCalls(steps);
   if (calls.length > 0) {
     suspendRun(run, calls);
     return "suspended";

@@ -11,24 +11,20 @@ import { cutText, encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { allSteps } from "./cancellation.js";
 import { nameOf } from "./records.js";
 import { isJobCancelled, type Selection, sortedBy } from "./selection.js";
-import { hasWaitedInVain } from "./setbacks.js";
+import { setbackVersion } from "./setbacks.js";
 import { findRun } from "./tables.js";
 
 const record = new StepRecordReader();
 
 /** Returns the records of the steps that may have failed to undo something, in the order of their creation. */
 export function unfinishedUndos(steps: Uint8Array[]): Uint8Array[] {
-  const handled = steps.reduce((min, bytes) => Math.min(min, record.read(bytes).handledVersion || min), Infinity);
-  // Reminders and polling loops time out all the time, so a wait in vain counts only until the next wait that is not a sleep.
-  let waitedInVain = Infinity;
+  const firstSetback = steps.reduce((min, bytes) => Math.min(min, setbackVersion(record.read(bytes)) || min), Infinity);
   return sortedBy("createdVersion", steps).filter((bytes) => {
     const r = record.read(bytes);
-    if (r.kind === StepKind.QUESTION || r.signalsCount + r.stepsCount > 0)
-      waitedInVain = hasWaitedInVain(r) ? r.finishedVersion : Infinity;
     if (r.kind === StepKind.WAIT || r.kind === StepKind.QUESTION) return false;
     if (r.state === StepState.COMPLETED || isJobCancelled(r) || (r.detached && r.state !== StepState.FAILED))
       return false;
-    return r.childUndoUnfinished || r.uncancellable || r.afterVersion >= Math.min(handled, waitedInVain);
+    return r.childUndoUnfinished || r.uncancellable || r.afterVersion >= firstSetback;
   });
 }
 
@@ -60,7 +56,7 @@ export function describeUndos(undos: Uint8Array[]): string {
 
 /** Tells an operator how to finish these steps of a finished job. */
 export function adviceOnUndos(id: string, undos: Uint8Array[]): string {
-  return `Job "${id}" may not have undone its earlier work, because ${describeUndos(undos)}. If such a step undoes something, as a refund does, run only that step again with "from_step" and "keep_steps" (--from-step NAME --keep-steps), in the job that it belongs to.`;
+  return `Job "${id}" may not have undone its earlier work, because ${describeUndos(undos)}. If such a step undoes something, as a refund does, and is still needed, repeat it with "from_step" and "keep_steps" (--from-step NAME --keep-steps), in the job that it belongs to. Do not repeat any other kind of step like this, because the handler continues from there.`;
 }
 
 /** A handler often throws its first error again after its undo has failed. Returns an error that does not hide that. */

@@ -16,7 +16,7 @@ import {
 import { StepAction, StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { isRefusal, limits, putRejectedUpdate, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { badMessage, type Command, isWorkSpent } from "../../core/command.js";
-import { newValueRefusal, readDocument } from "../../core/document.js";
+import { newValueRefusal, readDocument, updateFacts } from "../../core/document.js";
 import { dataRefusal } from "../../core/memory.js";
 import { findClaimedJob, notFound, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
@@ -386,6 +386,8 @@ function applyUpdate(s: State, update: Update): void {
         suspension.count,
       );
   }
+  if (calls.length > 0 && update.hasRunningSteps && s.jobs.state(row) !== 0)
+    updateFacts(s, row, { uncertainBefore: run.journal.version + 1 });
   if (lateMs > 0 && s.jobs.state(row) !== 0) allowForLateBranch(run, lateMs);
 }
 
@@ -431,7 +433,7 @@ export function suspendRun(run: Run, steps: Step[], count = steps.length): void 
   awaitSteps(run, steps, count);
   resumeOrWait(run);
   checkAwaitedCalls(run, steps);
-  shortenSuspension(run, steps);
+  shortenSuspension(run);
 }
 
 function putResult(s: State, update: Update | Refusal): void {
