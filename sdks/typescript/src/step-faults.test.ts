@@ -10,7 +10,7 @@ import {
   type StepUpdate,
   WaitTrigger,
 } from "@corvo/gen/corvo/v1/step_pb.js";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Interrupted, type JobContext, outcome, type WorkerOptions } from "./index.js";
 import { during, gate } from "./testing/events.js";
 import { leased, make, serving } from "./testing/fake-worker.js";
@@ -97,14 +97,42 @@ test("a lost lease frees the slot, and the handler cannot mistake it for a faile
   expect(caught.mock.calls).toEqual([[expect.any(Interrupted)]]);
 });
 
+/** Keeps a job's time limit from passing until the test advances the timers. */
+function stopTimers(): void {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+}
+
 test("finally runs after the grace period if a step's function ignores the time limit", async () => {
-  const released = gate();
-  const { until } = start((job) => job.step("a", () => new Promise(() => {})).finally(() => released.open()), {
+  stopTimers();
+  const [running, cleanUp] = [gate(), vi.fn()];
+  const { worker, events } = start((job) => job.step("a", () => new Promise(() => running.open())).finally(cleanUp), {
     jobs: [leased(1, { timeLimitMs: 5n })],
-    stuckGraceMs: 0,
+    stuckGraceMs: 10,
   });
-  await until("stuck");
-  await released.promise;
+  await during(worker, async () => {
+    await running.promise;
+    await vi.advanceTimersByTimeAsync(14);
+    expect(cleanUp).not.toHaveBeenCalled();
+    await vi.advanceTimersByTimeAsync(1);
+    vi.useRealTimers();
+  });
+  expect(cleanUp).toHaveBeenCalledOnce();
+  expect(events.aboutJobs).toEqual(["started", "lease_lost", "stuck"]);
+});
+
+test("a function does not start, and finally runs, if the time limit passes while the step is announced", async () => {
+  stopTimers();
+  const [run, released] = [vi.fn(), gate()];
+  const { worker, events } = start((job) => job.step("a", run).finally(() => released.open()), {
+    jobs: [leased(1, { timeLimitMs: 5n })],
+    respond(update) {
+      vi.advanceTimersByTime(5);
+      return stored(update);
+    },
+  });
+  await during(worker, () => released.promise.then(() => vi.useRealTimers()));
+  expect([run.mock.calls, events.aboutJobs]).toEqual([[], ["started", "lease_lost"]]);
 });
 
 test("a suspension needs the fewest steps that free a branch, and its rejected retry is no error", async () => {
@@ -154,18 +182,25 @@ test("a heartbeat wakes a waiting branch while another step is running", async (
 });
 
 test.each([
-  ["a shutdown", {}, "started", "released"],
-  ["the job's time limit", { timeLimitMs: 5n }, "lease_lost", "lease_lost"],
-] as const)("an error that %s causes is not recorded, even on the last attempt", async (_, job, stopAfter, last) => {
-  const { events, writes, until } = start(
+  ["a shutdown", {}, "released"],
+  ["the job's time limit", { timeLimitMs: 5n }, "lease_lost"],
+] as const)("an error that %s causes is not recorded, even on the last attempt", async (_, job, last) => {
+  stopTimers();
+  const running = gate();
+  const { events, writes, worker } = start(
     ({ step }) =>
       step("a", async ({ signal }) => {
-        if (!signal.aborted) await once(signal, "abort");
+        running.open();
+        await once(signal, "abort");
         signal.throwIfAborted();
       }),
     { jobs: [leased(1, { attempt: 3, ...job })], shutdownTimeoutMs: 0 },
   );
-  await until(stopAfter);
+  await during(worker, async () => {
+    await running.promise;
+    await vi.advanceTimersByTimeAsync(5);
+    vi.useRealTimers();
+  });
   expect([events.aboutJobs, writes().filter(({ run }) => run)]).toEqual([["started", last], []]);
 });
 

@@ -3,6 +3,7 @@ import { setTimeout } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
 import { z } from "../type-tests/zod.js";
 import { JobCancelled, type JobContext, outcome, StepFailed, type StepRun, Worker } from "./index.js";
+import { gate } from "./testing/events.js";
 import { recorder, work } from "./without-server.js";
 
 type Program = (job: JobContext) => unknown;
@@ -38,9 +39,11 @@ test("a race has the same winner in a replay, although the winner's schema is sl
   const validate = (value: unknown) => setTimeout(5, { value });
   const schema = { "~standard": { version: 1, vendor: "test", validate } } as const;
   const winners: unknown[] = [];
+  const decided = gate<string>();
   await run(async (job) => {
-    const slow = job.step("slow", () => setTimeout(40, "slow"));
+    const slow = job.step("slow", () => decided.promise);
     winners.push(await Promise.race([slow, job.step("fast", () => "fast", { schema })]));
+    decided.open("slow");
     await job.sleep("replay", 1);
   });
   expect(winners).toEqual(["fast", "fast"]);
