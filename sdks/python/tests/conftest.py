@@ -4,6 +4,7 @@ import uuid
 from collections.abc import AsyncIterator, Iterator
 
 import pytest
+from idle_clock import IdleClock
 from real_server import RealServer
 from scale import scaled
 
@@ -30,6 +31,11 @@ def server() -> Iterator[RealServer]:
 async def client(server: RealServer) -> AsyncIterator[corvo.Client]:
     async with corvo.connect(server.url) as client:
         yield client
+
+
+@pytest.fixture
+async def idle_clock(monkeypatch: pytest.MonkeyPatch) -> IdleClock:
+    return IdleClock(monkeypatch)
 
 
 @pytest.fixture

@@ -10,11 +10,14 @@ from contextlib import asynccontextmanager, suppress
 from typing import Any
 
 import pytest
+from idle_clock import IdleClock
 from test_steps import broken, gathered, grouped, run
 
 import corvo
 from corvo.steps import scheduler
 from corvo.steps.in_memory import InMemorySteps
+
+pytestmark = pytest.mark.usefixtures("idle_clock")
 
 
 @pytest.fixture
@@ -241,7 +244,7 @@ async def test_a_short_asyncio_timeout_ends_a_wait_in_every_replay(limit: Any) -
 
 
 @pytest.mark.parametrize("turns", range(12))
-async def test_an_asyncio_timeout_is_not_lost_in_any_turn_before_a_suspension(turns: int) -> None:
+async def test_an_asyncio_timeout_is_not_lost_in_any_turn_before_a_suspension(turns: int, idle_clock: IdleClock) -> None:
     async def handler(_: None, job: corvo.Job) -> Any:
         loop = asyncio.get_running_loop()
 
@@ -250,7 +253,7 @@ async def test_an_asyncio_timeout_is_not_lost_in_any_turn_before_a_suspension(tu
                 loop.call_soon(expire_after, left - 1)
             else:
                 timeout.reschedule(loop.time() + 0.02)
-                time.sleep(0.02)  # The timer is now due in the next turn.
+                idle_clock.now += 0.02  # The timer is now due in the next turn.
 
         try:
             async with asyncio.timeout(10) as timeout:

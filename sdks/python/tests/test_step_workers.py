@@ -55,6 +55,7 @@ async def test_jobs_share_requests_and_reuse_cached_records(
 
     @corvo.job(queue)
     async def handler(_: None, job: corvo.Job) -> Any:
+        await together.wait()  # The jobs may arrive one by one.
         place = await job.step("together", together.wait)
         return place if job.releases else corvo.Release()
 

@@ -19,6 +19,8 @@ from corvo.steps import scheduler
 from corvo.steps.records import RecordCache, Records
 from corvo.testing import Worked, work
 
+pytestmark = pytest.mark.usefixtures("idle_clock")
+
 
 @dataclass
 class Receipt:
