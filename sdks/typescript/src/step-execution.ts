@@ -435,7 +435,7 @@ export class Execution {
       this.hasAddedSteps ||= !branches.mayArrive(insertedOverdueMs + lingerMs);
       return this.hasAddedSteps ? inserted : undefined;
     }
-    // The branch may be held up by a step that new code has added, so its time starts when that step has finished.
+    // The slower branch may be running a step that new code has added, so we only time it while no step is running.
     if (this.busy > 0 && !this.replay.isOver) return void branches.stopWaiting();
     if (branches.mayArrive(overdueMs + lingerMs)) return undefined;
     order.skipOverdue();

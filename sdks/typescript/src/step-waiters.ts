@@ -55,7 +55,7 @@ export class Waiters {
     this.deadlineTimers.set(name, setTimeout(onDeadline, delayMs).unref());
   }
 
-  /** Returns the steps that the handler awaits, and how few of them could let any branch continue. */
+  /** Returns the open steps that the handler awaits. No branch can continue until at least `count` of them have finished. */
   awaited(): { steps: string[]; count: number } | undefined {
     const steps = new Set<string>();
     let count = Number.POSITIVE_INFINITY;

@@ -56,8 +56,8 @@ class _Function:
     caller: Caller
     timer: asyncio.TimerHandle | None = None
 
-    def write_of(self, **fields: object) -> pb.StepWrite:
-        write = pb.StepWrite(**fields)  # type: ignore[arg-type]
+    def write_of(self, write: pb.StepWrite) -> pb.StepWrite:
+        """Adds the shared fields to a write, and returns it."""
         write.MergeFrom(self.write)
         return write
 
@@ -150,12 +150,13 @@ class Execution:
                 self._reserving.add(step.name)
             self._review()
             if is_announced:
-                await self._journal.confirm(function.write_of(reserve_usd=reserve_usd, begin=not reserve_usd))
+                announcement = pb.StepWrite(reserve_usd=reserve_usd, begin=not reserve_usd)
+                await self._journal.confirm(function.write_of(announcement))
         except asyncio.CancelledError:
             if step.name in self._functions and reserve_usd:
-                self._journal.submit(function.write_of(settle=UsageReport()))
+                self._journal.submit(function.write_of(pb.StepWrite(settle=UsageReport())))
             self._remove(step.name)
-            self._note_cancellation([function.write_of(cancel=True)], "always")
+            self._note_cancellation([function.write_of(pb.StepWrite(cancel=True))], "always")
             raise
         if is_announced:
             record = self._record(step.name)
@@ -196,7 +197,7 @@ class Execution:
         if function := self._remove(step.name):
             self._settle(function)
             if isinstance(caller, asyncio.Task) and caller.cancelling():
-                self._note_cancellation([function.write_of(cancel=True)], "always")
+                self._note_cancellation([function.write_of(pb.StepWrite(cancel=True))], "always")
 
     def _remove(self, name: str) -> _Function | None:
         function = self._functions.pop(name, None)
@@ -212,16 +213,16 @@ class Execution:
                 self._stop(outcome)
 
         fill(run, retryable=isinstance(outcome, (Failed, Retry)))
-        self._journal.submit(function.write_of(run=run), retry_if_open if outcome else None)
+        self._journal.submit(function.write_of(pb.StepWrite(run=run)), retry_if_open if outcome else None)
 
     def _settle(self, function: _Function) -> None:
         """Reports what a function without an outcome has spent."""
         if function.step._report.HasField("usage"):
-            self._journal.submit(function.write_of(settle=function.step._report.usage))
+            self._journal.submit(function.write_of(pb.StepWrite(settle=function.step._report.usage)))
         elif not self.verdict and (usd := self._record(function.step.name).reserved_usd):
             # The server charges an unreported reservation when the attempt ends. But a handler that has cancelled the
             # function goes on, and its next reservation must not have to wait for this one.
-            self._journal.submit(function.write_of(settle=UsageReport(cost_usd=usd)))
+            self._journal.submit(function.write_of(pb.StepWrite(settle=UsageReport(cost_usd=usd))))
 
     def _abort(self, function: _Function) -> None:
         """Tells a function to stop, because its timeout has passed."""
