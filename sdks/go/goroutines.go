@@ -100,19 +100,25 @@ const (
 // goroutineList is shared by all the jobs that ask for it before it is made.
 var goroutineList struct {
 	sync.Mutex
-	byID           map[uint64]goroutineInfo
-	madeAt, nextAt time.Time
+	byID   map[uint64]goroutineInfo
+	number int // counts the lists, because times cannot be compared across the virtual clocks of testing/synctest
+	madeAt time.Time
+	pause  time.Duration // from madeAt until the next list
 }
 
 // listGoroutines describes the goroutines of the process at some time after the call. It returns nil if there are too many.
 func listGoroutines() map[uint64]goroutineInfo {
-	askedAt, l := time.Now(), &goroutineList
+	l := &goroutineList
+	l.Lock()
+	outdated, wait := l.number, l.pause-time.Since(l.madeAt).Abs()
+	l.Unlock()
+	time.Sleep(wait)
 	l.Lock()
 	defer l.Unlock()
-	if l.madeAt.After(askedAt) {
+	if l.number != outdated {
 		return l.byID
 	}
-	time.Sleep(time.Until(l.nextAt))
+	l.number++
 	count := runtime.NumGoroutine()
 	if l.madeAt, l.byID = time.Now(), nil; count > goroutinesListedMax {
 		return nil
@@ -120,7 +126,7 @@ func listGoroutines() map[uint64]goroutineInfo {
 	traces := make([]byte, (count+32)*4096)
 	startedAt := time.Now()
 	size := runtime.Stack(traces, true)
-	l.nextAt = startedAt.Add(min(goroutineListShare*time.Since(startedAt), time.Second))
+	l.pause = min(max(goroutineListShare*time.Since(startedAt), time.Millisecond), time.Second)
 	if size == len(traces) {
 		return nil
 	}

@@ -4,7 +4,7 @@ package corvo
 // winners of races and the same errors as the first execution.
 //
 // Results are delivered one at a time. Go has no event loop that would say when a goroutine has dealt with its result, so a
-// delivery comes with a baton. The next step call hands it back. The goroutine may also just end, so the baton returns by
+// delivery comes with a baton. Its next step call hands it back. The goroutine may also just end, so the baton returns by
 // itself after a short time. A handler with one call at a time never waits for it.
 //
 // All methods expect the caller to hold the execution's mutex, except for accept.
@@ -21,6 +21,11 @@ import (
 const (
 	// batonTime is longer than the time for which a busy operating system usually leaves a thread without a core.
 	batonTime = 20 * time.Millisecond
+	// handoverTime is what remains of that time once another goroutine has called a step. That goroutine may have taken over
+	// the holder's work, or may belong to a branch that has nothing to do with it.
+	handoverTime = time.Millisecond
+	// After this many holders have used up that time, the handler is taken to run a pool, which must not pause at every result.
+	handoversMax = 50
 	// After this many batons have not come back, the results that have piled up are those of a fan-out whose goroutines
 	// just end. They still get their results in order, but without a pause.
 	batonsLostMax = 3
@@ -44,6 +49,9 @@ type deliveryOrder struct {
 	unawaited            map[string]bool // children that the handler has started, and is not waiting for
 	offered              *stepCall       // has its turn, and has not yet returned
 	batonDueAt           time.Time       // is zero unless a goroutine has the baton
+	batonHolder          uint64
+	isHandingOver        bool // another goroutine has called a step since the holder got the baton
+	handovers            int
 	batonsLost           int
 	resultAt             time.Time // when the handler last received a result
 	progressAt           time.Time // when a call last came, ended its busy time or returned
@@ -76,10 +84,15 @@ func (p place) compare(other place) int {
 
 func byPlace(a, b *stepCall) int { return a.place.compare(b.place) }
 
-// arrive takes the baton back, because the handler has made its next call.
+// arrive notes that the handler has made its next call, which returns the baton or shortens its time.
 func (e *execution) arrive(c *stepCall) {
 	c.calledAt, c.after = time.Now(), e.position
-	e.progressAt, e.batonDueAt = c.calledAt, time.Time{}
+	e.progressAt = c.calledAt
+	if c.goroutine == e.batonHolder || c.goroutine == 0 || e.handovers >= handoversMax {
+		e.batonDueAt = time.Time{}
+	} else if !e.batonDueAt.IsZero() && !e.isHandingOver {
+		e.batonDueAt, e.isHandingOver = c.calledAt.Add(handoverTime), true
+	}
 	if c.goroutine == 0 {
 		e.ownCalls++
 	}
@@ -170,7 +183,11 @@ func (e *execution) deliverNext(now time.Time) time.Duration {
 		if now.Before(e.batonDueAt) {
 			return e.batonDueAt.Sub(now)
 		}
-		e.batonDueAt, e.batonsLost = time.Time{}, e.batonsLost+1
+		if e.batonDueAt = (time.Time{}); e.isHandingOver {
+			e.handovers++
+		} else {
+			e.batonsLost++
+		}
 	}
 	for e.offered == nil && len(e.calls) > 0 {
 		c, wait := e.takeReady(now)
@@ -329,7 +346,7 @@ func (c *stepCall) accept() {
 		e.reports = append(e.reports, &corvov1.StepWrite{Name: r.Name, AfterVersion: e.position, Handled: true})
 	}
 	if e.batonsLost < batonsLostMax {
-		e.batonDueAt = e.progressAt.Add(batonTime)
+		e.batonDueAt, e.batonHolder, e.isHandingOver = e.progressAt.Add(batonTime), c.goroutine, false
 	}
 	e.advance()
 }

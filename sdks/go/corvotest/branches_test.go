@@ -25,141 +25,179 @@ func stateOf(done corvotest.Done, name string) string {
 }
 
 func TestAGoroutineThatMissesTheSuspensionStillRunsItsStep(t *testing.T) {
-	suspended, suspend := context.WithCancel(t.Context())
-	defer suspend()
-	expectRun(t, play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
-		asked := make(chan error)
-		go func() { <-suspended.Done(); asked <- step(ctx, "ask", succeed) }()
-		err := corvo.Sleep(ctx, "reply", time.Hour)
-		suspend()
-		return errors.Join(err, <-asked)
-	}), "complete: reply=completed ask=completed")
+	withVirtualClock(t, func(t *testing.T) {
+		suspended, suspend := context.WithCancel(t.Context())
+		defer suspend()
+		expectRun(t, play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
+			asked := make(chan error)
+			go func() { <-suspended.Done(); asked <- step(ctx, "ask", succeed) }()
+			err := corvo.Sleep(ctx, "reply", time.Hour)
+			suspend()
+			return errors.Join(err, <-asked)
+		}), "complete: reply=completed ask=completed")
+	})
 }
 
 func TestASuspensionDoesNotCancelASlowReadInAnErrgroup(t *testing.T) {
-	expectRun(t, play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
-		return group(ctx,
-			func(ctx context.Context) error { return corvo.Sleep(ctx, "reply", corvo.MaxWait) },
-			func(ctx context.Context) error {
-				select {
-				case <-time.After(300 * time.Millisecond):
-					return step(ctx, "ask", succeed)
-				case <-ctx.Done():
-					return ctx.Err()
-				}
-			})
-	}), "suspend: reply=open ask=completed")
+	withVirtualClock(t, func(t *testing.T) {
+		expectRun(t, play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
+			return group(ctx,
+				func(ctx context.Context) error { return corvo.Sleep(ctx, "reply", corvo.MaxWait) },
+				func(ctx context.Context) error {
+					select {
+					case <-time.After(300 * time.Millisecond):
+						return step(ctx, "ask", succeed)
+					case <-ctx.Done():
+						return ctx.Err()
+					}
+				})
+		}), "suspend: reply=open ask=completed")
+	})
 }
 
 func TestAReplayGivesGoroutinesTheirResultsInTheSameOrder(t *testing.T) {
-	var orders []string
-	done := play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
-		var mu sync.Mutex
-		var order []string
-		var branches []func(context.Context) error
-		for i := range 20 {
-			branches = append(branches, func(ctx context.Context) error {
-				if err := step(ctx, fmt.Sprint("read-", i), succeed); err != nil {
-					return err
-				}
-				mu.Lock()
-				order = append(order, fmt.Sprint(i))
-				name := fmt.Sprint("mail-", len(order))
-				mu.Unlock()
-				return step(ctx, name, succeed)
-			})
+	withVirtualClock(t, func(t *testing.T) {
+		var orders []string
+		done := play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
+			var mu sync.Mutex
+			var order []string
+			var branches []func(context.Context) error
+			for i := range 20 {
+				branches = append(branches, func(ctx context.Context) error {
+					if err := step(ctx, fmt.Sprint("read-", i), succeed); err != nil {
+						return err
+					}
+					mu.Lock()
+					order = append(order, fmt.Sprint(i))
+					name := fmt.Sprint("mail-", len(order))
+					mu.Unlock()
+					// No goroutine ends before all have read, because the SDK stops pausing between results once three have ended.
+					return step(ctx, name, func(context.Context) error { time.Sleep(time.Second); return nil })
+				})
+			}
+			err := group(ctx, branches...)
+			orders = append(orders, strings.Join(order, " "))
+			return errors.Join(err, corvo.Sleep(ctx, "a", time.Hour), corvo.Sleep(ctx, "b", time.Hour))
+		})
+		if done.Outcome != "complete" || len(orders) != 3 || len(slices.Compact(slices.Clone(orders))) != 1 {
+			t.Fatalf("%v: %q", done.Err, orders)
 		}
-		err := group(ctx, branches...)
-		orders = append(orders, strings.Join(order, " "))
-		return errors.Join(err, corvo.Sleep(ctx, "a", time.Hour), corvo.Sleep(ctx, "b", time.Hour))
 	})
-	if done.Outcome != "complete" || len(orders) != 3 || len(slices.Compact(orders)) != 1 {
-		t.Fatalf("%v: %q", done.Err, orders)
-	}
+}
+
+func TestTheCallOfAnotherGoroutineDoesNotOvertakeAResult(t *testing.T) {
+	withVirtualClock(t, func(t *testing.T) {
+		received, order := make(chan struct{}), make(chan string, 2)
+		play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
+			return group(ctx, func(ctx context.Context) error {
+				err := step(ctx, "a", succeed)
+				close(received)
+				time.Sleep(time.Microsecond) // as if the goroutine had lost its core
+				order <- "a"
+				return err
+			}, func(ctx context.Context) error {
+				<-received
+				err := step(ctx, "b", succeed)
+				order <- "b"
+				return err
+			})
+		})
+		if first := <-order; first != "a" {
+			t.Fatalf("the handler saw %s first", first)
+		}
+	})
 }
 
 func TestAFunctionThatHasPassedItsContextsDeadlineDoesNotRunAgain(t *testing.T) {
-	runs, limit := 0, 100*time.Millisecond
-	done := play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
-		limited, cancel := context.WithTimeout(ctx, limit)
-		defer cancel()
-		limit = time.Hour // a replay must not wait for it
-		err := step(limited, "quote", func(ctx context.Context) error { runs++; <-ctx.Done(); return ctx.Err() })
-		if !errors.Is(err, context.DeadlineExceeded) {
-			return fmt.Errorf("want the deadline, got %w", err)
+	withVirtualClock(t, func(t *testing.T) {
+		runs, limit := 0, 100*time.Millisecond
+		done := play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
+			limited, cancel := context.WithTimeout(ctx, limit)
+			defer cancel()
+			limit = time.Hour // a replay must not wait for it
+			err := step(limited, "quote", func(ctx context.Context) error { runs++; <-ctx.Done(); return ctx.Err() })
+			if !errors.Is(err, context.DeadlineExceeded) {
+				return fmt.Errorf("want the deadline, got %w", err)
+			}
+			return errors.Join(step(ctx, "fallback", succeed), corvo.Sleep(ctx, "replay", time.Hour))
+		})
+		if expectRun(t, done, "complete: quote=cancelled fallback=completed replay=completed"); runs != 1 {
+			t.Fatalf("the function ran %d times", runs)
 		}
-		return errors.Join(step(ctx, "fallback", succeed), corvo.Sleep(ctx, "replay", time.Hour))
 	})
-	if expectRun(t, done, "complete: quote=cancelled fallback=completed replay=completed"); runs > 1 {
-		t.Fatalf("the function ran %d times", runs)
-	}
 }
 
 func TestAnErrorOutsideOfStepsDoesNotCancelParallelStepsForGood(t *testing.T) {
-	script := corvotest.Script{Retry: true}
-	expectRun(t, play(t, script, func(ctx context.Context, job *anyJob) error {
-		started := make(chan struct{})
-		return group(ctx, func(ctx context.Context) error {
-			return step(ctx, "a", func(ctx context.Context) error {
-				if close(started); job.Attempt == 1 {
-					<-ctx.Done()
+	withVirtualClock(t, func(t *testing.T) {
+		script := corvotest.Script{Retry: true}
+		expectRun(t, play(t, script, func(ctx context.Context, job *anyJob) error {
+			started := make(chan struct{})
+			return group(ctx, func(ctx context.Context) error {
+				return step(ctx, "a", func(ctx context.Context) error {
+					if close(started); job.Attempt == 1 {
+						<-ctx.Done()
+					}
+					return ctx.Err()
+				})
+			}, func(context.Context) error {
+				if <-started; job.Attempt == 1 {
+					return errors.New("the read has failed")
 				}
-				return ctx.Err()
+				return nil
 			})
-		}, func(context.Context) error {
-			if <-started; job.Attempt == 1 {
-				return errors.New("the read has failed")
-			}
-			return nil
-		})
-	}), "complete: a=completed")
+		}), "complete: a=completed")
+	})
 }
 
 func TestAReplayFailsIfItHasLeftTheWinnerOfARaceBehind(t *testing.T) {
-	var isReplay atomic.Bool
-	done := play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
-		gate, winner, running := make(chan struct{}), make(chan string, 2), make(chan struct{})
-		go func() {
-			if isReplay.Load() {
-				<-gate
-			}
-			_ = step(ctx, "fast", func(context.Context) error { <-running; return nil })
-			winner <- "fast"
-		}()
-		go func() {
-			_ = step(ctx, "slow", func(context.Context) error { close(running); <-gate; return nil })
-			winner <- "slow"
-		}()
-		err := step(ctx, "after-"+<-winner, succeed)
-		close(gate)
-		<-winner
-		isReplay.Store(true)
-		return errors.Join(err, corvo.Sleep(ctx, "replay", time.Hour))
+	withVirtualClock(t, func(t *testing.T) {
+		var isReplay atomic.Bool
+		done := play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
+			gate, winner, running := make(chan struct{}), make(chan string, 2), make(chan struct{})
+			go func() {
+				if isReplay.Load() {
+					<-gate
+				}
+				_ = step(ctx, "fast", func(context.Context) error { <-running; return nil })
+				winner <- "fast"
+			}()
+			go func() {
+				_ = step(ctx, "slow", func(context.Context) error { close(running); <-gate; return nil })
+				winner <- "slow"
+			}()
+			err := step(ctx, "after-"+<-winner, succeed)
+			close(gate)
+			<-winner
+			isReplay.Store(true)
+			return errors.Join(err, corvo.Sleep(ctx, "replay", time.Hour))
+		})
+		if !errors.Is(done.Err, corvo.StepChanged) || !strings.Contains(done.Err.Error(), `"fast"`) {
+			t.Fatalf("%s: %v", done.Outcome, done.Err)
+		}
 	})
-	if !errors.Is(done.Err, corvo.StepChanged) || !strings.Contains(done.Err.Error(), `"fast"`) {
-		t.Fatalf("%s: %v", done.Outcome, done.Err)
-	}
 }
 
 func TestAGoroutinesNewStepWaitsForTheReplayOfTheOthers(t *testing.T) {
-	isNewCode := false
-	done := play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
-		nap := func(ctx context.Context) error { return corvo.Sleep(ctx, "nap", time.Hour) }
-		if !isNewCode {
-			isNewCode = true
-			return nap(ctx)
+	withVirtualClock(t, func(t *testing.T) {
+		isNewCode := false
+		done := play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
+			nap := func(ctx context.Context) error { return corvo.Sleep(ctx, "nap", time.Hour) }
+			if !isNewCode {
+				isNewCode = true
+				return nap(ctx)
+			}
+			if isPatched, err := corvo.Patched(ctx, "patch"); isPatched || err != nil {
+				return fmt.Errorf("patched: %v, %w", isPatched, err)
+			}
+			calling := make(chan struct{})
+			return group(ctx,
+				func(ctx context.Context) error { close(calling); return step(ctx, "added", succeed) },
+				func(ctx context.Context) error { <-calling; return nap(ctx) })
+		})
+		if done.Outcome != "complete" {
+			t.Fatal(done.Err)
 		}
-		if isPatched, err := corvo.Patched(ctx, "patch"); isPatched || err != nil {
-			return fmt.Errorf("patched: %v, %w", isPatched, err)
-		}
-		calling := make(chan struct{})
-		return group(ctx,
-			func(ctx context.Context) error { close(calling); return step(ctx, "added", succeed) },
-			func(ctx context.Context) error { <-calling; return nap(ctx) })
 	})
-	if done.Outcome != "complete" {
-		t.Fatal(done.Err)
-	}
 }
 
 // fulfil undoes its charge after a failure or a cancellation.
@@ -255,36 +293,38 @@ func BenchmarkStepsAndTheirReplay(b *testing.B) {
 }
 
 func TestAStepThatStartedDuringAReplayDoesNotOvertakeASlowGoroutineLater(t *testing.T) {
-	var firsts []string
-	done := play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
-		var count atomic.Int32
-		isRetried, slowIsDone := len(firsts) > 0, make(chan struct{})
-		mail := func(ctx context.Context, branch string) error {
-			n := count.Add(1)
-			if n == 1 {
-				firsts = append(firsts, branch)
+	withVirtualClock(t, func(t *testing.T) {
+		var firsts []string
+		done := play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
+			var count atomic.Int32
+			isRetried, slowIsDone := len(firsts) > 0, make(chan struct{})
+			mail := func(ctx context.Context, branch string) error {
+				n := count.Add(1)
+				if n == 1 {
+					firsts = append(firsts, branch)
+				}
+				return step(ctx, fmt.Sprint("mail-", n), succeed)
 			}
-			return step(ctx, fmt.Sprint("mail-", n), succeed)
-		}
-		err := group(ctx, func(ctx context.Context) error {
-			if !isRetried { // the step has no record yet, as after a retry of its failure
-				return nil
-			}
-			if err := step(ctx, "retried", func(context.Context) error { <-slowIsDone; return nil }); err != nil {
-				return err
-			}
-			return mail(ctx, "retried")
-		}, func(ctx context.Context) error {
-			defer close(slowIsDone)
-			time.Sleep(200 * time.Millisecond)
-			if err := step(ctx, "slow", succeed); err != nil {
-				return err
-			}
-			return mail(ctx, "slow")
+			err := group(ctx, func(ctx context.Context) error {
+				if !isRetried { // the step has no record yet, as after a retry of its failure
+					return nil
+				}
+				if err := step(ctx, "retried", func(context.Context) error { <-slowIsDone; return nil }); err != nil {
+					return err
+				}
+				return mail(ctx, "retried")
+			}, func(ctx context.Context) error {
+				defer close(slowIsDone)
+				time.Sleep(200 * time.Millisecond)
+				if err := step(ctx, "slow", succeed); err != nil {
+					return err
+				}
+				return mail(ctx, "slow")
+			})
+			return errors.Join(err, corvo.Sleep(ctx, "a", time.Hour), corvo.Sleep(ctx, "b", time.Hour))
 		})
-		return errors.Join(err, corvo.Sleep(ctx, "a", time.Hour), corvo.Sleep(ctx, "b", time.Hour))
+		if done.Outcome != "complete" || !slices.Equal(firsts, []string{"slow", "slow", "slow"}) {
+			t.Fatalf("%v: %q", done.Err, firsts)
+		}
 	})
-	if done.Outcome != "complete" || !slices.Equal(firsts, []string{"slow", "slow", "slow"}) {
-		t.Fatalf("%v: %q", done.Err, firsts)
-	}
 }
