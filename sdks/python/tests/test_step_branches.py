@@ -100,6 +100,27 @@ async def test_an_interrupted_loser_of_a_race_does_not_start_again(read_s: float
     assert ((await run(handler, steps={"winner": 1})).outcome, ran) == ("complete", [])
 
 
+async def test_the_loser_of_a_race_stops_although_its_function_swallows_the_cancellation() -> None:
+    ran = []
+
+    async def quote() -> None:
+        with suppress(asyncio.CancelledError):
+            await asyncio.Event().wait()
+        ran.append("quote")
+
+    async def handler(_: None, job: corvo.Job) -> None:
+        async def lose() -> None:
+            await job.step("quote", quote)
+            await job.step("order", lambda: ran.append("order"))
+
+        loser = asyncio.create_task(lose())
+        await job.step("winner", lambda: asyncio.sleep(0.001))
+        loser.cancel()
+        await job.sleep("replay", 1)
+
+    assert ((await run(handler)).outcome, ran) == ("complete", ["quote"])
+
+
 @pytest.mark.usefixtures("no_patience")
 @pytest.mark.parametrize("parallel", [*JOINS, limited])
 async def test_branches_that_only_wait_for_steps_do_not_delay_the_suspension(parallel: Any) -> None:

@@ -208,12 +208,16 @@ class Execution:
         return function
 
     def _report_outcome(self, function: _Function, run: pb.StepOutcome, outcome: Outcome | None) -> None:
-        def retry_if_open() -> None:
+        def on_recorded() -> None:
             if not is_finished(self._record(function.step.name)):
                 self._stop(outcome)
+            elif is_loser and not self._is_halted:
+                self._run_again(function.step.name)
 
+        # A replay has no function that could swallow the cancellation, so it stops this branch where it lost its race.
+        is_loser = function.step._has_swallowed_cancellation and self._branches.has_tasks
         fill(run, retryable=isinstance(outcome, (Failed, Retry)))
-        self._journal.submit(function.write_of(pb.StepWrite(run=run)), retry_if_open if outcome else None)
+        self._journal.submit(function.write_of(pb.StepWrite(run=run)), on_recorded if outcome or is_loser else None)
 
     def _settle(self, function: _Function) -> None:
         """Reports what a function without an outcome has spent."""

@@ -43,7 +43,7 @@ class StepRun:
         self._has_cancelled_task = False
         self._report = pb.StepOutcome()
         self._is_running = True
-        self._has_streamed = False
+        self._has_streamed = self._has_swallowed_cancellation = False
 
     @property
     def cancelled(self) -> str | None:
@@ -127,6 +127,7 @@ class StepRun:
             with suppress(ValueError):  # The garbage collector closes a stuck function in another context.
                 current_step.reset(tokens[0])
                 current_branches.reset(tokens[1])
+        self._has_swallowed_cancellation = task is not None and task.cancelling() > cancellations
         if self._stop_reason and isinstance(result, (Failed, Retry, Discard)):
             return self._stopped()
         if isinstance(result, Outcome):
