@@ -42,8 +42,8 @@ export class History {
   job: FinishedJob = { state: "completed" };
   /** How many attempts the runner has made fail, in the job and its children together. */
   failedAttempts = 0;
-  /** How often a worker may have released the job or a child. */
-  releases = 0;
+  /** The labels of the job's waits that have timed out. The runner reads them only if it has cancelled the job. */
+  timeouts: string[] = [];
   cancelledAt?: number;
   changedAt?: number;
   /** The server's error if it has rejected a retry. */

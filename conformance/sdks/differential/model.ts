@@ -279,10 +279,11 @@ export class Model {
     return this.history.job.state === "completed" ? (this.history.texts.get("") ?? "").indexOf(textOf(label)) : -1;
   }
 
+  /** A moved step that has run under the old code does not show that the job has reached its new place. */
   private hasEffects(program: Program): boolean {
     return allNodes(program).some((node) =>
       node.kind === "step"
-        ? this.history.runs.has(node.label)
+        ? this.history.runsOf(node.label).some(({ at }) => !node.moved || at > this.history.changedAt!)
         : node.kind === "write" && this.textIndex(node.label) >= 0,
     );
   }

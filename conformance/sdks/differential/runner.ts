@@ -151,6 +151,8 @@ class ServerRun {
     };
     if (await trial.look(jobs)) {
       readOutput(await this.output(trial.id), history);
+      const steps = history.cancelledAt === undefined ? [] : await this.steps(trial.id);
+      history.timeouts = steps.filter(({ trigger }) => trigger === "timeout").map(({ name }) => name);
       return conclude(judge(scenario, history, { cancelsBranches: this.sdk !== "typescript", scriptsChildren: false }));
     }
     const [seen, events] = [
@@ -162,15 +164,17 @@ class ServerRun {
     if (trial.jobIds.some((id) => this.retrying.includes(id))) seen.sinceMs = this.progressMs;
     seen.events = events;
     if (events < eventsMax && performance.now() - seen.sinceMs < this.patienceMs) return;
-    const { steps } = (await (await this.bed.call("GET", `jobs/${trial.id}/steps`)).json()) as {
-      steps: { name: string; state: string }[];
-    };
+    const steps = await this.steps(trial.id);
     const states = trial.jobIds.map((id) => jobs.get(id)?.state).join(", ");
     conclude({
       kind: "stuck",
       reason: `The job and its children are ${states}. Its steps are: ${steps.map(({ name, state }) => `${name} ${state}`).join(", ")}`,
     });
     await this.operate(`jobs/${trial.id}/cancel`, { force: true });
+  }
+
+  private async steps(id: string): Promise<ListedStep[]> {
+    return ((await (await this.bed.call("GET", `jobs/${id}/steps`)).json()) as { steps: ListedStep[] }).steps;
   }
 
   private async output(id: string): Promise<OutputEntry[]> {
@@ -199,6 +203,12 @@ class ServerRun {
     await this.bed.advance(2 * leaseSeconds * 1000, false);
     await this.startWorker();
   }
+}
+
+interface ListedStep {
+  name: string;
+  state: string;
+  trigger?: string;
 }
 
 interface OutputEntry {

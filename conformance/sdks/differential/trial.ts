@@ -177,10 +177,7 @@ export class Trial {
     await this.countEvent();
     const interruption = runs.length <= 1 ? node.interruption : undefined;
     if (interruption === "lost lease") await this.takeLease(execution);
-    if (interruption === "release") {
-      if (node.kind === "step") history.releases++;
-      return { release: {} };
-    }
+    if (interruption === "release") return { release: {} };
     const fails = node.kind === "step" && (node.fails === "always" || (node.fails && history.retriedAt.length === 0));
     const isError = node.kind === "gap" || interruption === "error" || (fails && node.retryable);
     const run = runs.at(-1);

@@ -111,6 +111,31 @@ test("a cancelled job starts no new work", () => {
   expect(verdictOf([step("a"), step("b")], "a | b", history, scenario)).toMatch(/^wrong: b ran although/);
 });
 
+test("only a wait that has timed out lets a cancelled job go on, and only until its next wait", () => {
+  const cancelled = (timeouts: string[], ...between: Node[]) =>
+    verdictOf(
+      [step("a"), { ...paid, timeoutMs: 1 }, ...between, step("b"), sleep],
+      "a | b",
+      { job: { state: "cancelled" }, cancelledAt: 1, timeouts },
+      { cancel: { atEvent: 1, force: false } },
+    );
+  expect(cancelled(["paid"])).toBe("right");
+  expect(cancelled([])).toMatch(/^wrong: b ran although/);
+  expect(cancelled(["paid"], sleep)).toMatch(/^wrong: b ran although/);
+});
+
+test("a job does not end as cancelled by itself", () => {
+  expect(verdictOf([step("a")], "a", { job: { state: "cancelled" } })).toMatch(/^wrong/);
+});
+
+test("a step that new code has moved behind a failure may have run only under the old code", () => {
+  const change = { kind: "moved step", fromExecution: 2, program: [sleep, step("b"), step("a", { moved: true })] };
+  const dying = (events: string, changedAt: number) =>
+    verdictOf([step("a"), sleep, step("b")], events, { job: { state: "dead" }, changedAt }, { change });
+  expect(dying("a | b!", 2)).toBe("right");
+  expect(dying("| b! a", 1)).toMatch(/^wrong/);
+});
+
 test("the output shows each text once and in order", () => {
   const program: Program = [{ kind: "write", label: "a" }, sleep, { kind: "write", label: "b" }, step("c")];
   const showing = (text: string) =>

@@ -23,6 +23,8 @@ export function judge(scenario: Scenario, history: History, platform: Platform):
   const program = changedAt === undefined ? scenario.program : scenario.change!.program;
   const fault = findRepeatedWork(history) ?? findRepeatedText(history);
   if (fault) return { kind: "wrong", reason: fault };
+  if (job.state === "cancelled" && cancelledAt === undefined)
+    return { kind: "wrong", reason: "The job is cancelled, although nobody has cancelled it." };
 
   const model = new Model(history, platform, cancelledAt !== undefined && scenario.cancel!.force);
   const setting = { maxAttempts: scenario.maxAttempts, mayBeCancelled: cancelledAt !== undefined };
@@ -85,25 +87,31 @@ function findLostText(program: Program, history: History): string | undefined {
  * one function that an interrupted execution may have started without the server's knowledge.
  */
 function findIgnoredCancellation(program: Program, history: History): string | undefined {
-  const { cancelledAt, retriedAt, failedAttempts, releases } = history;
+  const { cancelledAt, retriedAt, failedAttempts, timeouts } = history;
   if (cancelledAt === undefined || retriedAt.length > 0) return undefined;
   const catches = allNodes(program).filter((node) => node.kind === "try" && node.clause === "catch");
   if (cleanupSteps(catches).some((label) => history.runs.has(label))) return undefined;
   const work = program[0].kind === "try" && program[0].clause === "undo" ? [...program[0].body, ...program] : program;
-  const timeout = work.findIndex((node) => ownNodes([node]).some(mayTimeOut));
-  const late = work
-    .slice(0, timeout < 0 ? undefined : timeout)
-    .filter(
-      (node): node is Step =>
-        node.kind === "step" && !node.moved && history.runsOf(node.label)[0]?.execution.startedAt > cancelledAt,
-    );
-  return late.length > failedAttempts + releases
-    ? `${late[0].label} ran although the job had been cancelled.`
-    : undefined;
+  const late = withoutStepsAfterTimeouts(work, timeouts).filter(
+    (node): node is Step =>
+      node.kind === "step" && !node.moved && history.runsOf(node.label)[0]?.execution.startedAt > cancelledAt,
+  );
+  return late.length > failedAttempts ? `${late[0].label} ran although the job had been cancelled.` : undefined;
 }
 
-const mayTimeOut = (node: Node): boolean =>
-  node.kind === "wait" && node.timeoutMs !== undefined && node.sent !== "early";
+/** Leaves out the nodes between a wait that has timed out and the next wait or sleep, because they may be a refund. */
+function withoutStepsAfterTimeouts(program: Program, timeouts: readonly string[]): Node[] {
+  const hasTimedOut = (node: Node) => node.kind === "wait" && timeouts.includes(node.label);
+  const kept: Node[] = [];
+  let followsTimeout = false;
+  for (const node of program) {
+    if (node.kind === "wait" || node.kind === "sleep") followsTimeout = hasTimedOut(node);
+    // A wait in a branch that the handler has abandoned can time out at any later point.
+    else if (ownNodes([node]).some(hasTimedOut)) break;
+    if (!followsTimeout) kept.push(node);
+  }
+  return kept;
+}
 
 /**
  * A retry must get a job past a failure whose cause is gone. If the handler has undone steps, the server may reject the retry. It
