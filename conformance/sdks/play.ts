@@ -109,6 +109,12 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
     until("the lease is not renewed", async () => (await bed.leaseEndMs(String(id))) === scope.nowMs + Number(forMs)),
   /** Waits until a queue has a pending job. The driver is not asked. */
   stored: ({ bed }, { queue }) => until("no job is stored", async () => (await bed.pending(String(queue))) > 0),
+  /** `{ id, name, state }`: waits until a job has a step with this name and state. The driver is not asked. */
+  recorded: ({ bed }, { id, name, state }) =>
+    until(`the step ${name} is not ${state}`, async () => {
+      const { steps } = (await (await bed.call("GET", `jobs/${id}/steps`)).json()) as { steps?: Made[] };
+      return steps?.some((step) => step.name === name && step.state === state) === true;
+    }),
   /** Waits until the server has noticed the end of all fetches. */
   noFetchWaits: ({ bed }) => until("a fetch still waits", async () => (await bed.metric("corvo_fetch_waiters")) === 0),
   /** Returns the `value` of the metric `name`, summed over all nodes. */

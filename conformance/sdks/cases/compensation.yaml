@@ -21,7 +21,7 @@
         worker: =w
         handlers:
           - queue: =q
-            handlerTimeoutMs: 1000
+            handlerTimeoutMs: 5000 # This is real time, and must be enough for three requests on a busy machine.
             program: [{ step: charge }, { try: [{ step: ship, program: [{ pause: 600000 }] }], catch: [{ step: refund }], details: true }]
     - &enqueueOnce { enqueue: { queue: =q, payload: 1, options: { maxAttempts: 1, backoff: none } }, as: job }
     - *shipFailed
@@ -121,6 +121,7 @@
     - *enqueue
     - { event: { event: waiting, label: email }, as: email }
     - outcomes: [{ label: plan, outcomes: [{ return: 1 }] }]
+    - recorded: { id: $job.id, name: plan, state: completed }
     - pause: 100
     - { job: { id: $job.id }, gives: { state: active } }
     - finish: { run: $email.run, outcome: { return: sent } }

@@ -10,7 +10,7 @@
     - &enqueue { enqueue: { queue: =q, payload: 1, options: { backoff: none } }, as: job }
     - { event: { event: waiting, label: b }, as: b }
     - outcomes: [{ label: a, outcomes: [{ discard: { cause: broken } }] }]
-    - pause: 50
+    - recorded: { id: $job.id, name: a, state: failed }
     - finish: { run: $b.run, outcome: { return: 2 } }
     - { finished: { id: $job.id }, gives: { state: dead } }
     - { taken: { event: ran }, gives: { count: 3 } }
@@ -141,6 +141,7 @@
               - { race: [[{ sleep: limit, ms: 4000 }], [{ waitFor: paid }]], then: [[{ step: cancel }], [{ step: ship }]] }
               - { sleep: rest, ms: 5000 }
     - *enqueue
+    - &racing { steps: { id: $job.id }, gives: { steps: { length: 2 } }, eventually: true }
     - *suspended
     - &pay { signalJob: { id: $job.id, name: paid, value: 1 } }
     - event: { event: ran, step: ship }
@@ -154,6 +155,7 @@
   steps:
     - *race
     - *enqueue
+    - *racing
     - *suspended
     - advance: 4000
     - event: { event: ran, step: cancel }
@@ -171,11 +173,12 @@
         handlers:
           - queue: =q
             program:
-              - race: [[{ pause: 100 }, { step: quote }], [{ step: fallback, program: [{ wait: fallback }] }]]
+              - race: [[{ pause: 100 }, { step: quote, program: [{ wait: quote }] }], [{ step: fallback, program: [{ wait: fallback }] }]]
                 then: [[{ step: ship }], [{ step: cancel }]]
               - { sleep: rest, ms: 5000 }
     - *enqueue
     - { event: { event: waiting, label: fallback }, as: fallback }
+    - outcomes: [{ label: quote, outcomes: [{ return: 1 }] }]
     - event: { event: ran, step: ship }
     - finish: { run: $fallback.run, outcome: { return: 1 } }
     - *suspended
@@ -194,6 +197,7 @@
                 then: &shipOrCancel [[{ step: ship }], [{ step: cancel }]]
               - { sleep: rest, ms: 5000 }
     - *enqueue
+    - *racing
     - *suspended
     - *pay
     - event: { event: ran, step: ship }
@@ -226,7 +230,7 @@
     - *enqueue
     - { event: { event: waiting, label: a }, as: a }
     - outcomes: [{ label: b, outcomes: [{ discard: { cause: first } }] }]
-    - pause: 100
+    - recorded: { id: $job.id, name: b, state: failed }
     - finish: { run: $a.run, outcome: { discard: { cause: second } } }
     - *suspended
     - *go
@@ -239,6 +243,7 @@
         worker: =w
         handlers: [{ queue: =q, program: [{ race: [[{ sleep: limit, ms: 4000 }], [{ waitFor: paid }]] }, { waitFor: again, signal: paid }] }]
     - *enqueue
+    - *racing
     - *suspended
     - advance: 4000
     - { steps: { id: $job.id }, gives: { steps: { length: 3 } }, eventually: true }
@@ -259,6 +264,7 @@
     - *enqueue
     - { event: { event: waiting, label: hotel }, as: hotel }
     - outcomes: [{ label: flight, outcomes: [{ discard: { cause: sold out } }] }]
+    - recorded: { id: $job.id, name: flight, state: failed }
     - pause: 100
     - { taken: { event: ran, step: undo }, gives: { count: 0 } }
     - finish: { run: $hotel.run, outcome: { return: booked } }
@@ -274,9 +280,13 @@
         handlers:
           - queue: =q
             program:
-              - { race: [[{ step: slow, program: [{ pause: 400 }] }], [{ step: fast, program: [{ pause: 50 }] }]] }
+              - { race: [[{ step: slow, program: [{ wait: slow }] }], [{ step: fast, program: [{ wait: fast }] }]] }
               - { waitFor: go }
     - *enqueue
+    - { event: { event: waiting, label: slow }, as: slow }
+    - outcomes: [{ label: fast, outcomes: [{ return: 1 }] }]
+    - recorded: { id: $job.id, name: go, state: open }
+    - finish: { run: $slow.run, outcome: { discard: { cause: aborted } } }
     - *suspended
     - *go
     - { finished: { id: $job.id }, gives: { state: completed, result: [{ winner: 1 }, 1] } }
@@ -284,11 +294,13 @@
 
 - name: "new code after a wait is patched in, although {what} was removed"
   each:
-    - { what: an earlier step, before: [{ step: removed }, { waitFor: go }] }
-    - { what: a parallel step, before: [{ parallel: [[{ step: removed }], [{ pause: 50 }, { waitFor: go }]] }] }
+    - { what: an earlier step, before: [{ step: removed }, &read { try: [{ wait: read }], catch: [] }, { waitFor: go }] }
+    - { what: a parallel step, before: [{ parallel: [[{ step: removed }], [*read, { waitFor: go }]] }] }
   steps:
     - work: { worker: =old, handlers: [{ queue: =q, program: $before }] }
     - *enqueue
+    - recorded: { id: $job.id, name: removed, state: completed }
+    - outcomes: [{ label: read, outcomes: [{ return: 1 }] }]
     - *suspended
     - *stop
     - *stopped

@@ -567,7 +567,8 @@
             program: [{ parallel: [[{ step: a, program: [{ wait: a }] }], [{ step: b, program: [{ wait: b }] }], [{ waitFor: go }]] }]
     - *enqueue
     - outcomes: [{ label: b, outcomes: [{ return: 2 }] }]
-    - pause: 100
+    - recorded: { id: $job.id, name: b, state: completed }
+    - recorded: { id: $job.id, name: go, state: open }
     - { job: { id: $job.id }, gives: { state: active } }
     - outcomes: [{ label: a, outcomes: [{ return: 1 }] }]
     - *suspended

@@ -37,6 +37,7 @@
     - { job: { id: $b.id }, gives: { state: scheduled }, eventually: true }
     - stop: { worker: =w }
     - event: { event: stopped, worker: =w }
+    - noFetchWaits:
     - { enqueue: { queue: =q, payload: c }, as: c }
     - signalJob: { id: $a.id, name: go, value: true }
     - signalJob: { id: $b.id, name: go, value: true }
