@@ -25,6 +25,8 @@ export class Services {
   private readonly booked = new Map<string, { action: string; order: number }>();
   private readonly voided = new Set<string>();
   private readonly seen = new Set<string>();
+  /** The requests that take effect only after their key has been voided, or else when the books are read. */
+  private readonly delayed = new Map<string, () => void>();
 
   /** `onRequest` gets the action and the order of each request before it is served. */
   static async start(onRequest: (action: string, order: number) => void): Promise<Services> {
@@ -46,6 +48,7 @@ export class Services {
 
   /** Returns how many charges and shipments each order has on balance. */
   balances(orders: number): { charge: number; ship: number }[] {
+    for (const perform of this.delayed.values()) perform();
     const balances = Array.from({ length: orders }, () => ({ charge: 0, ship: 0 }));
     for (const { action, order } of this.booked.values()) balances[order][action as "charge" | "ship"]++;
     return balances;
@@ -63,6 +66,8 @@ export class Services {
     }
     const isSlow = trouble === "acts late" || trouble === "responds late" || (trouble === "slow once" && isFirst);
     if (isSlow) this.counts.tooSlow++;
+    if (trouble === "acts late" && isFirst)
+      return new Promise((respond) => this.delayed.set(key, () => respond(this.perform(action, order, key))));
     await sleep(trouble === "acts late" ? tooSlowMs : order % 40);
     const status = this.perform(action, order, key);
     if (isSlow && trouble !== "acts late") await sleep(tooSlowMs);
@@ -73,6 +78,8 @@ export class Services {
     if (action === "refund" || action === "recall") {
       this.voided.add(key);
       if (this.booked.delete(key)) this.counts.voided++;
+      this.delayed.get(key)?.();
+      this.delayed.delete(key);
     } else if (this.voided.has(key)) {
       // A provider repeats its first response for a key, so a handler that charges again with it believes that it was paid.
       this.counts.lateAfterVoid++;
