@@ -67,8 +67,8 @@ export class Invariants {
   }
 
   /**
-   * Records the jobs that schedules added and cancelled in this entry. An added job is undefined if it is already
-   * deleted.
+   * Records the jobs that schedules added in this entry, and those whose events show a cancellation or the request for one.
+   * An added job is undefined if it is already deleted.
    */
   bySchedules(added: readonly { id: string; job: JobRecord | undefined }[], cancelled: readonly string[]): void {
     for (const id of this.#cancelled) {
@@ -370,7 +370,8 @@ export class Invariants {
         dueMs: state === "held" ? Infinity : 0,
       });
     Object.assign(job, { active: false, done: true, completed: !(job.hasSteps && job.mayBeCancelling) });
-    // A cancelling job runs again if it has to wait for its children, which the response does not say.
+    // A cancelling job runs again if it has to wait for its children, which the response does not say. Only the comparison
+    // with the model then shows whether its next lease is right.
     if (job.hasCalls && !job.completed) Object.assign(job, { done: false, mayRepeatAttempt: true, dueMs: 0 });
     job.mayLackKey ||= !job.completed;
     this.#workflows.completed(jobId);
@@ -407,7 +408,7 @@ export class Invariants {
     if ("jobId" in command) {
       const job = this.#job(command.jobId);
       if (command.verb === "cancel" && !command.force && job.hasSteps) {
-        // The response does not say whether the job has finished.
+        // A job with steps may keep its lease, or run again to undo them. The response is the same if it ends at once.
         Object.assign(job, { maybe: job.active || job.maybe, active: false, dueMs: 0, heldDueMs: 0 });
         return;
       }
