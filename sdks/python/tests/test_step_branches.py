@@ -265,7 +265,9 @@ async def test_a_short_asyncio_timeout_ends_a_wait_in_every_replay(limit: Any) -
 
 
 @pytest.mark.parametrize("turns", range(12))
-async def test_an_asyncio_timeout_is_not_lost_in_any_turn_before_a_suspension(turns: int, idle_clock: IdleClock) -> None:
+async def test_an_asyncio_timeout_is_not_lost_in_any_turn_before_a_suspension(
+    turns: int, idle_clock: IdleClock
+) -> None:
     async def handler(_: None, job: corvo.Job) -> Any:
         loop = asyncio.get_running_loop()
 
