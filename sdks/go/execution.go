@@ -55,6 +55,7 @@ type execution struct {
 	replay
 	deliveryOrder
 	idleState
+	recoveries
 }
 
 func newExecution(d *Delivery, records *stepRecords) *execution {
@@ -63,6 +64,7 @@ func newExecution(d *Delivery, records *stepRecords) *execution {
 		calls: make(map[*stepCall]bool), functions: make(map[string]*StepRun),
 	}
 	e.used, e.watchers, e.unawaited = make(map[string]bool), make(map[string][]*stepCall), make(map[string]bool)
+	e.recoveryOf, e.cancelledIn = make(map[uint64]recovery), make(map[<-chan struct{}]bool)
 	e.lease, e.endLease = context.WithCancelCause(d.worker.over)
 	e.writes.send, e.writes.inFlightMax = e.send, 1
 	return e
@@ -84,11 +86,14 @@ func (w *Worker) execute(ctx context.Context, d *Delivery) (err error) {
 		}
 	}
 	defer func() { // also runs after runtime.Goexit
+		if e := d.currentExecution(); e != nil {
+			e.awaitRecoveries()
+		}
 		d.mu.Lock()
 		e, d.hasReturned = d.execution, true
 		d.mu.Unlock()
 		if e != nil {
-			err = e.finish(err)
+			err = e.finish(e.nameInterruptedUndo(err))
 		}
 	}()
 	return w.callHandler(context.WithValue(ctx, scopeKey{}, &scope{job: d}), d)

@@ -86,9 +86,11 @@ func (e *execution) letReplayCatchUp(c *stepCall) {
 	e.advance()
 	e.mu.Unlock()
 	defer e.mu.Lock()
+	ctx, release := c.sparedContext()
+	defer release()
 	select {
 	case <-caughtUp:
-	case <-c.ctx.Done():
+	case <-ctx.Done():
 	}
 }
 

@@ -176,3 +176,52 @@ test("text outside of steps is written once, and again with a reset if it has ch
   };
   expect([await write("Hi", "Hi"), await write("Hi", "Ho")]).toEqual(["<reset>Hi!", "<reset>Hi<reset>Ho!"]);
 });
+
+/** A branch that undoes its work and passes its error on. */
+async function undoing(booking: Promise<unknown>, undo: () => Promise<unknown>) {
+  try {
+    await booking;
+  } catch (error) {
+    await undo();
+    throw error;
+  }
+}
+
+test("a branch that nobody awaits finishes its undo after a slow read, and its error does not crash the process", async () => {
+  const refund = vi.fn();
+  await run(async (job) => {
+    const hotel = job.step("hotel", soldOut);
+    const flight = undoing(job.step("flight", soldOut), () => setTimeout(1).then(() => job.step("refund", refund)));
+    await hotel;
+    await flight;
+  });
+  expect(refund).toHaveBeenCalledOnce();
+});
+
+test("a branch without a failure starts no step while another one finishes its undo", async () => {
+  const { steps } = await run(
+    (job) =>
+      Promise.all([
+        job.step("hotel", soldOut),
+        undoing(job.step("flight", soldOut), () =>
+          job.call("repay", "refunds", 1).then(() => job.step("free", () => 1)),
+        ),
+        job.sleep("delay", 1000).then(() => job.step("ship", () => 1)),
+      ]),
+    { children: { repay: 1 } },
+  );
+  expect(steps.map(({ name }) => name).sort()).toEqual(["delay", "flight", "free", "hotel", "repay"]);
+});
+
+test("a cancelled job fails by name if it cannot tell whether another branch's undo needs a wait", async () => {
+  const done = await run(
+    (job) =>
+      Promise.all([
+        job.waitFor("room"),
+        undoing(job.waitFor("seat"), () => Promise.all([job.waitFor("receipt"), job.step("refund", () => 1)])),
+      ]),
+    { cancelAt: "room" },
+  );
+  expect(done.outcome).toBe("fail");
+  expect(String(done.error)).toContain('UNDO_INTERRUPTED in step "receipt"');
+});
