@@ -245,13 +245,17 @@ test.runIf(await canMakeDisks())(
     makesBackups = true;
     await prometheus.expectQuiet(/ (shop::video|shop::forgotten|slow|later)$|BackupOld|Stalled corvo-single/);
 
-    // The leader crashes, and comes back with damaged data.
+    // The leader crashes, and comes back with damaged data and a wrong setting.
     const damage = (node: ClusterNode) => rmSync(join(directoryOfShard(dataDirOf(node), 0), "hard-state"));
     const first = await leaderOf(nodes);
     await first.kill();
     damage(first);
-    await first.start();
+    await first.start({ CORVO_RETENTION: "30d" });
     await prometheus.expectFiring(`CorvoNodeRepaired ${nameOf(first)}`);
+    await voting(nodes);
+    await prometheus.expectFiring("CorvoSettingsDiffer corvo");
+    await first.kill();
+    await first.start();
     await voting(nodes);
 
     // Two nodes crash. One comes back with damaged data, which it cannot replace until the other one is back too.
@@ -270,7 +274,7 @@ test.runIf(await canMakeDisks())(
     await Promise.all([third.start(), starting]);
     await voting(nodes);
     await prometheus.expectQuiet(
-      /^Corvo(NoLeader|NodeDown|ScrapeFailing|NodeDamaged|NodeRepaired|BackupOld) (corvo|node-.)$/,
+      /^Corvo(NoLeader|NodeDown|ScrapeFailing|NodeDamaged|NodeRepaired|SettingsDiffer|BackupOld) (corvo|node-.)$/,
       /NodeRepaired/,
     );
 

@@ -32,6 +32,21 @@ tests:
         expr: *firing
         exp_samples: []
 
+  - name: a flag differs during a rolling restart, and later for good
+    interval: 1m
+    input_series:
+      - { series: 'up{job="corvo", instance="a"}', values: 1x90 }
+      - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x90 }
+      - { series: 'corvo_cluster_setting_differs{job="corvo", instance="a", flag="retention"}', values: 1x10 stale 1x30 }
+    promql_expr_test:
+      - eval_time: 20m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 30m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="CorvoSettingsDiffer", flag="retention"}', value: 1 }
+
   - name: two of three nodes are down
     interval: 1m
     input_series:

@@ -4218,9 +4218,14 @@ type ClusterStatus struct {
 	// if you have access to all queues in the `default` namespace.
 	DiskUsage *DiskUsage
 
-	// DefaultRetention is this node's retention flags. The durations apply to queues that do not set their own, and
-	// `max_bytes` limits the finished jobs of all queues together.
+	// DefaultRetention is the retention flags that are in effect. If the nodes have different flags, these are the
+	// values that keep the most jobs. The durations apply to queues that do not set their own, and `max_bytes`
+	// limits the finished jobs of all queues together.
 	DefaultRetention *Retention
+
+	// SettingDifferences is the flags that should be equal on all nodes, but are not. They are returned only if you
+	// have access to all queues in the `default` namespace.
+	SettingDifferences []SettingDifference
 }
 
 func decodeClusterStatus(message *corvov1.GetClusterStatusResponse) (value ClusterStatus) {
@@ -4259,6 +4264,7 @@ func decodeClusterStatus(message *corvov1.GetClusterStatusResponse) (value Clust
 	value.EngineLevel = int(message.GetEngineLevel())
 	value.DiskUsage = decodeIfSet(message.GetDiskUsage(), decodeDiskUsage)
 	value.DefaultRetention = decodeIfSet(message.GetDefaultRetention(), decodeRetention)
+	value.SettingDifferences = mapList(message.GetSettingDifferences(), func(item *corvov1.SettingDifference) SettingDifference { return decodeSettingDifference(item) })
 	return value
 }
 
@@ -4540,6 +4546,29 @@ func decodeDiskUsage(message *corvov1.DiskUsage) (value DiskUsage) {
 	value.SnapshotBytes = message.GetSnapshotBytes()
 	value.SearchIndexBytes = message.GetSearchIndexBytes()
 	value.ReservedBytes = message.GetReservedBytes()
+	return value
+}
+
+// SettingDifference is a server flag whose value differs between the nodes of a cluster.
+type SettingDifference struct {
+	// Flag is the name of the flag without its leading dashes, such as `retention-dead`.
+	Flag string
+
+	// Each node's value by the node's name, such as `30d` or `not set`. A node that is down is listed with its last
+	// known value. A long value is shortened, and ends with a hash of the whole value.
+	Values map[string]string
+
+	// Effective is the value that the whole cluster uses. It is empty if each node uses its own value.
+	Effective string
+}
+
+func decodeSettingDifference(message *corvov1.SettingDifference) (value SettingDifference) {
+	if message == nil {
+		return value
+	}
+	value.Flag = message.GetFlag()
+	value.Values = message.GetValues()
+	value.Effective = message.GetEffective()
 	return value
 }
 

@@ -57,6 +57,23 @@ test("doctor says whether the namespaces use several shards, and which shard has
   expect(await finding("", ["default"], ["acme"])).toMatch(/^fail .*no leader for shard 1/);
 });
 
+/** Returns the doctor's output for a healthy cluster whose status also has these fields. */
+async function doctorWith(status: object): Promise<string> {
+  server.on("GET /api/v1/cluster/status", 200, { status: "healthy", leader_id: "a", ...status });
+  return (await corvo("doctor")).out;
+}
+
+test("doctor names each flag that differs between nodes, and the value that applies", async () => {
+  const out = await doctorWith({
+    setting_differences: [
+      { flag: "retention-dead", values: { a: "30d", b: "not set" }, effective: "30d" },
+      { flag: "durable", values: { a: "true", b: "false" } },
+    ],
+  });
+  expect(out).toMatch(/warn +settings +--retention-dead is 30d on a, not set on b; the cluster uses 30d/);
+  expect(out).toContain("--durable is true on a, false on b; each node uses its own value");
+});
+
 test("doctor and status go on with the next server, and name the node that is gone", async () => {
   const env = { CORVO_SERVER: `http://127.0.0.1:1,${server.url}` };
   expect(await corvo("status", { env })).toMatchObject({ code: 0, err: "" });

@@ -1,10 +1,15 @@
 import { beforeAll, expect, it } from "vitest";
-import { type ClusterNode, leaderOf, threeVoters } from "../../../conformance/test/cluster/nodes.js";
+import { type ClusterNode, documented, leaderOf, threeVoters } from "../../../conformance/test/cluster/nodes.js";
 import { open } from "./browser.js";
 
 let nodes: ClusterNode[];
 beforeAll(async () => {
-  nodes = await threeVoters();
+  nodes = await threeVoters(undefined, [`${documented[0]} --retention 30d`, ...documented.slice(1)]);
+});
+
+it("shows the flags that differ between nodes", async () => {
+  const { page } = await open(`${nodes[1].url}/ui/cluster`);
+  await page.getByText("--retention is 30d on node-1, 7d on node-2, 7d on node-3. The cluster uses 30d.").waitFor();
 });
 
 it("transfers the leadership to the chosen node", async () => {

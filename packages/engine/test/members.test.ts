@@ -1,5 +1,7 @@
+import { create, toBinary } from "@bufbuild/protobuf";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { encodeMemberCommand, encodeRemoveMemberCommand } from "@corvo/gen/corvo/internal/v1/member_fast.js";
+import { encodeRemoveMemberCommand } from "@corvo/gen/corvo/internal/v1/member_fast.js";
+import { MemberCommandSchema } from "@corvo/gen/corvo/internal/v1/member_pb.js";
 import { limits, Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { Engine, Standing } from "../src/index.js";
@@ -7,10 +9,10 @@ import { Bench, stream } from "./kit.js";
 
 function memberBench() {
   const bench = new Bench();
-  const set = (id: number, name = `n${id}`, version = "1") => {
-    const w = new Writer();
-    encodeMemberCommand(w, { id, name, peerAddress: `${name}:9400`, clientUrl: `http://${name}:8080`, version });
-    return bench.apply({ verb: Verb.SET_MEMBER, body: w.copy() }).refusal;
+  const set = (id: number, name = `n${id}`, version = "1", more = {}) => {
+    const addresses = { peerAddress: `${name}:9400`, clientUrl: `http://${name}:8080` };
+    const command = create(MemberCommandSchema, { id: BigInt(id), name, version, ...addresses, ...more });
+    return bench.apply({ verb: Verb.SET_MEMBER, body: toBinary(MemberCommandSchema, command) }).refusal;
   };
   const remove = (id: number) => {
     const w = new Writer();
@@ -61,4 +63,14 @@ test("a state that is restored from a backup belongs to another cluster, without
   bench.engine.restoredFromBackup(1000);
   expect(list()).toEqual([]);
   expect(set(2)).toBeUndefined();
+});
+
+test("a node's settings are kept until it, or the node that replaces it, reports others", () => {
+  const { bench, set } = memberBench();
+  set(1, "a", "1", { settings: { retention: "9000" } });
+  set(1, "a", "2");
+  set(2, "a");
+  expect(bench.engine.memberRecords()[1].settings).toEqual({ retention: "9000" });
+  set(2, "a", "1", { settings: { retention: "1000" } });
+  expect(bench.engine.memberRecords()[1].settings).toEqual({ retention: "1000" });
 });

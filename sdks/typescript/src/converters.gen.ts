@@ -27,7 +27,7 @@ import * as convert from "./conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "./option-names.js";
-import type { StepKind, StepState, WaitCode, JobState, SequenceMode, HoldKind, WaitKind, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, ServerInfo, PreviewRetryResult, PreviewedStep, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, Explanation, WaitReason, RootCause, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, ClusterStatus, SnapshotInfo, NodeInfo, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, WorkerInfo, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Artifact, Restored, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
+import type { StepKind, StepState, WaitCode, JobState, SequenceMode, HoldKind, WaitKind, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, ServerInfo, PreviewRetryResult, PreviewedStep, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, Explanation, WaitReason, RootCause, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, ClusterStatus, SnapshotInfo, NodeInfo, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, WorkerInfo, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Artifact, Restored, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
 
 export function decodeServerInfo(message: workerPb.GetServerInfoResponse): ServerInfo {
   return {
@@ -698,6 +698,7 @@ export function decodeClusterStatus(message: clusterPb.GetClusterStatusResponse)
     engineLevel: message.engineLevel,
     diskUsage: message.diskUsage === undefined ? undefined : decodeDiskUsage(message.diskUsage),
     defaultRetention: message.defaultRetention === undefined ? undefined : decodeRetention(message.defaultRetention),
+    settingDifferences: message.settingDifferences.map((item) => decodeSettingDifference(item)),
   };
 }
 
@@ -780,6 +781,14 @@ export function decodeDiskUsage(message: clusterPb.DiskUsage): DiskUsage {
     snapshotBytes: Number(message.snapshotBytes),
     searchIndexBytes: Number(message.searchIndexBytes),
     reservedBytes: Number(message.reservedBytes),
+  };
+}
+
+export function decodeSettingDifference(message: clusterPb.SettingDifference): SettingDifference {
+  return {
+    flag: message.flag,
+    values: message.values,
+    effective: message.effective,
   };
 }
 

@@ -1349,10 +1349,16 @@ export interface ClusterStatus {
    */
   diskUsage: DiskUsage | undefined;
   /**
-   * This node's retention flags. The durations apply to queues that do not set their own, and `max_bytes` limits
-   * the finished jobs of all queues together.
+   * The retention flags that are in effect. If the nodes have different flags, these are the values that keep
+   * the most jobs. The durations apply to queues that do not set their own, and `max_bytes` limits the finished
+   * jobs of all queues together.
    */
   defaultRetention: Retention | undefined;
+  /**
+   * The flags that should be equal on all nodes, but are not. They are returned only if you have access to all
+   * queues in the `default` namespace.
+   */
+  settingDifferences: SettingDifference[];
 }
 
 /** Details of the snapshots on a node's disk. */
@@ -1509,6 +1515,19 @@ export interface DiskUsage {
   searchIndexBytes: number;
   /** Space that is set aside, so that jobs can still finish when the disk is full. */
   reservedBytes: number;
+}
+
+/** A server flag whose value differs between the nodes of a cluster. */
+export interface SettingDifference {
+  /** The name of the flag without its leading dashes, such as `retention-dead`. */
+  flag: string;
+  /**
+   * Each node's value by the node's name, such as `30d` or `not set`. A node that is down is listed with its
+   * last known value. A long value is shortened, and ends with a hash of the whole value.
+   */
+  values: Record<string, string>;
+  /** The value that the whole cluster uses. It is empty if each node uses its own value. */
+  effective: string;
 }
 
 /** A worker process that is known to the server. */

@@ -138,6 +138,7 @@ export class Membership implements Cluster {
       clientUrl,
       ...describeBuild(options),
       electionTimeoutMs,
+      settings: options.sharedFlags,
       get engineLevel() {
         return level();
       },

@@ -20,7 +20,7 @@ export function describeBuild({ levels = buildLevels }: ServerOptions): Pick<Nod
 }
 
 export function factsOf(self: Self | PeerHello): NodeInfo {
-  const { name, peerAddress, clientUrl, version, engineLevelMax } = self;
+  const { name, peerAddress, clientUrl, version, engineLevelMax, settings } = self;
   const id = Number("sender" in self ? self.sender : self.id);
-  return { id, name, peerAddress, clientUrl, version, engineLevelMax };
+  return { id, name, peerAddress, clientUrl, version, engineLevelMax, settings };
 }

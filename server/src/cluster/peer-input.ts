@@ -33,7 +33,7 @@ function checked<T>(what: string, value: unknown, checks: Record<keyof T, Check>
 }
 
 export const checkedNode = (value: unknown): NodeInfo =>
-  checked<NodeInfo>("a node", value, {
+  checked<Omit<NodeInfo, "settings">>("a node", value, {
     id: isPositive,
     name: (name) => isText(name) && name !== "",
     peerAddress: isPeerAddress,

@@ -6,6 +6,7 @@ import { DeleteJobRequestSchema, RetryJobRequestSchema } from "@corvo/gen/corvo/
 import { type JobSummary, SearchJobsRequestSchema, type SearchJobsResponse } from "@corvo/gen/corvo/v1/search_pb.js";
 import { Verb } from "@corvo/protocol";
 import { type Call, jsonExcess, RpcError } from "@corvo/transport";
+import { deletionSettings } from "../cluster/settings.js";
 import { executeOwn } from "../rpc/commands.js";
 import { readsOf } from "../rpc/context.js";
 import { findWholeJob } from "../rpc/find-job.js";
@@ -69,7 +70,7 @@ export const operationService = (deps: CodeqDeps): ServiceImpl<typeof OperationS
       const most = Math.min(limit <= 0 ? cleanupDefault : limit, cleanupMax);
       const states = includeActive ? allStates : endedStates;
       // `before` is compared with the end of a task's retention, which is its last change plus the retention time.
-      const changedBeforeMs = beforeMs - deps.options.retentionMs;
+      const changedBeforeMs = beforeMs - deletionSettings(deps).retention;
       const deleted = await jobs.deleteBefore(context, { states, beforeMs: changedBeforeMs, most });
       return { deleted, before: wholeSeconds(beforeMs), limit };
     },

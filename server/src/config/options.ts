@@ -23,6 +23,7 @@ import type { CodeqSettings } from "./codeq/settings.js";
 import { emptyValueText, isBlank, mayBeEmpty } from "./empty-values.js";
 import { environmentName, type ServerFlag } from "./flag.js";
 import { serverFlags } from "./flags.js";
+import { type SharedFlags, sharedFlagsOf } from "./shared-flags.js";
 import { resolveSso, wrongSso } from "./sso-flags.js";
 import type { SsoSettings } from "./sso-settings.js";
 
@@ -50,13 +51,9 @@ export interface ServerOptions {
   payloadBytesMax: number;
   /** Whether REST rejects unknown fields and values instead of warning about them. */
   strictRequests: boolean;
-  retentionMs: number;
-  /** How long jobs are kept in the queues that have no setting of their own. */
-  retentionByState: { completedMs: number; deadMs: number; cancelledMs: number };
-  /** The most space for the finished jobs of all shards, or 0 for no limit. */
-  retentionBytesMax: number;
+  /** The flags that the nodes of a cluster compare. Use `deletionSettings` to read those that delete data. */
+  sharedFlags: SharedFlags;
   retentionIntervalMs: number;
-  eraseWithinMs: number;
   streamsOpenMax: number;
   framesInFlightMax: number;
   framesPerSecondMax: number;
@@ -142,7 +139,6 @@ export function resolveServerOptions(
   notices.push(...ignored);
   const int = (name: string): number => Number(values[name]);
   const positive = (name: string, otherwise: number): number => (int(name) > 0 ? int(name) : otherwise);
-  const retentionOf = (name: string): number => int(values[name] === "" ? "retention" : name);
   const store = values["raft-store"];
   if (store !== "segments" && store !== "level") notices.push(`--raft-store ${store} is an alias of segments`);
   return {
@@ -165,15 +161,8 @@ export function resolveServerOptions(
     memoryBytesMax: int("max-memory") || Math.floor(memoryBytes() / 2),
     payloadBytesMax: int("max-payload-size"),
     strictRequests: values["strict-requests"] === "true",
-    retentionMs: int("retention"),
-    retentionByState: {
-      completedMs: retentionOf("retention-completed"),
-      deadMs: retentionOf("retention-dead"),
-      cancelledMs: retentionOf("retention-cancelled"),
-    },
-    retentionBytesMax: int("retention-max-bytes"),
+    sharedFlags: sharedFlagsOf(values),
     retentionIntervalMs: int("retention-interval"),
-    eraseWithinMs: int("erase-within"),
     streamsOpenMax: int("stream-max-open"),
     framesInFlightMax: int("stream-max-inflight"),
     framesPerSecondMax: int("stream-max-fps"),

@@ -7,6 +7,7 @@ import type { LogCounters, Storage } from "@corvo/storage";
 import type { View } from "@corvo/view";
 import type { Membership } from "../cluster/membership.js";
 import { CommandRelay } from "../cluster/relay.js";
+import { deletionSettings } from "../cluster/settings.js";
 import type { ServerOptions } from "../config/options.js";
 import type { Log } from "../util/log.js";
 import { nodeRandom } from "../util/random.js";
@@ -73,7 +74,9 @@ export class Shard {
     this.relay = new CommandRelay(replica, membership);
     this.log = log;
     compactor.start({
-      eraseWithinMs: options.eraseWithinMs,
+      get eraseWithinMs() {
+        return deletionSettings({ options, shards: [{ membership }] })["erase-within"];
+      },
       eraseQuotes: () => this.eraseQuotes?.(),
       eraseDerived: view && (() => view.erase()),
       withReserve: async (retry) => {

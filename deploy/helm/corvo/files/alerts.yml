@@ -98,6 +98,15 @@ groups:
           description: "Check the cron job or timer that runs corvo backup."
           runbook_url: docs/operations/troubleshooting.md#the-last-backup-is-old
 
+      - alert: CorvoSettingsDiffer
+        expr: max by (namespace, job, flag) (corvo_cluster_setting_differs{job=~"corvo.*"}) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The nodes of {{ $labels.job }} have different values for --{{ $labels.flag }}."
+          description: "Run corvo doctor to see each node's value, and give all nodes the same one."
+          runbook_url: docs/operations/troubleshooting.md#settings-differ-between-nodes
+
   # Only the leader of a queue's shard reports these gauges and increments these counters, so nothing is counted twice.
   - name: corvo-queues
     rules:

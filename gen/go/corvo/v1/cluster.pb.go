@@ -148,9 +148,13 @@ type GetClusterStatusResponse struct {
 	// What uses the space in this node's data directory, for all shards together. It is returned only if you have access
 	// to all queues in the `default` namespace.
 	DiskUsage *DiskUsage `protobuf:"bytes,31,opt,name=disk_usage,json=diskUsage,proto3" json:"disk_usage,omitempty"`
-	// This node's retention flags. The durations apply to queues that do not set their own, and `max_bytes` limits the
-	// finished jobs of all queues together.
+	// The retention flags that are in effect. If the nodes have different flags, these are the values that keep the most
+	// jobs. The durations apply to queues that do not set their own, and `max_bytes` limits the finished jobs of all
+	// queues together.
 	DefaultRetention *Retention `protobuf:"bytes,32,opt,name=default_retention,json=defaultRetention,proto3" json:"default_retention,omitempty"`
+	// The flags that should be equal on all nodes, but are not. They are returned only if you have access to all queues
+	// in the `default` namespace.
+	SettingDifferences []*SettingDifference `protobuf:"bytes,43,rep,name=setting_differences,json=settingDifferences,proto3" json:"setting_differences,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -411,11 +415,83 @@ func (x *GetClusterStatusResponse) GetDefaultRetention() *Retention {
 	return nil
 }
 
+func (x *GetClusterStatusResponse) GetSettingDifferences() []*SettingDifference {
+	if x != nil {
+		return x.SettingDifferences
+	}
+	return nil
+}
+
 func (x *GetClusterStatusResponse) GetLogIndex() uint64 {
 	if x != nil {
 		return x.LogIndex
 	}
 	return 0
+}
+
+// A server flag whose value differs between the nodes of a cluster.
+type SettingDifference struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the flag without its leading dashes, such as `retention-dead`.
+	Flag string `protobuf:"bytes,1,opt,name=flag,proto3" json:"flag,omitempty"`
+	// Each node's value by the node's name, such as `30d` or `not set`. A node that is down is listed with its last known
+	// value. A long value is shortened, and ends with a hash of the whole value.
+	Values map[string]string `protobuf:"bytes,2,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The value that the whole cluster uses. It is empty if each node uses its own value.
+	Effective     string `protobuf:"bytes,3,opt,name=effective,proto3" json:"effective,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SettingDifference) Reset() {
+	*x = SettingDifference{}
+	mi := &file_corvo_v1_cluster_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SettingDifference) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SettingDifference) ProtoMessage() {}
+
+func (x *SettingDifference) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_cluster_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SettingDifference.ProtoReflect.Descriptor instead.
+func (*SettingDifference) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *SettingDifference) GetFlag() string {
+	if x != nil {
+		return x.Flag
+	}
+	return ""
+}
+
+func (x *SettingDifference) GetValues() map[string]string {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+func (x *SettingDifference) GetEffective() string {
+	if x != nil {
+		return x.Effective
+	}
+	return ""
 }
 
 // The status of one shard. Each shard is a separate Raft group that stores some of the namespaces.
@@ -451,7 +527,7 @@ type ShardStatus struct {
 
 func (x *ShardStatus) Reset() {
 	*x = ShardStatus{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[2]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -463,7 +539,7 @@ func (x *ShardStatus) String() string {
 func (*ShardStatus) ProtoMessage() {}
 
 func (x *ShardStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[2]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -476,7 +552,7 @@ func (x *ShardStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardStatus.ProtoReflect.Descriptor instead.
 func (*ShardStatus) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{2}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ShardStatus) GetShard() int32 {
@@ -578,7 +654,7 @@ type LeaderChange struct {
 
 func (x *LeaderChange) Reset() {
 	*x = LeaderChange{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[3]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -590,7 +666,7 @@ func (x *LeaderChange) String() string {
 func (*LeaderChange) ProtoMessage() {}
 
 func (x *LeaderChange) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[3]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -603,7 +679,7 @@ func (x *LeaderChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderChange.ProtoReflect.Descriptor instead.
 func (*LeaderChange) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *LeaderChange) GetLeaderId() string {
@@ -651,7 +727,7 @@ type DiskUsage struct {
 
 func (x *DiskUsage) Reset() {
 	*x = DiskUsage{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[4]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -663,7 +739,7 @@ func (x *DiskUsage) String() string {
 func (*DiskUsage) ProtoMessage() {}
 
 func (x *DiskUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[4]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -676,7 +752,7 @@ func (x *DiskUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiskUsage.ProtoReflect.Descriptor instead.
 func (*DiskUsage) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *DiskUsage) GetUnfinishedBytes() int64 {
@@ -745,7 +821,7 @@ type SnapshotInfo struct {
 
 func (x *SnapshotInfo) Reset() {
 	*x = SnapshotInfo{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[5]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -757,7 +833,7 @@ func (x *SnapshotInfo) String() string {
 func (*SnapshotInfo) ProtoMessage() {}
 
 func (x *SnapshotInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[5]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -770,7 +846,7 @@ func (x *SnapshotInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotInfo.ProtoReflect.Descriptor instead.
 func (*SnapshotInfo) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *SnapshotInfo) GetCount() int32 {
@@ -825,7 +901,7 @@ type SqliteMirror struct {
 
 func (x *SqliteMirror) Reset() {
 	*x = SqliteMirror{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[6]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -837,7 +913,7 @@ func (x *SqliteMirror) String() string {
 func (*SqliteMirror) ProtoMessage() {}
 
 func (x *SqliteMirror) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[6]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -850,7 +926,7 @@ func (x *SqliteMirror) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SqliteMirror.ProtoReflect.Descriptor instead.
 func (*SqliteMirror) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *SqliteMirror) GetState() string {
@@ -956,7 +1032,7 @@ type ClusterNode struct {
 
 func (x *ClusterNode) Reset() {
 	*x = ClusterNode{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[7]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -968,7 +1044,7 @@ func (x *ClusterNode) String() string {
 func (*ClusterNode) ProtoMessage() {}
 
 func (x *ClusterNode) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[7]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -981,7 +1057,7 @@ func (x *ClusterNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterNode.ProtoReflect.Descriptor instead.
 func (*ClusterNode) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ClusterNode) GetId() string {
@@ -1152,7 +1228,7 @@ type JoinClusterRequest struct {
 
 func (x *JoinClusterRequest) Reset() {
 	*x = JoinClusterRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[8]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1164,7 +1240,7 @@ func (x *JoinClusterRequest) String() string {
 func (*JoinClusterRequest) ProtoMessage() {}
 
 func (x *JoinClusterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[8]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1177,7 +1253,7 @@ func (x *JoinClusterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinClusterRequest.ProtoReflect.Descriptor instead.
 func (*JoinClusterRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *JoinClusterRequest) GetNodeId() string {
@@ -1269,7 +1345,7 @@ type JoinClusterResponse struct {
 
 func (x *JoinClusterResponse) Reset() {
 	*x = JoinClusterResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[9]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1281,7 +1357,7 @@ func (x *JoinClusterResponse) String() string {
 func (*JoinClusterResponse) ProtoMessage() {}
 
 func (x *JoinClusterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[9]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1294,7 +1370,7 @@ func (x *JoinClusterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinClusterResponse.ProtoReflect.Descriptor instead.
 func (*JoinClusterResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *JoinClusterResponse) GetStatus() string {
@@ -1364,7 +1440,7 @@ type RemoveNodeRequest struct {
 
 func (x *RemoveNodeRequest) Reset() {
 	*x = RemoveNodeRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[10]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1376,7 +1452,7 @@ func (x *RemoveNodeRequest) String() string {
 func (*RemoveNodeRequest) ProtoMessage() {}
 
 func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[10]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1389,7 +1465,7 @@ func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeRequest.ProtoReflect.Descriptor instead.
 func (*RemoveNodeRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RemoveNodeRequest) GetName() string {
@@ -1412,7 +1488,7 @@ type RemoveNodeResponse struct {
 
 func (x *RemoveNodeResponse) Reset() {
 	*x = RemoveNodeResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[11]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1424,7 +1500,7 @@ func (x *RemoveNodeResponse) String() string {
 func (*RemoveNodeResponse) ProtoMessage() {}
 
 func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[11]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1437,7 +1513,7 @@ func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeResponse.ProtoReflect.Descriptor instead.
 func (*RemoveNodeResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RemoveNodeResponse) GetStatus() string {
@@ -1466,7 +1542,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[12]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1478,7 +1554,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[12]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1491,7 +1567,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TransferLeadershipRequest) GetNodeId() string {
@@ -1514,7 +1590,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[13]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1526,7 +1602,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[13]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1539,7 +1615,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *TransferLeadershipResponse) GetStatus() string {
@@ -1568,7 +1644,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[14]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1580,7 +1656,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[14]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1593,7 +1669,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListWorkersRequest) GetMinIndex() uint64 {
@@ -1616,7 +1692,7 @@ type ListWorkersResponse struct {
 
 func (x *ListWorkersResponse) Reset() {
 	*x = ListWorkersResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1628,7 +1704,7 @@ func (x *ListWorkersResponse) String() string {
 func (*ListWorkersResponse) ProtoMessage() {}
 
 func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1641,7 +1717,7 @@ func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersResponse.ProtoReflect.Descriptor instead.
 func (*ListWorkersResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListWorkersResponse) GetWorkers() []*Worker {
@@ -1695,7 +1771,7 @@ type Worker struct {
 
 func (x *Worker) Reset() {
 	*x = Worker{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1707,7 +1783,7 @@ func (x *Worker) String() string {
 func (*Worker) ProtoMessage() {}
 
 func (x *Worker) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1720,7 +1796,7 @@ func (x *Worker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Worker.ProtoReflect.Descriptor instead.
 func (*Worker) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Worker) GetId() string {
@@ -1832,7 +1908,7 @@ type QuietWorkerRequest struct {
 
 func (x *QuietWorkerRequest) Reset() {
 	*x = QuietWorkerRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1844,7 +1920,7 @@ func (x *QuietWorkerRequest) String() string {
 func (*QuietWorkerRequest) ProtoMessage() {}
 
 func (x *QuietWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1857,7 +1933,7 @@ func (x *QuietWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuietWorkerRequest.ProtoReflect.Descriptor instead.
 func (*QuietWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *QuietWorkerRequest) GetId() string {
@@ -1892,7 +1968,7 @@ type QuietWorkerResponse struct {
 
 func (x *QuietWorkerResponse) Reset() {
 	*x = QuietWorkerResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1904,7 +1980,7 @@ func (x *QuietWorkerResponse) String() string {
 func (*QuietWorkerResponse) ProtoMessage() {}
 
 func (x *QuietWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1917,7 +1993,7 @@ func (x *QuietWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuietWorkerResponse.ProtoReflect.Descriptor instead.
 func (*QuietWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *QuietWorkerResponse) GetStatus() string {
@@ -1945,7 +2021,7 @@ type StopWorkerRequest struct {
 
 func (x *StopWorkerRequest) Reset() {
 	*x = StopWorkerRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1957,7 +2033,7 @@ func (x *StopWorkerRequest) String() string {
 func (*StopWorkerRequest) ProtoMessage() {}
 
 func (x *StopWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1970,7 +2046,7 @@ func (x *StopWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopWorkerRequest.ProtoReflect.Descriptor instead.
 func (*StopWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *StopWorkerRequest) GetId() string {
@@ -2005,7 +2081,7 @@ type StopWorkerResponse struct {
 
 func (x *StopWorkerResponse) Reset() {
 	*x = StopWorkerResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2017,7 +2093,7 @@ func (x *StopWorkerResponse) String() string {
 func (*StopWorkerResponse) ProtoMessage() {}
 
 func (x *StopWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2030,7 +2106,7 @@ func (x *StopWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopWorkerResponse.ProtoReflect.Descriptor instead.
 func (*StopWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *StopWorkerResponse) GetStatus() string {
@@ -2058,7 +2134,7 @@ type ResumeWorkerRequest struct {
 
 func (x *ResumeWorkerRequest) Reset() {
 	*x = ResumeWorkerRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2070,7 +2146,7 @@ func (x *ResumeWorkerRequest) String() string {
 func (*ResumeWorkerRequest) ProtoMessage() {}
 
 func (x *ResumeWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2083,7 +2159,7 @@ func (x *ResumeWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWorkerRequest.ProtoReflect.Descriptor instead.
 func (*ResumeWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ResumeWorkerRequest) GetId() string {
@@ -2118,7 +2194,7 @@ type ResumeWorkerResponse struct {
 
 func (x *ResumeWorkerResponse) Reset() {
 	*x = ResumeWorkerResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[22]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2130,7 +2206,7 @@ func (x *ResumeWorkerResponse) String() string {
 func (*ResumeWorkerResponse) ProtoMessage() {}
 
 func (x *ResumeWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[22]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2143,7 +2219,7 @@ func (x *ResumeWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWorkerResponse.ProtoReflect.Descriptor instead.
 func (*ResumeWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ResumeWorkerResponse) GetStatus() string {
@@ -2159,7 +2235,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"\x16corvo/v1/cluster.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x14corvo/v1/queue.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"7\n" +
 	"\x17GetClusterStatusRequest\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xeb\v\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xb9\f\n" +
 	"\x18GetClusterStatusResponse\x12\x1a\n" +
 	"\x04mode\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04mode\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x1e\n" +
@@ -2199,8 +2275,16 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\fengine_level\x18\x1e \x01(\rR\vengineLevel\x122\n" +
 	"\n" +
 	"disk_usage\x18\x1f \x01(\v2\x13.corvo.v1.DiskUsageR\tdiskUsage\x12@\n" +
-	"\x11default_retention\x18  \x01(\v2\x13.corvo.v1.RetentionR\x10defaultRetention\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xed\x03\n" +
+	"\x11default_retention\x18  \x01(\v2\x13.corvo.v1.RetentionR\x10defaultRetention\x12L\n" +
+	"\x13setting_differences\x18+ \x03(\v2\x1b.corvo.v1.SettingDifferenceR\x12settingDifferences\x12$\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xd1\x01\n" +
+	"\x11SettingDifference\x12\x1a\n" +
+	"\x04flag\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04flag\x12G\n" +
+	"\x06values\x18\x02 \x03(\v2'.corvo.v1.SettingDifference.ValuesEntryB\x06\x8a\xb5\x18\x02\x18\x01R\x06values\x12\x1c\n" +
+	"\teffective\x18\x03 \x01(\tR\teffective\x1a9\n" +
+	"\vValuesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xed\x03\n" +
 	"\vShardStatus\x12\x1c\n" +
 	"\x05shard\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05shard\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12+\n" +
@@ -2382,69 +2466,73 @@ func file_corvo_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_cluster_proto_rawDescData
 }
 
-var file_corvo_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_corvo_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_corvo_v1_cluster_proto_goTypes = []any{
 	(*GetClusterStatusRequest)(nil),    // 0: corvo.v1.GetClusterStatusRequest
 	(*GetClusterStatusResponse)(nil),   // 1: corvo.v1.GetClusterStatusResponse
-	(*ShardStatus)(nil),                // 2: corvo.v1.ShardStatus
-	(*LeaderChange)(nil),               // 3: corvo.v1.LeaderChange
-	(*DiskUsage)(nil),                  // 4: corvo.v1.DiskUsage
-	(*SnapshotInfo)(nil),               // 5: corvo.v1.SnapshotInfo
-	(*SqliteMirror)(nil),               // 6: corvo.v1.SqliteMirror
-	(*ClusterNode)(nil),                // 7: corvo.v1.ClusterNode
-	(*JoinClusterRequest)(nil),         // 8: corvo.v1.JoinClusterRequest
-	(*JoinClusterResponse)(nil),        // 9: corvo.v1.JoinClusterResponse
-	(*RemoveNodeRequest)(nil),          // 10: corvo.v1.RemoveNodeRequest
-	(*RemoveNodeResponse)(nil),         // 11: corvo.v1.RemoveNodeResponse
-	(*TransferLeadershipRequest)(nil),  // 12: corvo.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 13: corvo.v1.TransferLeadershipResponse
-	(*ListWorkersRequest)(nil),         // 14: corvo.v1.ListWorkersRequest
-	(*ListWorkersResponse)(nil),        // 15: corvo.v1.ListWorkersResponse
-	(*Worker)(nil),                     // 16: corvo.v1.Worker
-	(*QuietWorkerRequest)(nil),         // 17: corvo.v1.QuietWorkerRequest
-	(*QuietWorkerResponse)(nil),        // 18: corvo.v1.QuietWorkerResponse
-	(*StopWorkerRequest)(nil),          // 19: corvo.v1.StopWorkerRequest
-	(*StopWorkerResponse)(nil),         // 20: corvo.v1.StopWorkerResponse
-	(*ResumeWorkerRequest)(nil),        // 21: corvo.v1.ResumeWorkerRequest
-	(*ResumeWorkerResponse)(nil),       // 22: corvo.v1.ResumeWorkerResponse
-	(*timestamppb.Timestamp)(nil),      // 23: google.protobuf.Timestamp
-	(*Retention)(nil),                  // 24: corvo.v1.Retention
+	(*SettingDifference)(nil),          // 2: corvo.v1.SettingDifference
+	(*ShardStatus)(nil),                // 3: corvo.v1.ShardStatus
+	(*LeaderChange)(nil),               // 4: corvo.v1.LeaderChange
+	(*DiskUsage)(nil),                  // 5: corvo.v1.DiskUsage
+	(*SnapshotInfo)(nil),               // 6: corvo.v1.SnapshotInfo
+	(*SqliteMirror)(nil),               // 7: corvo.v1.SqliteMirror
+	(*ClusterNode)(nil),                // 8: corvo.v1.ClusterNode
+	(*JoinClusterRequest)(nil),         // 9: corvo.v1.JoinClusterRequest
+	(*JoinClusterResponse)(nil),        // 10: corvo.v1.JoinClusterResponse
+	(*RemoveNodeRequest)(nil),          // 11: corvo.v1.RemoveNodeRequest
+	(*RemoveNodeResponse)(nil),         // 12: corvo.v1.RemoveNodeResponse
+	(*TransferLeadershipRequest)(nil),  // 13: corvo.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 14: corvo.v1.TransferLeadershipResponse
+	(*ListWorkersRequest)(nil),         // 15: corvo.v1.ListWorkersRequest
+	(*ListWorkersResponse)(nil),        // 16: corvo.v1.ListWorkersResponse
+	(*Worker)(nil),                     // 17: corvo.v1.Worker
+	(*QuietWorkerRequest)(nil),         // 18: corvo.v1.QuietWorkerRequest
+	(*QuietWorkerResponse)(nil),        // 19: corvo.v1.QuietWorkerResponse
+	(*StopWorkerRequest)(nil),          // 20: corvo.v1.StopWorkerRequest
+	(*StopWorkerResponse)(nil),         // 21: corvo.v1.StopWorkerResponse
+	(*ResumeWorkerRequest)(nil),        // 22: corvo.v1.ResumeWorkerRequest
+	(*ResumeWorkerResponse)(nil),       // 23: corvo.v1.ResumeWorkerResponse
+	nil,                                // 24: corvo.v1.SettingDifference.ValuesEntry
+	(*timestamppb.Timestamp)(nil),      // 25: google.protobuf.Timestamp
+	(*Retention)(nil),                  // 26: corvo.v1.Retention
 }
 var file_corvo_v1_cluster_proto_depIdxs = []int32{
-	5,  // 0: corvo.v1.GetClusterStatusResponse.snapshot:type_name -> corvo.v1.SnapshotInfo
-	7,  // 1: corvo.v1.GetClusterStatusResponse.nodes:type_name -> corvo.v1.ClusterNode
-	6,  // 2: corvo.v1.GetClusterStatusResponse.sqlite_mirror:type_name -> corvo.v1.SqliteMirror
-	3,  // 3: corvo.v1.GetClusterStatusResponse.leader_changes:type_name -> corvo.v1.LeaderChange
-	2,  // 4: corvo.v1.GetClusterStatusResponse.groups:type_name -> corvo.v1.ShardStatus
-	23, // 5: corvo.v1.GetClusterStatusResponse.leader_since:type_name -> google.protobuf.Timestamp
-	23, // 6: corvo.v1.GetClusterStatusResponse.backup_at:type_name -> google.protobuf.Timestamp
-	4,  // 7: corvo.v1.GetClusterStatusResponse.disk_usage:type_name -> corvo.v1.DiskUsage
-	24, // 8: corvo.v1.GetClusterStatusResponse.default_retention:type_name -> corvo.v1.Retention
-	23, // 9: corvo.v1.LeaderChange.at:type_name -> google.protobuf.Timestamp
-	23, // 10: corvo.v1.ClusterNode.snapshot_at:type_name -> google.protobuf.Timestamp
-	23, // 11: corvo.v1.ClusterNode.heard_at:type_name -> google.protobuf.Timestamp
-	16, // 12: corvo.v1.ListWorkersResponse.workers:type_name -> corvo.v1.Worker
-	0,  // 13: corvo.v1.ClusterService.GetClusterStatus:input_type -> corvo.v1.GetClusterStatusRequest
-	8,  // 14: corvo.v1.ClusterService.JoinCluster:input_type -> corvo.v1.JoinClusterRequest
-	10, // 15: corvo.v1.ClusterService.RemoveNode:input_type -> corvo.v1.RemoveNodeRequest
-	12, // 16: corvo.v1.ClusterService.TransferLeadership:input_type -> corvo.v1.TransferLeadershipRequest
-	14, // 17: corvo.v1.ClusterService.ListWorkers:input_type -> corvo.v1.ListWorkersRequest
-	17, // 18: corvo.v1.ClusterService.QuietWorker:input_type -> corvo.v1.QuietWorkerRequest
-	19, // 19: corvo.v1.ClusterService.StopWorker:input_type -> corvo.v1.StopWorkerRequest
-	21, // 20: corvo.v1.ClusterService.ResumeWorker:input_type -> corvo.v1.ResumeWorkerRequest
-	1,  // 21: corvo.v1.ClusterService.GetClusterStatus:output_type -> corvo.v1.GetClusterStatusResponse
-	9,  // 22: corvo.v1.ClusterService.JoinCluster:output_type -> corvo.v1.JoinClusterResponse
-	11, // 23: corvo.v1.ClusterService.RemoveNode:output_type -> corvo.v1.RemoveNodeResponse
-	13, // 24: corvo.v1.ClusterService.TransferLeadership:output_type -> corvo.v1.TransferLeadershipResponse
-	15, // 25: corvo.v1.ClusterService.ListWorkers:output_type -> corvo.v1.ListWorkersResponse
-	18, // 26: corvo.v1.ClusterService.QuietWorker:output_type -> corvo.v1.QuietWorkerResponse
-	20, // 27: corvo.v1.ClusterService.StopWorker:output_type -> corvo.v1.StopWorkerResponse
-	22, // 28: corvo.v1.ClusterService.ResumeWorker:output_type -> corvo.v1.ResumeWorkerResponse
-	21, // [21:29] is the sub-list for method output_type
-	13, // [13:21] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	6,  // 0: corvo.v1.GetClusterStatusResponse.snapshot:type_name -> corvo.v1.SnapshotInfo
+	8,  // 1: corvo.v1.GetClusterStatusResponse.nodes:type_name -> corvo.v1.ClusterNode
+	7,  // 2: corvo.v1.GetClusterStatusResponse.sqlite_mirror:type_name -> corvo.v1.SqliteMirror
+	4,  // 3: corvo.v1.GetClusterStatusResponse.leader_changes:type_name -> corvo.v1.LeaderChange
+	3,  // 4: corvo.v1.GetClusterStatusResponse.groups:type_name -> corvo.v1.ShardStatus
+	25, // 5: corvo.v1.GetClusterStatusResponse.leader_since:type_name -> google.protobuf.Timestamp
+	25, // 6: corvo.v1.GetClusterStatusResponse.backup_at:type_name -> google.protobuf.Timestamp
+	5,  // 7: corvo.v1.GetClusterStatusResponse.disk_usage:type_name -> corvo.v1.DiskUsage
+	26, // 8: corvo.v1.GetClusterStatusResponse.default_retention:type_name -> corvo.v1.Retention
+	2,  // 9: corvo.v1.GetClusterStatusResponse.setting_differences:type_name -> corvo.v1.SettingDifference
+	24, // 10: corvo.v1.SettingDifference.values:type_name -> corvo.v1.SettingDifference.ValuesEntry
+	25, // 11: corvo.v1.LeaderChange.at:type_name -> google.protobuf.Timestamp
+	25, // 12: corvo.v1.ClusterNode.snapshot_at:type_name -> google.protobuf.Timestamp
+	25, // 13: corvo.v1.ClusterNode.heard_at:type_name -> google.protobuf.Timestamp
+	17, // 14: corvo.v1.ListWorkersResponse.workers:type_name -> corvo.v1.Worker
+	0,  // 15: corvo.v1.ClusterService.GetClusterStatus:input_type -> corvo.v1.GetClusterStatusRequest
+	9,  // 16: corvo.v1.ClusterService.JoinCluster:input_type -> corvo.v1.JoinClusterRequest
+	11, // 17: corvo.v1.ClusterService.RemoveNode:input_type -> corvo.v1.RemoveNodeRequest
+	13, // 18: corvo.v1.ClusterService.TransferLeadership:input_type -> corvo.v1.TransferLeadershipRequest
+	15, // 19: corvo.v1.ClusterService.ListWorkers:input_type -> corvo.v1.ListWorkersRequest
+	18, // 20: corvo.v1.ClusterService.QuietWorker:input_type -> corvo.v1.QuietWorkerRequest
+	20, // 21: corvo.v1.ClusterService.StopWorker:input_type -> corvo.v1.StopWorkerRequest
+	22, // 22: corvo.v1.ClusterService.ResumeWorker:input_type -> corvo.v1.ResumeWorkerRequest
+	1,  // 23: corvo.v1.ClusterService.GetClusterStatus:output_type -> corvo.v1.GetClusterStatusResponse
+	10, // 24: corvo.v1.ClusterService.JoinCluster:output_type -> corvo.v1.JoinClusterResponse
+	12, // 25: corvo.v1.ClusterService.RemoveNode:output_type -> corvo.v1.RemoveNodeResponse
+	14, // 26: corvo.v1.ClusterService.TransferLeadership:output_type -> corvo.v1.TransferLeadershipResponse
+	16, // 27: corvo.v1.ClusterService.ListWorkers:output_type -> corvo.v1.ListWorkersResponse
+	19, // 28: corvo.v1.ClusterService.QuietWorker:output_type -> corvo.v1.QuietWorkerResponse
+	21, // 29: corvo.v1.ClusterService.StopWorker:output_type -> corvo.v1.StopWorkerResponse
+	23, // 30: corvo.v1.ClusterService.ResumeWorker:output_type -> corvo.v1.ResumeWorkerResponse
+	23, // [23:31] is the sub-list for method output_type
+	15, // [15:23] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_cluster_proto_init() }
@@ -2459,7 +2547,7 @@ func file_corvo_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_cluster_proto_rawDesc), len(file_corvo_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   23,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

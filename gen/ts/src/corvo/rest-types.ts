@@ -832,6 +832,7 @@ export interface GetClusterStatusResponse {
   engine_level?: number;
   disk_usage?: DiskUsage;
   default_retention?: Retention;
+  setting_differences?: SettingDifference[];
 }
 
 export interface JoinClusterResponse {
@@ -1582,6 +1583,12 @@ export interface DiskUsage {
   snapshot_bytes: number;
   search_index_bytes: number;
   reserved_bytes: number;
+}
+
+export interface SettingDifference {
+  flag: string;
+  values: Record<string, string>;
+  effective?: string;
 }
 
 export interface SubscribeEvent {

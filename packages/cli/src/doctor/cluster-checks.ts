@@ -1,7 +1,12 @@
 // Checks the cluster and each of its nodes. Everything here works without a leader: the status comes from the node that was
 // asked, and the other nodes answer `/healthz` even while they are damaged or cannot start serving.
 
-import type { ClusterNode, GetClusterStatusResponse, ShardStatus } from "@corvo/gen/corvo/rest-types.js";
+import type {
+  ClusterNode,
+  GetClusterStatusResponse,
+  SettingDifference,
+  ShardStatus,
+} from "@corvo/gen/corvo/rest-types.js";
 import { Failure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { diskAdvice, type Finding, fail, freeSpace, ok, warn } from "./finding.js";
@@ -17,6 +22,7 @@ export async function clusterChecks(session: Session, status: GetClusterStatusRe
   const ofNodes = await Promise.all(nodes.map(async (node) => nodeChecks(node, await healthOf(session, node, status))));
   const findings = [leadership(status), ...ofNodes.flat()];
   if (groups.length > 0 && status.leader_id) findings.push(shards(groups));
+  findings.push(...(status.setting_differences ?? []).map(differentSetting));
   if (status.raft_nosync)
     findings.push(
       warn(
@@ -141,6 +147,16 @@ export const diverged = (node: string): Finding =>
     "do not delete its data directory, which may hold the only copy of acknowledged jobs",
     "docs/operations/troubleshooting.md#a-node-has-diverged",
   );
+
+function differentSetting({ flag, values, effective }: SettingDifference): Finding {
+  const ofNodes = Object.entries(values).map(([node, value]) => `${value} on ${node}`);
+  return warn(
+    "settings",
+    `--${flag} is ${ofNodes.join(", ")}; ${effective ? `the cluster uses ${effective}` : "each node uses its own value"}`,
+    "give all nodes the same value, and restart the ones that you change, one at a time",
+    "docs/operations/troubleshooting.md#settings-differ-between-nodes",
+  );
+}
 
 /** Checks that every shard has a leader, and that the namespaces are spread over several shards. */
 function shards(groups: readonly ShardStatus[]): Finding {

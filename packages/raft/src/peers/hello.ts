@@ -36,6 +36,8 @@ export interface Self {
   readonly engineLevelMax: number;
   /** How long this node waits for a silent leader before it helps to elect another one. */
   readonly electionTimeoutMs?: number;
+  /** The values of the flags that all nodes should share, by flag name. */
+  readonly settings?: Readonly<Record<string, string>>;
   /** Returns what another node has acknowledged, as far as this one knows. */
   acknowledgedBy?(node: number): Acknowledged | undefined;
 }

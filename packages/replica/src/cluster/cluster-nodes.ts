@@ -1,9 +1,11 @@
 // Adds, replaces and removes the nodes of a cluster. The engine's state says who should belong to it, and the leader
 // makes Raft's configuration follow, one safe change at a time.
 
+import { create, toBinary } from "@bufbuild/protobuf";
 import { type MemberRecord, Standing } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { encodeMemberCommand, encodeRemoveMemberCommand } from "@corvo/gen/corvo/internal/v1/member_fast.js";
+import { encodeRemoveMemberCommand } from "@corvo/gen/corvo/internal/v1/member_fast.js";
+import { MemberCommandSchema } from "@corvo/gen/corvo/internal/v1/member_pb.js";
 import { type Clock, isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { ConfChangeType, heartbeatsPerTimeoutMin, type RaftNode } from "@corvo/raft";
 import { notLeader } from "../commands.js";
@@ -28,6 +30,8 @@ export interface NodeInfo {
   version: string;
   /** The highest engine level that its version supports. */
   engineLevelMax: number;
+  /** The values of the flags that all nodes should share. A node reports them when it connects, and not when it joins. */
+  settings?: Readonly<Record<string, string>>;
 }
 
 export interface NodeState extends NodeInfo {
@@ -75,6 +79,8 @@ export class ClusterNodes {
   private readonly announced = new Map<number, NodeInfo>();
   private readonly waiting = new Set<() => void>();
   private logging = false;
+  /** Every forwarded request looks up the leader, so the records are decoded only when they have changed. */
+  private decoded: { version: number; records: MemberRecord[] } | undefined;
   private cancelCheck: (() => void) | undefined;
 
   constructor(private readonly options: ClusterNodesOptions) {
@@ -93,9 +99,9 @@ export class ClusterNodes {
     const votes = (id: number) => voters.includes(id) && (votersOutgoing.length === 0 || votersOutgoing.includes(id));
     return this.records()
       .filter((one) => !this.isGone(one))
-      .map(({ id, name, peerAddress, clientUrl, version, engineLevelMax }) => {
-        const rejoining = !votes(id) && this.replacedVoter(name) !== undefined;
-        return { id, name, peerAddress, clientUrl, version, engineLevelMax, voter: votes(id), rejoining };
+      .map(({ standing: _, ...node }) => {
+        const rejoining = !votes(node.id) && this.replacedVoter(node.name) !== undefined;
+        return { ...node, voter: votes(node.id), rejoining };
       });
   }
 
@@ -147,7 +153,7 @@ export class ClusterNodes {
           { field: "name" },
         );
     }
-    this.announced.set(node.id, { ...node });
+    this.announced.set(node.id, { ...this.announced.get(node.id), ...node });
     const refusal = await this.set(node);
     return refusal ?? { added: known === undefined };
   }
@@ -255,7 +261,10 @@ export class ClusterNodes {
   }
 
   private records(): MemberRecord[] {
-    return this.options.replica.engine.memberRecords();
+    const { engine } = this.options.replica;
+    if (this.decoded?.version !== engine.membersVersion)
+      this.decoded = { version: engine.membersVersion, records: engine.memberRecords() };
+    return this.decoded.records;
   }
 
   private isGone({ id, standing }: MemberRecord): boolean {
@@ -305,9 +314,8 @@ export class ClusterNodes {
   private async set(node: NodeInfo): Promise<Refusal | undefined> {
     const tooOld = this.levelRise.admit(node);
     if (tooOld !== undefined) return tooOld;
-    const w = new Writer(256);
-    encodeMemberCommand(w, node);
-    const response = await this.options.replica.call(internalCommand(Verb.SET_MEMBER, w.copy()));
+    const body = toBinary(MemberCommandSchema, create(MemberCommandSchema, { ...node, id: BigInt(node.id) }));
+    const response = await this.options.replica.call(internalCommand(Verb.SET_MEMBER, body));
     return isRefusal(response) ? response : undefined;
   }
 
@@ -370,7 +378,10 @@ export class ClusterNodes {
   }
 }
 
-function isSame(a: NodeInfo, b: NodeInfo): boolean {
+function isSame(known: MemberRecord, announced: NodeInfo): boolean {
   const facts = ["name", "peerAddress", "clientUrl", "version", "engineLevelMax"] as const;
-  return facts.every((fact) => a[fact] === b[fact]);
+  return (
+    facts.every((fact) => known[fact] === announced[fact]) &&
+    Object.entries(announced.settings ?? {}).every(([flag, value]) => known.settings[flag] === value)
+  );
 }

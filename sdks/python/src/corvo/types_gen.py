@@ -89,6 +89,7 @@ __all__ = [
     "LeaderChange",
     "ShardStatus",
     "DiskUsage",
+    "SettingDifference",
     "WorkerInfo",
     "EventPage",
     "Event",
@@ -2140,8 +2141,11 @@ class ClusterStatus:
             With several shards, this is the lowest level of any shard.
         disk_usage: What uses the space in this node's data directory, for all shards together. It is
             returned only if you have access to all queues in the `default` namespace.
-        default_retention: This node's retention flags. The durations apply to queues that do not set their
-            own, and `max_bytes` limits the finished jobs of all queues together.
+        default_retention: The retention flags that are in effect. If the nodes have different flags, these
+            are the values that keep the most jobs. The durations apply to queues that do not set their own, and
+            `max_bytes` limits the finished jobs of all queues together.
+        setting_differences: The flags that should be equal on all nodes, but are not. They are returned only
+            if you have access to all queues in the `default` namespace.
     """
 
     mode: str
@@ -2176,6 +2180,7 @@ class ClusterStatus:
     engine_level: int
     disk_usage: DiskUsage | None
     default_retention: Retention | None
+    setting_differences: list[SettingDifference]
 
 
 def decode_cluster_status(message: cluster_pb2.GetClusterStatusResponse) -> ClusterStatus:
@@ -2212,6 +2217,7 @@ def decode_cluster_status(message: cluster_pb2.GetClusterStatusResponse) -> Clus
         engine_level=message.engine_level,
         disk_usage=decode_disk_usage(message.disk_usage) if message.HasField("disk_usage") else None,
         default_retention=decode_retention(message.default_retention) if message.HasField("default_retention") else None,
+        setting_differences=[decode_setting_difference(item) for item in message.setting_differences],
     )
 
 
@@ -2469,6 +2475,30 @@ def decode_disk_usage(message: cluster_pb2.DiskUsage) -> DiskUsage:
         snapshot_bytes=message.snapshot_bytes,
         search_index_bytes=message.search_index_bytes,
         reserved_bytes=message.reserved_bytes,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class SettingDifference:
+    """A server flag whose value differs between the nodes of a cluster.
+
+    Attributes:
+        flag: The name of the flag without its leading dashes, such as `retention-dead`.
+        values: Each node's value by the node's name, such as `30d` or `not set`. A node that is down is
+            listed with its last known value. A long value is shortened, and ends with a hash of the whole value.
+        effective: The value that the whole cluster uses. It is empty if each node uses its own value.
+    """
+
+    flag: str
+    values: dict[str, str]
+    effective: str | None
+
+
+def decode_setting_difference(message: cluster_pb2.SettingDifference) -> SettingDifference:
+    return SettingDifference(
+        flag=message.flag,
+        values={key: item for key, item in message.values.items()},
+        effective=message.effective or None,
     )
 
 

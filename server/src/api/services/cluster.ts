@@ -26,6 +26,8 @@ import { denied } from "../../auth/permissions.js";
 import { defaultNamespace, principalOf } from "../../auth/principal.js";
 import { admit } from "../../cluster/admit.js";
 import { removeNode, transferLeadership } from "../../cluster/operations.js";
+import { settingDifferences } from "../../cluster/settings.js";
+import { defaultRetention } from "../../features/retention/retention.js";
 import { nodeStatus } from "../../monitoring/health.js";
 import { command } from "../../rpc/commands.js";
 import { namespaceName, readsOf } from "../../rpc/context.js";
@@ -93,6 +95,7 @@ export function clusterStatus(
   const snapshot = snapshotter.latest;
   const leads = role === "Leader";
   const leader = membership ? membership.leader : { name: leads ? options.nodeId : "", peerAddress: "" };
+  const retention = defaultRetention(deps);
   const hash = engine.stateHash;
   const hex = (half: number): string => (half >>> 0).toString(16).padStart(8, "0");
   return {
@@ -132,11 +135,12 @@ export function clusterStatus(
     stateBytes: BigInt(total(({ engine }) => engine.stateBytes)),
     diskUsage: who === undefined || who.ownsServerSettings ? diskUsageMessage(deps.diskUsage.read()) : undefined,
     defaultRetention: {
-      completedMs: BigInt(options.retentionByState.completedMs),
-      deadMs: BigInt(options.retentionByState.deadMs),
-      cancelledMs: BigInt(options.retentionByState.cancelledMs),
-      maxBytes: BigInt(options.retentionBytesMax),
+      completedMs: BigInt(retention.completedMs),
+      deadMs: BigInt(retention.deadMs),
+      cancelledMs: BigInt(retention.cancelledMs),
+      maxBytes: BigInt(retention.maxBytes),
     },
+    settingDifferences: who === undefined || who.ownsServerSettings ? settingDifferences(deps) : [],
     sqliteMirror: searchIndexStatus(deps.replica.engine.appliedIndex, deps.view),
     shards: shards.length > 1 ? shards.length : 0,
     groups: showsShards

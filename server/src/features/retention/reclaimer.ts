@@ -18,7 +18,10 @@ const indexBytesPerJob = 1024;
 export function startReclaiming(shards: readonly ShardDeps[]): { reclaimer: Reclaimer; close(): Promise<void> } {
   const [{ clock }] = shards;
   for (const deps of shards) deps.shard.eraseQuotes = () => eraseQuotes(deps, shards);
-  const retentions = shards.map(({ replica, options, nowMs }) => new Retention({ options, shards, nowMs }, replica));
+  const retentions = shards.map(
+    ({ replica, options, nowMs }) =>
+      new Retention({ options, shards: shards.map(({ shard }) => shard), nowMs }, replica),
+  );
   const reclaimer = new Reclaimer(shards.map((deps) => ({ deps, rebuildAfterMs: 0 })));
   const stop = repeat(clock, checkIntervalMs, () => {
     for (const retention of retentions) retention.check();

@@ -1,6 +1,7 @@
 // Conditions of the cluster, as this node sees them. Every shard has its own Raft group, but a fault nearly always hits all of
 // them, so a condition is about a node or the whole cluster, and lists the shards only if it affects some of them.
 import type { GroupFacts, NodeInGroup } from "../../cluster/group-facts.js";
+import type { SettingDifference } from "../../cluster/settings.js";
 import type { Log } from "../../util/log.js";
 import type { Condition } from "./condition-log.js";
 
@@ -102,6 +103,24 @@ export function* nodes(read: Groups, self: string): Generator<Condition> {
         facts: { ...unlessAll(rejoining, groups), runbook: "docs/operations/troubleshooting.md#a-node-is-damaged" },
       };
   }
+}
+
+export function* differentSettings(differences: readonly SettingDifference[]): Generator<Condition> {
+  for (const { flag, values, effective } of differences)
+    yield {
+      starts: "a flag differs between the nodes",
+      ends: "a flag is equal on all nodes again",
+      level: "warn",
+      subject: { flag },
+      facts: {
+        values: Object.entries(values)
+          .map(([node, value]) => `${node}: ${value}`)
+          .join(", "),
+        ...(effective !== "" && { effective }),
+        runbook: "docs/operations/troubleshooting.md#settings-differ-between-nodes",
+      },
+      delayMs: briefOutageMs,
+    };
 }
 
 /** The time of the log follows most clocks, so a wrong one harms only what reads this node's clock, like its log lines. */

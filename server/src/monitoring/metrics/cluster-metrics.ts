@@ -2,6 +2,7 @@ import { Counter, Gauge, type Registry } from "prom-client";
 import { damagedGauge, divergedGauge } from "../../cluster/damage.js";
 import { isReachable } from "../../cluster/group-facts.js";
 import type { Membership } from "../../cluster/membership.js";
+import { settingDifferences } from "../../cluster/settings.js";
 import { nodeRows } from "../../shards/node-status.js";
 import { sumOver } from "../../shards/shard.js";
 import type { MetricsDeps } from "./metrics.js";
@@ -74,6 +75,16 @@ export function clusterMetrics(registry: Registry, membership: Membership, deps:
     "Connections to other nodes that were closed because of an invalid message.",
     () => peers.counters.badFrames,
   );
+  void new Gauge({
+    name: "corvo_cluster_setting_differs",
+    help: "1 for each flag that should be equal on all nodes, but is not. Other flags are not reported.",
+    labelNames: ["flag"],
+    registers: [registry],
+    collect() {
+      this.reset();
+      for (const { flag } of settingDifferences(deps)) this.set({ flag }, 1);
+    },
+  });
   void new Gauge({
     name: "corvo_peer_reachable",
     help: "1 if this node has heard from the other node in the last 2 seconds in every shard, otherwise 0.",

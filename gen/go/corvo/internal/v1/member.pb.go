@@ -39,8 +39,10 @@ type MemberCommand struct {
 	Version string `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
 	// Highest engine level that its program can apply.
 	EngineLevelMax uint32 `protobuf:"varint,6,opt,name=engine_level_max,json=engineLevelMax,proto3" json:"engine_level_max,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// See PeerHello.settings. If it is empty, the settings that are known under this name are kept.
+	Settings      map[string]string `protobuf:"bytes,7,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MemberCommand) Reset() {
@@ -115,6 +117,13 @@ func (x *MemberCommand) GetEngineLevelMax() uint32 {
 	return 0
 }
 
+func (x *MemberCommand) GetSettings() map[string]string {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
 // Body of VERB_REMOVE_MEMBER.
 type RemoveMemberCommand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -165,7 +174,7 @@ var File_corvo_internal_v1_member_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_member_proto_rawDesc = "" +
 	"\n" +
-	"\x1ecorvo/internal/v1/member.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xc1\x01\n" +
+	"\x1ecorvo/internal/v1/member.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xc2\x02\n" +
 	"\rMemberCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12!\n" +
@@ -173,7 +182,11 @@ const file_corvo_internal_v1_member_proto_rawDesc = "" +
 	"\n" +
 	"client_url\x18\x04 \x01(\tR\tclientUrl\x12\x18\n" +
 	"\aversion\x18\x05 \x01(\tR\aversion\x12(\n" +
-	"\x10engine_level_max\x18\x06 \x01(\rR\x0eengineLevelMax:\x06\x9a\xb5\x18\x02\b\x01\"-\n" +
+	"\x10engine_level_max\x18\x06 \x01(\rR\x0eengineLevelMax\x12J\n" +
+	"\bsettings\x18\a \x03(\v2..corvo.internal.v1.MemberCommand.SettingsEntryR\bsettings\x1a;\n" +
+	"\rSettingsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"-\n" +
 	"\x13RemoveMemberCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id:\x06\x9a\xb5\x18\x02\b\x01B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
@@ -189,17 +202,19 @@ func file_corvo_internal_v1_member_proto_rawDescGZIP() []byte {
 	return file_corvo_internal_v1_member_proto_rawDescData
 }
 
-var file_corvo_internal_v1_member_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_corvo_internal_v1_member_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
 var file_corvo_internal_v1_member_proto_goTypes = []any{
 	(*MemberCommand)(nil),       // 0: corvo.internal.v1.MemberCommand
 	(*RemoveMemberCommand)(nil), // 1: corvo.internal.v1.RemoveMemberCommand
+	nil,                         // 2: corvo.internal.v1.MemberCommand.SettingsEntry
 }
 var file_corvo_internal_v1_member_proto_depIdxs = []int32{
-	0, // [0:0] is the sub-list for method output_type
-	0, // [0:0] is the sub-list for method input_type
-	0, // [0:0] is the sub-list for extension type_name
-	0, // [0:0] is the sub-list for extension extendee
-	0, // [0:0] is the sub-list for field type_name
+	2, // 0: corvo.internal.v1.MemberCommand.settings:type_name -> corvo.internal.v1.MemberCommand.SettingsEntry
+	1, // [1:1] is the sub-list for method output_type
+	1, // [1:1] is the sub-list for method input_type
+	1, // [1:1] is the sub-list for extension type_name
+	1, // [1:1] is the sub-list for extension extendee
+	0, // [0:1] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_member_proto_init() }
@@ -213,7 +228,7 @@ func file_corvo_internal_v1_member_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_member_proto_rawDesc), len(file_corvo_internal_v1_member_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   2,
+			NumMessages:   3,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

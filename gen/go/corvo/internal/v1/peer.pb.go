@@ -249,8 +249,10 @@ type PeerHello struct {
 	// How long the sender waits for a silent leader before it helps to elect another one, in milliseconds. A leader's lease must be shorter.
 	// 0 means 1,000.
 	ElectionTimeoutMs uint32 `protobuf:"varint,23,opt,name=election_timeout_ms,json=electionTimeoutMs,proto3" json:"election_timeout_ms,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The sender's values of the flags that should be equal on all nodes, by flag name. Durations are in milliseconds, and sizes in bytes.
+	Settings      map[string]string `protobuf:"bytes,34,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PeerHello) Reset() {
@@ -393,6 +395,13 @@ func (x *PeerHello) GetElectionTimeoutMs() uint32 {
 		return x.ElectionTimeoutMs
 	}
 	return 0
+}
+
+func (x *PeerHello) GetSettings() map[string]string {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
 }
 
 // A member has had all entries of a leader's log up to one of them on its disk.
@@ -827,7 +836,7 @@ var File_corvo_internal_v1_peer_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x1ccorvo/internal/v1/peer.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xb1\x04\n" +
+	"\x1ccorvo/internal/v1/peer.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xb6\x05\n" +
 	"\tPeerHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12/\n" +
 	"\x04lane\x18\x02 \x01(\x0e2\x1b.corvo.internal.v1.PeerLaneR\x04lane\x12\x1d\n" +
@@ -848,7 +857,11 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\fengine_level\x18\r \x01(\rR\vengineLevel\x12(\n" +
 	"\x10engine_level_max\x18\x0e \x01(\rR\x0eengineLevelMax\x12G\n" +
 	"\facknowledged\x18\x0f \x01(\v2#.corvo.internal.v1.PeerAcknowledgedR\facknowledged\x12.\n" +
-	"\x13election_timeout_ms\x18\x17 \x01(\rR\x11electionTimeoutMs\"T\n" +
+	"\x13election_timeout_ms\x18\x17 \x01(\rR\x11electionTimeoutMs\x12F\n" +
+	"\bsettings\x18\" \x03(\v2*.corvo.internal.v1.PeerHello.SettingsEntryR\bsettings\x1a;\n" +
+	"\rSettingsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"T\n" +
 	"\x10PeerAcknowledged\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -919,7 +932,7 @@ func file_corvo_internal_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_internal_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_corvo_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_corvo_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_corvo_internal_v1_peer_proto_goTypes = []any{
 	(PeerFrame)(0),           // 0: corvo.internal.v1.PeerFrame
 	(PeerLane)(0),            // 1: corvo.internal.v1.PeerLane
@@ -930,19 +943,21 @@ var file_corvo_internal_v1_peer_proto_goTypes = []any{
 	(*PeerReport)(nil),       // 6: corvo.internal.v1.PeerReport
 	(*PeerEcho)(nil),         // 7: corvo.internal.v1.PeerEcho
 	(*PeerStateHash)(nil),    // 8: corvo.internal.v1.PeerStateHash
+	nil,                      // 9: corvo.internal.v1.PeerHello.SettingsEntry
 }
 var file_corvo_internal_v1_peer_proto_depIdxs = []int32{
 	1, // 0: corvo.internal.v1.PeerHello.lane:type_name -> corvo.internal.v1.PeerLane
 	4, // 1: corvo.internal.v1.PeerHello.acknowledged:type_name -> corvo.internal.v1.PeerAcknowledged
-	2, // 2: corvo.internal.v1.PeerGoodbye.reason:type_name -> corvo.internal.v1.PeerGoodbye.Reason
-	8, // 3: corvo.internal.v1.PeerReport.state_hashes:type_name -> corvo.internal.v1.PeerStateHash
-	4, // 4: corvo.internal.v1.PeerReport.acknowledged:type_name -> corvo.internal.v1.PeerAcknowledged
-	7, // 5: corvo.internal.v1.PeerReport.echoes:type_name -> corvo.internal.v1.PeerEcho
-	6, // [6:6] is the sub-list for method output_type
-	6, // [6:6] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	9, // 2: corvo.internal.v1.PeerHello.settings:type_name -> corvo.internal.v1.PeerHello.SettingsEntry
+	2, // 3: corvo.internal.v1.PeerGoodbye.reason:type_name -> corvo.internal.v1.PeerGoodbye.Reason
+	8, // 4: corvo.internal.v1.PeerReport.state_hashes:type_name -> corvo.internal.v1.PeerStateHash
+	4, // 5: corvo.internal.v1.PeerReport.acknowledged:type_name -> corvo.internal.v1.PeerAcknowledged
+	7, // 6: corvo.internal.v1.PeerReport.echoes:type_name -> corvo.internal.v1.PeerEcho
+	7, // [7:7] is the sub-list for method output_type
+	7, // [7:7] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_peer_proto_init() }
@@ -956,7 +971,7 @@ func file_corvo_internal_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_peer_proto_rawDesc), len(file_corvo_internal_v1_peer_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   6,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

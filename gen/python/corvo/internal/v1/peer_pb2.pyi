@@ -32,6 +32,13 @@ PEER_LANE_LOG: PeerLane
 
 class PeerHello(_message.Message):
     __slots__ = ()
+    class SettingsEntry(_message.Message):
+        __slots__ = ()
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
     PROTOCOL_FIELD_NUMBER: _ClassVar[int]
     LANE_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
@@ -48,6 +55,7 @@ class PeerHello(_message.Message):
     ENGINE_LEVEL_MAX_FIELD_NUMBER: _ClassVar[int]
     ACKNOWLEDGED_FIELD_NUMBER: _ClassVar[int]
     ELECTION_TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
+    SETTINGS_FIELD_NUMBER: _ClassVar[int]
     protocol: int
     lane: PeerLane
     cluster_id: str
@@ -64,7 +72,8 @@ class PeerHello(_message.Message):
     engine_level_max: int
     acknowledged: PeerAcknowledged
     election_timeout_ms: int
-    def __init__(self, protocol: _Optional[int] = ..., lane: _Optional[_Union[PeerLane, str]] = ..., cluster_id: _Optional[str] = ..., shard: _Optional[int] = ..., shard_count: _Optional[int] = ..., sender: _Optional[int] = ..., receiver: _Optional[int] = ..., boot_id: _Optional[bytes] = ..., name: _Optional[str] = ..., peer_address: _Optional[str] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., acknowledged: _Optional[_Union[PeerAcknowledged, _Mapping]] = ..., election_timeout_ms: _Optional[int] = ...) -> None: ...
+    settings: _containers.ScalarMap[str, str]
+    def __init__(self, protocol: _Optional[int] = ..., lane: _Optional[_Union[PeerLane, str]] = ..., cluster_id: _Optional[str] = ..., shard: _Optional[int] = ..., shard_count: _Optional[int] = ..., sender: _Optional[int] = ..., receiver: _Optional[int] = ..., boot_id: _Optional[bytes] = ..., name: _Optional[str] = ..., peer_address: _Optional[str] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., acknowledged: _Optional[_Union[PeerAcknowledged, _Mapping]] = ..., election_timeout_ms: _Optional[int] = ..., settings: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class PeerAcknowledged(_message.Message):
     __slots__ = ()

@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/cluster.proto.
  */
 export const file_corvo_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChZjb3J2by92MS9jbHVzdGVyLnByb3RvEghjb3J2by52MSItChdHZXRDbHVzdGVyU3RhdHVzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIuYIChhHZXRDbHVzdGVyU3RhdHVzUmVzcG9uc2USFAoEbW9kZRgBIAEoCUIGirUYAhgBEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESFgoGc3RhdHVzGAMgASgJQgaKtRgCGAESGQoJbGVhZGVyX2lkGAQgASgJQgaKtRgCGAESGwoLbGVhZGVyX2FkZHIYBSABKAlCBoq1GAIYARIXCgdub2RlX2lkGAYgASgJQgaKtRgCGAESHQoNYXBwbGllZF9pbmRleBgHIAEoCUIGirUYAhgBEhwKDGNvbW1pdF9pbmRleBgIIAEoCUIGirUYAhgBEhQKBHRlcm0YCSABKARCBoq1GAIYARIbCgtyYWZ0X25vc3luYxgKIAEoCEIGirUYAhgBEhoKCnJhZnRfc3RvcmUYCyABKAlCBoq1GAIYARIgChBsaWZlY3ljbGVfZXZlbnRzGAwgASgIQgaKtRgCGAESIgoSc25hcHNob3RfdGhyZXNob2xkGA0gASgFQgaKtRgCGAESIQoRYXBwbHlfbWF4X3BlbmRpbmcYDiABKAVCBoq1GAIYARIhChFhcHBseV9wZW5kaW5nX25vdxgPIAEoBUIGirUYAhgBEh0KDWFwcGxpZWRfdG90YWwYECABKANCBoq1GAIYARIeCg5vdmVybG9hZF90b3RhbBgRIAEoA0IGirUYAhgBEhoKCnN0YXRlX2hhc2gYEiABKAlCBoq1GAIYARIwCghzbmFwc2hvdBgTIAEoCzIWLmNvcnZvLnYxLlNuYXBzaG90SW5mb0IGirUYAhgBEiwKBW5vZGVzGBQgAygLMhUuY29ydm8udjEuQ2x1c3Rlck5vZGVCBoq1GAIYARIZCglsaXZlX2pvYnMYFSABKANCBoq1GAIYARIbCgtzdGF0ZV9ieXRlcxgWIAEoA0IGirUYAhgBEjUKDXNxbGl0ZV9taXJyb3IYFyABKAsyFi5jb3J2by52MS5TcWxpdGVNaXJyb3JCBoq1GAIYARIuCg5sZWFkZXJfY2hhbmdlcxgYIAMoCzIWLmNvcnZvLnYxLkxlYWRlckNoYW5nZRIOCgZzaGFyZHMYGSABKAUSJQoGZ3JvdXBzGBogAygLMhUuY29ydm8udjEuU2hhcmRTdGF0dXMSMAoMbGVhZGVyX3NpbmNlGBsgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIfCg1jb21taXRfcDk5X3VzGBwgASgDQgiKtRgEMgJ1cxItCgliYWNrdXBfYXQYHSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhQKDGVuZ2luZV9sZXZlbBgeIAEoDRInCgpkaXNrX3VzYWdlGB8gASgLMhMuY29ydm8udjEuRGlza1VzYWdlEi4KEWRlZmF1bHRfcmV0ZW50aW9uGCAgASgLMhMuY29ydm8udjEuUmV0ZW50aW9uEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASLiAgoLU2hhcmRTdGF0dXMSFQoFc2hhcmQYASABKAVCBoq1GAIYARIVCgVzdGF0ZRgCIAEoCUIGirUYAhgBEh0KDWFwcGxpZWRfaW5kZXgYAyABKAlCBoq1GAIYARIcCgxjb21taXRfaW5kZXgYBCABKAlCBoq1GAIYARIUCgR0ZXJtGAUgASgEQgaKtRgCGAESIQoRYXBwbHlfcGVuZGluZ19ub3cYBiABKAVCBoq1GAIYARIdCg1hcHBsaWVkX3RvdGFsGAcgASgDQgaKtRgCGAESGQoJbGl2ZV9qb2JzGAggASgDQgaKtRgCGAESGwoLc3RhdGVfYnl0ZXMYCSABKANCBoq1GAIYARIZCglsZWFkZXJfaWQYCiABKAlCBoq1GAIYARIhChFldmVudHNfcGVyX3NlY29uZBgLIAEoAUIGirUYAhgBEhoKCm5hbWVzcGFjZXMYDCADKAlCBoq1GAIYASJ1CgxMZWFkZXJDaGFuZ2USGQoJbGVhZGVyX2lkGAEgASgJQgaKtRgCGAESLgoCYXQYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQgaKtRgCGAESGgoGZ2FwX21zGAMgASgDQgqKtRgGGAEyAm1zIu8BCglEaXNrVXNhZ2USIAoQdW5maW5pc2hlZF9ieXRlcxgBIAEoA0IGirUYAhgBEh4KDmZpbmlzaGVkX2J5dGVzGAIgASgDQgaKtRgCGAESIQoRcmVjbGFpbWFibGVfYnl0ZXMYAyABKANCBoq1GAIYARIZCglsb2dfYnl0ZXMYBCABKANCBoq1GAIYARIeCg5zbmFwc2hvdF9ieXRlcxgFIAEoA0IGirUYAhgBEiIKEnNlYXJjaF9pbmRleF9ieXRlcxgGIAEoA0IGirUYAhgBEh4KDnJlc2VydmVkX2J5dGVzGAcgASgDQgaKtRgCGAEiZQoMU25hcHNob3RJbmZvEhUKBWNvdW50GAEgASgFQgaKtRgCGAESFAoMbGF0ZXN0X2luZGV4GAIgASgEEhMKC2xhdGVzdF90ZXJtGAMgASgEEhMKC2xhdGVzdF9zaXplGAQgASgEIrgBCgxTcWxpdGVNaXJyb3ISFQoFc3RhdGUYASABKAlCBoq1GAIYARIVCgVhc3luYxgCIAEoCEIGirUYAhgBEhYKBnF1ZXVlZBgDIAEoA0IGirUYAhgBEhcKB2FwcGxpZWQYBCABKANCBoq1GAIYARIXCgdkcm9wcGVkGAUgASgDQgaKtRgCGAESEwoDbGFnGAYgASgDQgaKtRgCGAESGwoLcXVldWVfZGVwdGgYByABKANCBoq1GAIYASKGBAoLQ2x1c3Rlck5vZGUSEgoCaWQYASABKAlCBoq1GAIYARIXCgdhZGRyZXNzGAIgASgJQgaKtRgCGAESFQoFdm90ZXIYAyABKAhCBoq1GAIYARIMCgRyb2xlGAQgASgJEgwKBHNlbGYYBSABKAgSEgoKY2xpZW50X3VybBgGIAEoCRIPCgd2ZXJzaW9uGAcgASgJEhkKCXJlYWNoYWJsZRgIIAEoCEIGirUYAhgBEgsKA2xhZxgJIAEoBBIVCg1hcHBsaWVkX2luZGV4GAogASgEEhoKEmVudHJpZXNfcGVyX3NlY29uZBgLIAEoARIfCg1yb3VuZF90cmlwX3VzGAwgASgDQgiKtRgEMgJ1cxIdCgtzeW5jX3A5OV91cxgNIAEoA0IIirUYBDICdXMSFwoPZGlza19mcmVlX2J5dGVzGA4gASgEEhIKCmRpc2tfYnl0ZXMYDyABKAQSLwoLc25hcHNob3RfYXQYECABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiEKD2Nsb2NrX29mZnNldF9tcxgRIAEoA0IIirUYBDICbXMSLAoIaGVhcmRfYXQYEiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhgKEGVuZ2luZV9sZXZlbF9tYXgYEyABKA0SDgoGYmVoaW5kGBQgASgIIu8CChJKb2luQ2x1c3RlclJlcXVlc3QSoAEKB25vZGVfaWQYASABKAlCjgGKtRiJAUABWAGSAR5bQS1aYS16MC05XVtBLVphLXowLTkuLV17MCw2M32qAWFJbnZhbGlkIG5vZGVfaWQgJTogdXNlIDEgdG8gNjQgbGV0dGVycywgZGlnaXRzLCBkb3RzIG9yIGRhc2hlcywgYW5kIHN0YXJ0IHdpdGggYSBsZXR0ZXIgb3IgZGlnaXQuEhcKBGFkZHIYAiABKAlCCYq1GAVYAWD/ARINCgVzaGFyZBgDIAEoBRITCgtzaGFyZF9jb3VudBgEIAEoBRIOCgZtZW1iZXIYBSABKAQSGwoKY2xpZW50X3VybBgGIAEoCUIHirUYA2D/ARIXCgd2ZXJzaW9uGAcgASgJQgaKtRgCYEASGAoQZW5naW5lX2xldmVsX21heBgIIAEoDRIZCglwcm9iZV9rZXkYCSABKAlCBoq1GAJgQCLGAQoTSm9pbkNsdXN0ZXJSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIVCgVhZGRlZBgCIAEoCEIGirUYAhgBEhcKB25vZGVfaWQYAyABKAlCBoq1GAIYARIUCgRhZGRyGAQgASgJQgaKtRgCGAESEgoKY2x1c3Rlcl9pZBgFIAEoCRIQCghmb3VuZGVycxgGIAMoBBITCgtjbHVzdGVyX2tleRgHIAEoCRIWCg5wZWVyX2FkZHJlc3NlcxgIIAMoCSItChFSZW1vdmVOb2RlUmVxdWVzdBIYCgRuYW1lGAEgASgJQgqKtRgGQAFYAWBAIkUKElJlbW92ZU5vZGVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIXCgdub2RlX2lkGAIgASgJQgaKtRgCGAEiNgoZVHJhbnNmZXJMZWFkZXJzaGlwUmVxdWVzdBIZCgdub2RlX2lkGAEgASgJQgiKtRgEQAFgQCJPChpUcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIZCglsZWFkZXJfaWQYAiABKAlCBoq1GAIYASIoChJMaXN0V29ya2Vyc1JlcXVlc3QSEgoJbWluX2luZGV4GL8BIAEoBCJcChNMaXN0V29ya2Vyc1Jlc3BvbnNlEikKB3dvcmtlcnMYASADKAsyEC5jb3J2by52MS5Xb3JrZXJCBoq1GAIYARIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEingIKBldvcmtlchISCgJpZBgBIAEoCUIGirUYAhgBEhoKCGhvc3RuYW1lGAIgASgJQgiKtRgEGAFACRIYCgZxdWV1ZXMYAyABKAlCCIq1GAQYAUAFEh4KDmxhc3RfaGVhcnRiZWF0GAQgASgJQgaKtRgCGAESGgoKc3RhcnRlZF9hdBgFIAEoCUIGirUYAhgBEhYKBmFjdGl2ZRgGIAEoA0IGirUYAhgBEgsKA3NkaxgHIAEoCRITCgtzZGtfdmVyc2lvbhgIIAEoCRINCgVzbG90cxgJIAEoBRINCgVvcmRlchgKIAEoCRIUCgxjYXBhYmlsaXRpZXMYCyADKAkSDwoHdmVyc2lvbhgMIAEoCRIPCgdqb2JfaWRzGA0gAygJImoKElF1aWV0V29ya2VyUmVxdWVzdBIXCgJpZBgBIAEoCUILirUYB0ABWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIi0KE1F1aWV0V29ya2VyUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiYQoRU3RvcFdvcmtlclJlcXVlc3QSFwoCaWQYASABKAlCC4q1GAdAAVgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiLAoSU3RvcFdvcmtlclJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBImMKE1Jlc3VtZVdvcmtlclJlcXVlc3QSFwoCaWQYASABKAlCC4q1GAdAAVgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiLgoUUmVzdW1lV29ya2VyUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEyqwkKDkNsdXN0ZXJTZXJ2aWNlEpMBChBHZXRDbHVzdGVyU3RhdHVzEiEuY29ydm8udjEuR2V0Q2x1c3RlclN0YXR1c1JlcXVlc3QaIi5jb3J2by52MS5HZXRDbHVzdGVyU3RhdHVzUmVzcG9uc2UiOJACAaK1GBMKB2NsdXN0ZXISBHJlYWQYAyABgtPkkwIYEhYvYXBpL3YxL2NsdXN0ZXIvc3RhdHVzEpUBCgtKb2luQ2x1c3RlchIcLmNvcnZvLnYxLkpvaW5DbHVzdGVyUmVxdWVzdBodLmNvcnZvLnYxLkpvaW5DbHVzdGVyUmVzcG9uc2UiSZK1GA4yCkpPSU5fRVJST1JoAaK1GBQKB2NsdXN0ZXISBXdyaXRlGAcgBYLT5JMCGToBKiIUL2FwaS92MS9jbHVzdGVyL2pvaW4ShQEKClJlbW92ZU5vZGUSGy5jb3J2by52MS5SZW1vdmVOb2RlUmVxdWVzdBocLmNvcnZvLnYxLlJlbW92ZU5vZGVSZXNwb25zZSI8orUYFAoHY2x1c3RlchIFd3JpdGUYByAFgtPkkwIeKhwvYXBpL3YxL2NsdXN0ZXIvbm9kZXMve25hbWV9EqIBChJUcmFuc2ZlckxlYWRlcnNoaXASIy5jb3J2by52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0GiQuY29ydm8udjEuVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2UiQZK1GAJAAaK1GBQKB2NsdXN0ZXISBXdyaXRlGAcgBYLT5JMCHToBKiIYL2FwaS92MS9jbHVzdGVyL3RyYW5zZmVyEoYBCgtMaXN0V29ya2VycxIcLmNvcnZvLnYxLkxpc3RXb3JrZXJzUmVxdWVzdBodLmNvcnZvLnYxLkxpc3RXb3JrZXJzUmVzcG9uc2UiOpACAaK1GBMKB3dvcmtlcnMSBHJlYWQYAyAEgtPkkwIaYgd3b3JrZXJzEg8vYXBpL3YxL3dvcmtlcnMSjwEKC1F1aWV0V29ya2VyEhwuY29ydm8udjEuUXVpZXRXb3JrZXJSZXF1ZXN0Gh0uY29ydm8udjEuUXVpZXRXb3JrZXJSZXNwb25zZSJDorUYFAoHd29ya2VycxIFd3JpdGUYBiAEqrUYAgg9gtPkkwIfOgEqIhovYXBpL3YxL3dvcmtlcnMve2lkfS9xdWlldBKLAQoKU3RvcFdvcmtlchIbLmNvcnZvLnYxLlN0b3BXb3JrZXJSZXF1ZXN0GhwuY29ydm8udjEuU3RvcFdvcmtlclJlc3BvbnNlIkKitRgUCgd3b3JrZXJzEgV3cml0ZRgGIASqtRgCCD6C0+STAh46ASoiGS9hcGkvdjEvd29ya2Vycy97aWR9L3N0b3ASlAEKDFJlc3VtZVdvcmtlchIdLmNvcnZvLnYxLlJlc3VtZVdvcmtlclJlcXVlc3QaHi5jb3J2by52MS5SZXN1bWVXb3JrZXJSZXNwb25zZSJForUYFQoHd29ya2VycxIGcmVzdW1lGAYgBKq1GAIIP4LT5JMCIDoBKiIbL2FwaS92MS93b3JrZXJzL3tpZH0vcmVzdW1lQilaJ2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vdjE7Y29ydm92MWIGcHJvdG8z", [file_corvo_options_v1_options, file_corvo_v1_queue, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChZjb3J2by92MS9jbHVzdGVyLnByb3RvEghjb3J2by52MSItChdHZXRDbHVzdGVyU3RhdHVzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIqAJChhHZXRDbHVzdGVyU3RhdHVzUmVzcG9uc2USFAoEbW9kZRgBIAEoCUIGirUYAhgBEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESFgoGc3RhdHVzGAMgASgJQgaKtRgCGAESGQoJbGVhZGVyX2lkGAQgASgJQgaKtRgCGAESGwoLbGVhZGVyX2FkZHIYBSABKAlCBoq1GAIYARIXCgdub2RlX2lkGAYgASgJQgaKtRgCGAESHQoNYXBwbGllZF9pbmRleBgHIAEoCUIGirUYAhgBEhwKDGNvbW1pdF9pbmRleBgIIAEoCUIGirUYAhgBEhQKBHRlcm0YCSABKARCBoq1GAIYARIbCgtyYWZ0X25vc3luYxgKIAEoCEIGirUYAhgBEhoKCnJhZnRfc3RvcmUYCyABKAlCBoq1GAIYARIgChBsaWZlY3ljbGVfZXZlbnRzGAwgASgIQgaKtRgCGAESIgoSc25hcHNob3RfdGhyZXNob2xkGA0gASgFQgaKtRgCGAESIQoRYXBwbHlfbWF4X3BlbmRpbmcYDiABKAVCBoq1GAIYARIhChFhcHBseV9wZW5kaW5nX25vdxgPIAEoBUIGirUYAhgBEh0KDWFwcGxpZWRfdG90YWwYECABKANCBoq1GAIYARIeCg5vdmVybG9hZF90b3RhbBgRIAEoA0IGirUYAhgBEhoKCnN0YXRlX2hhc2gYEiABKAlCBoq1GAIYARIwCghzbmFwc2hvdBgTIAEoCzIWLmNvcnZvLnYxLlNuYXBzaG90SW5mb0IGirUYAhgBEiwKBW5vZGVzGBQgAygLMhUuY29ydm8udjEuQ2x1c3Rlck5vZGVCBoq1GAIYARIZCglsaXZlX2pvYnMYFSABKANCBoq1GAIYARIbCgtzdGF0ZV9ieXRlcxgWIAEoA0IGirUYAhgBEjUKDXNxbGl0ZV9taXJyb3IYFyABKAsyFi5jb3J2by52MS5TcWxpdGVNaXJyb3JCBoq1GAIYARIuCg5sZWFkZXJfY2hhbmdlcxgYIAMoCzIWLmNvcnZvLnYxLkxlYWRlckNoYW5nZRIOCgZzaGFyZHMYGSABKAUSJQoGZ3JvdXBzGBogAygLMhUuY29ydm8udjEuU2hhcmRTdGF0dXMSMAoMbGVhZGVyX3NpbmNlGBsgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIfCg1jb21taXRfcDk5X3VzGBwgASgDQgiKtRgEMgJ1cxItCgliYWNrdXBfYXQYHSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhQKDGVuZ2luZV9sZXZlbBgeIAEoDRInCgpkaXNrX3VzYWdlGB8gASgLMhMuY29ydm8udjEuRGlza1VzYWdlEi4KEWRlZmF1bHRfcmV0ZW50aW9uGCAgASgLMhMuY29ydm8udjEuUmV0ZW50aW9uEjgKE3NldHRpbmdfZGlmZmVyZW5jZXMYKyADKAsyGy5jb3J2by52MS5TZXR0aW5nRGlmZmVyZW5jZRIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEirAEKEVNldHRpbmdEaWZmZXJlbmNlEhQKBGZsYWcYASABKAlCBoq1GAIYARI/CgZ2YWx1ZXMYAiADKAsyJy5jb3J2by52MS5TZXR0aW5nRGlmZmVyZW5jZS5WYWx1ZXNFbnRyeUIGirUYAhgBEhEKCWVmZmVjdGl2ZRgDIAEoCRotCgtWYWx1ZXNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIuICCgtTaGFyZFN0YXR1cxIVCgVzaGFyZBgBIAEoBUIGirUYAhgBEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESHQoNYXBwbGllZF9pbmRleBgDIAEoCUIGirUYAhgBEhwKDGNvbW1pdF9pbmRleBgEIAEoCUIGirUYAhgBEhQKBHRlcm0YBSABKARCBoq1GAIYARIhChFhcHBseV9wZW5kaW5nX25vdxgGIAEoBUIGirUYAhgBEh0KDWFwcGxpZWRfdG90YWwYByABKANCBoq1GAIYARIZCglsaXZlX2pvYnMYCCABKANCBoq1GAIYARIbCgtzdGF0ZV9ieXRlcxgJIAEoA0IGirUYAhgBEhkKCWxlYWRlcl9pZBgKIAEoCUIGirUYAhgBEiEKEWV2ZW50c19wZXJfc2Vjb25kGAsgASgBQgaKtRgCGAESGgoKbmFtZXNwYWNlcxgMIAMoCUIGirUYAhgBInUKDExlYWRlckNoYW5nZRIZCglsZWFkZXJfaWQYASABKAlCBoq1GAIYARIuCgJhdBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCBoq1GAIYARIaCgZnYXBfbXMYAyABKANCCoq1GAYYATICbXMi7wEKCURpc2tVc2FnZRIgChB1bmZpbmlzaGVkX2J5dGVzGAEgASgDQgaKtRgCGAESHgoOZmluaXNoZWRfYnl0ZXMYAiABKANCBoq1GAIYARIhChFyZWNsYWltYWJsZV9ieXRlcxgDIAEoA0IGirUYAhgBEhkKCWxvZ19ieXRlcxgEIAEoA0IGirUYAhgBEh4KDnNuYXBzaG90X2J5dGVzGAUgASgDQgaKtRgCGAESIgoSc2VhcmNoX2luZGV4X2J5dGVzGAYgASgDQgaKtRgCGAESHgoOcmVzZXJ2ZWRfYnl0ZXMYByABKANCBoq1GAIYASJlCgxTbmFwc2hvdEluZm8SFQoFY291bnQYASABKAVCBoq1GAIYARIUCgxsYXRlc3RfaW5kZXgYAiABKAQSEwoLbGF0ZXN0X3Rlcm0YAyABKAQSEwoLbGF0ZXN0X3NpemUYBCABKAQiuAEKDFNxbGl0ZU1pcnJvchIVCgVzdGF0ZRgBIAEoCUIGirUYAhgBEhUKBWFzeW5jGAIgASgIQgaKtRgCGAESFgoGcXVldWVkGAMgASgDQgaKtRgCGAESFwoHYXBwbGllZBgEIAEoA0IGirUYAhgBEhcKB2Ryb3BwZWQYBSABKANCBoq1GAIYARITCgNsYWcYBiABKANCBoq1GAIYARIbCgtxdWV1ZV9kZXB0aBgHIAEoA0IGirUYAhgBIoYECgtDbHVzdGVyTm9kZRISCgJpZBgBIAEoCUIGirUYAhgBEhcKB2FkZHJlc3MYAiABKAlCBoq1GAIYARIVCgV2b3RlchgDIAEoCEIGirUYAhgBEgwKBHJvbGUYBCABKAkSDAoEc2VsZhgFIAEoCBISCgpjbGllbnRfdXJsGAYgASgJEg8KB3ZlcnNpb24YByABKAkSGQoJcmVhY2hhYmxlGAggASgIQgaKtRgCGAESCwoDbGFnGAkgASgEEhUKDWFwcGxpZWRfaW5kZXgYCiABKAQSGgoSZW50cmllc19wZXJfc2Vjb25kGAsgASgBEh8KDXJvdW5kX3RyaXBfdXMYDCABKANCCIq1GAQyAnVzEh0KC3N5bmNfcDk5X3VzGA0gASgDQgiKtRgEMgJ1cxIXCg9kaXNrX2ZyZWVfYnl0ZXMYDiABKAQSEgoKZGlza19ieXRlcxgPIAEoBBIvCgtzbmFwc2hvdF9hdBgQIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIQoPY2xvY2tfb2Zmc2V0X21zGBEgASgDQgiKtRgEMgJtcxIsCghoZWFyZF9hdBgSIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASGAoQZW5naW5lX2xldmVsX21heBgTIAEoDRIOCgZiZWhpbmQYFCABKAgi7wIKEkpvaW5DbHVzdGVyUmVxdWVzdBKgAQoHbm9kZV9pZBgBIAEoCUKOAYq1GIkBQAFYAZIBHltBLVphLXowLTldW0EtWmEtejAtOS4tXXswLDYzfaoBYUludmFsaWQgbm9kZV9pZCAlOiB1c2UgMSB0byA2NCBsZXR0ZXJzLCBkaWdpdHMsIGRvdHMgb3IgZGFzaGVzLCBhbmQgc3RhcnQgd2l0aCBhIGxldHRlciBvciBkaWdpdC4SFwoEYWRkchgCIAEoCUIJirUYBVgBYP8BEg0KBXNoYXJkGAMgASgFEhMKC3NoYXJkX2NvdW50GAQgASgFEg4KBm1lbWJlchgFIAEoBBIbCgpjbGllbnRfdXJsGAYgASgJQgeKtRgDYP8BEhcKB3ZlcnNpb24YByABKAlCBoq1GAJgQBIYChBlbmdpbmVfbGV2ZWxfbWF4GAggASgNEhkKCXByb2JlX2tleRgJIAEoCUIGirUYAmBAIsYBChNKb2luQ2x1c3RlclJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhUKBWFkZGVkGAIgASgIQgaKtRgCGAESFwoHbm9kZV9pZBgDIAEoCUIGirUYAhgBEhQKBGFkZHIYBCABKAlCBoq1GAIYARISCgpjbHVzdGVyX2lkGAUgASgJEhAKCGZvdW5kZXJzGAYgAygEEhMKC2NsdXN0ZXJfa2V5GAcgASgJEhYKDnBlZXJfYWRkcmVzc2VzGAggAygJIi0KEVJlbW92ZU5vZGVSZXF1ZXN0EhgKBG5hbWUYASABKAlCCoq1GAZAAVgBYEAiRQoSUmVtb3ZlTm9kZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhcKB25vZGVfaWQYAiABKAlCBoq1GAIYASI2ChlUcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0EhkKB25vZGVfaWQYASABKAlCCIq1GARAAWBAIk8KGlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhkKCWxlYWRlcl9pZBgCIAEoCUIGirUYAhgBIigKEkxpc3RXb3JrZXJzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIlwKE0xpc3RXb3JrZXJzUmVzcG9uc2USKQoHd29ya2VycxgBIAMoCzIQLmNvcnZvLnYxLldvcmtlckIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASKeAgoGV29ya2VyEhIKAmlkGAEgASgJQgaKtRgCGAESGgoIaG9zdG5hbWUYAiABKAlCCIq1GAQYAUAJEhgKBnF1ZXVlcxgDIAEoCUIIirUYBBgBQAUSHgoObGFzdF9oZWFydGJlYXQYBCABKAlCBoq1GAIYARIaCgpzdGFydGVkX2F0GAUgASgJQgaKtRgCGAESFgoGYWN0aXZlGAYgASgDQgaKtRgCGAESCwoDc2RrGAcgASgJEhMKC3Nka192ZXJzaW9uGAggASgJEg0KBXNsb3RzGAkgASgFEg0KBW9yZGVyGAogASgJEhQKDGNhcGFiaWxpdGllcxgLIAMoCRIPCgd2ZXJzaW9uGAwgASgJEg8KB2pvYl9pZHMYDSADKAkiagoSUXVpZXRXb3JrZXJSZXF1ZXN0EhcKAmlkGAEgASgJQguKtRgHQAFYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiLQoTUXVpZXRXb3JrZXJSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJhChFTdG9wV29ya2VyUmVxdWVzdBIXCgJpZBgBIAEoCUILirUYB0ABWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCIsChJTdG9wV29ya2VyUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiYwoTUmVzdW1lV29ya2VyUmVxdWVzdBIXCgJpZBgBIAEoCUILirUYB0ABWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCIuChRSZXN1bWVXb3JrZXJSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYATKrCQoOQ2x1c3RlclNlcnZpY2USkwEKEEdldENsdXN0ZXJTdGF0dXMSIS5jb3J2by52MS5HZXRDbHVzdGVyU3RhdHVzUmVxdWVzdBoiLmNvcnZvLnYxLkdldENsdXN0ZXJTdGF0dXNSZXNwb25zZSI4kAIBorUYEwoHY2x1c3RlchIEcmVhZBgDIAGC0+STAhgSFi9hcGkvdjEvY2x1c3Rlci9zdGF0dXMSlQEKC0pvaW5DbHVzdGVyEhwuY29ydm8udjEuSm9pbkNsdXN0ZXJSZXF1ZXN0Gh0uY29ydm8udjEuSm9pbkNsdXN0ZXJSZXNwb25zZSJJkrUYDjIKSk9JTl9FUlJPUmgBorUYFAoHY2x1c3RlchIFd3JpdGUYByAFgtPkkwIZOgEqIhQvYXBpL3YxL2NsdXN0ZXIvam9pbhKFAQoKUmVtb3ZlTm9kZRIbLmNvcnZvLnYxLlJlbW92ZU5vZGVSZXF1ZXN0GhwuY29ydm8udjEuUmVtb3ZlTm9kZVJlc3BvbnNlIjyitRgUCgdjbHVzdGVyEgV3cml0ZRgHIAWC0+STAh4qHC9hcGkvdjEvY2x1c3Rlci9ub2Rlcy97bmFtZX0SogEKElRyYW5zZmVyTGVhZGVyc2hpcBIjLmNvcnZvLnYxLlRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QaJC5jb3J2by52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZSJBkrUYAkABorUYFAoHY2x1c3RlchIFd3JpdGUYByAFgtPkkwIdOgEqIhgvYXBpL3YxL2NsdXN0ZXIvdHJhbnNmZXIShgEKC0xpc3RXb3JrZXJzEhwuY29ydm8udjEuTGlzdFdvcmtlcnNSZXF1ZXN0Gh0uY29ydm8udjEuTGlzdFdvcmtlcnNSZXNwb25zZSI6kAIBorUYEwoHd29ya2VycxIEcmVhZBgDIASC0+STAhpiB3dvcmtlcnMSDy9hcGkvdjEvd29ya2VycxKPAQoLUXVpZXRXb3JrZXISHC5jb3J2by52MS5RdWlldFdvcmtlclJlcXVlc3QaHS5jb3J2by52MS5RdWlldFdvcmtlclJlc3BvbnNlIkOitRgUCgd3b3JrZXJzEgV3cml0ZRgGIASqtRgCCD2C0+STAh86ASoiGi9hcGkvdjEvd29ya2Vycy97aWR9L3F1aWV0EosBCgpTdG9wV29ya2VyEhsuY29ydm8udjEuU3RvcFdvcmtlclJlcXVlc3QaHC5jb3J2by52MS5TdG9wV29ya2VyUmVzcG9uc2UiQqK1GBQKB3dvcmtlcnMSBXdyaXRlGAYgBKq1GAIIPoLT5JMCHjoBKiIZL2FwaS92MS93b3JrZXJzL3tpZH0vc3RvcBKUAQoMUmVzdW1lV29ya2VyEh0uY29ydm8udjEuUmVzdW1lV29ya2VyUmVxdWVzdBoeLmNvcnZvLnYxLlJlc3VtZVdvcmtlclJlc3BvbnNlIkWitRgVCgd3b3JrZXJzEgZyZXN1bWUYBiAEqrUYAgg/gtPkkwIgOgEqIhsvYXBpL3YxL3dvcmtlcnMve2lkfS9yZXN1bWVCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_queue, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * The parameters of `GetClusterStatus`.
@@ -276,12 +276,21 @@ export type GetClusterStatusResponse = Message<"corvo.v1.GetClusterStatusRespons
   diskUsage?: DiskUsage | undefined;
 
   /**
-   * This node's retention flags. The durations apply to queues that do not set their own, and `max_bytes` limits the
-   * finished jobs of all queues together.
+   * The retention flags that are in effect. If the nodes have different flags, these are the values that keep the most
+   * jobs. The durations apply to queues that do not set their own, and `max_bytes` limits the finished jobs of all
+   * queues together.
    *
    * @generated from field: corvo.v1.Retention default_retention = 32;
    */
   defaultRetention?: Retention | undefined;
+
+  /**
+   * The flags that should be equal on all nodes, but are not. They are returned only if you have access to all queues
+   * in the `default` namespace.
+   *
+   * @generated from field: repeated corvo.v1.SettingDifference setting_differences = 43;
+   */
+  settingDifferences: SettingDifference[];
 
   /**
    * The position in the replicated log that this response reflects.
@@ -297,6 +306,42 @@ export type GetClusterStatusResponse = Message<"corvo.v1.GetClusterStatusRespons
  */
 export const GetClusterStatusResponseSchema: GenMessage<GetClusterStatusResponse> = /*@__PURE__*/
   messageDesc(file_corvo_v1_cluster, 1);
+
+/**
+ * A server flag whose value differs between the nodes of a cluster.
+ *
+ * @generated from message corvo.v1.SettingDifference
+ */
+export type SettingDifference = Message<"corvo.v1.SettingDifference"> & {
+  /**
+   * The name of the flag without its leading dashes, such as `retention-dead`.
+   *
+   * @generated from field: string flag = 1;
+   */
+  flag: string;
+
+  /**
+   * Each node's value by the node's name, such as `30d` or `not set`. A node that is down is listed with its last known
+   * value. A long value is shortened, and ends with a hash of the whole value.
+   *
+   * @generated from field: map<string, string> values = 2;
+   */
+  values: { [key: string]: string };
+
+  /**
+   * The value that the whole cluster uses. It is empty if each node uses its own value.
+   *
+   * @generated from field: string effective = 3;
+   */
+  effective: string;
+};
+
+/**
+ * Describes the message corvo.v1.SettingDifference.
+ * Use `create(SettingDifferenceSchema)` to create a new message.
+ */
+export const SettingDifferenceSchema: GenMessage<SettingDifference> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_cluster, 2);
 
 /**
  * The status of one shard. Each shard is a separate Raft group that stores some of the namespaces.
@@ -394,7 +439,7 @@ export type ShardStatus = Message<"corvo.v1.ShardStatus"> & {
  * Use `create(ShardStatusSchema)` to create a new message.
  */
 export const ShardStatusSchema: GenMessage<ShardStatus> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 2);
+  messageDesc(file_corvo_v1_cluster, 3);
 
 /**
  * A record of a node becoming the leader.
@@ -429,7 +474,7 @@ export type LeaderChange = Message<"corvo.v1.LeaderChange"> & {
  * Use `create(LeaderChangeSchema)` to create a new message.
  */
 export const LeaderChangeSchema: GenMessage<LeaderChange> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 3);
+  messageDesc(file_corvo_v1_cluster, 4);
 
 /**
  * What uses the space in a node's data directory. All sizes are in bytes, and count the space that files really take, as
@@ -493,7 +538,7 @@ export type DiskUsage = Message<"corvo.v1.DiskUsage"> & {
  * Use `create(DiskUsageSchema)` to create a new message.
  */
 export const DiskUsageSchema: GenMessage<DiskUsage> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 4);
+  messageDesc(file_corvo_v1_cluster, 5);
 
 /**
  * Details of the snapshots on a node's disk.
@@ -535,7 +580,7 @@ export type SnapshotInfo = Message<"corvo.v1.SnapshotInfo"> & {
  * Use `create(SnapshotInfoSchema)` to create a new message.
  */
 export const SnapshotInfoSchema: GenMessage<SnapshotInfo> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 5);
+  messageDesc(file_corvo_v1_cluster, 6);
 
 /**
  * The status of the search index, a SQLite database that Corvo updates in the background.
@@ -599,7 +644,7 @@ export type SqliteMirror = Message<"corvo.v1.SqliteMirror"> & {
  * Use `create(SqliteMirrorSchema)` to create a new message.
  */
 export const SqliteMirrorSchema: GenMessage<SqliteMirror> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 6);
+  messageDesc(file_corvo_v1_cluster, 7);
 
 /**
  * One node in the cluster.
@@ -758,7 +803,7 @@ export type ClusterNode = Message<"corvo.v1.ClusterNode"> & {
  * Use `create(ClusterNodeSchema)` to create a new message.
  */
 export const ClusterNodeSchema: GenMessage<ClusterNode> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 7);
+  messageDesc(file_corvo_v1_cluster, 8);
 
 /**
  * The parameters of `JoinCluster`.
@@ -836,7 +881,7 @@ export type JoinClusterRequest = Message<"corvo.v1.JoinClusterRequest"> & {
  * Use `create(JoinClusterRequestSchema)` to create a new message.
  */
 export const JoinClusterRequestSchema: GenMessage<JoinClusterRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 8);
+  messageDesc(file_corvo_v1_cluster, 9);
 
 /**
  * The result of `JoinCluster`.
@@ -907,7 +952,7 @@ export type JoinClusterResponse = Message<"corvo.v1.JoinClusterResponse"> & {
  * Use `create(JoinClusterResponseSchema)` to create a new message.
  */
 export const JoinClusterResponseSchema: GenMessage<JoinClusterResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 9);
+  messageDesc(file_corvo_v1_cluster, 10);
 
 /**
  * The parameters of `RemoveNode`.
@@ -928,7 +973,7 @@ export type RemoveNodeRequest = Message<"corvo.v1.RemoveNodeRequest"> & {
  * Use `create(RemoveNodeRequestSchema)` to create a new message.
  */
 export const RemoveNodeRequestSchema: GenMessage<RemoveNodeRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 10);
+  messageDesc(file_corvo_v1_cluster, 11);
 
 /**
  * The result of `RemoveNode`.
@@ -956,7 +1001,7 @@ export type RemoveNodeResponse = Message<"corvo.v1.RemoveNodeResponse"> & {
  * Use `create(RemoveNodeResponseSchema)` to create a new message.
  */
 export const RemoveNodeResponseSchema: GenMessage<RemoveNodeResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 11);
+  messageDesc(file_corvo_v1_cluster, 12);
 
 /**
  * The parameters of `TransferLeadership`.
@@ -978,7 +1023,7 @@ export type TransferLeadershipRequest = Message<"corvo.v1.TransferLeadershipRequ
  * Use `create(TransferLeadershipRequestSchema)` to create a new message.
  */
 export const TransferLeadershipRequestSchema: GenMessage<TransferLeadershipRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 12);
+  messageDesc(file_corvo_v1_cluster, 13);
 
 /**
  * The result of `TransferLeadership`.
@@ -1006,7 +1051,7 @@ export type TransferLeadershipResponse = Message<"corvo.v1.TransferLeadershipRes
  * Use `create(TransferLeadershipResponseSchema)` to create a new message.
  */
 export const TransferLeadershipResponseSchema: GenMessage<TransferLeadershipResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 13);
+  messageDesc(file_corvo_v1_cluster, 14);
 
 /**
  * The parameters of `ListWorkers`.
@@ -1028,7 +1073,7 @@ export type ListWorkersRequest = Message<"corvo.v1.ListWorkersRequest"> & {
  * Use `create(ListWorkersRequestSchema)` to create a new message.
  */
 export const ListWorkersRequestSchema: GenMessage<ListWorkersRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 14);
+  messageDesc(file_corvo_v1_cluster, 15);
 
 /**
  * The result of `ListWorkers`.
@@ -1056,7 +1101,7 @@ export type ListWorkersResponse = Message<"corvo.v1.ListWorkersResponse"> & {
  * Use `create(ListWorkersResponseSchema)` to create a new message.
  */
 export const ListWorkersResponseSchema: GenMessage<ListWorkersResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 15);
+  messageDesc(file_corvo_v1_cluster, 16);
 
 /**
  * A worker process that is known to the server.
@@ -1163,7 +1208,7 @@ export type Worker = Message<"corvo.v1.Worker"> & {
  * Use `create(WorkerSchema)` to create a new message.
  */
 export const WorkerSchema: GenMessage<Worker> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 16);
+  messageDesc(file_corvo_v1_cluster, 17);
 
 /**
  * The parameters of `QuietWorker`.
@@ -1201,7 +1246,7 @@ export type QuietWorkerRequest = Message<"corvo.v1.QuietWorkerRequest"> & {
  * Use `create(QuietWorkerRequestSchema)` to create a new message.
  */
 export const QuietWorkerRequestSchema: GenMessage<QuietWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 17);
+  messageDesc(file_corvo_v1_cluster, 18);
 
 /**
  * The result of `QuietWorker`.
@@ -1222,7 +1267,7 @@ export type QuietWorkerResponse = Message<"corvo.v1.QuietWorkerResponse"> & {
  * Use `create(QuietWorkerResponseSchema)` to create a new message.
  */
 export const QuietWorkerResponseSchema: GenMessage<QuietWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 18);
+  messageDesc(file_corvo_v1_cluster, 19);
 
 /**
  * The parameters of `StopWorker`.
@@ -1260,7 +1305,7 @@ export type StopWorkerRequest = Message<"corvo.v1.StopWorkerRequest"> & {
  * Use `create(StopWorkerRequestSchema)` to create a new message.
  */
 export const StopWorkerRequestSchema: GenMessage<StopWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 19);
+  messageDesc(file_corvo_v1_cluster, 20);
 
 /**
  * The result of `StopWorker`.
@@ -1281,7 +1326,7 @@ export type StopWorkerResponse = Message<"corvo.v1.StopWorkerResponse"> & {
  * Use `create(StopWorkerResponseSchema)` to create a new message.
  */
 export const StopWorkerResponseSchema: GenMessage<StopWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 20);
+  messageDesc(file_corvo_v1_cluster, 21);
 
 /**
  * The parameters of `ResumeWorker`.
@@ -1319,7 +1364,7 @@ export type ResumeWorkerRequest = Message<"corvo.v1.ResumeWorkerRequest"> & {
  * Use `create(ResumeWorkerRequestSchema)` to create a new message.
  */
 export const ResumeWorkerRequestSchema: GenMessage<ResumeWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 21);
+  messageDesc(file_corvo_v1_cluster, 22);
 
 /**
  * The result of `ResumeWorker`.
@@ -1340,7 +1385,7 @@ export type ResumeWorkerResponse = Message<"corvo.v1.ResumeWorkerResponse"> & {
  * Use `create(ResumeWorkerResponseSchema)` to create a new message.
  */
 export const ResumeWorkerResponseSchema: GenMessage<ResumeWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 22);
+  messageDesc(file_corvo_v1_cluster, 23);
 
 /**
  * Reports on the cluster, adds and removes nodes, and lists and controls workers.

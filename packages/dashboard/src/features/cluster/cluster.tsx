@@ -59,6 +59,7 @@ export default function ClusterPage() {
       ) : (
         <>
           <Numbers cluster={cluster} />
+          <SettingDifferences cluster={cluster} />
           <Lanes cluster={cluster} />
           <DataTable label="Nodes" layout="t-nodes" columns={columns} rows={cluster.nodes} idOf={({ id }) => id} />
           {cluster.groups.length > 0 && (
@@ -111,6 +112,28 @@ function Numbers({ cluster }: { cluster: GetClusterStatusResponse }) {
         value={backup === undefined ? "none" : clock(backup, now, { seconds: false })}
         note={backup === undefined ? "no backup recorded" : `${age(Math.max(1000, now - backup))} ago`}
       />
+    </section>
+  );
+}
+
+function SettingDifferences({ cluster }: { cluster: GetClusterStatusResponse }) {
+  if (cluster.settingDifferences.length === 0) return null;
+  return (
+    <section className="band" aria-labelledby="differences">
+      <div className="w6">
+        <div className="cap">
+          <h2 id="differences">Settings that differ between nodes</h2>
+        </div>
+        {cluster.settingDifferences.map(({ flag, values, effective }) => (
+          <p key={flag}>
+            <code>--{flag}</code> is{" "}
+            {Object.entries(values)
+              .map(([node, value]) => `${value} on ${node}`)
+              .join(", ")}
+            . {effective ? `The cluster uses ${effective}.` : "Each node uses its own value."}
+          </p>
+        ))}
+      </div>
     </section>
   );
 }

@@ -1,4 +1,4 @@
-// The names and addresses of the cluster's nodes. Former nodes stay in the table, so that no ID is used twice.
+// The names, addresses and flags of the cluster's nodes. Former nodes stay in the table, so that no ID is used twice.
 
 import {
   type MemberCommand,
@@ -32,6 +32,8 @@ export interface MemberRecord {
   version: string;
   /** The highest engine level that the node supports. */
   engineLevelMax: number;
+  /** The values of the flags that all nodes should share, by flag name. It is empty until the node has reported them. */
+  settings: Readonly<Record<string, string>>;
   standing: Standing;
 }
 
@@ -54,8 +56,8 @@ export const clusterNodes = defineFeature({
     /** Returns the current and former nodes, in the order in which they joined. */
     memberRecords: (s): MemberRecord[] =>
       Array.from(nodes.rows(s), (node) => {
-        const { id, name, peerAddress, clientUrl, version, engineLevelMax } = node.load();
-        return { id: Number(id), name, peerAddress, clientUrl, version, engineLevelMax, standing: node.standing };
+        const { $typeName: _, id, ...facts } = node.load();
+        return { ...facts, id: Number(id), standing: node.standing };
       }),
   },
   properties: { membersVersion: (s): number => changes(s).version },
@@ -73,8 +75,8 @@ function setNode(s: State, request: MemberCommand): Refusal | undefined {
         "QUOTA_EXCEEDED",
         `The cluster already has ${limits.membersMax} nodes, which is the limit. Remove a node first.`,
       );
-    nodes.add(s, noNamespace, String(request.id), request);
-  } else if (known.standing === Standing.member) known.save(request);
+    nodes.add(s, noNamespace, String(request.id), updated(namesake?.load(), request));
+  } else if (known.standing === Standing.member) known.save(updated(known.load(), request));
   else
     return refuse(
       "WRONG_STATE",
@@ -82,6 +84,13 @@ function setNode(s: State, request: MemberCommand): Refusal | undefined {
     );
   changes(s).version++;
   return undefined;
+}
+
+/** Keeps what a command does not mention, so that a node's retention still counts while it is repaired or replaced. */
+function updated(before: MemberCommand | undefined, request: MemberCommand): MemberCommand {
+  if (before === undefined) return request;
+  const settings = Object.keys(request.settings).length > 0 ? request.settings : before.settings;
+  return { ...request, settings };
 }
 
 /** Forgets all nodes, because the state now belongs to another cluster. */

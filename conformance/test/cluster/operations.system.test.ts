@@ -1,0 +1,42 @@
+// Checks on three real nodes that an operator's routine work, and the usual slips in it, have the expected results.
+import { expect, test } from "vitest";
+import { type ClusterNode, documentedWithoutSearch, leaderOf, threeVoters, until, voting } from "./nodes.js";
+
+const clusterWith = (flags: string) =>
+  threeVoters(
+    undefined,
+    documentedWithoutSearch.map((command) => `${command} ${flags}`),
+  );
+const statusAt = async ({ rest }: ClusterNode) => (await rest.get("cluster/status")).json;
+
+test("the longest retention applies, even after a restart without the only node that has it", async () => {
+  const flag = " --retention-dead=30d";
+  const nodes = await clusterWith(`--retention=1s${flag}`);
+  const [careful, ...others] = nodes;
+  const [{ rest }] = others;
+  const statusOf = async (id: string) => (await rest.get(`jobs/${id}`)).status;
+  const dead = await rest.add("mail", { max_retries: 0 });
+  await rest.take("mail", 600);
+  expect((await rest.post(`fail/${dead}`, { error: "no" })).json.status).toBe("dead");
+
+  await Promise.all(nodes.map((node) => node.kill()));
+  for (const node of nodes) node.command = node.command.replace(flag, "");
+  await Promise.all(others.map((node) => node.start()));
+  await leaderOf(others);
+  // Once a younger job has expired, the new leader has decided about the dead job too.
+  const younger = await rest.add("mail");
+  await rest.post(`jobs/${younger}/cancel`);
+  await until(async () => (await statusOf(younger)) === 404);
+  await rest.post("admin/purge", {});
+  expect(await statusOf(dead)).toBe(200);
+  const values = { "node-1": "30d", "node-2": "not set", "node-3": "not set" };
+  const differences = async () => (await statusAt(others[0])).setting_differences;
+  await expect.poll(differences).toEqual([{ flag: "retention-dead", values, effective: "30d" }]);
+  await others[0].process.line(/a flag differs between the nodes.*retention-dead/);
+
+  await careful.start();
+  await voting(nodes);
+  await expect.poll(() => statusOf(dead)).toBe(404);
+  await expect.poll(differences).toBeUndefined();
+  await Promise.all(nodes.map((node) => node.kill()));
+});

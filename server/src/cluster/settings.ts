@@ -1,0 +1,57 @@
+// Combines and compares the flags of a cluster's nodes. Each node's flags are part of the replicated state, so they count
+// while that node is down, and every leader comes to the same result.
+import type { ServerOptions } from "../config/options.js";
+import { formatFlagValue, type SharedFlags } from "../config/shared-flags.js";
+import type { Membership } from "./membership.js";
+
+export interface SettingsDeps {
+  readonly options: Pick<ServerOptions, "nodeId" | "sharedFlags">;
+  readonly shards: readonly { readonly membership: Membership | undefined }[];
+}
+
+/** Each shard records the flags by itself. All of them count, because this node's replica of one shard can be behind. */
+function flagsOfNodes({ options, shards }: SettingsDeps): [node: string, flags: SharedFlags][] {
+  const others = shards.flatMap(
+    ({ membership }) => membership?.nodes.all().filter(({ id }) => id !== membership.self.id) ?? [],
+  );
+  const nodes = [...others, { name: options.nodeId, settings: options.sharedFlags }];
+  return nodes.flatMap(({ name, settings = {} }) => (Object.keys(settings).length > 0 ? [[name, settings]] : []));
+}
+
+/**
+ * Returns the values of the flags that delete data, in milliseconds and bytes. A job is deleted only when the flags of all
+ * nodes allow that, and it is then erased as soon as any node asks for. A change of leader therefore changes neither.
+ */
+export function deletionSettings(deps: SettingsDeps) {
+  const all = flagsOfNodes(deps).map(([, flags]) => flags);
+  const longest = (flag: string): number => Math.max(...all.map((flags) => Number(flags[flag] || flags.retention)));
+  const sizeLimits = all.map((flags) => Number(flags["retention-max-bytes"]));
+  return {
+    retention: longest("retention"),
+    "retention-completed": longest("retention-completed"),
+    "retention-dead": longest("retention-dead"),
+    "retention-cancelled": longest("retention-cancelled"),
+    "retention-max-bytes": sizeLimits.includes(0) ? 0 : Math.max(...sizeLimits),
+    "erase-within": Math.min(...all.map((flags) => Number(flags["erase-within"]))),
+  };
+}
+
+export interface SettingDifference {
+  flag: string;
+  /** The formatted values, by node name. */
+  values: Record<string, string>;
+  /** The value that the whole cluster uses, or an empty text if each node uses its own. */
+  effective: string;
+}
+
+/** Returns the flags that differ between nodes. A node whose version does not have a flag is left out for that flag. */
+export function settingDifferences(deps: SettingsDeps): SettingDifference[] {
+  const nodes = [...new Map(flagsOfNodes(deps))].sort(([a], [b]) => a.localeCompare(b));
+  const combined: Record<string, number> = deletionSettings(deps);
+  return Object.entries(deps.options.sharedFlags).flatMap(([flag, own]) => {
+    const known = nodes.filter(([, flags]) => flag in flags);
+    if (known.every(([, flags]) => flags[flag] === own)) return [];
+    const values = Object.fromEntries(known.map(([node, flags]) => [node, formatFlagValue(flag, flags[flag])]));
+    return { flag, values, effective: flag in combined ? formatFlagValue(flag, String(combined[flag])) : "" };
+  });
+}
