@@ -117,9 +117,11 @@ test("a leader without a lease lets calls wait, also those that need no command,
   expect((await Promise.all(calls)).map(({ status }) => status)).toEqual([200, 200]);
 });
 
-test("a backup says so if no majority confirms that its node has caught up", async () => {
+test("an export that may be stale says so if no majority confirms that its node has caught up", async () => {
   const mark = async () => {
-    const { status, headers } = await new Rest(follower.port).get("admin/backup?format=json");
+    const { status, headers } = await new Rest(follower.port)
+      .with({ "x-corvo-allow-stale": "1" })
+      .get("admin/backup?format=json");
     return [status, headers["corvo-stale"]];
   };
   expect(await mark()).toEqual([200, undefined]);

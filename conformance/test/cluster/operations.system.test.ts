@@ -1,5 +1,10 @@
 // Checks on three real nodes that an operator's routine work, and the usual slips in it, have the expected results.
+
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
+import { corvoArgs } from "../../../server/test/process.js";
+import { run } from "../../deploy/programs.js";
 import { type ClusterNode, documentedWithoutSearch, leaderOf, threeVoters, until, voting } from "./nodes.js";
 
 const clusterWith = (flags: string) =>
@@ -7,6 +12,8 @@ const clusterWith = (flags: string) =>
     undefined,
     documentedWithoutSearch.map((command) => `${command} ${flags}`),
   );
+const corvo = ({ url }: ClusterNode, ...args: string[]) =>
+  run(process.execPath, [...corvoArgs, ...args, "--server", url]);
 const statusAt = async ({ rest }: ClusterNode) => (await rest.get("cluster/status")).json;
 
 test("the longest retention applies, even after a restart without the only node that has it", async () => {
@@ -39,4 +46,16 @@ test("the longest retention applies, even after a restart without the only node 
   await expect.poll(() => statusOf(dead)).toBe(404);
   await expect.poll(differences).toBeUndefined();
   await Promise.all(nodes.map((node) => node.kill()));
+});
+
+test("a node without a majority makes a backup only if it may be stale, and does not count it", async () => {
+  const [lone, ...others] = await clusterWith("--raft-shards 2");
+  await Promise.all(others.map((node) => node.kill()));
+  const file = join(lone.folder, "corvo.backup");
+  await expect(corvo(lone, "backup", file)).rejects.toThrow("run corvo backup --allow-stale");
+  expect(existsSync(file)).toBe(false);
+  expect((await corvo(lone, "backup", file, "--allow-stale")).stderr).toContain("may be out of date");
+  expect(existsSync(file)).toBe(true);
+  expect((await statusAt(lone)).backup_at).toBeUndefined();
+  await lone.kill();
 });

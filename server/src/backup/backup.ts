@@ -4,6 +4,7 @@ import { failpoint, repeat } from "@corvo/protocol";
 import { NeededValueDamaged, Snapshotter } from "@corvo/replica";
 import { endOfParts } from "@corvo/storage";
 import { rejected } from "@corvo/transport";
+import { staleCopyHeader } from "../forwarding/forward.js";
 import { type Caller, callerFacts, hasChosenTenant } from "../rpc/admin-caller.js";
 import type { Backup, Shard } from "../shards/shard.js";
 import { serverVersion } from "../util/version.js";
@@ -54,7 +55,7 @@ export async function* backupArchive(context: BackupDeps, caller: Caller): Async
       }
     }
     if (sizes.length > 1) yield endOfParts(sizes);
-    await context.reports.noteBackup(clock.nowMs());
+    if (!caller.header(staleCopyHeader)) await context.reports.noteBackup(clock.nowMs());
     const bytes = sizes.reduce((sum, size) => sum + size, 0);
     log.info("backup finished", { bytes, duration_ms: Math.round(clock.monotonicMs() - startMs) });
   } catch (cause) {

@@ -59,8 +59,7 @@ export class ForwardRules {
 
   /** A `write` that operators need most when there is no leader, and that needs no log. */
   worksWithoutLeader({ verb, path }: Pick<IncomingRequest, "verb" | "path">): boolean {
-    const method = this.methodFor(verb, path);
-    return method === AdminService.method.backup || method === AuthService.method.signIn;
+    return this.methodFor(verb, path) === AuthService.method.signIn;
   }
 
   /** Like `methodOf`, but also for backups and restores over REST, which have a handler of their own. */

@@ -16,6 +16,7 @@ import {
   type Placement,
   peerOf,
   RpcError,
+  rejected,
 } from "@corvo/transport";
 import { headerOf } from "../auth/credential.js";
 import type { Guard } from "../auth/guard.js";
@@ -42,6 +43,9 @@ const staleHeader = "Corvo-Stale";
  * leader.
  */
 const noStaleHeader = "x-corvo-no-stale-reads";
+const allowStaleHeader = "x-corvo-allow-stale";
+/** This header is added to the request for a backup, to tell its handler that the node could not catch up. */
+export const staleCopyHeader = "corvo-stale-copy";
 /** A new key, or a new right, is known to this node after this time. */
 const newKeyMs = 1_000;
 const anonymousCaller = { anonymous: true };
@@ -101,12 +105,25 @@ export class Forwarding implements Placement {
   }
 
   /**
-   * Lets a backup or an export catch up first. Without a majority it is served anyway, marked as stale, so that the
-   * data of a lone node can be rescued.
+   * Lets a backup or an export catch up first. If that fails, the request is rejected, unless the caller allows a stale
+   * copy in order to rescue the data of a lone node.
    */
-  async #decideCopy(request: IncomingRequest): Promise<boolean> {
-    if (!(await this.#rounds.wait(() => !request.isGone()))) request.addHeader(staleHeader, "true");
-    return true;
+  async #decideCopy(request: IncomingRequest): Promise<true | RpcError> {
+    const { clock } = this.cluster;
+    const untilMs = clock.monotonicMs() + leaderWaitMs;
+    while (clock.monotonicMs() < untilMs && !request.isGone()) {
+      if (await this.#rounds.wait(() => !request.isGone())) return true;
+      if (request.header[allowStaleHeader] === "1") {
+        request.header[staleCopyHeader] = "1";
+        request.addHeader(staleHeader, "true");
+        return true;
+      }
+      await sleep(clock, pauseMs);
+    }
+    return rejected(
+      "NOT_LEADER",
+      "This node cannot catch up with a leader, so its backup could lack recent jobs. Use another node. To save this node's data anyway, run corvo backup --allow-stale, or send the header X-Corvo-Allow-Stale: 1.",
+    );
   }
 
   async #decideRead(request: IncomingRequest): Promise<boolean> {

@@ -59,7 +59,7 @@ export class ShardPlacement implements Placement {
     const kind = this.rules.kindOf(request);
     if (kind === "copy") {
       const decisions = await Promise.all(this.forwardings.map((one) => one.decide(request)));
-      return decisions[0];
+      return decisions.find((decision) => decision !== true) ?? true;
     }
     if (kind === "own") return namespaces.catchUp(() => !request.isGone()).then(() => true);
     const method = this.rules.methodFor(request.verb, request.path);

@@ -9,6 +9,9 @@ import { plural } from "../text/format.js";
 const shardingNote =
   "Each namespace is stored in one shard. Run corvo namespaces list to see which. The number of shards cannot be changed again.";
 
+/** How long a node tries to catch up with its leader before it rejects a backup. */
+const catchUpMs = 10_000;
+
 export const backup: CommandSpec = {
   name: "backup",
   args: "<file>",
@@ -23,6 +26,10 @@ export const backup: CommandSpec = {
       flags: "--format <format>",
       description:
         "file format: archive for a full backup, or json for an export of jobs and queues only (default: archive)",
+    },
+    {
+      flags: "--allow-stale",
+      description: "save the node's data even if it cannot catch up with a leader; the file may then lack recent jobs",
     },
   ],
   notes: [
@@ -40,7 +47,11 @@ export const backup: CommandSpec = {
         `add --format json to export only the jobs of ${namespace}, or --namespace default to back up everything`,
       );
     if (format === "archive" && session.flags.namespace) session.note("An archive contains all namespaces.");
-    const response = await session.client.stream(`/api/v1/admin/backup?format=${format}`);
+    const headers = flags.allowStale === true ? { "X-Corvo-Allow-Stale": "1" } : undefined;
+    const response = await session.client.stream(`/api/v1/admin/backup?format=${format}`, {
+      headers,
+      serverWaitMs: catchUpMs,
+    });
     if (path === "-") {
       for await (const part of response as AsyncIterable<Buffer>) session.io.stdout(part);
       return;
