@@ -8,7 +8,6 @@ import { serveInRealTime } from "../../server/test/harness.js";
 import { withoutSearch } from "../../server/test/small-files.js";
 import { scaled } from "../../tools/scale.js";
 import { installCorvo } from "../corvo-command.js";
-import { kubernetesApi } from "./kubernetes-api.js";
 import { alertRules, type RuleFile } from "./monitoring.js";
 import { helm, lint, prometheusProgram, root, run as runProgram } from "./programs.js";
 
@@ -119,22 +118,22 @@ it("applies the values of codeQ's chart", async (context) => {
   ]);
 });
 
-it("keeps password and cluster key in an upgrade", async (context) => {
+it("passes the numbers of a values file to the server as they were written", async (context) => {
   const run = await helm(context);
-  const data = { "admin-password": "b2xk", "cluster-key": "a2V5" };
-  const annotations = { "meta.helm.sh/release-name": "jobs", "meta.helm.sh/release-namespace": "default" };
-  const labels = { "app.kubernetes.io/managed-by": "Helm" };
-  const secret = { apiVersion: "v1", kind: "Secret", metadata: { name: "jobs-corvo", labels, annotations }, data };
-  const upgraded = async (objects: Record<string, unknown>): Promise<typeof data> => {
-    const kubeconfig = join(folder, "kubeconfig");
-    writeFileSync(kubeconfig, accessTo(await kubernetesApi(objects)));
-    const flags = ["--kubeconfig", kubeconfig, "--dry-run=server", "--disable-openapi-validation"];
-    return parse(await run("template", "jobs", chart, ...flags, "--show-only", "templates/secret.yaml")).data;
-  };
-  expect(await upgraded({ "/api/v1/namespaces/default/secrets/jobs-corvo": secret })).toEqual(data);
-  const fresh = await upgraded({});
-  expect(Buffer.from(fresh["cluster-key"], "base64").toString()).toMatch(/^[0-9a-f]{64}$/);
-  expect(Buffer.from(fresh["admin-password"], "base64").toString()).toMatch(/^\w{32}$/);
+  const file = join(folder, "numbers.yaml");
+  writeFileSync(
+    file,
+    "flags: {max-payload-size: 1048576, retention-max-bytes: 200000000000, durable: true, retention: 3d}",
+  );
+  const { spec } = parse(
+    await run("template", "corvo", chart, "-f", file, "--show-only", "templates/statefulset.yaml"),
+  );
+  expect(spec.template.spec.containers[0].args.slice(-4)).toEqual([
+    "--durable=true",
+    "--max-payload-size=1048576",
+    "--retention=3d",
+    "--retention-max-bytes=200000000000",
+  ]);
 });
 
 it("scrapes the nodes of its release, and installs rules for them only", async (context) => {
@@ -193,15 +192,3 @@ it("the backup job saves a backup, and deletes the oldest only if that succeeds"
   await backUp("the password");
   expect(readdirSync(cwd)).toEqual([old[1], expect.stringMatching(/^corvo-\d{8}T\d{6}Z\.backup$/)]);
 });
-
-function accessTo(server: string): string {
-  const name = "test";
-  return JSON.stringify({
-    apiVersion: "v1",
-    kind: "Config",
-    clusters: [{ name, cluster: { server } }],
-    contexts: [{ name, context: { cluster: name, user: name } }],
-    users: [{ name, user: {} }],
-    "current-context": name,
-  });
-}

@@ -1,40 +1,59 @@
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
+// Runs a real Kubernetes control plane on the loopback interface: etcd, the API server, and the controllers that create and
+// adopt a StatefulSet's pods. There is no scheduler and no kubelet, so pods are created but never run.
+import { spawn } from "node:child_process";
+import { generateKeyPairSync, randomUUID } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, type TestContext } from "vitest";
 import { cleanUps } from "../../server/test/clean-up.js";
+import { ServerProcess } from "../../server/test/process.js";
+import { freePort } from "../test/cluster/nodes.js";
+import { kubernetesPath, run } from "./programs.js";
 
-const kinds: Record<string, Record<string, string>> = {
-  v1: { secrets: "Secret", services: "Service" },
-  "apps/v1": { statefulsets: "StatefulSet" },
-  "policy/v1": { poddisruptionbudgets: "PodDisruptionBudget" },
-};
-
-/** As much of the API of Kubernetes as Helm reads before an upgrade. `objects` by path. Returns the address. */
-export async function kubernetesApi(objects: Record<string, unknown>): Promise<string> {
-  const groups = Object.keys(kinds).filter((group) => group !== "v1");
-  const answers: Record<string, unknown> = {
-    "/version": { major: "1", minor: "37", gitVersion: "v1.37.0" },
-    "/api": { kind: "APIVersions", versions: ["v1"] },
-    "/apis": { kind: "APIGroupList", apiVersion: "v1", groups: groups.map(describeGroup) },
-    ...objects,
+/** Starts the control plane in `folder`, and returns a function that runs a script there with `helm` and `kubectl`. */
+export async function startKubernetes(
+  context: TestContext,
+  folder: string,
+): Promise<(script: string) => Promise<string>> {
+  const options = {
+    cwd: folder,
+    env: { PATH: await kubernetesPath(context), HOME: folder, KUBECONFIG: join(folder, "kubeconfig") },
   };
-  for (const [group, resources] of Object.entries(kinds))
-    answers[group === "v1" ? "/api/v1" : `/apis/${group}`] = {
-      kind: "APIResourceList",
-      groupVersion: group,
-      resources: Object.entries(resources).map(([name, kind]) => ({ name, kind, namespaced: true, verbs: ["get"] })),
-    };
-  const missing = { kind: "Status", status: "Failure", code: 404, reason: "NotFound" };
-  const server = createServer((request, response) => {
-    const found = answers[(request.url ?? "").split("?")[0]];
-    response.writeHead(found === undefined ? 404 : 200, { "content-type": "application/json" });
-    response.end(JSON.stringify(found ?? missing));
-  });
-  cleanUps.push(() => server.close());
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-}
+  const shell = async (script: string) => (await run("sh", ["-ec", script], options)).stdout;
+  const succeeds = (script: string) =>
+    expect.poll(() => shell(script), { interval: 1000, timeout: 180_000 }).toBeDefined();
+  const start = (command: string): ServerProcess => {
+    const [program, ...args] = command.split(/\s+/);
+    const started = new ServerProcess(
+      spawn(program, args, { ...options, stdio: ["ignore", "ignore", "pipe"] }),
+      folder,
+    );
+    cleanUps.push(() => started.signal("SIGKILL"));
+    return started;
+  };
 
-function describeGroup(groupVersion: string): object {
-  const [name, version] = groupVersion.split("/");
-  return { name, versions: [{ groupVersion, version }], preferredVersion: { groupVersion, version } };
+  const port = await freePort(3);
+  const [etcd, etcdPeer] = [port + 1, port + 2].map((one) => `http://127.0.0.1:${one}`);
+  await start(
+    `etcd --unsafe-no-fsync --listen-client-urls=${etcd} --advertise-client-urls=${etcd} --listen-peer-urls=${etcdPeer}`,
+  ).line(/ready to serve client requests/);
+
+  const token = randomUUID();
+  const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+  writeFileSync(join(folder, "accounts.key"), privateKey.export({ type: "sec1", format: "pem" }));
+  writeFileSync(join(folder, "tokens.csv"), `${token},admin,1,system:masters\n`);
+  start(`kube-apiserver --etcd-servers=${etcd} --bind-address=127.0.0.1 --secure-port=${port} --cert-dir=certificates
+    --advertise-address=127.0.0.1 --endpoint-reconciler-type=none --service-cluster-ip-range=10.0.0.0/24
+    --token-auth-file=tokens.csv --service-account-issuer=https://kubernetes.example
+    --service-account-key-file=accounts.key --service-account-signing-key-file=accounts.key`);
+  await shell(`
+    kubectl config set-cluster test --server=https://127.0.0.1:${port} --insecure-skip-tls-verify
+    kubectl config set-credentials admin --token=${token}
+    kubectl config set-context test --cluster=test --user=admin
+    kubectl config use-context test`);
+  await succeeds("kubectl get --raw /readyz");
+  start(`kube-controller-manager --kubeconfig=kubeconfig --secure-port=0 --leader-elect=false
+    --controllers=statefulset,garbagecollector,serviceaccount`);
+  await succeeds("kubectl get serviceaccount default");
+  return shell;
 }

@@ -2,7 +2,7 @@ import { type ExecFileOptions, execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { machine } from "node:os";
-import { join } from "node:path";
+import { delimiter, dirname, isAbsolute, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import type { TestContext } from "vitest";
@@ -39,9 +39,21 @@ export function lintCompose(file: string): Promise<Output> {
   return lint("python3", "-c", program, merged);
 }
 
+const helmProgram = (context: TestContext) => findProgram(context, ["helm", "version"], "kubernetes-helm=4.2.0");
+
+/** Returns a PATH that has Helm, etcd, kubectl and the control plane of Kubernetes. */
+export async function kubernetesPath(context: TestContext): Promise<string> {
+  const programs = [
+    await helmProgram(context),
+    await findProgram(context, ["etcd", "--version"], "etcd=3.4.16"),
+    await findProgram(context, ["kube-apiserver", "--version"], "kubernetes-server=1.34.3"),
+  ];
+  return [...programs.filter(isAbsolute).map(dirname), process.env.PATH].join(delimiter);
+}
+
 /** Returns a function that runs Helm. */
 export async function helm(context: TestContext): Promise<(...args: string[]) => Promise<string>> {
-  const program = await findProgram(context, ["helm", "version"], "kubernetes-helm=4.2.0");
+  const program = await helmProgram(context);
   return async (...args) => (await run(program, args)).stdout;
 }
 

@@ -50,6 +50,7 @@ tls:
 
 persistence:
   # Size of each node's volume. Every write waits for a disk sync, so use SSDs and avoid network file systems.
+  # To raise it after the installation, follow "Enlarge the volumes" in docs/operations/kubernetes.md.
   size: 10Gi
   # If this is empty, the cluster's default storage class is used.
   storageClass: ""

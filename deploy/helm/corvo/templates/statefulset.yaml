@@ -84,7 +84,8 @@ spec:
             {{- end }}
             - --shutdown-timeout=10s
             {{- range $flag, $value := .Values.flags }}
-            - {{ printf "--%s=%v" $flag $value | quote }}
+            {{- /* Helm reads the numbers of a values file as floats, and would print a large one with an exponent. */}}
+            - {{ printf "--%s=%s" $flag (ternary $value (toJson $value) (kindIs "string" $value)) | quote }}
             {{- end }}
           env:
             - name: POD_NAME
