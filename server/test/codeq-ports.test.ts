@@ -8,7 +8,7 @@ import { clients } from "./harness.js";
 function isServed(port: number): Promise<boolean> {
   const socket = connect(port, "127.0.0.1").on("error", () => {});
   onTestFinished(() => void socket.destroy());
-  socket.write("GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n");
+  socket.write("GET /api/v1/info HTTP/1.1\r\nHost: localhost\r\n\r\n");
   return new Promise((resolve) => socket.on("data", () => resolve(true)).on("close", () => resolve(false)));
 }
 

@@ -76,6 +76,7 @@ describe("settings", () => {
       framesPerSecondMax: 0,
       idleFetchSleepMs: 100,
       connectionsMax: 10_000,
+      socketsPerUseMax: 256,
       eventsKept: 65_536,
       compression: false,
       docs: true,

@@ -19,6 +19,7 @@ import { Codecs } from "./json/codec.js";
 import { ConnectionGuard, type SocketGuard, setGuard } from "./limits/connection-guard.js";
 import { ConnectionShares } from "./limits/connection-shares.js";
 import { Budget } from "./limits/memory-budget.js";
+import { ProbeSlots } from "./limits/probe-slots.js";
 import { resolveLimits, type TimedLimits, type TransportLimits } from "./limits/settings.js";
 import { SharedTurns } from "./limits/shared-turns.js";
 import { SmallRecords } from "./limits/tls-floods.js";
@@ -36,6 +37,8 @@ export interface ListenerOptions {
   /** Gets the first chance at REST requests that arrived in one piece over HTTP/1.1, before `http`. */
   whole?: BufferedHandler;
   limits?: Partial<TransportLimits>;
+  /** The paths of health probes, which are served even at the connection limit. By default there are none. */
+  probePaths?: ReadonlySet<string>;
   /**
    * Measures time limits, deadlines and durations. Default: the system's clock. Timers that belong to Node or connect-es
    * always run in real time: the header and idle timeouts of Node's HTTP/1.1 server, and deadlines of calls that connect-es serves.
@@ -82,6 +85,7 @@ export class Listener {
   private readonly buffered: BufferedServer;
   private readonly guards = new Set<SocketGuard>();
   private readonly shares: ConnectionShares;
+  private readonly probes: ProbeSlots;
   private readonly unread: UnreadResponses;
   private readonly stopChecks: (() => void)[];
   private checkedAtMs: number;
@@ -94,9 +98,10 @@ export class Listener {
     this.context = contextOf(options);
     const cors = new Cors(options.corsOrigins ?? [], options.browserTokens);
     const router = new Router(this.context, options.http);
-    this.shares = new ConnectionShares(this.context.limits.connectionsMax, this.context.budget.namesOf, (peer) =>
-      this.context.observe.abuse?.("connections", peer),
-    );
+    const { connectionsMax } = this.context.limits;
+    const closed = (peer: string) => this.context.observe.abuse?.("connections", peer);
+    this.shares = new ConnectionShares(connectionsMax, this.context.budget.namesOf, closed);
+    this.probes = new ProbeSlots(connectionsMax, options.probePaths, this.context.clock, closed);
     this.unread = new UnreadResponses(this.context, this.guards);
     const requests = new Budget(this.context.limits.openRequestBytesMax, this.context.budget.namesOf);
     this.http1 = new Http1Server(this.context, router, cors, this.unread, requests);
@@ -202,7 +207,7 @@ export class Listener {
     const peer = socket.remoteAddress ?? "";
     const guard = new ConnectionGuard(socket, (cause, where, peer) => observe.failed?.(cause, where, peer), peer);
     guard.allowedPaths = allowedPaths;
-    if (!this.shares.add(guard)) return;
+    if (!this.shares.add(guard) && !this.probes.add(guard)) return;
     setGuard(socket, guard);
     if (socket instanceof TLSSocket)
       guard.smallRecords = new SmallRecords(() => {

@@ -3,7 +3,7 @@
 import type { Socket } from "node:net";
 
 /**
- * The sockets that a port allows for each connection of the limit. The excess is for spare connections and TLS
+ * The sockets that a port allows for each connection of the limit. The excess is for spare connections, probes and TLS
  * handshakes.
  */
 export const socketsPerConnection = 1.1;

@@ -32,10 +32,12 @@ export class Router implements RequestRouter {
   }
 
   route(request: IncomingRequest): void {
-    if (request.allowedPaths?.has(request.path) === false)
+    if (request.allowedPaths?.has(request.path) === false) {
+      if (request.closeOverLimit) return request.closeOverLimit();
       return isGrpc(request.header)
         ? refuse(request.exchange(), 200, unknownGrpcMethod)
         : refuse(request.exchange(), 404, {});
+    }
     const { placement } = this.context;
     if (placement === undefined || !placement.active || placement.isHere(request)) return this.serve(request);
     placement

@@ -1,4 +1,4 @@
-// Fits the connection limit to the process's limit on file descriptors, so that clients cannot use up the descriptors
+// Fits the connection limits to the process's limit on file descriptors, so that sockets cannot use up the descriptors
 // that the log needs.
 import { readFileSync } from "node:fs";
 import { socketsPerConnection } from "@corvo/transport";
@@ -12,6 +12,13 @@ const reserveOfProcess = 1024;
  * 64 archive files.
  */
 const reserveOfShard = 768;
+/**
+ * The fraction of the descriptors for each use in `socketsPerUseMax`. If the reserves do not fit, clients get a quarter of
+ * the descriptors, so more than half are left for files.
+ */
+const shareOfUse = 1 / 16;
+/** The other nodes open several connections at the same moment. */
+const socketsPerUseMin = 8;
 
 /**
  * Returns how many files and sockets this process may have open, or undefined if there is no limit or the system is not
@@ -26,12 +33,14 @@ export function descriptorsMax(): number | undefined {
   }
 }
 
-/** Lowers the limit of connections until they leave descriptors for files: a server that cannot open its log must stop. */
+/** Lowers the limits on connections until they leave descriptors for files: a server that cannot open its log must stop. */
 export function fitConnections(options: ServerOptions, descriptors: number | undefined, log: Log): ServerOptions {
   if (descriptors === undefined) return options;
   const reserve = reserveOfProcess + options.shards * reserveOfShard;
   const connectionsMax = Math.floor(Math.max(descriptors - reserve, descriptors / 4) / socketsPerConnection);
-  if (connectionsMax >= options.connectionsMax) return options;
+  const share = Math.max(socketsPerUseMin, Math.floor((descriptors * shareOfUse) / options.shards));
+  const socketsPerUseMax = Math.min(options.socketsPerUseMax, share);
+  if (connectionsMax >= options.connectionsMax) return { ...options, socketsPerUseMax };
   log.warn(
     "lowered --max-connections to fit the open file limit; raise the limit (ulimit -n) to allow more connections",
     {
@@ -40,5 +49,5 @@ export function fitConnections(options: ServerOptions, descriptors: number | und
       hint: `ulimit -n ${Math.ceil(options.connectionsMax * socketsPerConnection) + reserve}`,
     },
   );
-  return { ...options, connectionsMax };
+  return { ...options, connectionsMax, socketsPerUseMax };
 }

@@ -92,6 +92,12 @@ export async function listen(
     services.map((service) => service.typeName),
     anonymous,
   );
+  const probePaths = new Set([
+    "/healthz",
+    "/livez",
+    "/readyz",
+    ...health.routes.map(({ method }) => methodPath(method)),
+  ]);
   const healthServices = new Set(health.routes.map((route) => route.method.parent));
   const routes = [...published, ...health.routes, ...reflectionRoutes([...services, ...healthServices], anonymous)];
 
@@ -110,6 +116,7 @@ export async function listen(
   const state = { accepting: true };
   const serving: ListenerOptions = {
     ...shared,
+    probePaths,
     routes,
     http: otherRequests(wiring, observers, rest, shared, state),
     whole: counted(rest.whole, observers),
@@ -128,7 +135,7 @@ export async function listen(
   const address = listener.attach(main);
   const streamAddresses = new Map<string, AddressInfo>();
   for (const [name, other] of streamPorts)
-    streamAddresses.set(name, listener.attachOther(other, streamPortPaths(health.routes)));
+    streamAddresses.set(name, listener.attachOther(other, streamPortPaths(probePaths)));
   restart.release = () => listener.release();
   const stopExpiry = endForbiddenCalls(rpc, [listener, rest]);
   health.set(true);

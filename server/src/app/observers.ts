@@ -91,6 +91,7 @@ function deliverWebhooks(deps: CodeqDeps, client: WebhookSender): WebhookDeliver
   const webhooks = new WebhookDeliverer({
     engine: replica.engine,
     serving: () => replica.serving,
+    inFlightMax: deps.options.socketsPerUseMax,
     propose: (body) => replica.submitInternal(Verb.WEBHOOK_DELIVERED, body),
     post: (url, headers, body) => client.post(url, headers, body),
     callback: (event) => taskCallback(deps, event),

@@ -39,6 +39,12 @@ export class RequestObserver {
       unknownInput: (method, route) => metrics.unknownInput.inc({ method, route }),
       abuse: (why, peer) => {
         metrics.abused(why);
+        if (why === "connections")
+          return log.warn("closed a connection because the server or the client has reached the connection limit", {
+            peer,
+            max_connections: options.connectionsMax,
+            hint: "one address may use half of the free connections; raise --max-connections and the open file limit (ulimit -n)",
+          });
         log.warn("closed a connection because the client exceeded a protocol limit", { why, peer });
       },
       ...(options.logLevel === "debug" && { request: logRequest(log) }),

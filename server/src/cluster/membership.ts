@@ -122,6 +122,7 @@ export class Membership implements Cluster {
     if (keys.length === 0) throw new Error("This node was set up with --cluster-key. Start it with the same key.");
     const links = new TlsLinks({
       credentials: { keys },
+      unprovenMax: options.socketsPerUseMax,
       onError: (address, error) => log.debug("connection to another node failed", { address, error: error.message }),
     });
     respondAsNode(links, () => this.self.clientUrl);

@@ -84,6 +84,7 @@ export function respondWhileStarting(port: Port, options: ServerOptions, log: Lo
   const listener = new Listener({
     routes: [],
     http: probe,
+    probePaths: new Set(Object.keys(probes)),
     placement,
     limits: { connectionsMax: options.connectionsMax },
     clock: options.clock,

@@ -59,6 +59,11 @@ export interface ServerOptions {
   framesPerSecondMax: number;
   idleFetchSleepMs: number;
   connectionsMax: number;
+  /**
+   * How many sockets each shard may have open for each of these uses: webhooks, notifications, and connections to its peer
+   * port that have not shown the cluster key yet. There is no flag for it, but a low open file limit lowers it.
+   */
+  socketsPerUseMax: number;
   /** The files for TLS. Without them, connections are not encrypted. */
   tls: TlsFiles | undefined;
   eventsKept: number;
@@ -168,6 +173,7 @@ export function resolveServerOptions(
     framesPerSecondMax: int("stream-max-fps"),
     idleFetchSleepMs: int("idle-fetch-sleep"),
     connectionsMax: int("max-connections"),
+    socketsPerUseMax: 256,
     tls: tlsFiles(values),
     eventsKept: int("events-kept"),
     webhookAllowPrivate: values["webhook-allow-private"] === "true",

@@ -8,11 +8,6 @@ import { TlsLink } from "./tls-link.js";
 
 const handshakeTimeoutMs = 3000;
 const connectionsMax = 512;
-/**
- * The most connections that have not completed their handshake. Beyond it the oldest is closed, since a real node needs
- * only milliseconds.
- */
-const unprovenMax = 256;
 /** The name of the links' own protocol in ALPN, which chooses what a connection carries. */
 const linkProtocol = "corvo-raft";
 /** With a shared key, Node would choose ChaCha20, which is slower than AES on processors that have instructions for that. */
@@ -21,6 +16,11 @@ const ciphers = "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY
 export interface TlsLinksOptions {
   /** How nodes authenticate each other. */
   credentials: SharedKeys | Certificates;
+  /**
+   * The most connections that have not completed their handshake. Beyond it the oldest is closed, since a real node needs
+   * only milliseconds. The default is 256.
+   */
+  unprovenMax?: number;
   /**
    * Called when a connection fails, mostly because the other side has another key or certificate, or is not listening.
    */
@@ -120,7 +120,7 @@ export class TlsLinks implements Links {
     server.maxConnections = connectionsMax;
     const failed = (socket: tls.TLSSocket, error: Error) =>
       this.#options.onError?.(`${socket.remoteAddress ?? "unknown"}:${socket.remotePort ?? 0}`, error);
-    limitUnproven(server);
+    limitUnproven(server, this.#options.unprovenMax);
     server.on("tlsClientError", (error, socket) => {
       failed(socket, error);
       socket.destroy(); // After a timeout, Node leaves the socket open.
@@ -164,7 +164,7 @@ const rejectCertificate = (): Error =>
  * Keeps clients without a key from locking nodes out. Above the limit, the connection that has waited longest for its
  * handshake is closed.
  */
-function limitUnproven(server: tls.Server): void {
+function limitUnproven(server: tls.Server, unprovenMax = 256): void {
   const unproven = new Map<string, Socket>();
   const clientOf = ({ remoteAddress, remotePort }: Socket): string => `${remoteAddress} ${remotePort}`;
   server.on("secureConnection", (socket) => unproven.delete(clientOf(socket)));

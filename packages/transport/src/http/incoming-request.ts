@@ -32,8 +32,10 @@ export interface IncomingRequest {
   readonly http2: boolean;
   /** Whether another node has forwarded the request. */
   readonly forwarded: boolean;
-  /** If this is set, the request's port serves only these paths. */
+  /** If this is set, the request's connection serves only these paths. */
   readonly allowedPaths: ReadonlySet<string> | undefined;
+  /** See `ConnectionGuard.closeOverLimit`. */
+  readonly closeOverLimit: (() => void) | undefined;
   /** Reports whether the client has disconnected. */
   isGone(): boolean;
   /** Reports an exception and closes the connection. */

@@ -205,6 +205,7 @@ export class Http1Server {
       http2: false,
       forwarded: false,
       allowedPaths: guard.allowedPaths,
+      closeOverLimit: guard.closeOverLimit,
       isGone: () => req.socket.destroyed,
       fail: (cause) => guard.fail(cause, "request"),
       addHeader: (name, value) => void res.setHeader(name, value),

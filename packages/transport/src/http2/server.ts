@@ -162,6 +162,7 @@ export class Http2Server {
       http2: true,
       forwarded,
       allowedPaths: guard.allowedPaths,
+      closeOverLimit: guard.closeOverLimit,
       isGone: () => stream.closed || stream.destroyed,
       fail: (cause) => guard.fail(cause, "stream"),
       addHeader(name, value) {

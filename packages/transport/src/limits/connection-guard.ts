@@ -82,8 +82,10 @@ export class ConnectionGuard<Connection extends Duplex = Duplex> {
   keptBytes = 0;
   /** Counts small TLS records until a caller has authenticated. */
   smallRecords: SmallRecords | undefined;
-  /** If this is set, the connection's port serves only these paths. */
+  /** If this is set, the connection serves only these paths. */
   allowedPaths: ReadonlySet<string> | undefined;
+  /** This is set if the connection exceeds the connection limit. It must be called for a path that is not allowed. */
+  closeOverLimit: (() => void) | undefined;
   readonly #whenKnown: (() => void)[] = [];
   #whenClosed: Set<() => void> | undefined;
   readonly #exceptions = new ExceptionCatcher(this);

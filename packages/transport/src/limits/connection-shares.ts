@@ -32,7 +32,7 @@ export class ConnectionShares {
   readonly #known = new UnauthenticatedPool<Slot>();
   readonly #spare = new UnauthenticatedPool<Slot>();
 
-  /** `closed` is called for each connection that is closed for lack of room. */
+  /** `closed` is called for each connection that is closed to make room for another. */
   constructor(
     max: number,
     private readonly namesOf: ClientNames,
@@ -41,15 +41,12 @@ export class ConnectionShares {
     this.#limit = new SharedLimit(max);
   }
 
-  /** Counts a connection until it closes. If there is no room, it closes the connection and returns false. */
+  /** Counts a connection until it closes. Returns false if there is no room. */
   add(guard: ConnectionGuard): boolean {
     const own = this.namesOf(undefined, guard.peer);
     const client = own.join();
     const names = this.#limit.add(own, 1) ? own : this.#replace(this.#unauthenticated, client)?.names;
-    if (names === undefined && !this.#findSpare(client)) {
-      this.#close(guard);
-      return false;
-    }
+    if (names === undefined && !this.#findSpare(client)) return false;
     const slot: Slot = { guard, list: undefined, client, names };
     move(slot, names === undefined ? this.#spare : this.#unauthenticated, client);
     guard.whenKnown(() => this.#onAuthenticated(slot));

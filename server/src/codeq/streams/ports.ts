@@ -3,15 +3,15 @@
 
 import { ProducerStream } from "@corvo/gen/producerpb/producer_pb.js";
 import { WorkerStream } from "@corvo/gen/workerpb/worker_pb.js";
-import { methodPath, type Port, type Route } from "@corvo/transport";
+import { methodPath, type Port } from "@corvo/transport";
 import { openPort } from "../../api/open-port.js";
 import type { StreamAddress } from "../../config/codeq/settings.js";
 import type { CodeqDeps } from "../deps.js";
 
-/** Returns the paths that the stream ports serve. `health`: the routes of gRPC's health service. */
-export function streamPortPaths(health: readonly Route[]): Set<string> {
-  const methods = [WorkerStream.method.stream, ProducerStream.method.stream, ...health.map(({ method }) => method)];
-  return new Set([...methods.map(methodPath), "/healthz", "/livez", "/readyz"]);
+/** Returns the paths that the stream ports serve. */
+export function streamPortPaths(probePaths: ReadonlySet<string>): Set<string> {
+  const methods = [WorkerStream.method.stream, ProducerStream.method.stream];
+  return new Set([...methods.map(methodPath), ...probePaths]);
 }
 
 /**

@@ -12,7 +12,12 @@ test("other work runs while thousands of subscribers learn of thousands of queue
   }));
   const engine = { documentsVersion: 1, allDocuments: () => subscriptions, pendingByPriority: () => [] };
   let looks = 0;
-  const group = { replica: { engine, serving: true }, clock: new ManualClock(), nowMs: () => ++looks };
+  const group = {
+    options: { socketsPerUseMax: 256 },
+    replica: { engine, serving: true },
+    clock: new ManualClock(),
+    nowMs: () => ++looks,
+  };
   const notifier = new ReadyNotifier(group as never, { post: async () => ({ status: 200, error: "" }) });
   notifier.refilled(Array.from({ length: 2000 }, (_, i) => `queue-${i}`));
   await new Promise((resolve) => setImmediate(resolve));
@@ -28,7 +33,7 @@ function notifierOf(subscriptions: object[]) {
     replica: { engine, serving: true },
     clock,
     nowMs: () => clock.nowMs(),
-    options: { codeq: { webhookHmacSecret: "secret" } },
+    options: { socketsPerUseMax: 256, codeq: { webhookHmacSecret: "secret" } },
     codeq: { buckets: { webhook: { waitMs: () => 0 } } },
     codeqMetrics: { countNotification: () => {} },
   };

@@ -18,8 +18,6 @@ interface Subscriber extends Omit<Subscription, "createdBy" | "renewedBy"> {
   id: string;
 }
 
-/** Maximum number of notifications at a time. Tenants share it; those above it are not sent. */
-const inFlightMax = 256;
 /** Reading all subscriptions again takes at most one part in so many of the time. */
 const readShare = 20;
 const subscribeAccess = accessOf(SubscriptionService.method.createSubscription, restExtensions);
@@ -40,7 +38,8 @@ export class ReadyNotifier {
   private readonly notifiedMs = new Map<string, number>();
   /** By subscription: the queues whose notification waits for the end of its interval. */
   private readonly late = new Map<string, { queues: Set<string>; cancelTimer: () => void }>();
-  private readonly inFlight = new SharedLimit(inFlightMax);
+  /** Limits the notifications at a time. Tenants share it, and those above it are not sent. */
+  private readonly inFlight: SharedLimit;
   /** Queues that have got jobs, but their subscribers were not told yet. */
   private readonly queuesWithNewJobs = new Set<string>();
   /** By subscription: the same, when its interval has ended. */
@@ -54,7 +53,9 @@ export class ReadyNotifier {
   constructor(
     private readonly deps: NotifierDeps,
     private readonly client: Pick<WebhookSender, "post">,
-  ) {}
+  ) {
+    this.inFlight = new SharedLimit(deps.options.socketsPerUseMax);
+  }
 
   /** Call it after entries were applied. `queues`: those that had no job and got one. */
   refilled(queues: readonly string[]): void {

@@ -25,6 +25,7 @@ function delivererOf(post: DelivererOptions["post"], urlOf?: (serial: number) =>
     clock: new ManualClock(),
     engine: engine as unknown as Engine,
     serving: () => true,
+    inFlightMax: 256,
     propose: () => {},
     ensureCallbackSecret: async () => "secret",
     post,

@@ -34,6 +34,8 @@ export interface DelivererOptions {
   callback?: (event: WebhookDeliveryRecord) => Promise<Message | number | undefined>;
   /** Gives a namespace its callback secret unless it has one, and returns it. It is empty if it cannot be stored now. */
   ensureCallbackSecret: (namespace: string) => Promise<string>;
+  /** The maximum number of concurrent deliveries. */
+  inFlightMax: number;
   clock: Clock;
   /** The time that is written into deliveries and their outcomes. */
   nowMs: () => number;
@@ -43,10 +45,9 @@ export interface DelivererOptions {
 }
 
 /**
- * Maximum number of concurrent deliveries per receiver, and in total. One that hangs for its 10 s does not delay others.
+ * Maximum number of concurrent deliveries per receiver. One that hangs for its 10 s does not delay others.
  */
 const perReceiverMax = 8;
-const inAllMax = 256;
 /**
  * Deliveries that start in one turn of the event loop: about 5 ms. More of them, of which each fails at once, would
  * follow each other without an end, and no other caller would be served.
@@ -102,7 +103,7 @@ export class WebhookDeliverer {
   private version = -1;
   private seenSerial = 0;
   /** Concurrent deliveries, by namespace: webhooks of one that hang leave room for those of others. */
-  private readonly inFlight = new SharedLimit(inAllMax);
+  private readonly inFlight: SharedLimit;
   private outcomes: WebhookOutcomeInit[] = [];
   private cancelSettling: (() => void) | undefined;
   /** The number of deliveries that have started and have no result yet. */
@@ -111,7 +112,9 @@ export class WebhookDeliverer {
   private planned = false;
   private stopped = false;
 
-  constructor(private readonly o: DelivererOptions) {}
+  constructor(private readonly o: DelivererOptions) {
+    this.inFlight = new SharedLimit(o.inFlightMax);
+  }
 
   /** An entry was applied. */
   wake(): void {
