@@ -1,4 +1,4 @@
-// A real Prometheus, configured as in docs/operations/monitoring.md, scrapes three real nodes with two shards and a single node,
+// A real Prometheus, configured as in docs/operations/monitoring.md, scrapes three real nodes with two shards and two single nodes,
 // under light load. No alert may fire while they are healthy, and each alert must fire for its fault and resolve after
 // the repair. The times in the rules are shortened from minutes to seconds.
 import { spawn } from "node:child_process";
@@ -10,6 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFailed, type TestContext, test } from "vitest";
 import { parse } from "yaml";
 import { directoryOfShard } from "../../server/src/config/shard-directories.js";
+import { Authority } from "../../server/test/certificates.js";
 import { cleanUps } from "../../server/test/clean-up.js";
 import { temporaryDirectory } from "../../server/test/harness.js";
 import { startProcess } from "../../server/test/process.js";
@@ -28,7 +29,7 @@ import {
   voting,
 } from "../test/cluster/nodes.js";
 import { alertRules, dashboardQueries, readText, rulesPath } from "./monitoring.js";
-import { prometheusProgram } from "./programs.js";
+import { prometheusProgram, run } from "./programs.js";
 
 const adminKey = "the-key-of-the-admin";
 const scrapeKey = "the-key-of-prometheus";
@@ -98,12 +99,23 @@ class Prometheus {
 const nameOf = ({ command }: ClusterNode): string => /--node-id (\S+)/.exec(command)![1];
 const addressOf = ({ port }: { port: number }): string => `127.0.0.1:${port}`;
 
-async function startPrometheus(context: TestContext, nodes: ClusterNode[], single: Rest): Promise<Prometheus> {
+async function startPrometheus(
+  context: TestContext,
+  nodes: ClusterNode[],
+  single: Rest,
+  secure: { port: number; ca: string },
+): Promise<Prometheus> {
   const folder = temporaryDirectory();
   const config = parse(/```yaml\n(.*?)```/s.exec(readText("docs/operations/monitoring.md"))![1]);
   const [cluster] = config.scrape_configs;
   cluster.static_configs = [{ targets: nodes.map(addressOf) }];
   config.scrape_configs.push({ job_name: "corvo-single", static_configs: [{ targets: [addressOf(single)] }] });
+  config.scrape_configs.push({
+    job_name: "corvo-tls",
+    scheme: "https",
+    tls_config: { ca_file: secure.ca },
+    static_configs: [{ targets: [addressOf(secure)] }],
+  });
   config.global = { scrape_interval: "2s", evaluation_interval: "1s" };
   writeFileSync(join(folder, "prometheus.yml"), JSON.stringify(config));
   writeFileSync(join(folder, config.rule_files[0]), shortened(readText(rulesPath)));
@@ -124,7 +136,7 @@ async function startPrometheus(context: TestContext, nodes: ClusterNode[], singl
   const prometheus = new Prometheus(rest, names);
   onTestFailed(() => console.log(prometheus.scrapeErrors));
   const scraped = () => prometheus.query("up == 1").catch(() => []);
-  await expect.poll(scraped, { interval: 500 }).toHaveLength(nodes.length + 1);
+  await expect.poll(scraped, { interval: 500 }).toHaveLength(nodes.length + 2);
   // Prometheus needs five seconds to find its targets, and the shortened rule rightly reports that it has none.
   await prometheus.expectQuiet(/^CorvoScrapeFailing without targets$/);
   return prometheus;
@@ -162,6 +174,26 @@ function repeat(pauseMs: number, step: (turn: number) => Promise<unknown>): void
   })();
 }
 
+/** Starts a single node with TLS and regular backups. `renew` gives it a certificate that lasts this many days. */
+async function startWithTls() {
+  const authority = new Authority();
+  const { ca } = authority;
+  const files = authority.sign("server", 30);
+  const disk = new Disk(join(temporaryDirectory(), "disk"), 256 * 1024 * 1024);
+  const { port } = await startProcess(join(disk.path, "data"), {
+    ...withoutSearch,
+    "tls-cert": files.cert,
+    "tls-key": files.key,
+  });
+  const backup = `https://127.0.0.1:${port}/api/v1/admin/backup?format=archive`;
+  repeat(5000, () => run("curl", ["--noproxy", "*", "--cacert", ca, "--output", "/dev/null", backup]));
+  const renew = (days: number): void => {
+    const renewed = authority.sign("server", days);
+    for (const file of ["cert", "key"] as const) cpSync(renewed[file], files[file]);
+  };
+  return { port, ca, renew };
+}
+
 /** A producer and a worker, which use all nodes in turn. */
 function startLoad(nodes: ClusterNode[], namespace: string): void {
   const restOf = (turn: number) => nodes[turn % nodes.length].rest.with({ "x-corvo-namespace": namespace });
@@ -195,7 +227,8 @@ test.runIf(await canMakeDisks())(
     repeat(5000, () => single.get("admin/backup?format=archive"));
     const [{ rest }] = nodes;
     const shop = rest.with({ "x-corvo-namespace": "shop" });
-    const prometheus = await startPrometheus(context, nodes, single);
+    const secure = await startWithTls();
+    const prometheus = await startPrometheus(context, nodes, single, secure);
 
     // A healthy cluster, with a paused queue and with a job that is scheduled for later.
     await shop.add("paused");
@@ -217,8 +250,9 @@ test.runIf(await canMakeDisks())(
       ),
     ).toBe(1);
 
-    // Faults of queues, backups that stop, and a single node whose disk hangs.
+    // Faults of queues, backups that stop, a certificate that expires soon, and a single node whose disk hangs.
     makesBackups = false;
+    secure.renew(1);
     await single.add("later", { delay: "4s" });
     singleProcess.child.kill("SIGUSR2");
     await sleep(500);
@@ -235,15 +269,19 @@ test.runIf(await canMakeDisks())(
       "CorvoQueueWithoutWorkers shop::forgotten",
       "CorvoJobsWaitingTooLong slow",
       "CorvoBackupOld corvo",
+      "CorvoCertificateExpiring corvo-tls",
       "CorvoSchedulerStalled corvo-single",
     );
+    secure.renew(30);
     singleProcess.child.kill("SIGUSR2");
     await hanging;
     await single.take("later", 600);
     await rest.take("slow", 600);
     await shop.take("forgotten", 600);
     makesBackups = true;
-    await prometheus.expectQuiet(/ (shop::video|shop::forgotten|slow|later)$|BackupOld|Stalled corvo-single/);
+    await prometheus.expectQuiet(
+      / (shop::video|shop::forgotten|slow|later)$|BackupOld|Expiring corvo-tls|Stalled corvo-single/,
+    );
 
     // The leader crashes, and comes back with damaged data and a wrong setting.
     const damage = (node: ClusterNode) => rmSync(join(directoryOfShard(dataDirOf(node), 0), "hard-state"));

@@ -47,6 +47,22 @@ tests:
         exp_samples:
           - { labels: '{alertname="CorvoSettingsDiffer", flag="retention"}', value: 1 }
 
+  - name: a certificate is not renewed, and a node without TLS stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'up{job="corvo", instance="a"}', values: 1x90 }
+      - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x90 }
+      - { series: 'corvo_tls_certificate_expiry_seconds{job="corvo", instance="a"}', values: 1210200-60x30 }
+      - { series: 'corvo_tls_certificate_expiry_seconds{job="corvo", instance="b"}', values: +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf }
+    promql_expr_test:
+      - eval_time: 10m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 20m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="CorvoCertificateExpiring", instance="a"}', value: 1 }
+
   - name: two of three nodes are down
     interval: 1m
     input_series:

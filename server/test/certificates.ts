@@ -34,11 +34,11 @@ export class Authority {
   }
 
   /** For 127.0.0.1, as server and as client. */
-  sign(name: string): Certificate {
+  sign(name: string, days = 2): Certificate {
     const path = join(this.directory, `${name}-${++this.count}`);
     const names = ["-subj", `/CN=${name}`, "-addext", "subjectAltName=IP:127.0.0.1,DNS:localhost"];
     this.run("req", ...newKey, ...names, "-keyout", `${path}.key`, "-out", `${path}.csr`);
-    const by = ["-CA", this.ca, "-CAkey", this.key, "-CAcreateserial", "-copy_extensions", "copy", "-days", "2"];
+    const by = ["-CA", this.ca, "-CAkey", this.key, "-CAcreateserial", "-copy_extensions", "copy", "-days", `${days}`];
     this.run("x509", "-req", "-in", `${path}.csr`, ...by, "-out", `${path}.pem`);
     return { cert: `${path}.pem`, key: `${path}.key` };
   }

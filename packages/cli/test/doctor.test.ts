@@ -74,6 +74,15 @@ test("doctor names each flag that differs between nodes, and the value that appl
   expect(out).toContain("--durable is true on a, false on b; each node uses its own value");
 });
 
+test.each([
+  [30, /ok +tls +the certificates of a are valid until/],
+  [1, /warn +tls +a certificate of a expires in/],
+  [-1, /fail +tls +a certificate of a expired at/],
+])("doctor judges a certificate that has %i days left", async (days, expected) => {
+  const nodes = [{ id: "a", certificate_expires_at: new Date(Date.now() + days * 86_400_000) }];
+  expect(await doctorWith({ nodes })).toMatch(expected);
+});
+
 test("doctor and status go on with the next server, and name the node that is gone", async () => {
   const env = { CORVO_SERVER: `http://127.0.0.1:1,${server.url}` };
   expect(await corvo("status", { env })).toMatchObject({ code: 0, err: "" });

@@ -1,5 +1,6 @@
 // Opens a TCP or TLS port, and hands its connections to whichever listener is attached.
 
+import { X509Certificate } from "node:crypto";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import tls from "node:tls";
 import { type Clock, systemClock } from "@corvo/protocol";
@@ -55,6 +56,8 @@ export class Port {
     private readonly server: Server | tls.Server,
     private readonly sockets: PortSockets,
     clock: Clock,
+    /** When the certificates that are in use expire, in Unix milliseconds. It is undefined without TLS. */
+    public certificateExpiresMs: number | undefined,
   ) {
     if (server instanceof tls.Server) {
       server.on("connection", (socket: Socket) => {
@@ -89,19 +92,23 @@ export class Port {
             handshakeTimeout: options.handshakeTimeoutMs ?? 10_000,
             requestCert: options.tls.clientCa !== undefined,
           });
+    const expiresMs = options.tls && expiryOf(options.tls);
     return new Promise((resolve, reject) => {
       server.once("error", reject);
       server.listen({ port: options.port, host: options.host, backlog: 1024 }, () => {
         server.off("error", reject);
         const counted = options.beside?.sockets ?? new PortSockets(options.connectionsMax);
-        resolve(new Port(server, counted, options.clock ?? systemClock));
+        resolve(new Port(server, counted, options.clock ?? systemClock, expiresMs));
       });
     });
   }
 
   /** New connections get these certificates. Throws if they are invalid. `clientCa` cannot be added or removed. */
   renew(renewed: PortTls): void {
-    if (this.server instanceof tls.Server) this.server.setSecureContext(contextOf(renewed));
+    if (!(this.server instanceof tls.Server)) return;
+    const expiresMs = expiryOf(renewed);
+    this.server.setSecureContext(contextOf(renewed));
+    this.certificateExpiresMs = expiresMs;
   }
 
   get address(): AddressInfo {
@@ -154,6 +161,19 @@ function contextOf({ cert, key, clientCa }: PortTls): tls.SecureContextOptions {
   // computers.
   const groups = ["X25519MLKEM768", "X25519", "P-256", ...(clientCa === undefined ? [] : ["P-384"])];
   return { cert, key, ca: clientCa, ecdhCurve: groups.join(":") };
+}
+
+/**
+ * Returns when connections start to fail: when the first certificate of the chain expires, or the last authority for
+ * clients. A file of authorities often keeps an old one next to its successor.
+ */
+function expiryOf({ cert, clientCa = "" }: PortTls): number {
+  const expiries = (pem: string | Buffer): number[] =>
+    Array.from(String(pem).matchAll(/-----BEGIN (\w+ )?CERTIFICATE-----[^-]+-----END [\w ]+-----/g), ([one]) =>
+      new X509Certificate(one).validToDate.getTime(),
+    );
+  const authorities = expiries(clientCa);
+  return Math.min(...expiries(cert), ...(authorities.length > 0 ? [Math.max(...authorities)] : []));
 }
 
 /** REST clients read `error` from the body, and Connect clients read `code` and `message`. */

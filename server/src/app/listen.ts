@@ -130,6 +130,7 @@ export async function listen(
     if (port === undefined) await main.close();
     throw cause;
   });
+  node.reports.certificateExpiresMs = () => main.certificateExpiresMs ?? 0;
   const listener = new Listener(serving);
   placement?.accept(listener);
   const address = listener.attach(main);

@@ -23,6 +23,7 @@ type NodeFacts = Pick<
   | "snapshotAt"
   | "clockOffsetMs"
   | "heardAt"
+  | "certificateExpiresAt"
 >;
 type OwnReport = Pick<
   MessageInitShape<typeof PeerReportSchema>,
@@ -34,6 +35,7 @@ type OwnReport = Pick<
   | "echoes"
   | "snapshotAtMs"
   | "backupAtMs"
+  | "certificateExpiresMs"
   | "syncP99Us"
 >;
 
@@ -75,6 +77,8 @@ export class NodeReports {
   onBackup = async (): Promise<void> => {};
   /** When this node wrote its last snapshot, in Unix milliseconds. */
   snapshotMs = () => 0;
+  /** When this node's TLS certificate expires, in Unix milliseconds, or 0 without TLS. */
+  certificateExpiresMs = () => 0;
   /** Syncs of the logs of all shards of this node. */
   readonly syncTimes = new RecentTimes();
   private readonly nodes = new Map<number, Known>();
@@ -129,6 +133,7 @@ export class NodeReports {
         heldUs: sentUs - lastSeenUs,
       })),
       snapshotAtMs: BigInt(this.snapshotMs()),
+      certificateExpiresMs: BigInt(this.certificateExpiresMs()),
       backupAtMs: BigInt(this.backupMs),
       syncP99Us: Number(syncP99Us),
     };
@@ -163,6 +168,7 @@ export class NodeReports {
       diskBytes,
       snapshotAt: timeOf(report.snapshotAtMs),
       clockOffsetMs,
+      certificateExpiresAt: timeOf(report.certificateExpiresMs),
       heardAt: timestamp(lastSeenMs),
     };
   }
@@ -175,7 +181,15 @@ export class NodeReports {
     const { freeBytes: diskFreeBytes, bytes: diskBytes } = this.disk;
     const snapshotAt = timeOf(BigInt(this.snapshotMs()));
     const syncP99Us = BigInt(Math.round(this.syncTimes.p99(this.clock.monotonicMs()) * 1000));
-    return { appliedIndex: BigInt(appliedIndex), entriesPerSecond, syncP99Us, diskFreeBytes, diskBytes, snapshotAt };
+    return {
+      appliedIndex: BigInt(appliedIndex),
+      entriesPerSecond,
+      syncP99Us,
+      diskFreeBytes,
+      diskBytes,
+      snapshotAt,
+      certificateExpiresAt: timeOf(BigInt(this.certificateExpiresMs())),
+    };
   }
 
   /** The latest measurement of the data disk, which is repeated every 10 s. Both numbers are 0 before the first one. */

@@ -107,6 +107,15 @@ groups:
           description: "Run corvo doctor to see each node's value, and give all nodes the same one."
           runbook_url: docs/operations/troubleshooting.md#settings-differ-between-nodes
 
+      - alert: CorvoCertificateExpiring
+        expr: corvo_tls_certificate_expiry_seconds{job=~"corvo.*"} < 14 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A TLS certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
+          description: "Clients cannot connect after that. Renew the certificate, and the node loads it without a restart."
+          runbook_url: docs/operations/troubleshooting.md#a-certificate-is-expiring
+
   # Only the leader of a queue's shard reports these gauges and increments these counters, so nothing is counted twice.
   - name: corvo-queues
     rules:

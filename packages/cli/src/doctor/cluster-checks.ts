@@ -9,6 +9,7 @@ import type {
 } from "@corvo/gen/corvo/rest-types.js";
 import { Failure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
+import { shortDuration } from "../text/format.js";
 import { diskAdvice, type Finding, fail, freeSpace, ok, warn } from "./finding.js";
 
 /** The response of `/healthz`. */
@@ -23,6 +24,7 @@ export async function clusterChecks(session: Session, status: GetClusterStatusRe
   const findings = [leadership(status), ...ofNodes.flat()];
   if (groups.length > 0 && status.leader_id) findings.push(shards(groups));
   findings.push(...(status.setting_differences ?? []).map(differentSetting));
+  findings.push(...nodes.flatMap((node) => certificate(node, session.io.nowMs())));
   if (status.raft_nosync)
     findings.push(
       warn(
@@ -147,6 +149,21 @@ export const diverged = (node: string): Finding =>
     "do not delete its data directory, which may hold the only copy of acknowledged jobs",
     "docs/operations/troubleshooting.md#a-node-has-diverged",
   );
+
+/** Tools that renew certificates normally do so earlier than this. */
+const renewalMs = 14 * 86_400_000;
+
+function certificate({ id, certificate_expires_at: expiresAt }: ClusterNode, nowMs: number): Finding[] {
+  if (!expiresAt) return [];
+  const leftMs = Date.parse(expiresAt) - nowMs;
+  if (leftMs >= renewalMs) return [ok("tls", `the certificates of ${id} are valid until ${expiresAt}`)];
+  const advice = [
+    "renew it in --tls-cert or --tls-client-ca; the node loads the new files without a restart",
+    "docs/operations/troubleshooting.md#a-certificate-is-expiring",
+  ] as const;
+  if (leftMs <= 0) return [fail("tls", `a certificate of ${id} expired at ${expiresAt}`, ...advice)];
+  return [warn("tls", `a certificate of ${id} expires in ${shortDuration(leftMs)}, at ${expiresAt}`, ...advice)];
+}
 
 function differentSetting({ flag, values, effective }: SettingDifference): Finding {
   const ofNodes = Object.entries(values).map(([node, value]) => `${value} on ${node}`);

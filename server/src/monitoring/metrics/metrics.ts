@@ -100,6 +100,11 @@ export class Metrics {
       () => Math.max(0, clock.nowMs() - (source.reports.backupMs || startedMs)) / 1000,
     );
     gauge(
+      "corvo_tls_certificate_expiry_seconds",
+      "Seconds until this node's TLS certificate, a certificate in its chain, or the last authority in --tls-client-ca expires. It is negative afterwards, and +Inf without TLS.",
+      () => ((source.reports.certificateExpiresMs() || Number.POSITIVE_INFINITY) - clock.nowMs()) / 1000,
+    );
+    gauge(
       "corvo_state_bytes",
       "Memory used by unfinished jobs, in bytes, without the large payloads that stay on disk. This counts against --max-memory.",
       totalOf(source, ({ engine }) => engine.stateBytes),

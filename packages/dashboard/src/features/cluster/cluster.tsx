@@ -283,12 +283,15 @@ function Facts({ cluster }: { cluster: GetClusterStatusResponse }) {
     ],
     ["Search index", view && `${view.state}${view.lag > 0n ? `, ${exact(view.lag)} behind` : ""}`],
   ];
+  const expiries = cluster.nodes.flatMap(({ certificateExpiresAt }) => msOf(certificateExpiresAt) ?? []);
+  const leftMs = Math.min(...expiries) - now;
+  if (expiries.length > 0) rows.push(["TLS certificate", leftMs > 0 ? `expires in ${age(leftMs)}` : "expired"]);
   return (
-    <section className="band" aria-label="Storage and leader changes">
+    <section className="band" aria-label="Details and leader changes">
       <CommitChart />
       <div className="w2">
         <div className="cap">
-          <h2>Storage</h2>
+          <h2>Details</h2>
         </div>
         <dl className="facts">
           {rows.map(([name, value]) => (
