@@ -298,6 +298,8 @@ const ours: readonly CliRow[] = [
       { line: "cluster add node-2 127.0.0.1:1", code: 1, err: /not listening for other nodes/ },
       { line: "cluster remove node-1 --yes", code: 5, err: /the only one/ },
       { line: "cluster recover", code: 2, err: /--data-dir is missing/ },
+      { line: "cluster drain node-1", code: 5, err: /the only one/ },
+      { line: "cluster undrain node-1", code: 5, err: /the only one/ },
       { line: "cluster transfer", code: 5, err: /the only one/ },
     ],
   },

@@ -41,6 +41,16 @@ export const oursRows: readonly Row[] = [
   },
   {
     method: "POST",
+    path: "/cluster/nodes/{name}/drain",
+    cases: [{ what: "the only node", at: "/cluster/nodes/node-1/drain", status: 409, code: "WRONG_STATE" }],
+  },
+  {
+    method: "DELETE",
+    path: "/cluster/nodes/{name}/drain",
+    cases: [{ what: "the only node", at: "/cluster/nodes/node-1/drain", status: 409, code: "WRONG_STATE" }],
+  },
+  {
+    method: "POST",
     path: "/cluster/transfer",
     cases: [{ what: "from the only node", status: 409, code: "WRONG_STATE" }],
   },

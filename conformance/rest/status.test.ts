@@ -47,9 +47,11 @@ test("every route of the OpenAPI description was reached", () => {
 test("every route has a case that succeeds, unless it needs an identity provider, a cluster or corvo dev", () => {
   expect([...openApi.reached].filter((route) => !openApi.succeeded.has(route)).sort()).toEqual([
     "DELETE /api/v1/cluster/nodes/{name}",
+    "DELETE /api/v1/cluster/nodes/{name}/drain",
     "POST /api/v1/auth/provider/begin",
     "POST /api/v1/auth/provider/finish",
     "POST /api/v1/cluster/join",
+    "POST /api/v1/cluster/nodes/{name}/drain",
     "POST /api/v1/cluster/transfer",
     "POST /api/v1/dev/clock",
   ]);

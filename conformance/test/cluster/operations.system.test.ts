@@ -5,7 +5,15 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { corvoArgs } from "../../../server/test/process.js";
 import { run } from "../../deploy/programs.js";
-import { type ClusterNode, documentedWithoutSearch, leaderOf, threeVoters, until, voting } from "./nodes.js";
+import {
+  type ClusterNode,
+  documentedWithoutSearch,
+  leaderOf,
+  leadersOfShards,
+  threeVoters,
+  until,
+  voting,
+} from "./nodes.js";
 
 const clusterWith = (flags: string) =>
   threeVoters(
@@ -58,4 +66,30 @@ test("a node without a majority makes a backup only if it may be stale, and does
   expect(existsSync(file)).toBe(true);
   expect((await statusAt(lone)).backup_at).toBeUndefined();
   await lone.kill();
+});
+
+test("a drained node leads only while no other node can, also after a restart, until it is undrained", async () => {
+  const nodes = await clusterWith("--raft-shards 3");
+  const [first, second, third] = nodes;
+  const leaders = async () => new Set((await leadersOfShards(nodes)).map((node) => nodes.indexOf(node) + 1));
+  const drain = async (name: string) => (await third.rest.post(`cluster/nodes/${name}/drain`)).json;
+  await expect.poll(async () => (await corvo(first, "cluster", "drain", "node-1")).stdout).toContain("leads nothing");
+  await expect.poll(() => drain("node-2")).toEqual({ status: "drained" });
+  await expect.poll(() => drain("node-3")).toMatchObject({ reason: "WRONG_STATE" });
+  await expect.poll(() => drain("node-4")).toMatchObject({ reason: "NOT_FOUND" });
+  await expect
+    .poll(async () => (await third.rest.post("cluster/transfer", { node_id: "node-1" })).text)
+    .toContain("is drained");
+
+  await Promise.all([first.kill(), third.kill()]);
+  await first.start({ CORVO_RETENTION: "30d" }); // The new setting rewrites the node's record.
+  await until(() => second.rest.add("mail").catch(() => undefined));
+  await third.start();
+  await expect.poll(leaders).toEqual(new Set([3]));
+
+  await corvo(third, "cluster", "undrain", "node-2");
+  await expect.poll(leaders).toEqual(new Set([2, 3]));
+  expect((await corvo(third, "cluster", "status")).stdout).toMatch(/node-1 .*\(drained\)/);
+  expect(third.process.lines.join("\n")).not.toMatch(/to balance the load.*to=node-1/);
+  await Promise.all(nodes.map((node) => node.kill()));
 });

@@ -35,6 +35,19 @@ it("transfers the leadership to the chosen node", async () => {
   await page.getByText(`${chosen} became leader after`).first().waitFor();
 });
 
+it("drains a node and undrains it again", async () => {
+  const { page } = await open(`${nodes[0].url}/ui/cluster`);
+  for (const [name, state] of [
+    ["Drain", "visible"],
+    ["Undrain", "detached"],
+  ] as const) {
+    await page.getByRole("button", { name: "Drain or undrain" }).click();
+    await page.getByRole("dialog").getByRole("button", { name, exact: true }).click();
+    await page.getByRole("dialog").waitFor({ state: "detached" });
+    await page.getByRole("table", { name: "Nodes" }).getByText("drained").waitFor({ state });
+  }
+});
+
 it("shows how long the syncs of every node take", async () => {
   const [{ url, rest }] = nodes;
   const { page } = await open(`${url}/ui/cluster`);

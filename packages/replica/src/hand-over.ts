@@ -17,6 +17,7 @@ interface Held {
  */
 export class HandOver {
   private held: Held[] | undefined;
+  private running: Promise<boolean> | undefined;
 
   constructor(
     private readonly clock: Clock,
@@ -44,8 +45,16 @@ export class HandOver {
    * Waits until the entries in flight are committed, and then calls `transfer`. If a slow disk makes that take too
    * long, the next leader decides their fate. Resolves to false if no node took over, in which case this node executes
    * the held commands. `transferMs` is the time after which Raft gives up a transfer and accepts proposals again.
+   * A call during another hand-over only waits for the result of that one.
    */
-  async run(transfer: () => void, transferMs: number): Promise<boolean> {
+  run(transfer: () => void, transferMs: number): Promise<boolean> {
+    this.running ??= this.attempt(transfer, transferMs).finally(() => {
+      this.running = undefined;
+    });
+    return this.running;
+  }
+
+  private async attempt(transfer: () => void, transferMs: number): Promise<boolean> {
     const { clock, leadership } = this;
     this.held = [];
     await waitUntil(clock, () => this.isDrained() || !leadership.leads, commitMs);

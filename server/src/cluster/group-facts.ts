@@ -20,7 +20,7 @@ export interface NodeInGroup {
   hasStopped: boolean;
   /** It is still starting, or its state is not recent. */
   isBehind: boolean;
-  /** It is healthy enough to become the leader. */
+  /** It is healthy enough to become the leader, and is not drained. */
   mayLead: boolean;
 }
 
@@ -34,7 +34,7 @@ export function groupFacts(membership: Membership): GroupFacts {
     wasSeen: id === self.id || membership.peers.lastSeenMs(id) > 0,
     hasStopped: membership.stopped.has(id),
     isBehind: id === self.id ? membership.isBehind : reports.isBehind(id),
-    mayLead: (id === self.id ? health?.mayLead : health?.otherMayLead(id)) === true,
+    mayLead: (id === self.id ? health?.mayLead : health?.otherMayLead(id)) === true && !membership.isDrained(name),
   }));
   return { hasPeers, receivesCopy, nodes, leader: membership.leader?.name };
 }

@@ -14,6 +14,7 @@ const clock = {
 const state = { connected: [2, 3], called: [2, 3], pressure: "none" as "none" | "reserve", leads: true };
 const syncs: LeaderHealthOptions["syncs"] = { syncMsLast: 1, syncs: 0, syncingSinceMs: undefined };
 const healthy = { diskFull: false, slowestSyncUs: 0 };
+let drained: number[] = [];
 let handed: string[] = [];
 let health: LeaderHealth;
 
@@ -21,6 +22,7 @@ beforeEach(() => {
   Object.assign(state, { connected: [2, 3], called: [2, 3], pressure: "none", leads: true });
   Object.assign(syncs, { syncMsLast: 1, syncs: 0, syncingSinceMs: undefined });
   handed = [];
+  drained = [];
   health = new LeaderHealth({
     clock,
     peers: { isConnected: (id) => state.connected.includes(id), isCalledBy: (id) => state.called.includes(id) },
@@ -30,6 +32,7 @@ beforeEach(() => {
       },
     },
     syncs,
+    isDrained: (id) => drained.includes(id),
     followers: () => (state.leads ? [2, 3] : undefined),
     handOver: (to, why) => handed.push(`${to}: ${why}`),
   });
@@ -118,4 +121,11 @@ test("a follower hands nothing over", () => {
   Object.assign(state, { leads: false, pressure: "reserve", called: [] });
   seconds(10);
   expect(handed).toEqual([]);
+});
+
+test("an unhealthy leader does not hand over to a drained node", () => {
+  state.pressure = "reserve";
+  drained = [2];
+  seconds(10);
+  expect(handed).toEqual(["3: its disk is full"]);
 });

@@ -28,6 +28,7 @@ export interface LeaderHealthOptions {
   /** Returns the IDs of the other voters, or undefined unless this node leads. */
   followers: () => readonly number[] | undefined;
   handOver: (to: number, why: string) => void;
+  isDrained: (id: number) => boolean;
 }
 
 export class LeaderHealth {
@@ -98,7 +99,7 @@ export class LeaderHealth {
     if (why === undefined || why !== this.fault?.why)
       this.fault = why === undefined ? undefined : { why, sinceMs: nowMs };
     if (this.fault === undefined || nowMs - this.fault.sinceMs < lastingMs || nowMs < this.pauseUntilMs) return;
-    const successor = others?.find((id) => this.isFit(id, nowMs));
+    const successor = others?.find((id) => this.isFit(id, nowMs) && !this.options.isDrained(id));
     if (successor === undefined) return;
     this.pauseUntilMs = nowMs + pauseMs;
     this.resignedUntilMs = nowMs + resignedMs;

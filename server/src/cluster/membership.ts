@@ -31,6 +31,7 @@ import type { Cluster } from "./cluster.js";
 import { type ClusterFile, ClusterFileStore, clusterKeys } from "./cluster-file.js";
 import { CorruptionRecovery } from "./corruption-recovery.js";
 import { respondAsNode } from "./discover.js";
+import { handOverWhileDrained } from "./drain.js";
 import { Elections } from "./elections.js";
 import { Lag } from "./lag.js";
 import { LeaderHealth } from "./leader-health.js";
@@ -83,6 +84,7 @@ export class Membership implements Cluster {
   /** It is created by `begin`. */
   copies: SnapshotTransfers | undefined;
   private watch: Watch | undefined;
+  private stopDraining: (() => void) | undefined;
   /** It is created by `begin`. */
   health: LeaderHealth | undefined;
   private readonly lag = new Lag();
@@ -92,7 +94,7 @@ export class Membership implements Cluster {
   /** The last leader that this node knew, also during an election. */
   private lastLeader: NodeState | undefined;
   readonly addresses: Addresses;
-  /** This node's memberships in all shards. It is only set for shard 0, after all shards have started. */
+  /** This node's memberships in all shards. It is set after all shards have started. */
   inAllShards: readonly Membership[] = [];
   /** False while the node starts. It takes part in Raft before that, and reports itself as behind. */
   servesClients = false;
@@ -254,6 +256,7 @@ export class Membership implements Cluster {
       clock: this.options.clock,
       lastSeenMs,
       followsLevel: this.followsLevel,
+      isDrained: (name) => this.isDrained(name),
     });
     this.known.onChanged = () => this.follow();
     this.known.announce(factsOf(this.self));
@@ -275,7 +278,14 @@ export class Membership implements Cluster {
       syncs: this.stores.log.counters,
       followers: () => (this.takesWrites ? raft.nodes.voters.filter((id) => id !== this.self.id) : undefined),
       handOver: (to, why) => this.resign(to, why),
+      isDrained: (id) => this.isDrained(this.nameOf(id)),
     });
+    this.stopDraining = handOverWhileDrained(this, this.log);
+  }
+
+  /** Reports whether an operator has drained the node with this name. Shard 0 records that for all shards. */
+  isDrained(name: string | undefined): boolean {
+    return this.inAllShards[0]?.nodes.all().some((node) => node.name === name && node.drained) === true;
   }
 
   /** Resolves when a leader is known, or after 5 s, because clients should then get a response in any case. */
@@ -376,6 +386,7 @@ export class Membership implements Cluster {
     this.archiveCheck?.stop();
     this.watch?.stop();
     this.health?.stop();
+    this.stopDraining?.();
     this.addresses.stop();
     this.known?.stop();
     this.lease.stop();

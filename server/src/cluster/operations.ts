@@ -1,4 +1,6 @@
-// Implements `corvo cluster remove` and `corvo cluster transfer` on the leader.
+// Implements `corvo cluster remove`, `transfer`, `drain` and `undrain` on the leader.
+
+import { sleep } from "@corvo/protocol";
 import { rejected } from "@corvo/transport";
 import { toRpcError } from "../util/messages.js";
 import type { Membership } from "./membership.js";
@@ -6,6 +8,9 @@ import { requestRemoval } from "./membership-changes.js";
 
 /** How long the old leader waits to learn who has taken over. */
 const leaderMsMax = 2000;
+/** How long a request waits for a drained node to hand its shards over, and how often it checks. */
+const drainMsMax = 5000;
+const drainCheckMs = 50;
 
 /** Removes a node for good. */
 export async function removeNode(membership: Membership | undefined, name: string) {
@@ -24,12 +29,35 @@ export async function transferLeadership(membership: Membership | undefined, nam
       { field: "node_id" },
     );
   if (name !== "" && nodes.leader?.name === name) return { status: "ok", leaderId: name };
+  if (membership?.isDrained(name))
+    throw rejected("WRONG_STATE", `Node ${name} is drained. Run \`corvo cluster undrain ${name}\` first.`, {
+      field: "node_id",
+    });
   if (!(await nodes.handOver(name || undefined)))
     throw rejected(
       "TRANSFER_FAILED",
       `Leadership was not transferred, because ${name ? `${name} did not take` : "no other node took"} over in time. Check the nodes with \`corvo cluster status\`, then try again.`,
     );
   return { status: "ok", leaderId: (await nodes.whenLeader(leaderMsMax))?.name ?? "" };
+}
+
+/** Marks a node as drained, and waits a while until other nodes lead all shards. drain.ts moves the leaders. */
+export async function drainNode(membership: Membership | undefined, name: string) {
+  const { nodes, clock, inAllShards } = withPeers(membership);
+  const refusal = await nodes.setDrained(name, true);
+  if (refusal !== undefined) throw toRpcError(refusal);
+  const isFree = (): boolean => inAllShards.every(({ leader }) => leader !== undefined && leader.name !== name);
+  const untilMs = clock.monotonicMs() + drainMsMax;
+  while (!isFree() && clock.monotonicMs() < untilMs) await sleep(clock, drainCheckMs);
+  return { status: isFree() ? "drained" : "draining" };
+}
+
+export async function undrainNode(membership: Membership | undefined, name: string) {
+  // A node can still be drained after all others have been removed.
+  const { nodes } = membership?.isDrained(name) ? membership : withPeers(membership);
+  const refusal = await nodes.setDrained(name, false);
+  if (refusal !== undefined) throw toRpcError(refusal);
+  return { status: "ok" };
 }
 
 function withPeers(membership: Membership | undefined): Membership {

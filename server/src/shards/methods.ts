@@ -14,6 +14,8 @@ const ofServer = new Set<DescMethod>([
   ...AdminService.methods,
   ClusterService.method.joinCluster,
   ClusterService.method.removeNode,
+  ClusterService.method.drainNode,
+  ClusterService.method.undrainNode,
   ClusterService.method.transferLeadership,
   WorkerService.method.getServerInfo,
 ]);

@@ -56,6 +56,7 @@ export function nodeRows(
       engineLevelMax,
       reachable,
       behind,
+      drained: node.drained,
       lag,
       ...facts,
     };

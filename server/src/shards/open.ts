@@ -59,9 +59,10 @@ export async function openShards(given: ShardsToOpen): Promise<{ shards: Shards;
     announceData(stores, options, log);
     const shards = await all(opened.map((one, shard) => inShard(shard, one.start())));
     announcePeerPorts(shards, log);
-    const [{ replica, membership }] = shards;
+    const [{ replica }] = shards;
     for (const one of others) one.follow(() => replica.engine.level);
-    if (membership) membership.inAllShards = shards.flatMap((one) => one.membership ?? []);
+    const memberships = shards.flatMap((one) => one.membership ?? []);
+    for (const one of memberships) one.inAllShards = memberships;
     shareMemory(shards);
     return { shards, close };
   } catch (cause) {

@@ -96,7 +96,7 @@ function printStatus(session: Session, cluster: GetClusterStatusResponse): void 
   const led = (id: string) => groups.flatMap(({ shard, leader_id }) => (leader_id === id ? shard : [])).join(", ");
   const columns = [
     { title: "NODE", value: ({ id, self }: ClusterNode) => (self ? `${id} *` : id) },
-    { title: "ROLE", value: ({ role }: ClusterNode) => role || "-" },
+    { title: "ROLE", value: ({ role, drained }: ClusterNode) => `${role || "-"}${drained ? " (drained)" : ""}` },
     { title: "VOTER", value: ({ voter }: ClusterNode) => (voter ? "yes" : "not yet") },
     {
       title: "REACHABLE",
@@ -176,6 +176,30 @@ const remove = rpcCommand("removeNode", {
   success: (_, { request }) => `Node ${request.name} removed`,
 });
 
+const drain: CommandSpec = {
+  name: "drain",
+  args: "<name>",
+  summary: "keep the leadership away from a node, for example during maintenance",
+  mutatesWithoutDryRun: true,
+  examples: ["corvo cluster drain node-2", "corvo cluster drain node-2 -o json"],
+  notes: [
+    "The node hands over all shards that it leads, and stays drained until you run corvo cluster undrain, even if it restarts. It still stores data, votes and forwards requests.",
+    "The exit code is 1 if the node still leads a shard after five seconds. It then keeps trying, and you can run this command again to wait for it.",
+  ],
+  async run(session, [name]) {
+    const { text, body } = await session.client.call("drainNode", { name });
+    if (body.status !== "drained")
+      throw new Failure(
+        exitCodes.failed,
+        `${name} is marked as drained, but other nodes have not taken over all shards yet`,
+        {
+          hint: "check the other nodes with corvo cluster status, and run this command again",
+        },
+      );
+    if (!session.object(text)) session.success(`Node ${name} is drained and leads nothing`);
+  },
+};
+
 const recover: CommandSpec = {
   name: "recover",
   summary: "rebuild a cluster from one node after losing the majority permanently",
@@ -225,5 +249,5 @@ const recover: CommandSpec = {
 export const clusterGroup: CommandGroup = {
   name: "cluster",
   summary: "manage the nodes of a cluster",
-  subcommands: [status, add, remove, declared("cluster transfer"), recover],
+  subcommands: [status, add, remove, declared("cluster transfer"), drain, declared("cluster undrain"), recover],
 };

@@ -103,6 +103,14 @@ function nodeChecks(node: ClusterNode, { status, reason = "" }: Health = {}): Fi
     return [fail("node", message, advice, "docs/operations/troubleshooting.md#a-node-is-down")];
   }
   const findings: Finding[] = [];
+  if (node.drained)
+    findings.push(
+      warn(
+        "node",
+        `${id} is drained, so it leaves the leadership to others`,
+        `when its maintenance is over, run corvo cluster undrain ${id}`,
+      ),
+    );
   if (role === "Rejoining")
     findings.push(
       fail(

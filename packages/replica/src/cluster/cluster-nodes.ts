@@ -34,7 +34,7 @@ export interface NodeInfo {
   settings?: Readonly<Record<string, string>>;
 }
 
-export interface NodeState extends NodeInfo {
+export interface NodeState extends NodeInfo, Pick<MemberRecord, "drained"> {
   /**
    * Whether the node counts towards majorities. A learner only receives the log, and so does a node whose promotion
    * still needs a majority of the former voters.
@@ -55,6 +55,8 @@ export interface ClusterNodesOptions {
   lastSeenMs: (id: number) => number;
   /** See `LevelRiseOptions`. */
   followsLevel?: () => number;
+  /** Reports whether the node with this name should lead only if no other node can. By default no node is drained. */
+  isDrained?: (name: string) => boolean;
 }
 
 /** A node counts as reachable if it was heard from within this time. It reports every second. */
@@ -218,18 +220,26 @@ export class ClusterNodes {
     const { replica } = this.options;
     if (!replica.serving) return notLeader();
     const node = this.records().find((one) => one.name === name && one.standing === Standing.member);
-    if (node === undefined)
-      return refuse(
-        "NOT_FOUND",
-        `The cluster has no node named ${name}. Run \`corvo cluster status\` to list the nodes.`,
-        { field: "name" },
-      );
+    if (node === undefined) return unknownNode(name);
     const refusal = this.mustStay(node);
     if (refusal !== undefined) return refusal;
     const w = new Writer(16);
     encodeRemoveMemberCommand(w, { id: node.id });
     const response = await replica.call(internalCommand(Verb.REMOVE_MEMBER, w.copy()));
     return isRefusal(response) ? response : undefined;
+  }
+
+  /** Records, on the leader, whether a node is drained. At least one voter must remain that is not. */
+  async setDrained(name: string, drained: boolean): Promise<Refusal | undefined> {
+    const node = this.records().find((one) => one.name === name && one.standing === Standing.member);
+    if (node === undefined) return unknownNode(name);
+    if (drained && !this.all().some((other) => other.voter && !other.drained && other.name !== name))
+      return refuse(
+        "WRONG_STATE",
+        `Node ${name} cannot be drained, because no other voting node could lead. Add nodes, or run \`corvo cluster undrain\` for another node first.`,
+        { field: "name" },
+      );
+    return this.set({ ...node, settings: undefined }, drained);
   }
 
   /**
@@ -273,14 +283,18 @@ export class ClusterNodes {
     return !voters.includes(id) && !learners.includes(id) && !votersOutgoing.includes(id);
   }
 
-  /** Returns the voter with the longest log, preferring those that are reachable. */
+  /** Returns the voter with the longest log, preferring those that are reachable, and then those that are not drained. */
   private longestLog(): number | undefined {
     const { raft, clock, lastSeenMs } = this.options;
     const { voters } = raft.nodes;
     const silentMs = (id: number) => clock.monotonicMs() - lastSeenMs(id);
     const others = raft.status().progress.filter(({ id }) => id !== raft.id && voters.includes(id));
     const reachable = others.filter(({ id }) => silentMs(id) < heartbeatsPerTimeoutMin * raft.heartbeatMs);
-    return (reachable.length > 0 ? reachable : others).sort((a, b) => b.match - a.match)[0]?.id;
+    const drained = (id: number) =>
+      Number(this.all().some((node) => node.id === id && this.options.isDrained?.(node.name)));
+    return (reachable.length > 0 ? reachable : others).sort(
+      (a, b) => drained(a.id) - drained(b.id) || b.match - a.match,
+    )[0]?.id;
   }
 
   private isReachable(id: number): boolean {
@@ -311,10 +325,10 @@ export class ClusterNodes {
     return refuse("WRONG_STATE", `Node ${name} cannot be removed: ${why}.`, { field: "name" });
   }
 
-  private async set(node: NodeInfo): Promise<Refusal | undefined> {
+  private async set(node: NodeInfo, drained?: boolean): Promise<Refusal | undefined> {
     const tooOld = this.levelRise.admit(node);
     if (tooOld !== undefined) return tooOld;
-    const body = toBinary(MemberCommandSchema, create(MemberCommandSchema, { ...node, id: BigInt(node.id) }));
+    const body = toBinary(MemberCommandSchema, create(MemberCommandSchema, { ...node, id: BigInt(node.id), drained }));
     const response = await this.options.replica.call(internalCommand(Verb.SET_MEMBER, body));
     return isRefusal(response) ? response : undefined;
   }
@@ -377,6 +391,11 @@ export class ClusterNodes {
     });
   }
 }
+
+const unknownNode = (name: string): Refusal =>
+  refuse("NOT_FOUND", `The cluster has no node named ${name}. Run \`corvo cluster status\` to list the nodes.`, {
+    field: "name",
+  });
 
 function isSame(known: MemberRecord, announced: NodeInfo): boolean {
   const facts = ["name", "peerAddress", "clientUrl", "version", "engineLevelMax"] as const;

@@ -25,7 +25,7 @@ import { accessOf, type Call, rejected, restExtensions } from "@corvo/transport"
 import { denied } from "../../auth/permissions.js";
 import { defaultNamespace, principalOf } from "../../auth/principal.js";
 import { admit } from "../../cluster/admit.js";
-import { removeNode, transferLeadership } from "../../cluster/operations.js";
+import { drainNode, removeNode, transferLeadership, undrainNode } from "../../cluster/operations.js";
 import { settingDifferences } from "../../cluster/settings.js";
 import { defaultRetention } from "../../features/retention/retention.js";
 import { nodeStatus } from "../../monitoring/health.js";
@@ -47,6 +47,8 @@ export const clusterService = (deps: ClusterServiceDeps): Handlers<typeof Cluste
   joinCluster: (request, { requestHeader }) =>
     admit(deps.membership, request, (requestHeader.get("host") ?? "").replace(/:\d+$/, "")),
   removeNode: ({ name }) => removeNode(deps.membership, name),
+  drainNode: ({ name }) => drainNode(deps.membership, name),
+  undrainNode: ({ name }) => undrainNode(deps.membership, name),
   transferLeadership: ({ nodeId }) => transferLeadership(deps.membership, nodeId),
   listWorkers(_request, context) {
     const call = callOf(context);

@@ -26,12 +26,13 @@ import { clock, msOf } from "../../words/time.js";
 import { BackupButton } from "./backup.js";
 import { DiskUsage } from "./disk-usage.js";
 
-const { getClusterStatus, transferLeadership } = ClusterService.method;
+const { getClusterStatus, transferLeadership, drainNode, undrainNode } = ClusterService.method;
 const backup = corvo("backup", "corvo.backup");
 
 export default function ClusterPage() {
   const cluster = useWatched("cluster");
   const [asks, setAsks] = useState(false);
+  const [asksToDrain, setAsksToDrain] = useState(false);
   const response = cluster && clusterSummary(cluster);
   return (
     <>
@@ -50,6 +51,11 @@ export default function ClusterPage() {
         {cluster && cluster.nodes.length > 1 && (
           <ActionButton method={transferLeadership} onClick={() => setAsks(true)}>
             Transfer leadership
+          </ActionButton>
+        )}
+        {cluster && cluster.nodes.length > 1 && (
+          <ActionButton method={drainNode} onClick={() => setAsksToDrain(true)}>
+            Drain or undrain
           </ActionButton>
         )}
         <BackupButton />
@@ -75,6 +81,7 @@ export default function ClusterPage() {
           {cluster.diskUsage && <DiskUsage nodeId={cluster.nodeId} usage={cluster.diskUsage} />}
         </>
       )}
+      {asksToDrain && cluster && <DrainDialog nodes={cluster.nodes} onClose={() => setAsksToDrain(false)} />}
       {asks && cluster && <TransferDialog cluster={cluster} onClose={() => setAsks(false)} />}
     </>
   );
@@ -336,15 +343,15 @@ function Disk({ node: { diskBytes, diskFreeBytes } }: { node: ClusterNode }) {
   );
 }
 
-function Role({ node: { role, voter, self, reachable } }: { node: ClusterNode }) {
+function Role({ node: { role, voter, self, reachable, drained } }: { node: ClusterNode }) {
   if (!reachable && !self) return <StateMark state="dead" icon="offline" word="unreachable" />;
   const name = role === "" ? "node" : role.toLowerCase();
-  return `${name}${voter ? "" : ", non-voting"}${self ? " (this node)" : ""}`;
+  return `${name}${voter ? "" : ", non-voting"}${drained ? ", drained" : ""}${self ? " (this node)" : ""}`;
 }
 
 function TransferDialog({ cluster, onClose }: { cluster: GetClusterStatusResponse; onClose(): void }) {
   const act = useAct();
-  const others = cluster.nodes.filter((node) => node.voter && node.role !== "Leader");
+  const others = cluster.nodes.filter((node) => node.voter && !node.drained && node.role !== "Leader");
   const [nodeId, setNodeId] = useState("");
   const transfer = call(transferLeadership, { nodeId }, corvo("cluster", "transfer", nodeId));
   return (
@@ -363,6 +370,39 @@ function TransferDialog({ cluster, onClose }: { cluster: GetClusterStatusRespons
           <select value={nodeId} onChange={(event) => setNodeId(event.target.value)}>
             <option value="">The most up-to-date node</option>
             {others.map(({ id }) => (
+              <option key={id}>{id}</option>
+            ))}
+          </select>
+        </span>
+      </label>
+    </Dialog>
+  );
+}
+
+function DrainDialog({ nodes, onClose }: { nodes: ClusterNode[]; onClose(): void }) {
+  const act = useAct();
+  // The node is kept as it was chosen, so that a live update cannot turn the action into its opposite.
+  const [{ id: name, drained }, choose] = useState(nodes.find((node) => node.drained) ?? nodes[0]);
+  const drain = call(drainNode, { name }, corvo("cluster", "drain", name));
+  const undrain = call(undrainNode, { name }, corvo("cluster", "undrain", name));
+  return (
+    <Dialog
+      title="Drain or undrain a node"
+      action={drained ? "Undrain" : "Drain"}
+      call={drained ? undrain : drain}
+      onAct={() =>
+        drained
+          ? act(undrain, { done: `${name} can lead again` })
+          : act(drain, { done: `${name} is marked as drained` })
+      }
+      onClose={onClose}
+    >
+      <p>A drained node leaves the leadership to other nodes until you undrain it. It still stores data and votes.</p>
+      <label className="labelled">
+        Node
+        <span className="field">
+          <select value={name} onChange={(event) => choose(nodes[event.target.selectedIndex])}>
+            {nodes.map(({ id }) => (
               <option key={id}>{id}</option>
             ))}
           </select>

@@ -34,6 +34,8 @@ export interface MemberRecord {
   engineLevelMax: number;
   /** The values of the flags that all nodes should share, by flag name. It is empty until the node has reported them. */
   settings: Readonly<Record<string, string>>;
+  /** Whether an operator has asked the node to leave the leadership to others. */
+  drained?: boolean;
   standing: Standing;
 }
 
@@ -90,7 +92,7 @@ function setNode(s: State, request: MemberCommand): Refusal | undefined {
 function updated(before: MemberCommand | undefined, request: MemberCommand): MemberCommand {
   if (before === undefined) return request;
   const settings = Object.keys(request.settings).length > 0 ? request.settings : before.settings;
-  return { ...request, settings };
+  return { ...request, settings, drained: request.drained ?? before.drained };
 }
 
 /** Forgets all nodes, because the state now belongs to another cluster. */
