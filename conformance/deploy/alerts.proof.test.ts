@@ -41,6 +41,7 @@ const patienceMs = 90_000;
 function shortened(rules: string): string {
   const seconds = (minutes: number): number => Math.min(Math.max(minutes, 5), windowSecondsMax);
   return rules
+    .replace("[5m])) > 0.1", "[10m])) > 0.5") // The real disks of a busy machine can be slow for a few seconds.
     .replace(/(?<=for: |\[)(\d+)([mh])/g, (_, n, unit) => `${unit === "h" ? 45 * n : seconds(Number(n))}s`)
     .replace(/(\d+) \* (60|3600)\b/g, (_, n, unit) => `${seconds((n * unit) / 60)}`);
 }
@@ -216,9 +217,13 @@ test.runIf(await canMakeDisks())(
     setPriority(-10);
     cleanUps.push(() => setPriority(priority));
     const { nodes, disks } = await startCluster();
-    const NODE_OPTIONS = `--import ${new URL("hang-syncs.mjs", import.meta.url)}`;
+    const NODE_OPTIONS = `--import ${new URL("hang-syncs.mjs", import.meta.url)} --import ${new URL("slow-syncs.mjs", import.meta.url)}`;
+    const SLOW_SYNCS_FILE = join(temporaryDirectory(), "slow");
     const singleDisk = new Disk(join(temporaryDirectory(), "disk"), 256 * 1024 * 1024);
-    const singleProcess = await startProcess(join(singleDisk.path, "data"), withoutSearch, { NODE_OPTIONS });
+    const singleProcess = await startProcess(join(singleDisk.path, "data"), withoutSearch, {
+      NODE_OPTIONS,
+      SLOW_SYNCS_FILE,
+    });
     const single = new Rest(singleProcess.port);
     cleanUps.push(() => single.close());
     for (const namespace of ["default", "shop"]) startLoad(nodes, namespace);
@@ -279,8 +284,13 @@ test.runIf(await canMakeDisks())(
     await rest.take("slow", 600);
     await shop.take("forgotten", 600);
     makesBackups = true;
+    // The disk has come back, but it is slow.
+    writeFileSync(SLOW_SYNCS_FILE, "");
+    repeat(500, () => single.add("later", { delay: "1h" }));
+    await prometheus.expectFiring("CorvoDiskSlow corvo-single");
+    rmSync(SLOW_SYNCS_FILE);
     await prometheus.expectQuiet(
-      / (shop::video|shop::forgotten|slow|later)$|BackupOld|Expiring corvo-tls|Stalled corvo-single/,
+      / (shop::video|shop::forgotten|slow|later)$|BackupOld|Expiring corvo-tls|(Stalled|DiskSlow) corvo-single/,
     );
 
     // The leader crashes, and comes back with damaged data and a wrong setting.

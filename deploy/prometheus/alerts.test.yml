@@ -63,6 +63,26 @@ tests:
         exp_samples:
           - { labels: '{alertname="CorvoCertificateExpiring", instance="a"}', value: 1 }
 
+  - name: one disk becomes slow, and another has a single slow sync
+    interval: 1m
+    input_series:
+      - { series: 'up{job="corvo", instance="a"}', values: 1x90 }
+      - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x90 }
+      - { series: 'corvo_log_sync_seconds_bucket{job="corvo", instance="a", le="0.1"}', values: 0+60x10 600x30 }
+      - { series: 'corvo_log_sync_seconds_bucket{job="corvo", instance="a", le="1"}', values: 0+60x40 }
+      - { series: 'corvo_log_sync_seconds_bucket{job="corvo", instance="a", le="+Inf"}', values: 0+60x40 }
+      - { series: 'corvo_log_sync_seconds_bucket{job="corvo", instance="b", le="0.1"}', values: 0x40 }
+      - { series: 'corvo_log_sync_seconds_bucket{job="corvo", instance="b", le="1"}', values: 0x9 1x30 }
+      - { series: 'corvo_log_sync_seconds_bucket{job="corvo", instance="b", le="+Inf"}', values: 0x9 1x30 }
+    promql_expr_test:
+      - eval_time: 14m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 25m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="CorvoDiskSlow", instance="a"}', value: 1 }
+
   - name: two of three nodes are down
     interval: 1m
     input_series:

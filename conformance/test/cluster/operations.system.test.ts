@@ -1,15 +1,18 @@
 // Checks on three real nodes that an operator's routine work, and the usual slips in it, have the expected results.
 
-import { existsSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { corvoArgs } from "../../../server/test/process.js";
+import { longProof } from "../../../tools/scale.js";
 import { run } from "../../deploy/programs.js";
 import {
   type ClusterNode,
   documentedWithoutSearch,
   leaderOf,
   leadersOfShards,
+  makeLeader,
+  nodesOf,
   threeVoters,
   until,
   voting,
@@ -91,5 +94,25 @@ test("a drained node leads only while no other node can, also after a restart, u
   await expect.poll(leaders).toEqual(new Set([2, 3]));
   expect((await corvo(third, "cluster", "status")).stdout).toMatch(/node-1 .*\(drained\)/);
   expect(third.process.lines.join("\n")).not.toMatch(/to balance the load.*to=node-1/);
+  await Promise.all(nodes.map((node) => node.kill()));
+});
+
+// The followers' real disks must be fast, which needs an otherwise idle machine.
+test.runIf(longProof)("a leader whose syncs take 600 ms hands over", async () => {
+  const nodes = await nodesOf(documentedWithoutSearch);
+  const [slow, ...others] = nodes;
+  const SLOW_SYNCS_FILE = join(slow.folder, "slow");
+  await slow.start({
+    SLOW_SYNCS_FILE,
+    NODE_OPTIONS: `--import ${new URL("../../deploy/slow-syncs.mjs", import.meta.url)}`,
+  });
+  await Promise.all(others.map((node) => node.start()));
+  await voting(nodes);
+  await makeLeader(slow, nodes);
+  writeFileSync(SLOW_SYNCS_FILE, "");
+  const logAfterWrite = () => others[0].rest.add("mail").then(() => slow.process.lines.join("\n"));
+  await expect.poll(logAfterWrite).toContain("its disk is far slower");
+  await leaderOf(others);
+  await expect.poll(logAfterWrite).toContain("syncs to the disk are slow");
   await Promise.all(nodes.map((node) => node.kill()));
 });

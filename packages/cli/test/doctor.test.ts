@@ -83,6 +83,17 @@ test.each([
   expect(await doctorWith({ nodes })).toMatch(expected);
 });
 
+test("doctor names a node that has a slow disk, and one that is drained", async () => {
+  const out = await doctorWith({
+    nodes: [
+      { id: "a", sync_p50_us: 2000, drained: true },
+      { id: "b", sync_p50_us: 600_000 },
+    ],
+  });
+  expect(out.match(/\w+ has needed about .* ms/g)).toEqual(["b has needed about 600 ms"]);
+  expect(out).toContain("corvo cluster undrain a");
+});
+
 test("doctor and status go on with the next server, and name the node that is gone", async () => {
   const env = { CORVO_SERVER: `http://127.0.0.1:1,${server.url}` };
   expect(await corvo("status", { env })).toMatchObject({ code: 0, err: "" });

@@ -1,6 +1,7 @@
 import type { Clock } from "@corvo/protocol";
 import { beforeEach, expect, test } from "vitest";
 import { LeaderHealth, type LeaderHealthOptions } from "./leader-health.js";
+import { SyncSpeed } from "./sync-speed.js";
 
 let nowMs = 0;
 let next = (): void => {};
@@ -12,16 +13,18 @@ const clock = {
   },
 } as unknown as Clock;
 const state = { connected: [2, 3], called: [2, 3], pressure: "none" as "none" | "reserve", leads: true };
-const syncs: LeaderHealthOptions["syncs"] = { syncMsLast: 1, syncs: 0, syncingSinceMs: undefined };
+const syncs: LeaderHealthOptions["syncs"] = { syncMsLast: 1, syncMsSum: 0, syncs: 0, syncingSinceMs: undefined };
 const healthy = { diskFull: false, slowestSyncUs: 0 };
 let drained: number[] = [];
+let idleShare = 1;
 let handed: string[] = [];
 let health: LeaderHealth;
 
 beforeEach(() => {
   Object.assign(state, { connected: [2, 3], called: [2, 3], pressure: "none", leads: true });
-  Object.assign(syncs, { syncMsLast: 1, syncs: 0, syncingSinceMs: undefined });
+  Object.assign(syncs, { syncMsLast: 1, syncMsSum: 0, syncs: 0, syncingSinceMs: undefined });
   handed = [];
+  idleShare = 1;
   drained = [];
   health = new LeaderHealth({
     clock,
@@ -32,6 +35,7 @@ beforeEach(() => {
       },
     },
     syncs,
+    idleShare: () => idleShare,
     isDrained: (id) => drained.includes(id),
     followers: () => (state.leads ? [2, 3] : undefined),
     handOver: (to, why) => handed.push(`${to}: ${why}`),
@@ -128,4 +132,61 @@ test("an unhealthy leader does not hand over to a drained node", () => {
   drained = [2];
   seconds(10);
   expect(handed).toEqual(["3: its disk is full"]);
+});
+
+/** Returns a function that lets seconds pass in which the syncs of this node and its followers take these times. */
+function disks(resigned = false) {
+  const counters = [syncs, { syncs: 0, syncMsSum: 0 }, { syncs: 0, syncMsSum: 0 }];
+  const followers = counters.slice(1).map((one) => new SyncSpeed(one, () => 1));
+  return (count: number, syncMs: [own: number, second: number, third: number]): void => {
+    for (let i = 0; i < count; i++) {
+      nowMs += 1000;
+      for (const [node, one] of counters.entries()) {
+        one.syncs++;
+        one.syncMsSum += syncMs[node];
+      }
+      next();
+      for (const [node, speed] of followers.entries()) {
+        speed.sample();
+        health.observe(node + 2, { ...healthy, resigned, typicalSyncUs: BigInt(speed.typicalMs * 1000) });
+      }
+    }
+  };
+}
+
+test("a leader whose disk is far slower than the others hands over, and gets nothing back until it has recovered", () => {
+  const pass = disks();
+  pass(20, [2, 2, 2]);
+  pass(11, [600, 2, 2]);
+  expect(handed).toEqual(["2: its disk is far slower than those of the other nodes"]);
+  state.leads = false;
+  pass(1000, [600, 2, 2]);
+  expect(health.mayLead).toBe(false);
+  pass(301, [2, 2, 2]);
+  expect(health.mayLead).toBe(true);
+});
+
+test.each<[string, number, [number, number, number]]>([
+  ["all disks slow down and recover together", 100, [600, 600, 600]],
+  ["only one follower is faster", 100, [600, 2, 600]],
+  ["the others are only somewhat faster", 100, [600, 200, 200]],
+  ["its disk is slower, but still fast", 100, [50, 1, 1]],
+  ["its disk is slow for a few seconds", 9, [600, 2, 2]],
+])("a leader stays if %s", (_, count, syncMs) => {
+  const pass = disks();
+  pass(20, [2, 2, 2]);
+  pass(count, syncMs);
+  pass(20, [2, 2, 2]);
+  expect(handed).toEqual([]);
+});
+
+test("a leader stays if its syncs look slow because its main thread is busy", () => {
+  idleShare = 0.05;
+  disks()(100, [600, 2, 2]);
+  expect(handed).toEqual([]);
+});
+
+test("a slow leader does not hand back to nodes that have just resigned", () => {
+  disks(true)(100, [600, 2, 2]);
+  expect(handed).toEqual([]);
 });

@@ -4,11 +4,15 @@ import type { PeerReport } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
 import type { Clock } from "@corvo/protocol";
 import type { Peers } from "@corvo/raft";
 import type { LogCounters, SpaceReserve } from "@corvo/storage";
+import { SyncSpeed } from "./sync-speed.js";
 
 const checkMs = 1000;
 /** A fault must last this long, because a shorter one costs less than a leader change. */
 const lastingMs = 3000;
 const slowSyncMs = 1000;
+/** A faster disk than that is also too slow if it needs this long, and this many times as long as those of the others. */
+const noticeableSyncMs = 100;
+const slowerFactor = 5;
 /** An older report no longer counts. Nodes report every second. */
 const reportMsMax = 3000;
 /** The minimum time between two transfers, so that leadership does not circle among unhealthy nodes. */
@@ -18,13 +22,15 @@ const pauseMs = 60_000;
  */
 const resignedMs = 5 * 60_000;
 
-type Report = Pick<PeerReport, "diskFull" | "slowestSyncUs"> & Partial<Pick<PeerReport, "resigned">>;
+type Report = Pick<PeerReport, "diskFull" | "slowestSyncUs"> & Partial<Pick<PeerReport, "resigned" | "typicalSyncUs">>;
 
 export interface LeaderHealthOptions {
   clock: Clock;
   peers: Pick<Peers, "isConnected" | "isCalledBy">;
   space: Pick<SpaceReserve, "pressure">;
-  syncs: Pick<LogCounters, "syncMsLast" | "syncs" | "syncingSinceMs">;
+  syncs: Pick<LogCounters, "syncMsLast" | "syncMsSum" | "syncs" | "syncingSinceMs">;
+  /** See `SyncSpeed`. By default, the event loop of this process is measured. */
+  idleShare?: () => number;
   /** Returns the IDs of the other voters, or undefined unless this node leads. */
   followers: () => readonly number[] | undefined;
   handOver: (to: number, why: string) => void;
@@ -32,7 +38,8 @@ export interface LeaderHealthOptions {
 }
 
 export class LeaderHealth {
-  private readonly reports = new Map<number, { atMs: number; isFit: boolean; resigned: boolean }>();
+  private readonly reports = new Map<number, { atMs: number; isFit: boolean; resigned: boolean; syncMs: number }>();
+  private readonly speed: SyncSpeed;
   private syncsSeen = 0;
   private slowSyncs = 0;
   /** What is wrong, and since when. */
@@ -42,6 +49,7 @@ export class LeaderHealth {
   private readonly cancel: () => void;
 
   constructor(private readonly options: LeaderHealthOptions) {
+    this.speed = new SyncSpeed(options.syncs, options.idleShare);
     let cancel = (): void => {};
     const later = (): void => {
       cancel = options.clock.after(checkMs, () => {
@@ -58,9 +66,14 @@ export class LeaderHealth {
   }
 
   /** A node has reported. */
-  observe(from: number, { diskFull, slowestSyncUs, resigned = false }: Report): void {
+  observe(from: number, { diskFull, slowestSyncUs, resigned = false, typicalSyncUs = 0n }: Report): void {
     const isFit = !diskFull && slowestSyncUs < slowSyncMs * 1000;
-    this.reports.set(from, { atMs: this.options.clock.monotonicMs(), isFit, resigned });
+    this.reports.set(from, {
+      atMs: this.options.clock.monotonicMs(),
+      isFit,
+      resigned,
+      syncMs: Number(typicalSyncUs) / 1000,
+    });
   }
 
   /** Whether this node has recently given up leadership because it was unhealthy. */
@@ -84,6 +97,11 @@ export class LeaderHealth {
     return this.slowSyncs > 0 ? Math.round(this.options.syncs.syncMsLast * 1000) : 0;
   }
 
+  /** The usual duration of a sync in microseconds, with which the leader compares its own. It is 0 if unknown. */
+  get typicalSyncUs(): bigint {
+    return BigInt(Math.ceil(this.speed.typicalMs * 1000));
+  }
+
   /** How long the running sync has taken so far. */
   private get hangsMs(): number {
     const { clock, syncs } = this.options;
@@ -94,12 +112,17 @@ export class LeaderHealth {
     const { clock, followers, handOver } = this.options;
     const nowMs = clock.monotonicMs();
     this.countSyncs();
+    this.speed.sample();
+    // Load balancing must not bring shards back to a disk that is still slow.
+    if (this.hasResigned && [...this.reports.keys()].some((id) => this.isFarFaster(id)))
+      this.resignedUntilMs = nowMs + resignedMs;
     const others = followers();
     const why = others && this.whatIsWrong(others);
     if (why === undefined || why !== this.fault?.why)
       this.fault = why === undefined ? undefined : { why, sinceMs: nowMs };
     if (this.fault === undefined || nowMs - this.fault.sinceMs < lastingMs || nowMs < this.pauseUntilMs) return;
-    const successor = others?.find((id) => this.isFit(id, nowMs) && !this.options.isDrained(id));
+    const fit = others?.filter((id) => this.isFit(id, nowMs) && !this.options.isDrained(id));
+    const successor = fit?.find((id) => this.isFarFaster(id)) ?? fit?.[0];
     if (successor === undefined) return;
     this.pauseUntilMs = nowMs + pauseMs;
     this.resignedUntilMs = nowMs + resignedMs;
@@ -120,7 +143,19 @@ export class LeaderHealth {
     if (this.slowSyncs > 1 || this.hangsMs >= slowSyncMs) return "its disk takes more than a second to sync";
     const oneWayPeers = others.filter((id) => peers.isConnected(id) && !peers.isCalledBy(id));
     if (oneWayPeers.length > 0 && oneWayPeers.length * 2 >= others.length) return "other nodes cannot connect to it";
+    // Writes get fast again only if the faster nodes are a majority by themselves.
+    const faster = others.filter((id) => this.isFarFaster(id));
+    if (faster.length * 2 > others.length + 1 && !faster.every(this.options.isDrained))
+      return "its disk is far slower than those of the other nodes";
     return undefined;
+  }
+
+  /** A node that has resigned does not count, because its disk may be fast only while it does not lead. */
+  private isFarFaster(id: number): boolean {
+    const otherMs = this.reports.get(id)?.syncMs ?? 0;
+    return (
+      otherMs > 0 && this.otherMayLead(id) && this.speed.leastMs >= Math.max(noticeableSyncMs, slowerFactor * otherMs)
+    );
   }
 
   private isFit(id: number, nowMs: number): boolean {

@@ -478,6 +478,7 @@ export class Membership implements Cluster {
       engineLevelMax: this.self.engineLevelMax,
       diskFull: this.stores.space.pressure !== "none",
       slowestSyncUs: this.health?.slowSyncUs,
+      typicalSyncUs: this.health?.typicalSyncUs,
       resigned: this.health?.hasResigned,
       behind: this.isBehind || !this.servesClients,
     };

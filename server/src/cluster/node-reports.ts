@@ -17,6 +17,7 @@ type NodeFacts = Pick<
   | "appliedIndex"
   | "entriesPerSecond"
   | "roundTripUs"
+  | "syncP50Us"
   | "syncP99Us"
   | "diskFreeBytes"
   | "diskBytes"
@@ -36,6 +37,7 @@ type OwnReport = Pick<
   | "snapshotAtMs"
   | "backupAtMs"
   | "certificateExpiresMs"
+  | "syncP50Us"
   | "syncP99Us"
 >;
 
@@ -119,7 +121,7 @@ export class NodeReports {
 
   /** What this node tells the others. */
   own(appliedIndex: number, nowMs: number): OwnReport {
-    const { diskFreeBytes, diskBytes, syncP99Us } = this.ofSelf(appliedIndex, nowMs);
+    const { diskFreeBytes, diskBytes, syncP50Us, syncP99Us } = this.ofSelf(appliedIndex, nowMs);
     const sentUs = nowUs(this.clock);
     return {
       appliedIndex: BigInt(appliedIndex),
@@ -135,6 +137,7 @@ export class NodeReports {
       snapshotAtMs: BigInt(this.snapshotMs()),
       certificateExpiresMs: BigInt(this.certificateExpiresMs()),
       backupAtMs: BigInt(this.backupMs),
+      syncP50Us: Number(syncP50Us),
       syncP99Us: Number(syncP99Us),
     };
   }
@@ -163,6 +166,7 @@ export class NodeReports {
       appliedIndex,
       entriesPerSecond,
       roundTripUs,
+      syncP50Us: BigInt(report.syncP50Us),
       syncP99Us: BigInt(report.syncP99Us),
       diskFreeBytes,
       diskBytes,
@@ -180,10 +184,12 @@ export class NodeReports {
     const entriesPerSecond = Math.round(this.ownPace.perSecond * 10) / 10;
     const { freeBytes: diskFreeBytes, bytes: diskBytes } = this.disk;
     const snapshotAt = timeOf(BigInt(this.snapshotMs()));
+    const syncP50Us = BigInt(Math.round(this.syncTimes.median(this.clock.monotonicMs()) * 1000));
     const syncP99Us = BigInt(Math.round(this.syncTimes.p99(this.clock.monotonicMs()) * 1000));
     return {
       appliedIndex: BigInt(appliedIndex),
       entriesPerSecond,
+      syncP50Us,
       syncP99Us,
       diskFreeBytes,
       diskBytes,

@@ -21,10 +21,19 @@ export class RecentTimes {
 
   /** Returns the 99th percentile, or 0 if nothing was recorded. */
   p99(nowMs: number): number {
+    return this.quantile(0.99, 1, nowMs);
+  }
+
+  /** Returns the median, or 0 if fewer than ten durations were recorded. */
+  median(nowMs: number): number {
+    return this.quantile(0.5, 10, nowMs);
+  }
+
+  private quantile(share: number, countMin: number, nowMs: number): number {
     this.turn(nowMs);
     const total = this.counts.reduce((sum, count, i) => sum + count + this.before[i], 0);
-    let left = Math.ceil(total * 0.99);
-    if (total === 0) return 0;
+    let left = Math.ceil(total * share);
+    if (total < countMin) return 0;
     for (let i = 0; i < buckets; i++) {
       left -= this.counts[i] + this.before[i];
       if (left <= 0) return shortestMs * step ** i;

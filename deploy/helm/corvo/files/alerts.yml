@@ -116,6 +116,15 @@ groups:
           description: "Clients cannot connect after that. Renew the certificate, and the node loads it without a restart."
           runbook_url: docs/operations/troubleshooting.md#a-certificate-is-expiring
 
+      - alert: CorvoDiskSlow
+        expr: histogram_quantile(0.5, rate(corvo_log_sync_seconds_bucket{job=~"corvo.*"}[5m])) > 0.1
+        for: 6m
+        labels: { severity: warning }
+        annotations:
+          summary: "A disk sync on {{ $labels.instance }} takes about {{ $value | humanizeDuration }}."
+          description: "Writes wait for these syncs. Check the kernel log, the volume's I/O limits and the node's CPU load."
+          runbook_url: docs/operations/troubleshooting.md#a-disk-is-slow
+
   # Only the leader of a queue's shard reports these gauges and increments these counters, so nothing is counted twice.
   - name: corvo-queues
     rules:

@@ -12,6 +12,9 @@ import type { Session } from "../core/session.js";
 import { shortDuration } from "../text/format.js";
 import { diskAdvice, type Finding, fail, freeSpace, ok, warn } from "./finding.js";
 
+/** A node is reported if half of its syncs take longer than this. */
+const slowSyncMs = 100;
+
 /** The response of `/healthz`. */
 interface Health {
   status?: string;
@@ -109,6 +112,16 @@ function nodeChecks(node: ClusterNode, { status, reason = "" }: Health = {}): Fi
         "node",
         `${id} is drained, so it leaves the leadership to others`,
         `when its maintenance is over, run corvo cluster undrain ${id}`,
+      ),
+    );
+  const syncMs = Math.round((node.sync_p50_us ?? 0) / 1000);
+  if (syncMs > slowSyncMs)
+    findings.push(
+      warn(
+        "disk",
+        `${id} has needed about ${syncMs} ms for a disk sync in the last minute`,
+        "check its system log, its volume's I/O limits and its CPU load",
+        "docs/operations/troubleshooting.md#a-disk-is-slow",
       ),
     );
   if (role === "Rejoining")

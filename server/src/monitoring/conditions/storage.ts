@@ -10,6 +10,7 @@ const mebibyte = 1024 * 1024;
 const lowBytes = 2048 * mebibyte;
 const lowShare = 0.2;
 const hangingMs = 3000;
+const slowSyncMs = 100;
 
 export function* diskSpace({ shards, options, reports, diskUsage }: Observed): Generator<Condition> {
   const { freeBytes, totalBytes } = reports.diskSpace();
@@ -61,6 +62,23 @@ export function watchSyncs({ shards, options, clock }: Observed): () => Generato
         ageMs,
       };
   };
+}
+
+export function* slowDisk({ options, reports, clock }: Observed): Generator<Condition> {
+  const medianMs = reports.syncTimes.median(clock.monotonicMs());
+  if (medianMs > slowSyncMs)
+    yield {
+      starts: "syncs to the disk are slow, which can delay every write",
+      ends: "syncs to the disk are fast again",
+      level: "warn",
+      facts: {
+        data_dir: options.dataDir,
+        median_sync_ms: Math.round(medianMs),
+        runbook: "docs/operations/troubleshooting.md#a-disk-is-slow",
+      },
+      whyUnknown: () => (reports.syncTimes.median(clock.monotonicMs()) === 0 ? "there are too few writes" : undefined),
+      delayMs: 10_000,
+    };
 }
 
 export function* memory({ shards, options, namespaces }: Observed): Generator<Condition> {
