@@ -320,6 +320,13 @@ export class Membership implements Cluster {
     return this.copies?.receiving === true || (this.hasPeers && !this.isSettled);
   }
 
+  /** The progress of the copies that this node is receiving, summed over all shards. */
+  get copyProgress(): { copiedBytes: bigint; copyTotalBytes: bigint } {
+    const sum = (field: "copiedBytes" | "totalBytes"): bigint =>
+      BigInt(Math.round(this.inAllShards.reduce((bytes, { copies }) => bytes + (copies?.progress?.[field] || 0), 0)));
+    return { copiedBytes: sum("copiedBytes"), copyTotalBytes: sum("totalBytes") };
+  }
+
   /** This node's state is not recent. */
   get isBehind(): boolean {
     const { opened } = this;
@@ -479,6 +486,7 @@ export class Membership implements Cluster {
       diskFull: this.stores.space.pressure !== "none",
       slowestSyncUs: this.health?.slowSyncUs,
       typicalSyncUs: this.health?.typicalSyncUs,
+      ...this.copyProgress,
       resigned: this.health?.hasResigned,
       behind: this.isBehind || !this.servesClients,
     };

@@ -24,6 +24,8 @@ type NodeFacts = Pick<
   | "snapshotAt"
   | "clockOffsetMs"
   | "heardAt"
+  | "copiedBytes"
+  | "copyTotalBytes"
   | "certificateExpiresAt"
 >;
 type OwnReport = Pick<
@@ -173,6 +175,8 @@ export class NodeReports {
       snapshotAt: timeOf(report.snapshotAtMs),
       clockOffsetMs,
       certificateExpiresAt: timeOf(report.certificateExpiresMs),
+      copiedBytes: report.copiedBytes,
+      copyTotalBytes: report.copyTotalBytes,
       heardAt: timestamp(lastSeenMs),
     };
   }

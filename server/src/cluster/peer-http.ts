@@ -1,10 +1,6 @@
 // HTTP/2 between nodes, on the port that Raft also uses. It carries forwarded requests, snapshots and membership
 // changes. Only nodes with the cluster key pass the TLS handshake, so handlers check no credential. They must handle
 // the `error` event of their streams.
-
-// HTTP/2 between nodes, on the port that Raft also uses. It carries forwarded requests, snapshots and membership
-// changes. Only nodes with the cluster key pass the TLS handshake, so handlers check no credential. They must handle
-// the `error` event of their streams.
 import http2, { type ClientHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
 import { type Clock, repeat } from "@corvo/protocol";
@@ -24,6 +20,7 @@ const connectionsMax = 32;
 const streamsMax = 16_384;
 /** This much waits for each client that does not read, and counts as its unread response. It allows 250 MB/s at 1 ms. */
 const streamWindowBytes = 256 * 1024;
+/** An upload may use this whole window, which allows up to 200 MB/s at a round trip of 80 ms. */
 const sessionWindowBytes = 16 * 1024 * 1024;
 /** Room for the headers that a node adds to a request which it forwards. */
 const addedHeadersMax = 32;
@@ -51,6 +48,11 @@ type OnStream = (
   flags: number,
   rawHeaders: string[],
 ) => void;
+
+/** Lets the sender of an `upload` fill a link with a long round trip. */
+export function acceptUpload({ session }: http2.ServerHttp2Stream): void {
+  if (session?.destroyed === false) session.settings({ initialWindowSize: sessionWindowBytes });
+}
 
 export class PeerHttp {
   readonly #links: TlsLinks;
@@ -88,7 +90,25 @@ export class PeerHttp {
     headers: http2.OutgoingHttpHeaders,
     options?: http2.ClientSessionRequestOptions,
   ): http2.ClientHttp2Stream {
-    const connection = this.#connectionTo(peerAddress);
+    return this.#send(this.#connectionTo(peerAddress), headers, options);
+  }
+
+  /**
+   * Like `request`, but for a very large body. It gets a connection of its own, so that it can have a large flow-control
+   * window and does not delay other requests. The handler on the other node must call `acceptUpload`.
+   */
+  upload(peerAddress: string, headers: http2.OutgoingHttpHeaders): http2.ClientHttp2Stream {
+    const connection = this.#dial(peerAddress);
+    this.#dialled.delete(connection);
+    // The connection is closed as a spare one after the request.
+    return this.#send(connection, headers, { endStream: false });
+  }
+
+  #send(
+    connection: Connection,
+    headers: http2.OutgoingHttpHeaders,
+    options?: http2.ClientSessionRequestOptions,
+  ): http2.ClientHttp2Stream {
     const stream = connection.session.request(headers, options);
     connection.allowance.add(stream);
     stream.once("close", () => {

@@ -73,3 +73,35 @@ test("without room on its disk, a member says how much it needs, goes on, and ta
   await replaced;
   expect([copies.noRoom, asked]).toEqual([undefined, 1]);
 });
+
+test("a copy does not wait for a round trip after each small window, and its progress is known", async () => {
+  const links = new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } });
+  const [leader, node] = [new PeerHttp(links, clock), new PeerHttp(links, clock)];
+  const listener = await links.listen("127.0.0.1:0", () => ({ bytes() {}, closed() {} }));
+  const allSent = Promise.withResolvers<void>();
+  async function* chunks() {
+    for (let i = 0; i < 32; i++) yield new Uint8Array(miB / 4);
+    allSent.resolve();
+  }
+  const copiedMiB: number[] = [];
+  const takeSnapshot: OpenedReplica["takeSnapshot"] = async (receive) => {
+    const { transfer } = (await receive({ segment: 1, offset: 0 }))!;
+    await allSent.promise; // The sender gets no more window until this side reads.
+    for await (const _ of transfer.chunks) copiedMiB.push(Math.floor(receiver.progress!.copiedBytes / miB));
+    return true;
+  };
+  const opened = {
+    takeSnapshot,
+    offerSnapshot: () => ({ meta: { index: 1, term: 1, conf: new Uint8Array() }, records: [], chunks: chunks() }),
+    snapshotter: { latest: { bytes: 9 * miB } },
+    raft: { reportSnapshot() {} },
+  } as unknown as OpenedReplica;
+  const [sender, receiver] = [leader, node].map((http) => new SnapshotTransfers(http, opened, log, disk, clock));
+  receiver.accept(
+    () => {},
+    () => {},
+  );
+  await sender.send({ to: 2, index: 1, frame: () => new Uint8Array() }, listener.address);
+  expect([sender.sent, copiedMiB.at(-1), receiver.progress?.totalBytes]).toEqual([1, 8, 9 * miB]);
+  await Promise.all([leader.close(), node.close(), listener.close()]);
+});

@@ -11,7 +11,7 @@ import type { ArchivePlace, ArchiveStore } from "@corvo/storage";
 import { resetStream } from "@corvo/transport";
 import type { Log } from "../util/log.js";
 import { detach } from "../util/uncaught.js";
-import type { PeerHttp } from "./peer-http.js";
+import { acceptUpload, type PeerHttp } from "./peer-http.js";
 import { decodeSnapshot, encodeSnapshot } from "./snapshot-format.js";
 
 const path = "/peer/copy";
@@ -32,6 +32,8 @@ export class SnapshotTransfers {
   noRoom: string | undefined;
   /** The number of snapshots that other nodes have installed from this node. */
   sent = 0;
+  /** How much of the current copy has arrived, and its estimated size. It is undefined unless this node receives one. */
+  progress: { copiedBytes: number; totalBytes: number } | undefined;
 
   constructor(
     private readonly http: PeerHttp,
@@ -56,8 +58,10 @@ export class SnapshotTransfers {
       stream.on("error", () => {}); // the reader gets it, too
       if (this.receives) return stream.respond({ ":status": 409 }, { endStream: true });
       this.receives = true;
-      const receiving = this.hasRoom(headers).then((hasRoom) => {
-        if (hasRoom) return this.receive(stream, received).finally(replaced);
+      const finished = Math.max(0, Number(headers[archiveHeader] ?? 0) - this.disk.archive.bytes);
+      const totalBytes = Number(headers[snapshotHeader] ?? 0) + finished;
+      const receiving = this.hasRoom(totalBytes + spareBytes).then((hasRoom) => {
+        if (hasRoom) return this.receive(stream, totalBytes, received).finally(replaced);
         this.receives = false;
         if (!stream.destroyed) stream.respond({ ":status": 507 }, { endStream: true });
       });
@@ -65,9 +69,7 @@ export class SnapshotTransfers {
     });
   }
 
-  private async hasRoom(headers: IncomingHttpHeaders): Promise<boolean> {
-    const finished = Math.max(0, Number(headers[archiveHeader] ?? 0) - this.disk.archive.bytes);
-    const needed = Number(headers[snapshotHeader] ?? 0) + finished + spareBytes;
+  private async hasRoom(needed: number): Promise<boolean> {
     const free = await this.disk.freeBytes().catch(() => needed); // writing shows what is wrong
     const before = this.noRoom;
     this.noRoom =
@@ -106,7 +108,7 @@ export class SnapshotTransfers {
       [snapshotHeader]: this.opened.snapshotter.latest?.bytes ?? 0,
       [archiveHeader]: this.disk.archive.bytes,
     };
-    const stream = this.http.request(address, { ":method": "POST", ":path": path, ...sizes }, { endStream: false });
+    const stream = this.http.upload(address, { ":method": "POST", ":path": path, ...sizes });
     stream.setTimeout(idleMs, () =>
       stream.destroy(new Error(`the data transfer between the nodes made no progress for ${idleMs / 1000} seconds`)),
     );
@@ -124,7 +126,17 @@ export class SnapshotTransfers {
     }
   }
 
-  private async receive(stream: ServerHttp2Stream, received: () => void): Promise<void> {
+  private async *withProgress(stream: AsyncIterable<Uint8Array>, totalBytes: number): AsyncGenerator<Uint8Array> {
+    let copiedBytes = 0;
+    this.progress = { copiedBytes, totalBytes };
+    for await (const bytes of stream) {
+      copiedBytes += bytes.length;
+      this.progress = { copiedBytes, totalBytes: Math.max(totalBytes, copiedBytes) };
+      yield bytes;
+    }
+  }
+
+  private async receive(stream: ServerHttp2Stream, totalBytes: number, received: () => void): Promise<void> {
     const startMs = this.clock.monotonicMs();
     stream.setTimeout(idleMs, () =>
       stream.destroy(new Error(`the data transfer between the nodes made no progress for ${idleMs / 1000} seconds`)),
@@ -132,8 +144,9 @@ export class SnapshotTransfers {
     try {
       let index = 0;
       const taken = await this.opened.takeSnapshot(async (archiveEnd) => {
+        acceptUpload(stream);
         stream.respond({ ":status": 200, [endHeader]: `${archiveEnd.segment}/${archiveEnd.offset}` });
-        const offered = await decodeSnapshot(stream, received);
+        const offered = await decodeSnapshot(this.withProgress(stream, totalBytes), received);
         index = offered.transfer.meta.index;
         return offered;
       });

@@ -24,7 +24,10 @@ export function nodeRows(
 ): MessageInitShape<typeof ClusterNodeSchema>[] {
   const { membership, options, reports } = deps;
   const [{ raft, replica }] = deps.shards;
-  const own = reports.ofSelf(replica.engine.appliedIndex, deps.clock.nowMs()); // of shard 0, as the others report it
+  const own = {
+    ...reports.ofSelf(replica.engine.appliedIndex, deps.clock.nowMs()), // of shard 0, as the others report it
+    ...membership?.copyProgress,
+  };
   const nodes = membership?.nodes.all() ?? [];
   // Alone, or without a copy of the state yet.
   if (membership === undefined || nodes.length === 0) {

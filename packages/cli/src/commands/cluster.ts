@@ -6,7 +6,7 @@ import { type CommandGroup, type CommandSpec, durationFlagMs, flagValue } from "
 import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { printTable } from "../output/table.js";
-import { plural } from "../text/format.js";
+import { byteText, plural } from "../text/format.js";
 import { declared, rpcCommand } from "./rpc-command.js";
 
 const pauseMs = 250;
@@ -115,6 +115,9 @@ function printStatus(session: Session, cluster: GetClusterStatusResponse): void 
     { title: "VERSION", value: ({ version }: ClusterNode) => version || "-", spare: true as const },
   ];
   printTable(session, columns, nodes);
+  for (const { id, reachable, copied_bytes: copied = 0, copy_total_bytes: total } of nodes)
+    if (total && reachable)
+      session.line(`${id} is copying the leader's data: ${byteText(copied)} of about ${byteText(total)}`);
   if (nodes.some(({ voter }) => !voter))
     session.line(
       "A new node becomes a voter once it has caught up. The number of voters is kept odd, so a fourth node waits until a fifth joins.",

@@ -156,17 +156,20 @@ function Lanes({ cluster }: { cluster: GetClusterStatusResponse }) {
           <h2 id="lanes">Replication progress</h2>
           <span className="t-12 muted">last {amount(worst)} log entries</span>
         </div>
-        {cluster.nodes.map(({ id, lag, role, self, reachable }) => {
-          const share = `${Math.max(1, 99.6 - (Number(lag) / worst) * 99.6)}%`;
+        {cluster.nodes.map(({ id, lag, role, self, reachable, copiedBytes, copyTotalBytes }) => {
+          const isCopying = copyTotalBytes > 0n;
+          const done = isCopying ? Number(copiedBytes) / Number(copyTotalBytes) : 1 - Number(lag) / worst;
+          const share = `${Math.max(1, done * 99.6)}%`;
+          const progress = isCopying ? `${Math.floor(done * 100)}% copied` : `${exact(lag)} behind`;
           const silent = !reachable && !self;
           const words = silent
             ? "unreachable"
             : role === "Leader"
               ? "leader"
-              : lag === 0n
+              : lag === 0n && !isCopying
                 ? "up to date"
-                : `${exact(lag)} behind`;
-          const tone = silent || lag > 1000n ? "late" : "ok";
+                : progress;
+          const tone = silent || isCopying || lag > 1000n ? "late" : "ok";
           return (
             <div key={id} className="lane">
               <b>{id}</b>
