@@ -99,3 +99,19 @@ it.each(["ack", "step"] as const)("returns the worker's hold reason to a retried
   expect(first.holdReason).toBe("May I?");
   expect(await send()).toEqual(first);
 });
+
+it("records the action, the filter and the number of jobs of a bulk action, but not the jobs' content", async () => {
+  const { rest } = server;
+  const decisionOf = async (request: object): Promise<string> => {
+    await rest.post("jobs/bulk", request);
+    return (await rest.get("audit-logs")).json.audit_logs[0].decision;
+  };
+  const add = () => rest.add("bulky", { payload: { name: "Lovelace" }, tags: { customer: "c42" } });
+  const [id] = [await add(), await add()];
+  const filter = { queue: "bulky", tags: { customer: "c42" }, payload_contains: "Lovelace" };
+  const matching = 'matching {"queue":"bulky","tags":{"customer":"***"},"payload_contains":"***"}';
+  expect(await decisionOf({ action: "cancel", job_ids: [id] })).toBe("cancel 1 job by ID: 1 changed");
+  expect(await decisionOf({ action: "cancel", filter })).toBe(`cancel 2 jobs ${matching}: 1 changed`);
+  const { token } = (await rest.post("jobs/bulk/preview", { action: "delete", filter })).json;
+  expect(await decisionOf({ action: "delete", token, async: true })).toContain(`delete 2 jobs ${matching}: task bulk_`);
+});

@@ -16,6 +16,9 @@ import type { RpcDeps } from "./deps.js";
  */
 const counts = new WeakMap<Call, { commands: number }>();
 
+/** What a call has decided, for its audit record, if its response does not say so. */
+export const decisions = new WeakMap<Call, string>();
+
 /** Counts the commands of a call from now on. Returns a function that says whether the call may have changed something. */
 export function watchChanges(call: Call): () => boolean {
   const count = { commands: 0 };

@@ -3,13 +3,12 @@
 import { type DescMethod, isMessage } from "@bufbuild/protobuf";
 import type { Interceptor } from "@connectrpc/connect";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
-import { BulkRequestSchema, type BulkResponse } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { DeclareSchedulesResponseSchema } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { accessOf, type Call, methodPath, restBindings, restExtensions, Scope } from "@corvo/transport";
 import type { Guard } from "../../auth/guard.js";
 import { defaultNamespace, Principal, principalOf, sees, withAccessOfNow } from "../../auth/principal.js";
 import { restStatusOf } from "../../auth/refusals.js";
-import { watchChanges } from "../../rpc/changes.js";
+import { decisions, watchChanges } from "../../rpc/changes.js";
 import { callIn } from "../../util/call-context.js";
 
 /**
@@ -39,7 +38,7 @@ export const audit =
     try {
       const response = await next(request);
       isRoutine = !response.stream && repeatsDeclaration(response.message);
-      decision = decisionIn(request.message, response.message);
+      decision = (response.message as { decision?: string }).decision;
       return response;
     } catch (thrown) {
       status = restStatusOf(thrown);
@@ -47,6 +46,7 @@ export const audit =
         guard.noteDenied(caller, methodPath(request.method), (thrown as Error).message);
       throw thrown;
     } finally {
+      decision ??= decisions.get(call);
       const { validateOnly, note } = request.message as { validateOnly?: boolean; note?: string };
       // SignIn sets the principal.
       const principal = principalOf(call) === caller ? recorded : principalOf(call)!;
@@ -60,15 +60,6 @@ export const audit =
         await guard.audit.add(principal, place, status, startedMs, { subject, note, decision });
     }
   };
-
-/** Says what a request has decided about holds. The events of a bulk action name the hold of each job. */
-function decisionIn(request: unknown, response: unknown): string | undefined {
-  if (!isMessage(request, BulkRequestSchema)) return (response as { decision?: string }).decision;
-  if (request.action !== "approve" && request.action !== "reject") return undefined;
-  const { bulkOperationId, affected } = response as BulkResponse;
-  const jobs = bulkOperationId ? `the jobs of ${bulkOperationId}` : `${affected} ${affected === 1n ? "job" : "jobs"}`;
-  return `${request.action === "approve" ? "approved" : "rejected"} ${jobs}`;
-}
 
 /** Workers declare their schedules several times a minute. Only a declaration that changes one is recorded. */
 function repeatsDeclaration(response: unknown): boolean {

@@ -39,9 +39,10 @@ import {
   whoSeesThis,
 } from "../../features/bulk/choose.js";
 import { Outcome, runChunk } from "../../features/bulk/chunks.js";
+import { describeAction } from "../../features/bulk/describe.js";
 import { Previews, previewMs } from "../../features/bulk/previews.js";
 import { progressOf, taskMessage } from "../../features/bulk/progress.js";
-import { submitStep } from "../../rpc/changes.js";
+import { decisions, submitStep } from "../../rpc/changes.js";
 import { commands } from "../../rpc/commands.js";
 import { type Caller, callerOf, clientOfCall, principalName, readsOf } from "../../rpc/context.js";
 import { setLogIndex } from "../../rpc/index-waits.js";
@@ -126,10 +127,16 @@ async function bulk(deps: BulkContext, call: Call, request: pb.BulkRequest): Pro
     call.addHeader("corvo-validate-only", "true");
     return {};
   }
-  if (request.async || request.spreadMs > 0n || total > synchronousJobsMax)
-    return startTask(deps, call, request, chosen);
+  const decision = describeAction(request, total, chosen.filter);
+  decisions.set(call, decision); // An action that fails halfway is recorded too.
+  if (request.async || request.spreadMs > 0n || total > synchronousJobsMax) {
+    const response = await startTask(deps, call, request, chosen);
+    decisions.set(call, `${decision}: task ${response.bulkOperationId}`);
+    return response;
+  }
   const leave = deps.open.bulkActions.enter(call);
   const { affected, skipped } = await runNow(deps, call, request, chosen).finally(leave);
+  decisions.set(call, `${decision}: ${affected} changed`);
   const { appliedIndex } = deps.replica.engine;
   setLogIndex(call, appliedIndex);
   return {

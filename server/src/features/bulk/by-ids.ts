@@ -11,6 +11,8 @@ const stepIds = 1_000;
 
 /** The jobs of a bulk action, oldest first. */
 export interface Chosen {
+  /** The filter that selected the jobs, as the audit log shows it. It is undefined if they were listed by ID. */
+  filter?: string;
   seqs: ArrayLike<number>;
   times: ArrayLike<number>;
   /** Number of IDs without a job. They are reported as not found. */

@@ -8,6 +8,7 @@ import { principalOf } from "../../auth/principal.js";
 import { readsOf } from "../../rpc/context.js";
 import { filterOf, fresh, queryView, refusal, type SearchDeps, within } from "../search/queries.js";
 import { type Chosen, chosenByIds } from "./by-ids.js";
+import { describeFilter } from "./describe.js";
 import type { Previews } from "./previews.js";
 import type { BulkRunner } from "./runner.js";
 
@@ -44,12 +45,18 @@ async function chooseJobs(deps: BulkContext, call: Call, request: BulkRequest): 
   if (request.token !== "") {
     const selection = deps.previews.find(request.token, whoSeesThis(call), deps.clock.nowMs());
     if (selection === undefined) throw scopeChanged("The preview has expired. Create a new preview.");
-    const { seqs, created: times, states, lastFence, index } = selection;
-    return { seqs, times, unknown: 0, ...(request.unchanged && { states, since: { fence: lastFence, index } }) };
+    const { seqs, created: times, states, lastFence, index, filter } = selection;
+    return {
+      seqs,
+      times,
+      unknown: 0,
+      filter,
+      ...(request.unchanged && { states, since: { fence: lastFence, index } }),
+    };
   }
   if (request.filter === undefined) return { seqs: [], times: [], unknown: 0 };
   const selection = await select(deps, call, request.filter);
-  return { seqs: selection.seqs, times: selection.created, unknown: 0 };
+  return { seqs: selection.seqs, times: selection.created, unknown: 0, filter: selection.filter };
 }
 
 export async function select(deps: BulkContext, call: Call, given: SearchFilter, minIndex = 0) {
@@ -78,7 +85,7 @@ export async function select(deps: BulkContext, call: Call, given: SearchFilter,
     throw rejected("TOO_LARGE", `The filter matches more than ${bulkJobsMax} jobs. Add conditions to narrow it down.`, {
       field: "filter",
     });
-  return selection;
+  return { ...selection, filter: describeFilter(given) };
 }
 
 export function checkAction(action: string, queue: string, priority: string): void {

@@ -11,6 +11,8 @@ const previewsMax = 100;
 export interface Previewed extends Selection {
   /** The newest fence before the search. */
   lastFence: number;
+  /** The filter, as the audit log shows it. */
+  filter?: string;
 }
 
 interface Preview {

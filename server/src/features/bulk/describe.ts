@@ -1,0 +1,27 @@
+// Describes a bulk action for the audit log.
+import { toJson } from "@bufbuild/protobuf";
+import type { BulkRequest } from "@corvo/gen/corvo/v1/bulk_pb.js";
+import { type SearchFilter, SearchFilterSchema } from "@corvo/gen/corvo/v1/search_pb.js";
+import { rejected } from "@corvo/transport";
+
+const filterCharsMax = 800;
+
+/** Returns a filter as JSON. Values that quote the content of jobs are hidden, because they must be erased with the jobs. */
+export function describeFilter(filter: SearchFilter): string {
+  const shown = { ...filter, tags: Object.fromEntries(Object.keys(filter.tags).map((name) => [name, "***"])) };
+  for (const field of ["payloadContains", "payloadJq", "errorContains"] as const) shown[field] &&= "***";
+  let text: string;
+  try {
+    text = JSON.stringify(toJson(SearchFilterSchema, shown, { useProtoFieldName: true }));
+  } catch (cause) {
+    // A binary request can have a timestamp that is out of range.
+    throw rejected("INVALID_VALUE", `Invalid filter: ${(cause as Error).message}.`, { field: "filter" });
+  }
+  return text.length > filterCharsMax ? `${text.slice(0, filterCharsMax)}...` : text;
+}
+
+/** Returns a text such as `delete 3 jobs matching {"queue":"mail"}`. `filter` is undefined for jobs that were listed by ID. */
+export function describeAction({ action, moveToQueue, priority }: BulkRequest, jobs: number, filter?: string): string {
+  const target = action === "move" ? ` to ${moveToQueue}` : action === "change_priority" ? ` to ${priority}` : "";
+  return `${action} ${jobs} ${jobs === 1 ? "job" : "jobs"} ${filter === undefined ? "by ID" : `matching ${filter}`}${target}`;
+}
