@@ -2546,7 +2546,7 @@ type AuditEntry struct {
 
 	// Decision is what an approval, a rejection or a revision has decided, for example `approved
 	// hold_mjx3k2a1_2f5_1 (kind reservation, step "draft", $6)`. It does not include the text of a question,
-	// because that is erased with its job.
+	// because that is erased with its job. For a bulk action, it has the action, the filter and the number of jobs.
 	Decision string
 }
 
@@ -4363,6 +4363,25 @@ type NodeInfo struct {
 
 	// Behind is true if the node is reachable, but is still starting or has not caught up with the leader.
 	Behind bool
+
+	// CertificateExpiresAt is when the node's TLS certificate expires. If another certificate of its chain or all
+	// authorities in `--tls-client-ca` expire earlier, this is that time. It is not set if the node does not use
+	// TLS.
+	CertificateExpiresAt time.Time
+
+	// Drained is true if an operator has drained the node, so that it leads only if no other node can.
+	Drained bool
+
+	// SyncP50 is the median time that the node needed to sync its log to disk. It covers the last 30 to 60 seconds,
+	// and is 0 if there were fewer than 10 syncs.
+	SyncP50 time.Duration
+
+	// CopiedBytes is how many bytes of the leader's data the node has received, while it is copying that data.
+	CopiedBytes uint64
+
+	// CopyTotalBytes is the estimated size of the copy that the node is receiving, in bytes. It is 0 if the node is
+	// not receiving one.
+	CopyTotalBytes uint64
 }
 
 func decodeNodeInfo(message *corvov1.ClusterNode) (value NodeInfo) {
@@ -4389,6 +4408,11 @@ func decodeNodeInfo(message *corvov1.ClusterNode) (value NodeInfo) {
 	value.HeardAt = timeOf(message.GetHeardAt())
 	value.EngineLevelMax = int(message.GetEngineLevelMax())
 	value.Behind = message.GetBehind()
+	value.CertificateExpiresAt = timeOf(message.GetCertificateExpiresAt())
+	value.Drained = message.GetDrained()
+	value.SyncP50 = time.Duration(message.GetSyncP50Us()) * time.Microsecond
+	value.CopiedBytes = message.GetCopiedBytes()
+	value.CopyTotalBytes = message.GetCopyTotalBytes()
 	return value
 }
 

@@ -733,6 +733,11 @@ export function decodeNodeInfo(message: clusterPb.ClusterNode): NodeInfo {
     heardAt: message.heardAt === undefined ? undefined : timestampDate(message.heardAt),
     engineLevelMax: message.engineLevelMax,
     behind: message.behind,
+    certificateExpiresAt: message.certificateExpiresAt === undefined ? undefined : timestampDate(message.certificateExpiresAt),
+    drained: message.drained,
+    syncP50Us: Number(message.syncP50Us),
+    copiedBytes: Number(message.copiedBytes),
+    copyTotalBytes: Number(message.copyTotalBytes),
   };
 }
 

@@ -399,7 +399,7 @@ export interface AuditEntry {
   /**
    * What an approval, a rejection or a revision has decided, for example `approved hold_mjx3k2a1_2f5_1 (kind
    * reservation, step "draft", $6)`. It does not include the text of a question, because that is erased with its
-   * job.
+   * job. For a bulk action, it has the action, the filter and the number of jobs.
    */
   decision: string;
 }
@@ -1433,6 +1433,25 @@ export interface NodeInfo {
   engineLevelMax: number;
   /** True if the node is reachable, but is still starting or has not caught up with the leader. */
   behind: boolean;
+  /**
+   * When the node's TLS certificate expires. If another certificate of its chain or all authorities in
+   * `--tls-client-ca` expire earlier, this is that time. It is not set if the node does not use TLS.
+   */
+  certificateExpiresAt: Date | undefined;
+  /** True if an operator has drained the node, so that it leads only if no other node can. */
+  drained: boolean;
+  /**
+   * The median time that the node needed to sync its log to disk, in microseconds. It covers the last 30 to 60
+   * seconds, and is 0 if there were fewer than 10 syncs.
+   */
+  syncP50Us: number;
+  /** How many bytes of the leader's data the node has received, while it is copying that data. */
+  copiedBytes: number;
+  /**
+   * The estimated size of the copy that the node is receiving, in bytes. It is 0 if the node is not receiving
+   * one.
+   */
+  copyTotalBytes: number;
 }
 
 /** The status of the search index, a SQLite database that Corvo updates in the background. */

@@ -2344,6 +2344,7 @@ type AuditLog struct {
 	Note string `protobuf:"bytes,11,opt,name=note,proto3" json:"note,omitempty"`
 	// What an approval, a rejection or a revision has decided, for example `approved hold_mjx3k2a1_2f5_1 (kind
 	// reservation, step "draft", $6)`. It does not include the text of a question, because that is erased with its job.
+	// For a bulk action, it has the action, the filter and the number of jobs.
 	Decision      string `protobuf:"bytes,120,opt,name=decision,proto3" json:"decision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1025,9 +1025,21 @@ type ClusterNode struct {
 	// The highest version of the job-processing rules (the engine level) that the node supports.
 	EngineLevelMax uint32 `protobuf:"varint,19,opt,name=engine_level_max,json=engineLevelMax,proto3" json:"engine_level_max,omitempty"`
 	// True if the node is reachable, but is still starting or has not caught up with the leader.
-	Behind        bool `protobuf:"varint,20,opt,name=behind,proto3" json:"behind,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Behind bool `protobuf:"varint,20,opt,name=behind,proto3" json:"behind,omitempty"`
+	// When the node's TLS certificate expires. If another certificate of its chain or all authorities in `--tls-client-ca`
+	// expire earlier, this is that time. It is not set if the node does not use TLS.
+	CertificateExpiresAt *timestamppb.Timestamp `protobuf:"bytes,31,opt,name=certificate_expires_at,json=certificateExpiresAt,proto3" json:"certificate_expires_at,omitempty"`
+	// True if an operator has drained the node, so that it leads only if no other node can.
+	Drained bool `protobuf:"varint,32,opt,name=drained,proto3" json:"drained,omitempty"`
+	// The median time that the node needed to sync its log to disk, in microseconds. It covers the last 30 to 60 seconds,
+	// and is 0 if there were fewer than 10 syncs.
+	SyncP50Us int64 `protobuf:"varint,33,opt,name=sync_p50_us,json=syncP50Us,proto3" json:"sync_p50_us,omitempty"`
+	// How many bytes of the leader's data the node has received, while it is copying that data.
+	CopiedBytes uint64 `protobuf:"varint,34,opt,name=copied_bytes,json=copiedBytes,proto3" json:"copied_bytes,omitempty"`
+	// The estimated size of the copy that the node is receiving, in bytes. It is 0 if the node is not receiving one.
+	CopyTotalBytes uint64 `protobuf:"varint,35,opt,name=copy_total_bytes,json=copyTotalBytes,proto3" json:"copy_total_bytes,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ClusterNode) Reset() {
@@ -1198,6 +1210,41 @@ func (x *ClusterNode) GetBehind() bool {
 		return x.Behind
 	}
 	return false
+}
+
+func (x *ClusterNode) GetCertificateExpiresAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.CertificateExpiresAt
+	}
+	return nil
+}
+
+func (x *ClusterNode) GetDrained() bool {
+	if x != nil {
+		return x.Drained
+	}
+	return false
+}
+
+func (x *ClusterNode) GetSyncP50Us() int64 {
+	if x != nil {
+		return x.SyncP50Us
+	}
+	return 0
+}
+
+func (x *ClusterNode) GetCopiedBytes() uint64 {
+	if x != nil {
+		return x.CopiedBytes
+	}
+	return 0
+}
+
+func (x *ClusterNode) GetCopyTotalBytes() uint64 {
+	if x != nil {
+		return x.CopyTotalBytes
+	}
+	return 0
 }
 
 // The parameters of `JoinCluster`.
@@ -1632,6 +1679,190 @@ func (x *TransferLeadershipResponse) GetLeaderId() string {
 	return ""
 }
 
+// The parameters of `DrainNode`.
+type DrainNodeRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the node.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DrainNodeRequest) Reset() {
+	*x = DrainNodeRequest{}
+	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DrainNodeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DrainNodeRequest) ProtoMessage() {}
+
+func (x *DrainNodeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DrainNodeRequest.ProtoReflect.Descriptor instead.
+func (*DrainNodeRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *DrainNodeRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+// The result of `DrainNode`.
+type DrainNodeResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// This is `drained` if other nodes lead all shards, or `draining` if the node is still trying to hand a shard over.
+	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DrainNodeResponse) Reset() {
+	*x = DrainNodeResponse{}
+	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DrainNodeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DrainNodeResponse) ProtoMessage() {}
+
+func (x *DrainNodeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DrainNodeResponse.ProtoReflect.Descriptor instead.
+func (*DrainNodeResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *DrainNodeResponse) GetStatus() string {
+	if x != nil {
+		return x.Status
+	}
+	return ""
+}
+
+// The parameters of `UndrainNode`.
+type UndrainNodeRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the node.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UndrainNodeRequest) Reset() {
+	*x = UndrainNodeRequest{}
+	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UndrainNodeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UndrainNodeRequest) ProtoMessage() {}
+
+func (x *UndrainNodeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UndrainNodeRequest.ProtoReflect.Descriptor instead.
+func (*UndrainNodeRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *UndrainNodeRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+// The result of `UndrainNode`.
+type UndrainNodeResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// This field is always `ok`.
+	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UndrainNodeResponse) Reset() {
+	*x = UndrainNodeResponse{}
+	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UndrainNodeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UndrainNodeResponse) ProtoMessage() {}
+
+func (x *UndrainNodeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UndrainNodeResponse.ProtoReflect.Descriptor instead.
+func (*UndrainNodeResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *UndrainNodeResponse) GetStatus() string {
+	if x != nil {
+		return x.Status
+	}
+	return ""
+}
+
 // The parameters of `ListWorkers`.
 type ListWorkersRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1644,7 +1875,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1656,7 +1887,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1669,7 +1900,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListWorkersRequest) GetMinIndex() uint64 {
@@ -1692,7 +1923,7 @@ type ListWorkersResponse struct {
 
 func (x *ListWorkersResponse) Reset() {
 	*x = ListWorkersResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1704,7 +1935,7 @@ func (x *ListWorkersResponse) String() string {
 func (*ListWorkersResponse) ProtoMessage() {}
 
 func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1717,7 +1948,7 @@ func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersResponse.ProtoReflect.Descriptor instead.
 func (*ListWorkersResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListWorkersResponse) GetWorkers() []*Worker {
@@ -1771,7 +2002,7 @@ type Worker struct {
 
 func (x *Worker) Reset() {
 	*x = Worker{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1783,7 +2014,7 @@ func (x *Worker) String() string {
 func (*Worker) ProtoMessage() {}
 
 func (x *Worker) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1796,7 +2027,7 @@ func (x *Worker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Worker.ProtoReflect.Descriptor instead.
 func (*Worker) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Worker) GetId() string {
@@ -1908,7 +2139,7 @@ type QuietWorkerRequest struct {
 
 func (x *QuietWorkerRequest) Reset() {
 	*x = QuietWorkerRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1920,7 +2151,7 @@ func (x *QuietWorkerRequest) String() string {
 func (*QuietWorkerRequest) ProtoMessage() {}
 
 func (x *QuietWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1933,7 +2164,7 @@ func (x *QuietWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuietWorkerRequest.ProtoReflect.Descriptor instead.
 func (*QuietWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *QuietWorkerRequest) GetId() string {
@@ -1968,7 +2199,7 @@ type QuietWorkerResponse struct {
 
 func (x *QuietWorkerResponse) Reset() {
 	*x = QuietWorkerResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1980,7 +2211,7 @@ func (x *QuietWorkerResponse) String() string {
 func (*QuietWorkerResponse) ProtoMessage() {}
 
 func (x *QuietWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1993,7 +2224,7 @@ func (x *QuietWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuietWorkerResponse.ProtoReflect.Descriptor instead.
 func (*QuietWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *QuietWorkerResponse) GetStatus() string {
@@ -2021,7 +2252,7 @@ type StopWorkerRequest struct {
 
 func (x *StopWorkerRequest) Reset() {
 	*x = StopWorkerRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2033,7 +2264,7 @@ func (x *StopWorkerRequest) String() string {
 func (*StopWorkerRequest) ProtoMessage() {}
 
 func (x *StopWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2046,7 +2277,7 @@ func (x *StopWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopWorkerRequest.ProtoReflect.Descriptor instead.
 func (*StopWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *StopWorkerRequest) GetId() string {
@@ -2081,7 +2312,7 @@ type StopWorkerResponse struct {
 
 func (x *StopWorkerResponse) Reset() {
 	*x = StopWorkerResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2093,7 +2324,7 @@ func (x *StopWorkerResponse) String() string {
 func (*StopWorkerResponse) ProtoMessage() {}
 
 func (x *StopWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2106,7 +2337,7 @@ func (x *StopWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopWorkerResponse.ProtoReflect.Descriptor instead.
 func (*StopWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *StopWorkerResponse) GetStatus() string {
@@ -2134,7 +2365,7 @@ type ResumeWorkerRequest struct {
 
 func (x *ResumeWorkerRequest) Reset() {
 	*x = ResumeWorkerRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[22]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2146,7 +2377,7 @@ func (x *ResumeWorkerRequest) String() string {
 func (*ResumeWorkerRequest) ProtoMessage() {}
 
 func (x *ResumeWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[22]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2159,7 +2390,7 @@ func (x *ResumeWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWorkerRequest.ProtoReflect.Descriptor instead.
 func (*ResumeWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ResumeWorkerRequest) GetId() string {
@@ -2194,7 +2425,7 @@ type ResumeWorkerResponse struct {
 
 func (x *ResumeWorkerResponse) Reset() {
 	*x = ResumeWorkerResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[23]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2206,7 +2437,7 @@ func (x *ResumeWorkerResponse) String() string {
 func (*ResumeWorkerResponse) ProtoMessage() {}
 
 func (x *ResumeWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[23]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2219,7 +2450,7 @@ func (x *ResumeWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWorkerResponse.ProtoReflect.Descriptor instead.
 func (*ResumeWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ResumeWorkerResponse) GetStatus() string {
@@ -2330,7 +2561,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\adropped\x18\x05 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\adropped\x12\x18\n" +
 	"\x03lag\x18\x06 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x03lag\x12'\n" +
 	"\vqueue_depth\x18\a \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\n" +
-	"queueDepth\"\xd8\x05\n" +
+	"queueDepth\"\xbb\a\n" +
 	"\vClusterNode\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12 \n" +
 	"\aaddress\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\aaddress\x12\x1c\n" +
@@ -2355,7 +2586,12 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\x0fclock_offset_ms\x18\x11 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\rclockOffsetMs\x125\n" +
 	"\bheard_at\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampR\aheardAt\x12(\n" +
 	"\x10engine_level_max\x18\x13 \x01(\rR\x0eengineLevelMax\x12\x16\n" +
-	"\x06behind\x18\x14 \x01(\bR\x06behind\"\xc6\x03\n" +
+	"\x06behind\x18\x14 \x01(\bR\x06behind\x12P\n" +
+	"\x16certificate_expires_at\x18\x1f \x01(\v2\x1a.google.protobuf.TimestampR\x14certificateExpiresAt\x12\x18\n" +
+	"\adrained\x18  \x01(\bR\adrained\x12(\n" +
+	"\vsync_p50_us\x18! \x01(\x03B\b\x8a\xb5\x18\x042\x02usR\tsyncP50Us\x12!\n" +
+	"\fcopied_bytes\x18\" \x01(\x04R\vcopiedBytes\x12(\n" +
+	"\x10copy_total_bytes\x18# \x01(\x04R\x0ecopyTotalBytes\"\xc6\x03\n" +
 	"\x12JoinClusterRequest\x12\xa8\x01\n" +
 	"\anode_id\x18\x01 \x01(\tB\x8e\x01\x8a\xb5\x18\x89\x01@\x01X\x01\x92\x01\x1e[A-Za-z0-9][A-Za-z0-9.-]{0,63}\xaa\x01aInvalid node_id %: use 1 to 64 letters, digits, dots or dashes, and start with a letter or digit.R\x06nodeId\x12\x1d\n" +
 	"\x04addr\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04addr\x12\x14\n" +
@@ -2390,6 +2626,16 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\x1aTransferLeadershipResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12#\n" +
 	"\tleader_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\bleaderId\"2\n" +
+	"\x10DrainNodeRequest\x12\x1e\n" +
+	"\x04name\x18\x01 \x01(\tB\n" +
+	"\x8a\xb5\x18\x06@\x01X\x01`@R\x04name\"3\n" +
+	"\x11DrainNodeResponse\x12\x1e\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"4\n" +
+	"\x12UndrainNodeRequest\x12\x1e\n" +
+	"\x04name\x18\x01 \x01(\tB\n" +
+	"\x8a\xb5\x18\x06@\x01X\x01`@R\x04name\"5\n" +
+	"\x13UndrainNodeResponse\x12\x1e\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"2\n" +
 	"\x12ListWorkersRequest\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"o\n" +
 	"\x13ListWorkersResponse\x122\n" +
@@ -2432,7 +2678,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"6\n" +
 	"\x14ResumeWorkerResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status2\xab\t\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status2\xd0\v\n" +
 	"\x0eClusterService\x12\x93\x01\n" +
 	"\x10GetClusterStatus\x12!.corvo.v1.GetClusterStatusRequest\x1a\".corvo.v1.GetClusterStatusResponse\"8\xa2\xb5\x18\x13\n" +
 	"\acluster\x12\x04read\x18\x03 \x01\x82\xd3\xe4\x93\x02\x18\x12\x16/api/v1/cluster/status\x90\x02\x01\x12\x95\x01\n" +
@@ -2443,7 +2689,11 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"RemoveNode\x12\x1b.corvo.v1.RemoveNodeRequest\x1a\x1c.corvo.v1.RemoveNodeResponse\"<\xa2\xb5\x18\x14\n" +
 	"\acluster\x12\x05write\x18\a \x05\x82\xd3\xe4\x93\x02\x1e*\x1c/api/v1/cluster/nodes/{name}\x12\xa2\x01\n" +
 	"\x12TransferLeadership\x12#.corvo.v1.TransferLeadershipRequest\x1a$.corvo.v1.TransferLeadershipResponse\"A\x92\xb5\x18\x02@\x01\xa2\xb5\x18\x14\n" +
-	"\acluster\x12\x05write\x18\a \x05\x82\xd3\xe4\x93\x02\x1d:\x01*\"\x18/api/v1/cluster/transfer\x12\x86\x01\n" +
+	"\acluster\x12\x05write\x18\a \x05\x82\xd3\xe4\x93\x02\x1d:\x01*\"\x18/api/v1/cluster/transfer\x12\x91\x01\n" +
+	"\tDrainNode\x12\x1a.corvo.v1.DrainNodeRequest\x1a\x1b.corvo.v1.DrainNodeResponse\"K\x92\xb5\x18\x02@\x01\xa2\xb5\x18\x14\n" +
+	"\acluster\x12\x05write\x18\a \x05\x82\xd3\xe4\x93\x02':\x01*\"\"/api/v1/cluster/nodes/{name}/drain\x12\x8e\x01\n" +
+	"\vUndrainNode\x12\x1c.corvo.v1.UndrainNodeRequest\x1a\x1d.corvo.v1.UndrainNodeResponse\"B\xa2\xb5\x18\x14\n" +
+	"\acluster\x12\x05write\x18\a \x05\x82\xd3\xe4\x93\x02$*\"/api/v1/cluster/nodes/{name}/drain\x12\x86\x01\n" +
 	"\vListWorkers\x12\x1c.corvo.v1.ListWorkersRequest\x1a\x1d.corvo.v1.ListWorkersResponse\":\xa2\xb5\x18\x13\n" +
 	"\aworkers\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02\x1ab\aworkers\x12\x0f/api/v1/workers\x90\x02\x01\x12\x8f\x01\n" +
 	"\vQuietWorker\x12\x1c.corvo.v1.QuietWorkerRequest\x1a\x1d.corvo.v1.QuietWorkerResponse\"C\xa2\xb5\x18\x14\n" +
@@ -2466,7 +2716,7 @@ func file_corvo_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_cluster_proto_rawDescData
 }
 
-var file_corvo_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_corvo_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_corvo_v1_cluster_proto_goTypes = []any{
 	(*GetClusterStatusRequest)(nil),    // 0: corvo.v1.GetClusterStatusRequest
 	(*GetClusterStatusResponse)(nil),   // 1: corvo.v1.GetClusterStatusResponse
@@ -2483,18 +2733,22 @@ var file_corvo_v1_cluster_proto_goTypes = []any{
 	(*RemoveNodeResponse)(nil),         // 12: corvo.v1.RemoveNodeResponse
 	(*TransferLeadershipRequest)(nil),  // 13: corvo.v1.TransferLeadershipRequest
 	(*TransferLeadershipResponse)(nil), // 14: corvo.v1.TransferLeadershipResponse
-	(*ListWorkersRequest)(nil),         // 15: corvo.v1.ListWorkersRequest
-	(*ListWorkersResponse)(nil),        // 16: corvo.v1.ListWorkersResponse
-	(*Worker)(nil),                     // 17: corvo.v1.Worker
-	(*QuietWorkerRequest)(nil),         // 18: corvo.v1.QuietWorkerRequest
-	(*QuietWorkerResponse)(nil),        // 19: corvo.v1.QuietWorkerResponse
-	(*StopWorkerRequest)(nil),          // 20: corvo.v1.StopWorkerRequest
-	(*StopWorkerResponse)(nil),         // 21: corvo.v1.StopWorkerResponse
-	(*ResumeWorkerRequest)(nil),        // 22: corvo.v1.ResumeWorkerRequest
-	(*ResumeWorkerResponse)(nil),       // 23: corvo.v1.ResumeWorkerResponse
-	nil,                                // 24: corvo.v1.SettingDifference.ValuesEntry
-	(*timestamppb.Timestamp)(nil),      // 25: google.protobuf.Timestamp
-	(*Retention)(nil),                  // 26: corvo.v1.Retention
+	(*DrainNodeRequest)(nil),           // 15: corvo.v1.DrainNodeRequest
+	(*DrainNodeResponse)(nil),          // 16: corvo.v1.DrainNodeResponse
+	(*UndrainNodeRequest)(nil),         // 17: corvo.v1.UndrainNodeRequest
+	(*UndrainNodeResponse)(nil),        // 18: corvo.v1.UndrainNodeResponse
+	(*ListWorkersRequest)(nil),         // 19: corvo.v1.ListWorkersRequest
+	(*ListWorkersResponse)(nil),        // 20: corvo.v1.ListWorkersResponse
+	(*Worker)(nil),                     // 21: corvo.v1.Worker
+	(*QuietWorkerRequest)(nil),         // 22: corvo.v1.QuietWorkerRequest
+	(*QuietWorkerResponse)(nil),        // 23: corvo.v1.QuietWorkerResponse
+	(*StopWorkerRequest)(nil),          // 24: corvo.v1.StopWorkerRequest
+	(*StopWorkerResponse)(nil),         // 25: corvo.v1.StopWorkerResponse
+	(*ResumeWorkerRequest)(nil),        // 26: corvo.v1.ResumeWorkerRequest
+	(*ResumeWorkerResponse)(nil),       // 27: corvo.v1.ResumeWorkerResponse
+	nil,                                // 28: corvo.v1.SettingDifference.ValuesEntry
+	(*timestamppb.Timestamp)(nil),      // 29: google.protobuf.Timestamp
+	(*Retention)(nil),                  // 30: corvo.v1.Retention
 }
 var file_corvo_v1_cluster_proto_depIdxs = []int32{
 	6,  // 0: corvo.v1.GetClusterStatusResponse.snapshot:type_name -> corvo.v1.SnapshotInfo
@@ -2502,37 +2756,42 @@ var file_corvo_v1_cluster_proto_depIdxs = []int32{
 	7,  // 2: corvo.v1.GetClusterStatusResponse.sqlite_mirror:type_name -> corvo.v1.SqliteMirror
 	4,  // 3: corvo.v1.GetClusterStatusResponse.leader_changes:type_name -> corvo.v1.LeaderChange
 	3,  // 4: corvo.v1.GetClusterStatusResponse.groups:type_name -> corvo.v1.ShardStatus
-	25, // 5: corvo.v1.GetClusterStatusResponse.leader_since:type_name -> google.protobuf.Timestamp
-	25, // 6: corvo.v1.GetClusterStatusResponse.backup_at:type_name -> google.protobuf.Timestamp
+	29, // 5: corvo.v1.GetClusterStatusResponse.leader_since:type_name -> google.protobuf.Timestamp
+	29, // 6: corvo.v1.GetClusterStatusResponse.backup_at:type_name -> google.protobuf.Timestamp
 	5,  // 7: corvo.v1.GetClusterStatusResponse.disk_usage:type_name -> corvo.v1.DiskUsage
-	26, // 8: corvo.v1.GetClusterStatusResponse.default_retention:type_name -> corvo.v1.Retention
+	30, // 8: corvo.v1.GetClusterStatusResponse.default_retention:type_name -> corvo.v1.Retention
 	2,  // 9: corvo.v1.GetClusterStatusResponse.setting_differences:type_name -> corvo.v1.SettingDifference
-	24, // 10: corvo.v1.SettingDifference.values:type_name -> corvo.v1.SettingDifference.ValuesEntry
-	25, // 11: corvo.v1.LeaderChange.at:type_name -> google.protobuf.Timestamp
-	25, // 12: corvo.v1.ClusterNode.snapshot_at:type_name -> google.protobuf.Timestamp
-	25, // 13: corvo.v1.ClusterNode.heard_at:type_name -> google.protobuf.Timestamp
-	17, // 14: corvo.v1.ListWorkersResponse.workers:type_name -> corvo.v1.Worker
-	0,  // 15: corvo.v1.ClusterService.GetClusterStatus:input_type -> corvo.v1.GetClusterStatusRequest
-	9,  // 16: corvo.v1.ClusterService.JoinCluster:input_type -> corvo.v1.JoinClusterRequest
-	11, // 17: corvo.v1.ClusterService.RemoveNode:input_type -> corvo.v1.RemoveNodeRequest
-	13, // 18: corvo.v1.ClusterService.TransferLeadership:input_type -> corvo.v1.TransferLeadershipRequest
-	15, // 19: corvo.v1.ClusterService.ListWorkers:input_type -> corvo.v1.ListWorkersRequest
-	18, // 20: corvo.v1.ClusterService.QuietWorker:input_type -> corvo.v1.QuietWorkerRequest
-	20, // 21: corvo.v1.ClusterService.StopWorker:input_type -> corvo.v1.StopWorkerRequest
-	22, // 22: corvo.v1.ClusterService.ResumeWorker:input_type -> corvo.v1.ResumeWorkerRequest
-	1,  // 23: corvo.v1.ClusterService.GetClusterStatus:output_type -> corvo.v1.GetClusterStatusResponse
-	10, // 24: corvo.v1.ClusterService.JoinCluster:output_type -> corvo.v1.JoinClusterResponse
-	12, // 25: corvo.v1.ClusterService.RemoveNode:output_type -> corvo.v1.RemoveNodeResponse
-	14, // 26: corvo.v1.ClusterService.TransferLeadership:output_type -> corvo.v1.TransferLeadershipResponse
-	16, // 27: corvo.v1.ClusterService.ListWorkers:output_type -> corvo.v1.ListWorkersResponse
-	19, // 28: corvo.v1.ClusterService.QuietWorker:output_type -> corvo.v1.QuietWorkerResponse
-	21, // 29: corvo.v1.ClusterService.StopWorker:output_type -> corvo.v1.StopWorkerResponse
-	23, // 30: corvo.v1.ClusterService.ResumeWorker:output_type -> corvo.v1.ResumeWorkerResponse
-	23, // [23:31] is the sub-list for method output_type
-	15, // [15:23] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	28, // 10: corvo.v1.SettingDifference.values:type_name -> corvo.v1.SettingDifference.ValuesEntry
+	29, // 11: corvo.v1.LeaderChange.at:type_name -> google.protobuf.Timestamp
+	29, // 12: corvo.v1.ClusterNode.snapshot_at:type_name -> google.protobuf.Timestamp
+	29, // 13: corvo.v1.ClusterNode.heard_at:type_name -> google.protobuf.Timestamp
+	29, // 14: corvo.v1.ClusterNode.certificate_expires_at:type_name -> google.protobuf.Timestamp
+	21, // 15: corvo.v1.ListWorkersResponse.workers:type_name -> corvo.v1.Worker
+	0,  // 16: corvo.v1.ClusterService.GetClusterStatus:input_type -> corvo.v1.GetClusterStatusRequest
+	9,  // 17: corvo.v1.ClusterService.JoinCluster:input_type -> corvo.v1.JoinClusterRequest
+	11, // 18: corvo.v1.ClusterService.RemoveNode:input_type -> corvo.v1.RemoveNodeRequest
+	13, // 19: corvo.v1.ClusterService.TransferLeadership:input_type -> corvo.v1.TransferLeadershipRequest
+	15, // 20: corvo.v1.ClusterService.DrainNode:input_type -> corvo.v1.DrainNodeRequest
+	17, // 21: corvo.v1.ClusterService.UndrainNode:input_type -> corvo.v1.UndrainNodeRequest
+	19, // 22: corvo.v1.ClusterService.ListWorkers:input_type -> corvo.v1.ListWorkersRequest
+	22, // 23: corvo.v1.ClusterService.QuietWorker:input_type -> corvo.v1.QuietWorkerRequest
+	24, // 24: corvo.v1.ClusterService.StopWorker:input_type -> corvo.v1.StopWorkerRequest
+	26, // 25: corvo.v1.ClusterService.ResumeWorker:input_type -> corvo.v1.ResumeWorkerRequest
+	1,  // 26: corvo.v1.ClusterService.GetClusterStatus:output_type -> corvo.v1.GetClusterStatusResponse
+	10, // 27: corvo.v1.ClusterService.JoinCluster:output_type -> corvo.v1.JoinClusterResponse
+	12, // 28: corvo.v1.ClusterService.RemoveNode:output_type -> corvo.v1.RemoveNodeResponse
+	14, // 29: corvo.v1.ClusterService.TransferLeadership:output_type -> corvo.v1.TransferLeadershipResponse
+	16, // 30: corvo.v1.ClusterService.DrainNode:output_type -> corvo.v1.DrainNodeResponse
+	18, // 31: corvo.v1.ClusterService.UndrainNode:output_type -> corvo.v1.UndrainNodeResponse
+	20, // 32: corvo.v1.ClusterService.ListWorkers:output_type -> corvo.v1.ListWorkersResponse
+	23, // 33: corvo.v1.ClusterService.QuietWorker:output_type -> corvo.v1.QuietWorkerResponse
+	25, // 34: corvo.v1.ClusterService.StopWorker:output_type -> corvo.v1.StopWorkerResponse
+	27, // 35: corvo.v1.ClusterService.ResumeWorker:output_type -> corvo.v1.ResumeWorkerResponse
+	26, // [26:36] is the sub-list for method output_type
+	16, // [16:26] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_cluster_proto_init() }
@@ -2547,7 +2806,7 @@ func file_corvo_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_cluster_proto_rawDesc), len(file_corvo_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   25,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -21,7 +21,7 @@ from connectrpc.protocol import ProtocolType
 from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DEFAULT_READ_MAX_BYTES, Endpoint, EndpointSync
 from pyqwest import Client, SyncClient
 
-from .cluster_pb2 import GetClusterStatusRequest, GetClusterStatusResponse, JoinClusterRequest, JoinClusterResponse, ListWorkersRequest, ListWorkersResponse, QuietWorkerRequest, QuietWorkerResponse, RemoveNodeRequest, RemoveNodeResponse, ResumeWorkerRequest, ResumeWorkerResponse, StopWorkerRequest, StopWorkerResponse, TransferLeadershipRequest, TransferLeadershipResponse
+from .cluster_pb2 import DrainNodeRequest, DrainNodeResponse, GetClusterStatusRequest, GetClusterStatusResponse, JoinClusterRequest, JoinClusterResponse, ListWorkersRequest, ListWorkersResponse, QuietWorkerRequest, QuietWorkerResponse, RemoveNodeRequest, RemoveNodeResponse, ResumeWorkerRequest, ResumeWorkerResponse, StopWorkerRequest, StopWorkerResponse, TransferLeadershipRequest, TransferLeadershipResponse, UndrainNodeRequest, UndrainNodeResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterable, Mapping
@@ -71,6 +71,21 @@ class ClusterService(Protocol):
         Makes another node the leader, for example before maintenance. Other requests wait during the handover, usually for
         less than 100 ms. If no node takes over in time (2 seconds by default), the request fails with `TRANSFER_FAILED`
         and the current leader carries on.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def drain_node(self, request: DrainNodeRequest, ctx: RequestContext[DrainNodeRequest, DrainNodeResponse], /) -> DrainNodeResponse:
+        """
+        Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, also if the
+        node restarts. The node still stores data, votes and forwards requests, and it leads if no other node can. The
+        request waits up to 5 seconds for the handover, and is safe to retry. It fails with `NOT_FOUND` if there is no such
+        node, and with `WRONG_STATE` if all other voting nodes are drained.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def undrain_node(self, request: UndrainNodeRequest, ctx: RequestContext[UndrainNodeRequest, UndrainNodeResponse], /) -> UndrainNodeResponse:
+        """
+        Lets a drained node lead again. The request is safe to retry, and fails with `NOT_FOUND` if there is no such node.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -159,6 +174,28 @@ class ClusterServiceASGIApplication(ConnectASGIApplication[ClusterService]):
                         stream_type=StreamType.UNARY,
                     ),
                     function=svc.transfer_leadership,
+                ),
+                "/corvo.v1.ClusterService/DrainNode": Endpoint.unary(
+                    method=MethodInfo(
+                        name="DrainNode",
+                        service_name="corvo.v1.ClusterService",
+                        input=DrainNodeRequest,
+                        output=DrainNodeResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.drain_node,
+                ),
+                "/corvo.v1.ClusterService/UndrainNode": Endpoint.unary(
+                    method=MethodInfo(
+                        name="UndrainNode",
+                        service_name="corvo.v1.ClusterService",
+                        input=UndrainNodeRequest,
+                        output=UndrainNodeResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.undrain_node,
                 ),
                 "/corvo.v1.ClusterService/ListWorkers": Endpoint.unary(
                     method=MethodInfo(
@@ -348,6 +385,55 @@ class ClusterServiceClient(ConnectClient):
             headers=headers,
             timeout_ms=timeout_ms,
         )
+    async def drain_node(
+        self,
+        request: DrainNodeRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> DrainNodeResponse:
+        """
+        Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, also if the
+        node restarts. The node still stores data, votes and forwards requests, and it leads if no other node can. The
+        request waits up to 5 seconds for the handover, and is safe to retry. It fails with `NOT_FOUND` if there is no such
+        node, and with `WRONG_STATE` if all other voting nodes are drained.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="DrainNode",
+                service_name="corvo.v1.ClusterService",
+                input=DrainNodeRequest,
+                output=DrainNodeResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def undrain_node(
+        self,
+        request: UndrainNodeRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> UndrainNodeResponse:
+        """
+        Lets a drained node lead again. The request is safe to retry, and fails with `NOT_FOUND` if there is no such node.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="UndrainNode",
+                service_name="corvo.v1.ClusterService",
+                input=UndrainNodeRequest,
+                output=UndrainNodeResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
     async def list_workers(
         self,
         request: ListWorkersRequest,
@@ -484,6 +570,21 @@ class ClusterServiceSync(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
+    def drain_node(self, request: DrainNodeRequest, ctx: RequestContext[DrainNodeRequest, DrainNodeResponse], /) -> DrainNodeResponse:
+        """
+        Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, also if the
+        node restarts. The node still stores data, votes and forwards requests, and it leads if no other node can. The
+        request waits up to 5 seconds for the handover, and is safe to retry. It fails with `NOT_FOUND` if there is no such
+        node, and with `WRONG_STATE` if all other voting nodes are drained.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def undrain_node(self, request: UndrainNodeRequest, ctx: RequestContext[UndrainNodeRequest, UndrainNodeResponse], /) -> UndrainNodeResponse:
+        """
+        Lets a drained node lead again. The request is safe to retry, and fails with `NOT_FOUND` if there is no such node.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
     def list_workers(self, request: ListWorkersRequest, ctx: RequestContext[ListWorkersRequest, ListWorkersResponse], /) -> ListWorkersResponse:
         """
         Returns the workers that have fetched a job or sent a heartbeat, most recently seen first.
@@ -567,6 +668,28 @@ class ClusterServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.UNARY,
                     ),
                     function=service.transfer_leadership,
+                ),
+                "/corvo.v1.ClusterService/DrainNode": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="DrainNode",
+                        service_name="corvo.v1.ClusterService",
+                        input=DrainNodeRequest,
+                        output=DrainNodeResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.drain_node,
+                ),
+                "/corvo.v1.ClusterService/UndrainNode": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="UndrainNode",
+                        service_name="corvo.v1.ClusterService",
+                        input=UndrainNodeRequest,
+                        output=UndrainNodeResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.undrain_node,
                 ),
                 "/corvo.v1.ClusterService/ListWorkers": EndpointSync.unary(
                     method=MethodInfo(
@@ -750,6 +873,55 @@ class ClusterServiceClientSync(ConnectClientSync):
                 service_name="corvo.v1.ClusterService",
                 input=TransferLeadershipRequest,
                 output=TransferLeadershipResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def drain_node(
+        self,
+        request: DrainNodeRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> DrainNodeResponse:
+        """
+        Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, also if the
+        node restarts. The node still stores data, votes and forwards requests, and it leads if no other node can. The
+        request waits up to 5 seconds for the handover, and is safe to retry. It fails with `NOT_FOUND` if there is no such
+        node, and with `WRONG_STATE` if all other voting nodes are drained.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="DrainNode",
+                service_name="corvo.v1.ClusterService",
+                input=DrainNodeRequest,
+                output=DrainNodeResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def undrain_node(
+        self,
+        request: UndrainNodeRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> UndrainNodeResponse:
+        """
+        Lets a drained node lead again. The request is safe to retry, and fails with `NOT_FOUND` if there is no such node.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="UndrainNode",
+                service_name="corvo.v1.ClusterService",
+                input=UndrainNodeRequest,
+                output=UndrainNodeResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),

@@ -214,6 +214,11 @@ class ClusterNode(_message.Message):
     HEARD_AT_FIELD_NUMBER: _ClassVar[int]
     ENGINE_LEVEL_MAX_FIELD_NUMBER: _ClassVar[int]
     BEHIND_FIELD_NUMBER: _ClassVar[int]
+    CERTIFICATE_EXPIRES_AT_FIELD_NUMBER: _ClassVar[int]
+    DRAINED_FIELD_NUMBER: _ClassVar[int]
+    SYNC_P50_US_FIELD_NUMBER: _ClassVar[int]
+    COPIED_BYTES_FIELD_NUMBER: _ClassVar[int]
+    COPY_TOTAL_BYTES_FIELD_NUMBER: _ClassVar[int]
     id: str
     address: str
     voter: bool
@@ -234,7 +239,12 @@ class ClusterNode(_message.Message):
     heard_at: _timestamp_pb2.Timestamp
     engine_level_max: int
     behind: bool
-    def __init__(self_, id: _Optional[str] = ..., address: _Optional[str] = ..., voter: _Optional[bool] = ..., role: _Optional[str] = ..., self: _Optional[bool] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., reachable: _Optional[bool] = ..., lag: _Optional[int] = ..., applied_index: _Optional[int] = ..., entries_per_second: _Optional[float] = ..., round_trip_us: _Optional[int] = ..., sync_p99_us: _Optional[int] = ..., disk_free_bytes: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., snapshot_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., clock_offset_ms: _Optional[int] = ..., heard_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., engine_level_max: _Optional[int] = ..., behind: _Optional[bool] = ...) -> None: ...
+    certificate_expires_at: _timestamp_pb2.Timestamp
+    drained: bool
+    sync_p50_us: int
+    copied_bytes: int
+    copy_total_bytes: int
+    def __init__(self_, id: _Optional[str] = ..., address: _Optional[str] = ..., voter: _Optional[bool] = ..., role: _Optional[str] = ..., self: _Optional[bool] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., reachable: _Optional[bool] = ..., lag: _Optional[int] = ..., applied_index: _Optional[int] = ..., entries_per_second: _Optional[float] = ..., round_trip_us: _Optional[int] = ..., sync_p99_us: _Optional[int] = ..., disk_free_bytes: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., snapshot_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., clock_offset_ms: _Optional[int] = ..., heard_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., engine_level_max: _Optional[int] = ..., behind: _Optional[bool] = ..., certificate_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., drained: _Optional[bool] = ..., sync_p50_us: _Optional[int] = ..., copied_bytes: _Optional[int] = ..., copy_total_bytes: _Optional[int] = ...) -> None: ...
 
 class JoinClusterRequest(_message.Message):
     __slots__ = ()
@@ -305,6 +315,30 @@ class TransferLeadershipResponse(_message.Message):
     status: str
     leader_id: str
     def __init__(self, status: _Optional[str] = ..., leader_id: _Optional[str] = ...) -> None: ...
+
+class DrainNodeRequest(_message.Message):
+    __slots__ = ()
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    def __init__(self, name: _Optional[str] = ...) -> None: ...
+
+class DrainNodeResponse(_message.Message):
+    __slots__ = ()
+    STATUS_FIELD_NUMBER: _ClassVar[int]
+    status: str
+    def __init__(self, status: _Optional[str] = ...) -> None: ...
+
+class UndrainNodeRequest(_message.Message):
+    __slots__ = ()
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    def __init__(self, name: _Optional[str] = ...) -> None: ...
+
+class UndrainNodeResponse(_message.Message):
+    __slots__ = ()
+    STATUS_FIELD_NUMBER: _ClassVar[int]
+    status: str
+    def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class ListWorkersRequest(_message.Message):
     __slots__ = ()

@@ -55,6 +55,16 @@ class ClusterServiceStub:
                 request_serializer=corvo_dot_v1_dot_cluster__pb2.TransferLeadershipRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_cluster__pb2.TransferLeadershipResponse.FromString,
                 _registered_method=True)
+        self.DrainNode = channel.unary_unary(
+                '/corvo.v1.ClusterService/DrainNode',
+                request_serializer=corvo_dot_v1_dot_cluster__pb2.DrainNodeRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_cluster__pb2.DrainNodeResponse.FromString,
+                _registered_method=True)
+        self.UndrainNode = channel.unary_unary(
+                '/corvo.v1.ClusterService/UndrainNode',
+                request_serializer=corvo_dot_v1_dot_cluster__pb2.UndrainNodeRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_cluster__pb2.UndrainNodeResponse.FromString,
+                _registered_method=True)
         self.ListWorkers = channel.unary_unary(
                 '/corvo.v1.ClusterService/ListWorkers',
                 request_serializer=corvo_dot_v1_dot_cluster__pb2.ListWorkersRequest.SerializeToString,
@@ -118,6 +128,23 @@ class ClusterServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def DrainNode(self, request, context):
+        """Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, also if the
+        node restarts. The node still stores data, votes and forwards requests, and it leads if no other node can. The
+        request waits up to 5 seconds for the handover, and is safe to retry. It fails with `NOT_FOUND` if there is no such
+        node, and with `WRONG_STATE` if all other voting nodes are drained.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def UndrainNode(self, request, context):
+        """Lets a drained node lead again. The request is safe to retry, and fails with `NOT_FOUND` if there is no such node.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def ListWorkers(self, request, context):
         """Returns the workers that have fetched a job or sent a heartbeat, most recently seen first.
         """
@@ -172,6 +199,16 @@ def add_ClusterServiceServicer_to_server(servicer, server):
                     servicer.TransferLeadership,
                     request_deserializer=corvo_dot_v1_dot_cluster__pb2.TransferLeadershipRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_cluster__pb2.TransferLeadershipResponse.SerializeToString,
+            ),
+            'DrainNode': grpc.unary_unary_rpc_method_handler(
+                    servicer.DrainNode,
+                    request_deserializer=corvo_dot_v1_dot_cluster__pb2.DrainNodeRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_cluster__pb2.DrainNodeResponse.SerializeToString,
+            ),
+            'UndrainNode': grpc.unary_unary_rpc_method_handler(
+                    servicer.UndrainNode,
+                    request_deserializer=corvo_dot_v1_dot_cluster__pb2.UndrainNodeRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_cluster__pb2.UndrainNodeResponse.SerializeToString,
             ),
             'ListWorkers': grpc.unary_unary_rpc_method_handler(
                     servicer.ListWorkers,
@@ -303,6 +340,60 @@ class ClusterService:
             '/corvo.v1.ClusterService/TransferLeadership',
             corvo_dot_v1_dot_cluster__pb2.TransferLeadershipRequest.SerializeToString,
             corvo_dot_v1_dot_cluster__pb2.TransferLeadershipResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def DrainNode(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.ClusterService/DrainNode',
+            corvo_dot_v1_dot_cluster__pb2.DrainNodeRequest.SerializeToString,
+            corvo_dot_v1_dot_cluster__pb2.DrainNodeResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def UndrainNode(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.ClusterService/UndrainNode',
+            corvo_dot_v1_dot_cluster__pb2.UndrainNodeRequest.SerializeToString,
+            corvo_dot_v1_dot_cluster__pb2.UndrainNodeResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -497,6 +497,14 @@ export const TransferLeadershipRequestRules = /*@__PURE__*/ (() => ({
   nodeId: { ...noRules, maxLength: 64, names: 1 },
 }))();
 
+export const DrainNodeRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 64, names: 1 },
+}))();
+
+export const UndrainNodeRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 64, names: 1 },
+}))();
+
 export const QuietWorkerRequestRules = /*@__PURE__*/ (() => ({
   id: { ...noRules, required: true, maxLength: 255, names: 1 },
   requestId: { ...noRules, maxLength: 128 },

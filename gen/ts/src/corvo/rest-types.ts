@@ -95,6 +95,8 @@ export interface Responses {
   joinCluster: JoinClusterResponse;
   removeNode: RemoveNodeResponse;
   transferLeadership: TransferLeadershipResponse;
+  drainNode: DrainNodeResponse;
+  undrainNode: UndrainNodeResponse;
   listWorkers: Worker[];
   quietWorker: QuietWorkerResponse;
   stopWorker: StopWorkerResponse;
@@ -856,6 +858,14 @@ export interface TransferLeadershipResponse {
   leader_id: string;
 }
 
+export interface DrainNodeResponse {
+  status: string;
+}
+
+export interface UndrainNodeResponse {
+  status: string;
+}
+
 export interface Worker {
   id: string;
   hostname: string;
@@ -1542,6 +1552,11 @@ export interface ClusterNode {
   heard_at?: string;
   engine_level_max?: number;
   behind?: boolean;
+  certificate_expires_at?: string;
+  drained?: boolean;
+  sync_p50_us?: number;
+  copied_bytes?: number;
+  copy_total_bytes?: number;
 }
 
 export interface SqliteMirror {

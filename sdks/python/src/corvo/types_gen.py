@@ -696,7 +696,8 @@ class AuditEntry:
         note: The note in which the caller explained the change, if any, truncated to 1,024 characters.
         decision: What an approval, a rejection or a revision has decided, for example `approved
             hold_mjx3k2a1_2f5_1 (kind reservation, step "draft", $6)`. It does not include the text of a
-            question, because that is erased with its job.
+            question, because that is erased with its job. For a bulk action, it has the action, the filter and
+            the number of jobs.
     """
 
     id: int
@@ -2284,6 +2285,16 @@ class NodeInfo:
         engine_level_max: The highest version of the job-processing rules (the engine level) that the node
             supports.
         behind: True if the node is reachable, but is still starting or has not caught up with the leader.
+        certificate_expires_at: When the node's TLS certificate expires. If another certificate of its chain
+            or all authorities in `--tls-client-ca` expire earlier, this is that time. It is not set if the node
+            does not use TLS.
+        drained: True if an operator has drained the node, so that it leads only if no other node can.
+        sync_p50: The median time that the node needed to sync its log to disk in seconds. It covers the last
+            30 to 60 seconds, and is 0 if there were fewer than 10 syncs.
+        copied_bytes: How many bytes of the leader's data the node has received, while it is copying that
+            data.
+        copy_total_bytes: The estimated size of the copy that the node is receiving, in bytes. It is 0 if the
+            node is not receiving one.
     """
 
     id: str
@@ -2306,6 +2317,11 @@ class NodeInfo:
     heard_at: datetime | None
     engine_level_max: int
     behind: bool
+    certificate_expires_at: datetime | None
+    drained: bool
+    sync_p50: float
+    copied_bytes: int
+    copy_total_bytes: int
 
 
 def decode_node_info(message: cluster_pb2.ClusterNode) -> NodeInfo:
@@ -2330,6 +2346,11 @@ def decode_node_info(message: cluster_pb2.ClusterNode) -> NodeInfo:
         heard_at=message.heard_at.ToDatetime(UTC) if message.HasField("heard_at") else None,
         engine_level_max=message.engine_level_max,
         behind=message.behind,
+        certificate_expires_at=message.certificate_expires_at.ToDatetime(UTC) if message.HasField("certificate_expires_at") else None,
+        drained=message.drained,
+        sync_p50=message.sync_p50_us / 1000000,
+        copied_bytes=message.copied_bytes,
+        copy_total_bytes=message.copy_total_bytes,
     )
 
 

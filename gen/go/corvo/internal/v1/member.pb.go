@@ -40,7 +40,10 @@ type MemberCommand struct {
 	// Highest engine level that its program can apply.
 	EngineLevelMax uint32 `protobuf:"varint,6,opt,name=engine_level_max,json=engineLevelMax,proto3" json:"engine_level_max,omitempty"`
 	// See PeerHello.settings. If it is empty, the settings that are known under this name are kept.
-	Settings      map[string]string `protobuf:"bytes,7,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Settings map[string]string `protobuf:"bytes,7,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Whether the node should leave the leadership to others. Shard 0 decides this for all shards. If it is absent, the value that is known under
+	// this name is kept.
+	Drained       *bool `protobuf:"varint,8,opt,name=drained,proto3,oneof" json:"drained,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -124,6 +127,13 @@ func (x *MemberCommand) GetSettings() map[string]string {
 	return nil
 }
 
+func (x *MemberCommand) GetDrained() bool {
+	if x != nil && x.Drained != nil {
+		return *x.Drained
+	}
+	return false
+}
+
 // Body of VERB_REMOVE_MEMBER.
 type RemoveMemberCommand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -174,7 +184,7 @@ var File_corvo_internal_v1_member_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_member_proto_rawDesc = "" +
 	"\n" +
-	"\x1ecorvo/internal/v1/member.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xc2\x02\n" +
+	"\x1ecorvo/internal/v1/member.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xed\x02\n" +
 	"\rMemberCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12!\n" +
@@ -183,10 +193,13 @@ const file_corvo_internal_v1_member_proto_rawDesc = "" +
 	"client_url\x18\x04 \x01(\tR\tclientUrl\x12\x18\n" +
 	"\aversion\x18\x05 \x01(\tR\aversion\x12(\n" +
 	"\x10engine_level_max\x18\x06 \x01(\rR\x0eengineLevelMax\x12J\n" +
-	"\bsettings\x18\a \x03(\v2..corvo.internal.v1.MemberCommand.SettingsEntryR\bsettings\x1a;\n" +
+	"\bsettings\x18\a \x03(\v2..corvo.internal.v1.MemberCommand.SettingsEntryR\bsettings\x12\x1d\n" +
+	"\adrained\x18\b \x01(\bH\x00R\adrained\x88\x01\x01\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"-\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\n" +
+	"\n" +
+	"\b_drained\"-\n" +
 	"\x13RemoveMemberCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id:\x06\x9a\xb5\x18\x02\b\x01B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
@@ -222,6 +235,7 @@ func file_corvo_internal_v1_member_proto_init() {
 	if File_corvo_internal_v1_member_proto != nil {
 		return
 	}
+	file_corvo_internal_v1_member_proto_msgTypes[0].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -559,9 +559,19 @@ type PeerReport struct {
 	// True: it has given leadership up for its health within the last 5 minutes.
 	Resigned bool `protobuf:"varint,17,opt,name=resigned,proto3" json:"resigned,omitempty"`
 	// True if it does not serve clients yet, has not caught up since its start, or lacks what the leader had 5 s ago.
-	Behind        bool `protobuf:"varint,18,opt,name=behind,proto3" json:"behind,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Behind bool `protobuf:"varint,18,opt,name=behind,proto3" json:"behind,omitempty"`
+	// See ClusterNode.certificate_expires_at. It is in Unix milliseconds, and 0 without TLS.
+	CertificateExpiresMs uint64 `protobuf:"varint,29,opt,name=certificate_expires_ms,json=certificateExpiresMs,proto3" json:"certificate_expires_ms,omitempty"`
+	// The median duration of a recent sync of this shard's log, in microseconds. It is 0 if there have been too few.
+	TypicalSyncUs uint64 `protobuf:"varint,30,opt,name=typical_sync_us,json=typicalSyncUs,proto3" json:"typical_sync_us,omitempty"`
+	// See ClusterNode.sync_p50_us.
+	SyncP50Us uint32 `protobuf:"varint,31,opt,name=sync_p50_us,json=syncP50Us,proto3" json:"sync_p50_us,omitempty"`
+	// See ClusterNode.copied_bytes.
+	CopiedBytes uint64 `protobuf:"varint,32,opt,name=copied_bytes,json=copiedBytes,proto3" json:"copied_bytes,omitempty"`
+	// See ClusterNode.copy_total_bytes.
+	CopyTotalBytes uint64 `protobuf:"varint,33,opt,name=copy_total_bytes,json=copyTotalBytes,proto3" json:"copy_total_bytes,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *PeerReport) Reset() {
@@ -711,6 +721,41 @@ func (x *PeerReport) GetBehind() bool {
 		return x.Behind
 	}
 	return false
+}
+
+func (x *PeerReport) GetCertificateExpiresMs() uint64 {
+	if x != nil {
+		return x.CertificateExpiresMs
+	}
+	return 0
+}
+
+func (x *PeerReport) GetTypicalSyncUs() uint64 {
+	if x != nil {
+		return x.TypicalSyncUs
+	}
+	return 0
+}
+
+func (x *PeerReport) GetSyncP50Us() uint32 {
+	if x != nil {
+		return x.SyncP50Us
+	}
+	return 0
+}
+
+func (x *PeerReport) GetCopiedBytes() uint64 {
+	if x != nil {
+		return x.CopiedBytes
+	}
+	return 0
+}
+
+func (x *PeerReport) GetCopyTotalBytes() uint64 {
+	if x != nil {
+		return x.CopyTotalBytes
+	}
+	return 0
 }
 
 // A report that has arrived.
@@ -877,7 +922,7 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\x0eREASON_REMOVED\x10\x04\x12\x14\n" +
 	"\x10REASON_DUPLICATE\x10\x05\x12\x12\n" +
 	"\x0eREASON_TOO_OLD\x10\x06\x12\x13\n" +
-	"\x0fREASON_STOPPING\x10\a\"\xe0\x05\n" +
+	"\x0fREASON_STOPPING\x10\a\"\xc9\a\n" +
 	"\n" +
 	"PeerReport\x12*\n" +
 	"\fwall_time_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\n" +
@@ -900,7 +945,12 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"backupAtMs\x12(\n" +
 	"\vsync_p99_us\x18\x10 \x01(\rB\b\x8a\xb5\x18\x042\x02usR\tsyncP99Us\x12\x1a\n" +
 	"\bresigned\x18\x11 \x01(\bR\bresigned\x12\x16\n" +
-	"\x06behind\x18\x12 \x01(\bR\x06behind\"h\n" +
+	"\x06behind\x18\x12 \x01(\bR\x06behind\x12>\n" +
+	"\x16certificate_expires_ms\x18\x1d \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x14certificateExpiresMs\x120\n" +
+	"\x0ftypical_sync_us\x18\x1e \x01(\x04B\b\x8a\xb5\x18\x042\x02usR\rtypicalSyncUs\x12(\n" +
+	"\vsync_p50_us\x18\x1f \x01(\rB\b\x8a\xb5\x18\x042\x02usR\tsyncP50Us\x12!\n" +
+	"\fcopied_bytes\x18  \x01(\x04R\vcopiedBytes\x12(\n" +
+	"\x10copy_total_bytes\x18! \x01(\x04R\x0ecopyTotalBytes\"h\n" +
 	"\bPeerEcho\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\x04R\x06member\x12!\n" +
 	"\asent_us\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02usR\x06sentUs\x12!\n" +

@@ -47,6 +47,12 @@ const (
 	// ClusterServiceTransferLeadershipProcedure is the fully-qualified name of the ClusterService's
 	// TransferLeadership RPC.
 	ClusterServiceTransferLeadershipProcedure = "/corvo.v1.ClusterService/TransferLeadership"
+	// ClusterServiceDrainNodeProcedure is the fully-qualified name of the ClusterService's DrainNode
+	// RPC.
+	ClusterServiceDrainNodeProcedure = "/corvo.v1.ClusterService/DrainNode"
+	// ClusterServiceUndrainNodeProcedure is the fully-qualified name of the ClusterService's
+	// UndrainNode RPC.
+	ClusterServiceUndrainNodeProcedure = "/corvo.v1.ClusterService/UndrainNode"
 	// ClusterServiceListWorkersProcedure is the fully-qualified name of the ClusterService's
 	// ListWorkers RPC.
 	ClusterServiceListWorkersProcedure = "/corvo.v1.ClusterService/ListWorkers"
@@ -80,6 +86,13 @@ type ClusterServiceClient interface {
 	// less than 100 ms. If no node takes over in time (2 seconds by default), the request fails with `TRANSFER_FAILED`
 	// and the current leader carries on.
 	TransferLeadership(context.Context, *connect.Request[v1.TransferLeadershipRequest]) (*connect.Response[v1.TransferLeadershipResponse], error)
+	// Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, also if the
+	// node restarts. The node still stores data, votes and forwards requests, and it leads if no other node can. The
+	// request waits up to 5 seconds for the handover, and is safe to retry. It fails with `NOT_FOUND` if there is no such
+	// node, and with `WRONG_STATE` if all other voting nodes are drained.
+	DrainNode(context.Context, *connect.Request[v1.DrainNodeRequest]) (*connect.Response[v1.DrainNodeResponse], error)
+	// Lets a drained node lead again. The request is safe to retry, and fails with `NOT_FOUND` if there is no such node.
+	UndrainNode(context.Context, *connect.Request[v1.UndrainNodeRequest]) (*connect.Response[v1.UndrainNodeResponse], error)
 	// Returns the workers that have fetched a job or sent a heartbeat, most recently seen first.
 	ListWorkers(context.Context, *connect.Request[v1.ListWorkersRequest]) (*connect.Response[v1.ListWorkersResponse], error)
 	// Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command with its
@@ -130,6 +143,18 @@ func NewClusterServiceClient(httpClient connect.HTTPClient, baseURL string, opts
 			connect.WithSchema(clusterServiceMethods.ByName("TransferLeadership")),
 			connect.WithClientOptions(opts...),
 		),
+		drainNode: connect.NewClient[v1.DrainNodeRequest, v1.DrainNodeResponse](
+			httpClient,
+			baseURL+ClusterServiceDrainNodeProcedure,
+			connect.WithSchema(clusterServiceMethods.ByName("DrainNode")),
+			connect.WithClientOptions(opts...),
+		),
+		undrainNode: connect.NewClient[v1.UndrainNodeRequest, v1.UndrainNodeResponse](
+			httpClient,
+			baseURL+ClusterServiceUndrainNodeProcedure,
+			connect.WithSchema(clusterServiceMethods.ByName("UndrainNode")),
+			connect.WithClientOptions(opts...),
+		),
 		listWorkers: connect.NewClient[v1.ListWorkersRequest, v1.ListWorkersResponse](
 			httpClient,
 			baseURL+ClusterServiceListWorkersProcedure,
@@ -164,6 +189,8 @@ type clusterServiceClient struct {
 	joinCluster        *connect.Client[v1.JoinClusterRequest, v1.JoinClusterResponse]
 	removeNode         *connect.Client[v1.RemoveNodeRequest, v1.RemoveNodeResponse]
 	transferLeadership *connect.Client[v1.TransferLeadershipRequest, v1.TransferLeadershipResponse]
+	drainNode          *connect.Client[v1.DrainNodeRequest, v1.DrainNodeResponse]
+	undrainNode        *connect.Client[v1.UndrainNodeRequest, v1.UndrainNodeResponse]
 	listWorkers        *connect.Client[v1.ListWorkersRequest, v1.ListWorkersResponse]
 	quietWorker        *connect.Client[v1.QuietWorkerRequest, v1.QuietWorkerResponse]
 	stopWorker         *connect.Client[v1.StopWorkerRequest, v1.StopWorkerResponse]
@@ -188,6 +215,16 @@ func (c *clusterServiceClient) RemoveNode(ctx context.Context, req *connect.Requ
 // TransferLeadership calls corvo.v1.ClusterService.TransferLeadership.
 func (c *clusterServiceClient) TransferLeadership(ctx context.Context, req *connect.Request[v1.TransferLeadershipRequest]) (*connect.Response[v1.TransferLeadershipResponse], error) {
 	return c.transferLeadership.CallUnary(ctx, req)
+}
+
+// DrainNode calls corvo.v1.ClusterService.DrainNode.
+func (c *clusterServiceClient) DrainNode(ctx context.Context, req *connect.Request[v1.DrainNodeRequest]) (*connect.Response[v1.DrainNodeResponse], error) {
+	return c.drainNode.CallUnary(ctx, req)
+}
+
+// UndrainNode calls corvo.v1.ClusterService.UndrainNode.
+func (c *clusterServiceClient) UndrainNode(ctx context.Context, req *connect.Request[v1.UndrainNodeRequest]) (*connect.Response[v1.UndrainNodeResponse], error) {
+	return c.undrainNode.CallUnary(ctx, req)
 }
 
 // ListWorkers calls corvo.v1.ClusterService.ListWorkers.
@@ -229,6 +266,13 @@ type ClusterServiceHandler interface {
 	// less than 100 ms. If no node takes over in time (2 seconds by default), the request fails with `TRANSFER_FAILED`
 	// and the current leader carries on.
 	TransferLeadership(context.Context, *connect.Request[v1.TransferLeadershipRequest]) (*connect.Response[v1.TransferLeadershipResponse], error)
+	// Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, also if the
+	// node restarts. The node still stores data, votes and forwards requests, and it leads if no other node can. The
+	// request waits up to 5 seconds for the handover, and is safe to retry. It fails with `NOT_FOUND` if there is no such
+	// node, and with `WRONG_STATE` if all other voting nodes are drained.
+	DrainNode(context.Context, *connect.Request[v1.DrainNodeRequest]) (*connect.Response[v1.DrainNodeResponse], error)
+	// Lets a drained node lead again. The request is safe to retry, and fails with `NOT_FOUND` if there is no such node.
+	UndrainNode(context.Context, *connect.Request[v1.UndrainNodeRequest]) (*connect.Response[v1.UndrainNodeResponse], error)
 	// Returns the workers that have fetched a job or sent a heartbeat, most recently seen first.
 	ListWorkers(context.Context, *connect.Request[v1.ListWorkersRequest]) (*connect.Response[v1.ListWorkersResponse], error)
 	// Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command with its
@@ -275,6 +319,18 @@ func NewClusterServiceHandler(svc ClusterServiceHandler, opts ...connect.Handler
 		connect.WithSchema(clusterServiceMethods.ByName("TransferLeadership")),
 		connect.WithHandlerOptions(opts...),
 	)
+	clusterServiceDrainNodeHandler := connect.NewUnaryHandler(
+		ClusterServiceDrainNodeProcedure,
+		svc.DrainNode,
+		connect.WithSchema(clusterServiceMethods.ByName("DrainNode")),
+		connect.WithHandlerOptions(opts...),
+	)
+	clusterServiceUndrainNodeHandler := connect.NewUnaryHandler(
+		ClusterServiceUndrainNodeProcedure,
+		svc.UndrainNode,
+		connect.WithSchema(clusterServiceMethods.ByName("UndrainNode")),
+		connect.WithHandlerOptions(opts...),
+	)
 	clusterServiceListWorkersHandler := connect.NewUnaryHandler(
 		ClusterServiceListWorkersProcedure,
 		svc.ListWorkers,
@@ -310,6 +366,10 @@ func NewClusterServiceHandler(svc ClusterServiceHandler, opts ...connect.Handler
 			clusterServiceRemoveNodeHandler.ServeHTTP(w, r)
 		case ClusterServiceTransferLeadershipProcedure:
 			clusterServiceTransferLeadershipHandler.ServeHTTP(w, r)
+		case ClusterServiceDrainNodeProcedure:
+			clusterServiceDrainNodeHandler.ServeHTTP(w, r)
+		case ClusterServiceUndrainNodeProcedure:
+			clusterServiceUndrainNodeHandler.ServeHTTP(w, r)
 		case ClusterServiceListWorkersProcedure:
 			clusterServiceListWorkersHandler.ServeHTTP(w, r)
 		case ClusterServiceQuietWorkerProcedure:
@@ -341,6 +401,14 @@ func (UnimplementedClusterServiceHandler) RemoveNode(context.Context, *connect.R
 
 func (UnimplementedClusterServiceHandler) TransferLeadership(context.Context, *connect.Request[v1.TransferLeadershipRequest]) (*connect.Response[v1.TransferLeadershipResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.ClusterService.TransferLeadership is not implemented"))
+}
+
+func (UnimplementedClusterServiceHandler) DrainNode(context.Context, *connect.Request[v1.DrainNodeRequest]) (*connect.Response[v1.DrainNodeResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.ClusterService.DrainNode is not implemented"))
+}
+
+func (UnimplementedClusterServiceHandler) UndrainNode(context.Context, *connect.Request[v1.UndrainNodeRequest]) (*connect.Response[v1.UndrainNodeResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.ClusterService.UndrainNode is not implemented"))
 }
 
 func (UnimplementedClusterServiceHandler) ListWorkers(context.Context, *connect.Request[v1.ListWorkersRequest]) (*connect.Response[v1.ListWorkersResponse], error) {

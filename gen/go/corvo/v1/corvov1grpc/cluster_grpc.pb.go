@@ -27,6 +27,8 @@ const (
 	ClusterService_JoinCluster_FullMethodName        = "/corvo.v1.ClusterService/JoinCluster"
 	ClusterService_RemoveNode_FullMethodName         = "/corvo.v1.ClusterService/RemoveNode"
 	ClusterService_TransferLeadership_FullMethodName = "/corvo.v1.ClusterService/TransferLeadership"
+	ClusterService_DrainNode_FullMethodName          = "/corvo.v1.ClusterService/DrainNode"
+	ClusterService_UndrainNode_FullMethodName        = "/corvo.v1.ClusterService/UndrainNode"
 	ClusterService_ListWorkers_FullMethodName        = "/corvo.v1.ClusterService/ListWorkers"
 	ClusterService_QuietWorker_FullMethodName        = "/corvo.v1.ClusterService/QuietWorker"
 	ClusterService_StopWorker_FullMethodName         = "/corvo.v1.ClusterService/StopWorker"
@@ -56,6 +58,13 @@ type ClusterServiceClient interface {
 	// less than 100 ms. If no node takes over in time (2 seconds by default), the request fails with `TRANSFER_FAILED`
 	// and the current leader carries on.
 	TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error)
+	// Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, also if the
+	// node restarts. The node still stores data, votes and forwards requests, and it leads if no other node can. The
+	// request waits up to 5 seconds for the handover, and is safe to retry. It fails with `NOT_FOUND` if there is no such
+	// node, and with `WRONG_STATE` if all other voting nodes are drained.
+	DrainNode(ctx context.Context, in *DrainNodeRequest, opts ...grpc.CallOption) (*DrainNodeResponse, error)
+	// Lets a drained node lead again. The request is safe to retry, and fails with `NOT_FOUND` if there is no such node.
+	UndrainNode(ctx context.Context, in *UndrainNodeRequest, opts ...grpc.CallOption) (*UndrainNodeResponse, error)
 	// Returns the workers that have fetched a job or sent a heartbeat, most recently seen first.
 	ListWorkers(ctx context.Context, in *ListWorkersRequest, opts ...grpc.CallOption) (*ListWorkersResponse, error)
 	// Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command with its
@@ -112,6 +121,26 @@ func (c *clusterServiceClient) TransferLeadership(ctx context.Context, in *Trans
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(TransferLeadershipResponse)
 	err := c.cc.Invoke(ctx, ClusterService_TransferLeadership_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterServiceClient) DrainNode(ctx context.Context, in *DrainNodeRequest, opts ...grpc.CallOption) (*DrainNodeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DrainNodeResponse)
+	err := c.cc.Invoke(ctx, ClusterService_DrainNode_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterServiceClient) UndrainNode(ctx context.Context, in *UndrainNodeRequest, opts ...grpc.CallOption) (*UndrainNodeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UndrainNodeResponse)
+	err := c.cc.Invoke(ctx, ClusterService_UndrainNode_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -181,6 +210,13 @@ type ClusterServiceServer interface {
 	// less than 100 ms. If no node takes over in time (2 seconds by default), the request fails with `TRANSFER_FAILED`
 	// and the current leader carries on.
 	TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error)
+	// Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, also if the
+	// node restarts. The node still stores data, votes and forwards requests, and it leads if no other node can. The
+	// request waits up to 5 seconds for the handover, and is safe to retry. It fails with `NOT_FOUND` if there is no such
+	// node, and with `WRONG_STATE` if all other voting nodes are drained.
+	DrainNode(context.Context, *DrainNodeRequest) (*DrainNodeResponse, error)
+	// Lets a drained node lead again. The request is safe to retry, and fails with `NOT_FOUND` if there is no such node.
+	UndrainNode(context.Context, *UndrainNodeRequest) (*UndrainNodeResponse, error)
 	// Returns the workers that have fetched a job or sent a heartbeat, most recently seen first.
 	ListWorkers(context.Context, *ListWorkersRequest) (*ListWorkersResponse, error)
 	// Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command with its
@@ -214,6 +250,12 @@ func (UnimplementedClusterServiceServer) RemoveNode(context.Context, *RemoveNode
 }
 func (UnimplementedClusterServiceServer) TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method TransferLeadership not implemented")
+}
+func (UnimplementedClusterServiceServer) DrainNode(context.Context, *DrainNodeRequest) (*DrainNodeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DrainNode not implemented")
+}
+func (UnimplementedClusterServiceServer) UndrainNode(context.Context, *UndrainNodeRequest) (*UndrainNodeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method UndrainNode not implemented")
 }
 func (UnimplementedClusterServiceServer) ListWorkers(context.Context, *ListWorkersRequest) (*ListWorkersResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListWorkers not implemented")
@@ -320,6 +362,42 @@ func _ClusterService_TransferLeadership_Handler(srv interface{}, ctx context.Con
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ClusterService_DrainNode_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DrainNodeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).DrainNode(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_DrainNode_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).DrainNode(ctx, req.(*DrainNodeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ClusterService_UndrainNode_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UndrainNodeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).UndrainNode(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_UndrainNode_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).UndrainNode(ctx, req.(*UndrainNodeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _ClusterService_ListWorkers_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ListWorkersRequest)
 	if err := dec(in); err != nil {
@@ -414,6 +492,14 @@ var ClusterService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "TransferLeadership",
 			Handler:    _ClusterService_TransferLeadership_Handler,
+		},
+		{
+			MethodName: "DrainNode",
+			Handler:    _ClusterService_DrainNode_Handler,
+		},
+		{
+			MethodName: "UndrainNode",
+			Handler:    _ClusterService_UndrainNode_Handler,
 		},
 		{
 			MethodName: "ListWorkers",

@@ -25,7 +25,7 @@ _sym_db = _symbol_database.Default()
 from corvo.options.v1 import options_pb2 as corvo_dot_options_dot_v1_dot_options__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1e\x63orvo/internal/v1/member.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\xc2\x02\n\rMemberCommand\x12\x0e\n\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12!\n\x0cpeer_address\x18\x03 \x01(\tR\x0bpeerAddress\x12\x1d\n\nclient_url\x18\x04 \x01(\tR\tclientUrl\x12\x18\n\x07version\x18\x05 \x01(\tR\x07version\x12(\n\x10\x65ngine_level_max\x18\x06 \x01(\rR\x0e\x65ngineLevelMax\x12J\n\x08settings\x18\x07 \x03(\x0b\x32..corvo.internal.v1.MemberCommand.SettingsEntryR\x08settings\x1a;\n\rSettingsEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x02\x38\x01\"-\n\x13RemoveMemberCommand\x12\x0e\n\x02id\x18\x01 \x01(\x04R\x02id:\x06\x9a\xb5\x18\x02\x08\x01\x42\x35Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1e\x63orvo/internal/v1/member.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\xed\x02\n\rMemberCommand\x12\x0e\n\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12!\n\x0cpeer_address\x18\x03 \x01(\tR\x0bpeerAddress\x12\x1d\n\nclient_url\x18\x04 \x01(\tR\tclientUrl\x12\x18\n\x07version\x18\x05 \x01(\tR\x07version\x12(\n\x10\x65ngine_level_max\x18\x06 \x01(\rR\x0e\x65ngineLevelMax\x12J\n\x08settings\x18\x07 \x03(\x0b\x32..corvo.internal.v1.MemberCommand.SettingsEntryR\x08settings\x12\x1d\n\x07\x64rained\x18\x08 \x01(\x08H\x00R\x07\x64rained\x88\x01\x01\x1a;\n\rSettingsEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x02\x38\x01\x42\n\n\x08_drained\"-\n\x13RemoveMemberCommand\x12\x0e\n\x02id\x18\x01 \x01(\x04R\x02id:\x06\x9a\xb5\x18\x02\x08\x01\x42\x35Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -38,9 +38,9 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_REMOVEMEMBERCOMMAND']._loaded_options = None
   _globals['_REMOVEMEMBERCOMMAND']._serialized_options = b'\232\265\030\002\010\001'
   _globals['_MEMBERCOMMAND']._serialized_start=86
-  _globals['_MEMBERCOMMAND']._serialized_end=408
-  _globals['_MEMBERCOMMAND_SETTINGSENTRY']._serialized_start=349
-  _globals['_MEMBERCOMMAND_SETTINGSENTRY']._serialized_end=408
-  _globals['_REMOVEMEMBERCOMMAND']._serialized_start=410
-  _globals['_REMOVEMEMBERCOMMAND']._serialized_end=455
+  _globals['_MEMBERCOMMAND']._serialized_end=451
+  _globals['_MEMBERCOMMAND_SETTINGSENTRY']._serialized_start=380
+  _globals['_MEMBERCOMMAND_SETTINGSENTRY']._serialized_end=439
+  _globals['_REMOVEMEMBERCOMMAND']._serialized_start=453
+  _globals['_REMOVEMEMBERCOMMAND']._serialized_end=498
 # @@protoc_insertion_point(module_scope)

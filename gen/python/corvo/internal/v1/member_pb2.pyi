@@ -23,6 +23,7 @@ class MemberCommand(_message.Message):
     VERSION_FIELD_NUMBER: _ClassVar[int]
     ENGINE_LEVEL_MAX_FIELD_NUMBER: _ClassVar[int]
     SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    DRAINED_FIELD_NUMBER: _ClassVar[int]
     id: int
     name: str
     peer_address: str
@@ -30,7 +31,8 @@ class MemberCommand(_message.Message):
     version: str
     engine_level_max: int
     settings: _containers.ScalarMap[str, str]
-    def __init__(self, id: _Optional[int] = ..., name: _Optional[str] = ..., peer_address: _Optional[str] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., engine_level_max: _Optional[int] = ..., settings: _Optional[_Mapping[str, str]] = ...) -> None: ...
+    drained: bool
+    def __init__(self, id: _Optional[int] = ..., name: _Optional[str] = ..., peer_address: _Optional[str] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., engine_level_max: _Optional[int] = ..., settings: _Optional[_Mapping[str, str]] = ..., drained: _Optional[bool] = ...) -> None: ...
 
 class RemoveMemberCommand(_message.Message):
     __slots__ = ()

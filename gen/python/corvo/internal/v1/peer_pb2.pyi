@@ -130,6 +130,11 @@ class PeerReport(_message.Message):
     SYNC_P99_US_FIELD_NUMBER: _ClassVar[int]
     RESIGNED_FIELD_NUMBER: _ClassVar[int]
     BEHIND_FIELD_NUMBER: _ClassVar[int]
+    CERTIFICATE_EXPIRES_MS_FIELD_NUMBER: _ClassVar[int]
+    TYPICAL_SYNC_US_FIELD_NUMBER: _ClassVar[int]
+    SYNC_P50_US_FIELD_NUMBER: _ClassVar[int]
+    COPIED_BYTES_FIELD_NUMBER: _ClassVar[int]
+    COPY_TOTAL_BYTES_FIELD_NUMBER: _ClassVar[int]
     wall_time_ms: int
     applied_index: int
     state_hashes: _containers.RepeatedCompositeFieldContainer[PeerStateHash]
@@ -147,7 +152,12 @@ class PeerReport(_message.Message):
     sync_p99_us: int
     resigned: bool
     behind: bool
-    def __init__(self, wall_time_ms: _Optional[int] = ..., applied_index: _Optional[int] = ..., state_hashes: _Optional[_Iterable[_Union[PeerStateHash, _Mapping]]] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., disk_full: _Optional[bool] = ..., slowest_sync_us: _Optional[int] = ..., acknowledged: _Optional[_Iterable[_Union[PeerAcknowledged, _Mapping]]] = ..., disk_free_bytes: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., sent_us: _Optional[int] = ..., echoes: _Optional[_Iterable[_Union[PeerEcho, _Mapping]]] = ..., snapshot_at_ms: _Optional[int] = ..., backup_at_ms: _Optional[int] = ..., sync_p99_us: _Optional[int] = ..., resigned: _Optional[bool] = ..., behind: _Optional[bool] = ...) -> None: ...
+    certificate_expires_ms: int
+    typical_sync_us: int
+    sync_p50_us: int
+    copied_bytes: int
+    copy_total_bytes: int
+    def __init__(self, wall_time_ms: _Optional[int] = ..., applied_index: _Optional[int] = ..., state_hashes: _Optional[_Iterable[_Union[PeerStateHash, _Mapping]]] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., disk_full: _Optional[bool] = ..., slowest_sync_us: _Optional[int] = ..., acknowledged: _Optional[_Iterable[_Union[PeerAcknowledged, _Mapping]]] = ..., disk_free_bytes: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., sent_us: _Optional[int] = ..., echoes: _Optional[_Iterable[_Union[PeerEcho, _Mapping]]] = ..., snapshot_at_ms: _Optional[int] = ..., backup_at_ms: _Optional[int] = ..., sync_p99_us: _Optional[int] = ..., resigned: _Optional[bool] = ..., behind: _Optional[bool] = ..., certificate_expires_ms: _Optional[int] = ..., typical_sync_us: _Optional[int] = ..., sync_p50_us: _Optional[int] = ..., copied_bytes: _Optional[int] = ..., copy_total_bytes: _Optional[int] = ...) -> None: ...
 
 class PeerEcho(_message.Message):
     __slots__ = ()

@@ -1423,6 +1423,7 @@ export type AuditLog = Message<"corvo.v1.AuditLog"> & {
   /**
    * What an approval, a rejection or a revision has decided, for example `approved hold_mjx3k2a1_2f5_1 (kind
    * reservation, step "draft", $6)`. It does not include the text of a question, because that is erased with its job.
+   * For a bulk action, it has the action, the filter and the number of jobs.
    *
    * @generated from field: string decision = 120;
    */

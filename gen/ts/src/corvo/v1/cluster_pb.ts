@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/cluster.proto.
  */
 export const file_corvo_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChZjb3J2by92MS9jbHVzdGVyLnByb3RvEghjb3J2by52MSItChdHZXRDbHVzdGVyU3RhdHVzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIqAJChhHZXRDbHVzdGVyU3RhdHVzUmVzcG9uc2USFAoEbW9kZRgBIAEoCUIGirUYAhgBEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESFgoGc3RhdHVzGAMgASgJQgaKtRgCGAESGQoJbGVhZGVyX2lkGAQgASgJQgaKtRgCGAESGwoLbGVhZGVyX2FkZHIYBSABKAlCBoq1GAIYARIXCgdub2RlX2lkGAYgASgJQgaKtRgCGAESHQoNYXBwbGllZF9pbmRleBgHIAEoCUIGirUYAhgBEhwKDGNvbW1pdF9pbmRleBgIIAEoCUIGirUYAhgBEhQKBHRlcm0YCSABKARCBoq1GAIYARIbCgtyYWZ0X25vc3luYxgKIAEoCEIGirUYAhgBEhoKCnJhZnRfc3RvcmUYCyABKAlCBoq1GAIYARIgChBsaWZlY3ljbGVfZXZlbnRzGAwgASgIQgaKtRgCGAESIgoSc25hcHNob3RfdGhyZXNob2xkGA0gASgFQgaKtRgCGAESIQoRYXBwbHlfbWF4X3BlbmRpbmcYDiABKAVCBoq1GAIYARIhChFhcHBseV9wZW5kaW5nX25vdxgPIAEoBUIGirUYAhgBEh0KDWFwcGxpZWRfdG90YWwYECABKANCBoq1GAIYARIeCg5vdmVybG9hZF90b3RhbBgRIAEoA0IGirUYAhgBEhoKCnN0YXRlX2hhc2gYEiABKAlCBoq1GAIYARIwCghzbmFwc2hvdBgTIAEoCzIWLmNvcnZvLnYxLlNuYXBzaG90SW5mb0IGirUYAhgBEiwKBW5vZGVzGBQgAygLMhUuY29ydm8udjEuQ2x1c3Rlck5vZGVCBoq1GAIYARIZCglsaXZlX2pvYnMYFSABKANCBoq1GAIYARIbCgtzdGF0ZV9ieXRlcxgWIAEoA0IGirUYAhgBEjUKDXNxbGl0ZV9taXJyb3IYFyABKAsyFi5jb3J2by52MS5TcWxpdGVNaXJyb3JCBoq1GAIYARIuCg5sZWFkZXJfY2hhbmdlcxgYIAMoCzIWLmNvcnZvLnYxLkxlYWRlckNoYW5nZRIOCgZzaGFyZHMYGSABKAUSJQoGZ3JvdXBzGBogAygLMhUuY29ydm8udjEuU2hhcmRTdGF0dXMSMAoMbGVhZGVyX3NpbmNlGBsgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIfCg1jb21taXRfcDk5X3VzGBwgASgDQgiKtRgEMgJ1cxItCgliYWNrdXBfYXQYHSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhQKDGVuZ2luZV9sZXZlbBgeIAEoDRInCgpkaXNrX3VzYWdlGB8gASgLMhMuY29ydm8udjEuRGlza1VzYWdlEi4KEWRlZmF1bHRfcmV0ZW50aW9uGCAgASgLMhMuY29ydm8udjEuUmV0ZW50aW9uEjgKE3NldHRpbmdfZGlmZmVyZW5jZXMYKyADKAsyGy5jb3J2by52MS5TZXR0aW5nRGlmZmVyZW5jZRIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEirAEKEVNldHRpbmdEaWZmZXJlbmNlEhQKBGZsYWcYASABKAlCBoq1GAIYARI/CgZ2YWx1ZXMYAiADKAsyJy5jb3J2by52MS5TZXR0aW5nRGlmZmVyZW5jZS5WYWx1ZXNFbnRyeUIGirUYAhgBEhEKCWVmZmVjdGl2ZRgDIAEoCRotCgtWYWx1ZXNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIuICCgtTaGFyZFN0YXR1cxIVCgVzaGFyZBgBIAEoBUIGirUYAhgBEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESHQoNYXBwbGllZF9pbmRleBgDIAEoCUIGirUYAhgBEhwKDGNvbW1pdF9pbmRleBgEIAEoCUIGirUYAhgBEhQKBHRlcm0YBSABKARCBoq1GAIYARIhChFhcHBseV9wZW5kaW5nX25vdxgGIAEoBUIGirUYAhgBEh0KDWFwcGxpZWRfdG90YWwYByABKANCBoq1GAIYARIZCglsaXZlX2pvYnMYCCABKANCBoq1GAIYARIbCgtzdGF0ZV9ieXRlcxgJIAEoA0IGirUYAhgBEhkKCWxlYWRlcl9pZBgKIAEoCUIGirUYAhgBEiEKEWV2ZW50c19wZXJfc2Vjb25kGAsgASgBQgaKtRgCGAESGgoKbmFtZXNwYWNlcxgMIAMoCUIGirUYAhgBInUKDExlYWRlckNoYW5nZRIZCglsZWFkZXJfaWQYASABKAlCBoq1GAIYARIuCgJhdBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCBoq1GAIYARIaCgZnYXBfbXMYAyABKANCCoq1GAYYATICbXMi7wEKCURpc2tVc2FnZRIgChB1bmZpbmlzaGVkX2J5dGVzGAEgASgDQgaKtRgCGAESHgoOZmluaXNoZWRfYnl0ZXMYAiABKANCBoq1GAIYARIhChFyZWNsYWltYWJsZV9ieXRlcxgDIAEoA0IGirUYAhgBEhkKCWxvZ19ieXRlcxgEIAEoA0IGirUYAhgBEh4KDnNuYXBzaG90X2J5dGVzGAUgASgDQgaKtRgCGAESIgoSc2VhcmNoX2luZGV4X2J5dGVzGAYgASgDQgaKtRgCGAESHgoOcmVzZXJ2ZWRfYnl0ZXMYByABKANCBoq1GAIYASJlCgxTbmFwc2hvdEluZm8SFQoFY291bnQYASABKAVCBoq1GAIYARIUCgxsYXRlc3RfaW5kZXgYAiABKAQSEwoLbGF0ZXN0X3Rlcm0YAyABKAQSEwoLbGF0ZXN0X3NpemUYBCABKAQiuAEKDFNxbGl0ZU1pcnJvchIVCgVzdGF0ZRgBIAEoCUIGirUYAhgBEhUKBWFzeW5jGAIgASgIQgaKtRgCGAESFgoGcXVldWVkGAMgASgDQgaKtRgCGAESFwoHYXBwbGllZBgEIAEoA0IGirUYAhgBEhcKB2Ryb3BwZWQYBSABKANCBoq1GAIYARITCgNsYWcYBiABKANCBoq1GAIYARIbCgtxdWV1ZV9kZXB0aBgHIAEoA0IGirUYAhgBIoYECgtDbHVzdGVyTm9kZRISCgJpZBgBIAEoCUIGirUYAhgBEhcKB2FkZHJlc3MYAiABKAlCBoq1GAIYARIVCgV2b3RlchgDIAEoCEIGirUYAhgBEgwKBHJvbGUYBCABKAkSDAoEc2VsZhgFIAEoCBISCgpjbGllbnRfdXJsGAYgASgJEg8KB3ZlcnNpb24YByABKAkSGQoJcmVhY2hhYmxlGAggASgIQgaKtRgCGAESCwoDbGFnGAkgASgEEhUKDWFwcGxpZWRfaW5kZXgYCiABKAQSGgoSZW50cmllc19wZXJfc2Vjb25kGAsgASgBEh8KDXJvdW5kX3RyaXBfdXMYDCABKANCCIq1GAQyAnVzEh0KC3N5bmNfcDk5X3VzGA0gASgDQgiKtRgEMgJ1cxIXCg9kaXNrX2ZyZWVfYnl0ZXMYDiABKAQSEgoKZGlza19ieXRlcxgPIAEoBBIvCgtzbmFwc2hvdF9hdBgQIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIQoPY2xvY2tfb2Zmc2V0X21zGBEgASgDQgiKtRgEMgJtcxIsCghoZWFyZF9hdBgSIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASGAoQZW5naW5lX2xldmVsX21heBgTIAEoDRIOCgZiZWhpbmQYFCABKAgi7wIKEkpvaW5DbHVzdGVyUmVxdWVzdBKgAQoHbm9kZV9pZBgBIAEoCUKOAYq1GIkBQAFYAZIBHltBLVphLXowLTldW0EtWmEtejAtOS4tXXswLDYzfaoBYUludmFsaWQgbm9kZV9pZCAlOiB1c2UgMSB0byA2NCBsZXR0ZXJzLCBkaWdpdHMsIGRvdHMgb3IgZGFzaGVzLCBhbmQgc3RhcnQgd2l0aCBhIGxldHRlciBvciBkaWdpdC4SFwoEYWRkchgCIAEoCUIJirUYBVgBYP8BEg0KBXNoYXJkGAMgASgFEhMKC3NoYXJkX2NvdW50GAQgASgFEg4KBm1lbWJlchgFIAEoBBIbCgpjbGllbnRfdXJsGAYgASgJQgeKtRgDYP8BEhcKB3ZlcnNpb24YByABKAlCBoq1GAJgQBIYChBlbmdpbmVfbGV2ZWxfbWF4GAggASgNEhkKCXByb2JlX2tleRgJIAEoCUIGirUYAmBAIsYBChNKb2luQ2x1c3RlclJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhUKBWFkZGVkGAIgASgIQgaKtRgCGAESFwoHbm9kZV9pZBgDIAEoCUIGirUYAhgBEhQKBGFkZHIYBCABKAlCBoq1GAIYARISCgpjbHVzdGVyX2lkGAUgASgJEhAKCGZvdW5kZXJzGAYgAygEEhMKC2NsdXN0ZXJfa2V5GAcgASgJEhYKDnBlZXJfYWRkcmVzc2VzGAggAygJIi0KEVJlbW92ZU5vZGVSZXF1ZXN0EhgKBG5hbWUYASABKAlCCoq1GAZAAVgBYEAiRQoSUmVtb3ZlTm9kZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhcKB25vZGVfaWQYAiABKAlCBoq1GAIYASI2ChlUcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0EhkKB25vZGVfaWQYASABKAlCCIq1GARAAWBAIk8KGlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhkKCWxlYWRlcl9pZBgCIAEoCUIGirUYAhgBIigKEkxpc3RXb3JrZXJzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIlwKE0xpc3RXb3JrZXJzUmVzcG9uc2USKQoHd29ya2VycxgBIAMoCzIQLmNvcnZvLnYxLldvcmtlckIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASKeAgoGV29ya2VyEhIKAmlkGAEgASgJQgaKtRgCGAESGgoIaG9zdG5hbWUYAiABKAlCCIq1GAQYAUAJEhgKBnF1ZXVlcxgDIAEoCUIIirUYBBgBQAUSHgoObGFzdF9oZWFydGJlYXQYBCABKAlCBoq1GAIYARIaCgpzdGFydGVkX2F0GAUgASgJQgaKtRgCGAESFgoGYWN0aXZlGAYgASgDQgaKtRgCGAESCwoDc2RrGAcgASgJEhMKC3Nka192ZXJzaW9uGAggASgJEg0KBXNsb3RzGAkgASgFEg0KBW9yZGVyGAogASgJEhQKDGNhcGFiaWxpdGllcxgLIAMoCRIPCgd2ZXJzaW9uGAwgASgJEg8KB2pvYl9pZHMYDSADKAkiagoSUXVpZXRXb3JrZXJSZXF1ZXN0EhcKAmlkGAEgASgJQguKtRgHQAFYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiLQoTUXVpZXRXb3JrZXJSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJhChFTdG9wV29ya2VyUmVxdWVzdBIXCgJpZBgBIAEoCUILirUYB0ABWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCIsChJTdG9wV29ya2VyUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiYwoTUmVzdW1lV29ya2VyUmVxdWVzdBIXCgJpZBgBIAEoCUILirUYB0ABWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCIuChRSZXN1bWVXb3JrZXJSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYATKrCQoOQ2x1c3RlclNlcnZpY2USkwEKEEdldENsdXN0ZXJTdGF0dXMSIS5jb3J2by52MS5HZXRDbHVzdGVyU3RhdHVzUmVxdWVzdBoiLmNvcnZvLnYxLkdldENsdXN0ZXJTdGF0dXNSZXNwb25zZSI4kAIBorUYEwoHY2x1c3RlchIEcmVhZBgDIAGC0+STAhgSFi9hcGkvdjEvY2x1c3Rlci9zdGF0dXMSlQEKC0pvaW5DbHVzdGVyEhwuY29ydm8udjEuSm9pbkNsdXN0ZXJSZXF1ZXN0Gh0uY29ydm8udjEuSm9pbkNsdXN0ZXJSZXNwb25zZSJJkrUYDjIKSk9JTl9FUlJPUmgBorUYFAoHY2x1c3RlchIFd3JpdGUYByAFgtPkkwIZOgEqIhQvYXBpL3YxL2NsdXN0ZXIvam9pbhKFAQoKUmVtb3ZlTm9kZRIbLmNvcnZvLnYxLlJlbW92ZU5vZGVSZXF1ZXN0GhwuY29ydm8udjEuUmVtb3ZlTm9kZVJlc3BvbnNlIjyitRgUCgdjbHVzdGVyEgV3cml0ZRgHIAWC0+STAh4qHC9hcGkvdjEvY2x1c3Rlci9ub2Rlcy97bmFtZX0SogEKElRyYW5zZmVyTGVhZGVyc2hpcBIjLmNvcnZvLnYxLlRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QaJC5jb3J2by52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZSJBkrUYAkABorUYFAoHY2x1c3RlchIFd3JpdGUYByAFgtPkkwIdOgEqIhgvYXBpL3YxL2NsdXN0ZXIvdHJhbnNmZXIShgEKC0xpc3RXb3JrZXJzEhwuY29ydm8udjEuTGlzdFdvcmtlcnNSZXF1ZXN0Gh0uY29ydm8udjEuTGlzdFdvcmtlcnNSZXNwb25zZSI6kAIBorUYEwoHd29ya2VycxIEcmVhZBgDIASC0+STAhpiB3dvcmtlcnMSDy9hcGkvdjEvd29ya2VycxKPAQoLUXVpZXRXb3JrZXISHC5jb3J2by52MS5RdWlldFdvcmtlclJlcXVlc3QaHS5jb3J2by52MS5RdWlldFdvcmtlclJlc3BvbnNlIkOitRgUCgd3b3JrZXJzEgV3cml0ZRgGIASqtRgCCD2C0+STAh86ASoiGi9hcGkvdjEvd29ya2Vycy97aWR9L3F1aWV0EosBCgpTdG9wV29ya2VyEhsuY29ydm8udjEuU3RvcFdvcmtlclJlcXVlc3QaHC5jb3J2by52MS5TdG9wV29ya2VyUmVzcG9uc2UiQqK1GBQKB3dvcmtlcnMSBXdyaXRlGAYgBKq1GAIIPoLT5JMCHjoBKiIZL2FwaS92MS93b3JrZXJzL3tpZH0vc3RvcBKUAQoMUmVzdW1lV29ya2VyEh0uY29ydm8udjEuUmVzdW1lV29ya2VyUmVxdWVzdBoeLmNvcnZvLnYxLlJlc3VtZVdvcmtlclJlc3BvbnNlIkWitRgVCgd3b3JrZXJzEgZyZXN1bWUYBiAEqrUYAgg/gtPkkwIgOgEqIhsvYXBpL3YxL3dvcmtlcnMve2lkfS9yZXN1bWVCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_queue, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChZjb3J2by92MS9jbHVzdGVyLnByb3RvEghjb3J2by52MSItChdHZXRDbHVzdGVyU3RhdHVzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIqAJChhHZXRDbHVzdGVyU3RhdHVzUmVzcG9uc2USFAoEbW9kZRgBIAEoCUIGirUYAhgBEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESFgoGc3RhdHVzGAMgASgJQgaKtRgCGAESGQoJbGVhZGVyX2lkGAQgASgJQgaKtRgCGAESGwoLbGVhZGVyX2FkZHIYBSABKAlCBoq1GAIYARIXCgdub2RlX2lkGAYgASgJQgaKtRgCGAESHQoNYXBwbGllZF9pbmRleBgHIAEoCUIGirUYAhgBEhwKDGNvbW1pdF9pbmRleBgIIAEoCUIGirUYAhgBEhQKBHRlcm0YCSABKARCBoq1GAIYARIbCgtyYWZ0X25vc3luYxgKIAEoCEIGirUYAhgBEhoKCnJhZnRfc3RvcmUYCyABKAlCBoq1GAIYARIgChBsaWZlY3ljbGVfZXZlbnRzGAwgASgIQgaKtRgCGAESIgoSc25hcHNob3RfdGhyZXNob2xkGA0gASgFQgaKtRgCGAESIQoRYXBwbHlfbWF4X3BlbmRpbmcYDiABKAVCBoq1GAIYARIhChFhcHBseV9wZW5kaW5nX25vdxgPIAEoBUIGirUYAhgBEh0KDWFwcGxpZWRfdG90YWwYECABKANCBoq1GAIYARIeCg5vdmVybG9hZF90b3RhbBgRIAEoA0IGirUYAhgBEhoKCnN0YXRlX2hhc2gYEiABKAlCBoq1GAIYARIwCghzbmFwc2hvdBgTIAEoCzIWLmNvcnZvLnYxLlNuYXBzaG90SW5mb0IGirUYAhgBEiwKBW5vZGVzGBQgAygLMhUuY29ydm8udjEuQ2x1c3Rlck5vZGVCBoq1GAIYARIZCglsaXZlX2pvYnMYFSABKANCBoq1GAIYARIbCgtzdGF0ZV9ieXRlcxgWIAEoA0IGirUYAhgBEjUKDXNxbGl0ZV9taXJyb3IYFyABKAsyFi5jb3J2by52MS5TcWxpdGVNaXJyb3JCBoq1GAIYARIuCg5sZWFkZXJfY2hhbmdlcxgYIAMoCzIWLmNvcnZvLnYxLkxlYWRlckNoYW5nZRIOCgZzaGFyZHMYGSABKAUSJQoGZ3JvdXBzGBogAygLMhUuY29ydm8udjEuU2hhcmRTdGF0dXMSMAoMbGVhZGVyX3NpbmNlGBsgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIfCg1jb21taXRfcDk5X3VzGBwgASgDQgiKtRgEMgJ1cxItCgliYWNrdXBfYXQYHSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhQKDGVuZ2luZV9sZXZlbBgeIAEoDRInCgpkaXNrX3VzYWdlGB8gASgLMhMuY29ydm8udjEuRGlza1VzYWdlEi4KEWRlZmF1bHRfcmV0ZW50aW9uGCAgASgLMhMuY29ydm8udjEuUmV0ZW50aW9uEjgKE3NldHRpbmdfZGlmZmVyZW5jZXMYKyADKAsyGy5jb3J2by52MS5TZXR0aW5nRGlmZmVyZW5jZRIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEirAEKEVNldHRpbmdEaWZmZXJlbmNlEhQKBGZsYWcYASABKAlCBoq1GAIYARI/CgZ2YWx1ZXMYAiADKAsyJy5jb3J2by52MS5TZXR0aW5nRGlmZmVyZW5jZS5WYWx1ZXNFbnRyeUIGirUYAhgBEhEKCWVmZmVjdGl2ZRgDIAEoCRotCgtWYWx1ZXNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIuICCgtTaGFyZFN0YXR1cxIVCgVzaGFyZBgBIAEoBUIGirUYAhgBEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESHQoNYXBwbGllZF9pbmRleBgDIAEoCUIGirUYAhgBEhwKDGNvbW1pdF9pbmRleBgEIAEoCUIGirUYAhgBEhQKBHRlcm0YBSABKARCBoq1GAIYARIhChFhcHBseV9wZW5kaW5nX25vdxgGIAEoBUIGirUYAhgBEh0KDWFwcGxpZWRfdG90YWwYByABKANCBoq1GAIYARIZCglsaXZlX2pvYnMYCCABKANCBoq1GAIYARIbCgtzdGF0ZV9ieXRlcxgJIAEoA0IGirUYAhgBEhkKCWxlYWRlcl9pZBgKIAEoCUIGirUYAhgBEiEKEWV2ZW50c19wZXJfc2Vjb25kGAsgASgBQgaKtRgCGAESGgoKbmFtZXNwYWNlcxgMIAMoCUIGirUYAhgBInUKDExlYWRlckNoYW5nZRIZCglsZWFkZXJfaWQYASABKAlCBoq1GAIYARIuCgJhdBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCBoq1GAIYARIaCgZnYXBfbXMYAyABKANCCoq1GAYYATICbXMi7wEKCURpc2tVc2FnZRIgChB1bmZpbmlzaGVkX2J5dGVzGAEgASgDQgaKtRgCGAESHgoOZmluaXNoZWRfYnl0ZXMYAiABKANCBoq1GAIYARIhChFyZWNsYWltYWJsZV9ieXRlcxgDIAEoA0IGirUYAhgBEhkKCWxvZ19ieXRlcxgEIAEoA0IGirUYAhgBEh4KDnNuYXBzaG90X2J5dGVzGAUgASgDQgaKtRgCGAESIgoSc2VhcmNoX2luZGV4X2J5dGVzGAYgASgDQgaKtRgCGAESHgoOcmVzZXJ2ZWRfYnl0ZXMYByABKANCBoq1GAIYASJlCgxTbmFwc2hvdEluZm8SFQoFY291bnQYASABKAVCBoq1GAIYARIUCgxsYXRlc3RfaW5kZXgYAiABKAQSEwoLbGF0ZXN0X3Rlcm0YAyABKAQSEwoLbGF0ZXN0X3NpemUYBCABKAQiuAEKDFNxbGl0ZU1pcnJvchIVCgVzdGF0ZRgBIAEoCUIGirUYAhgBEhUKBWFzeW5jGAIgASgIQgaKtRgCGAESFgoGcXVldWVkGAMgASgDQgaKtRgCGAESFwoHYXBwbGllZBgEIAEoA0IGirUYAhgBEhcKB2Ryb3BwZWQYBSABKANCBoq1GAIYARITCgNsYWcYBiABKANCBoq1GAIYARIbCgtxdWV1ZV9kZXB0aBgHIAEoA0IGirUYAhgBIqIFCgtDbHVzdGVyTm9kZRISCgJpZBgBIAEoCUIGirUYAhgBEhcKB2FkZHJlc3MYAiABKAlCBoq1GAIYARIVCgV2b3RlchgDIAEoCEIGirUYAhgBEgwKBHJvbGUYBCABKAkSDAoEc2VsZhgFIAEoCBISCgpjbGllbnRfdXJsGAYgASgJEg8KB3ZlcnNpb24YByABKAkSGQoJcmVhY2hhYmxlGAggASgIQgaKtRgCGAESCwoDbGFnGAkgASgEEhUKDWFwcGxpZWRfaW5kZXgYCiABKAQSGgoSZW50cmllc19wZXJfc2Vjb25kGAsgASgBEh8KDXJvdW5kX3RyaXBfdXMYDCABKANCCIq1GAQyAnVzEh0KC3N5bmNfcDk5X3VzGA0gASgDQgiKtRgEMgJ1cxIXCg9kaXNrX2ZyZWVfYnl0ZXMYDiABKAQSEgoKZGlza19ieXRlcxgPIAEoBBIvCgtzbmFwc2hvdF9hdBgQIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIQoPY2xvY2tfb2Zmc2V0X21zGBEgASgDQgiKtRgEMgJtcxIsCghoZWFyZF9hdBgSIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASGAoQZW5naW5lX2xldmVsX21heBgTIAEoDRIOCgZiZWhpbmQYFCABKAgSOgoWY2VydGlmaWNhdGVfZXhwaXJlc19hdBgfIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHZHJhaW5lZBggIAEoCBIdCgtzeW5jX3A1MF91cxghIAEoA0IIirUYBDICdXMSFAoMY29waWVkX2J5dGVzGCIgASgEEhgKEGNvcHlfdG90YWxfYnl0ZXMYIyABKAQi7wIKEkpvaW5DbHVzdGVyUmVxdWVzdBKgAQoHbm9kZV9pZBgBIAEoCUKOAYq1GIkBQAFYAZIBHltBLVphLXowLTldW0EtWmEtejAtOS4tXXswLDYzfaoBYUludmFsaWQgbm9kZV9pZCAlOiB1c2UgMSB0byA2NCBsZXR0ZXJzLCBkaWdpdHMsIGRvdHMgb3IgZGFzaGVzLCBhbmQgc3RhcnQgd2l0aCBhIGxldHRlciBvciBkaWdpdC4SFwoEYWRkchgCIAEoCUIJirUYBVgBYP8BEg0KBXNoYXJkGAMgASgFEhMKC3NoYXJkX2NvdW50GAQgASgFEg4KBm1lbWJlchgFIAEoBBIbCgpjbGllbnRfdXJsGAYgASgJQgeKtRgDYP8BEhcKB3ZlcnNpb24YByABKAlCBoq1GAJgQBIYChBlbmdpbmVfbGV2ZWxfbWF4GAggASgNEhkKCXByb2JlX2tleRgJIAEoCUIGirUYAmBAIsYBChNKb2luQ2x1c3RlclJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhUKBWFkZGVkGAIgASgIQgaKtRgCGAESFwoHbm9kZV9pZBgDIAEoCUIGirUYAhgBEhQKBGFkZHIYBCABKAlCBoq1GAIYARISCgpjbHVzdGVyX2lkGAUgASgJEhAKCGZvdW5kZXJzGAYgAygEEhMKC2NsdXN0ZXJfa2V5GAcgASgJEhYKDnBlZXJfYWRkcmVzc2VzGAggAygJIi0KEVJlbW92ZU5vZGVSZXF1ZXN0EhgKBG5hbWUYASABKAlCCoq1GAZAAVgBYEAiRQoSUmVtb3ZlTm9kZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhcKB25vZGVfaWQYAiABKAlCBoq1GAIYASI2ChlUcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0EhkKB25vZGVfaWQYASABKAlCCIq1GARAAWBAIk8KGlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhkKCWxlYWRlcl9pZBgCIAEoCUIGirUYAhgBIiwKEERyYWluTm9kZVJlcXVlc3QSGAoEbmFtZRgBIAEoCUIKirUYBkABWAFgQCIrChFEcmFpbk5vZGVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASIuChJVbmRyYWluTm9kZVJlcXVlc3QSGAoEbmFtZRgBIAEoCUIKirUYBkABWAFgQCItChNVbmRyYWluTm9kZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIigKEkxpc3RXb3JrZXJzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIlwKE0xpc3RXb3JrZXJzUmVzcG9uc2USKQoHd29ya2VycxgBIAMoCzIQLmNvcnZvLnYxLldvcmtlckIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASKeAgoGV29ya2VyEhIKAmlkGAEgASgJQgaKtRgCGAESGgoIaG9zdG5hbWUYAiABKAlCCIq1GAQYAUAJEhgKBnF1ZXVlcxgDIAEoCUIIirUYBBgBQAUSHgoObGFzdF9oZWFydGJlYXQYBCABKAlCBoq1GAIYARIaCgpzdGFydGVkX2F0GAUgASgJQgaKtRgCGAESFgoGYWN0aXZlGAYgASgDQgaKtRgCGAESCwoDc2RrGAcgASgJEhMKC3Nka192ZXJzaW9uGAggASgJEg0KBXNsb3RzGAkgASgFEg0KBW9yZGVyGAogASgJEhQKDGNhcGFiaWxpdGllcxgLIAMoCRIPCgd2ZXJzaW9uGAwgASgJEg8KB2pvYl9pZHMYDSADKAkiagoSUXVpZXRXb3JrZXJSZXF1ZXN0EhcKAmlkGAEgASgJQguKtRgHQAFYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiLQoTUXVpZXRXb3JrZXJSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJhChFTdG9wV29ya2VyUmVxdWVzdBIXCgJpZBgBIAEoCUILirUYB0ABWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCIsChJTdG9wV29ya2VyUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiYwoTUmVzdW1lV29ya2VyUmVxdWVzdBIXCgJpZBgBIAEoCUILirUYB0ABWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCIuChRSZXN1bWVXb3JrZXJSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYATLQCwoOQ2x1c3RlclNlcnZpY2USkwEKEEdldENsdXN0ZXJTdGF0dXMSIS5jb3J2by52MS5HZXRDbHVzdGVyU3RhdHVzUmVxdWVzdBoiLmNvcnZvLnYxLkdldENsdXN0ZXJTdGF0dXNSZXNwb25zZSI4kAIBorUYEwoHY2x1c3RlchIEcmVhZBgDIAGC0+STAhgSFi9hcGkvdjEvY2x1c3Rlci9zdGF0dXMSlQEKC0pvaW5DbHVzdGVyEhwuY29ydm8udjEuSm9pbkNsdXN0ZXJSZXF1ZXN0Gh0uY29ydm8udjEuSm9pbkNsdXN0ZXJSZXNwb25zZSJJkrUYDjIKSk9JTl9FUlJPUmgBorUYFAoHY2x1c3RlchIFd3JpdGUYByAFgtPkkwIZOgEqIhQvYXBpL3YxL2NsdXN0ZXIvam9pbhKFAQoKUmVtb3ZlTm9kZRIbLmNvcnZvLnYxLlJlbW92ZU5vZGVSZXF1ZXN0GhwuY29ydm8udjEuUmVtb3ZlTm9kZVJlc3BvbnNlIjyitRgUCgdjbHVzdGVyEgV3cml0ZRgHIAWC0+STAh4qHC9hcGkvdjEvY2x1c3Rlci9ub2Rlcy97bmFtZX0SogEKElRyYW5zZmVyTGVhZGVyc2hpcBIjLmNvcnZvLnYxLlRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QaJC5jb3J2by52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZSJBkrUYAkABorUYFAoHY2x1c3RlchIFd3JpdGUYByAFgtPkkwIdOgEqIhgvYXBpL3YxL2NsdXN0ZXIvdHJhbnNmZXISkQEKCURyYWluTm9kZRIaLmNvcnZvLnYxLkRyYWluTm9kZVJlcXVlc3QaGy5jb3J2by52MS5EcmFpbk5vZGVSZXNwb25zZSJLkrUYAkABorUYFAoHY2x1c3RlchIFd3JpdGUYByAFgtPkkwInOgEqIiIvYXBpL3YxL2NsdXN0ZXIvbm9kZXMve25hbWV9L2RyYWluEo4BCgtVbmRyYWluTm9kZRIcLmNvcnZvLnYxLlVuZHJhaW5Ob2RlUmVxdWVzdBodLmNvcnZvLnYxLlVuZHJhaW5Ob2RlUmVzcG9uc2UiQqK1GBQKB2NsdXN0ZXISBXdyaXRlGAcgBYLT5JMCJCoiL2FwaS92MS9jbHVzdGVyL25vZGVzL3tuYW1lfS9kcmFpbhKGAQoLTGlzdFdvcmtlcnMSHC5jb3J2by52MS5MaXN0V29ya2Vyc1JlcXVlc3QaHS5jb3J2by52MS5MaXN0V29ya2Vyc1Jlc3BvbnNlIjqQAgGitRgTCgd3b3JrZXJzEgRyZWFkGAMgBILT5JMCGmIHd29ya2VycxIPL2FwaS92MS93b3JrZXJzEo8BCgtRdWlldFdvcmtlchIcLmNvcnZvLnYxLlF1aWV0V29ya2VyUmVxdWVzdBodLmNvcnZvLnYxLlF1aWV0V29ya2VyUmVzcG9uc2UiQ6K1GBQKB3dvcmtlcnMSBXdyaXRlGAYgBKq1GAIIPYLT5JMCHzoBKiIaL2FwaS92MS93b3JrZXJzL3tpZH0vcXVpZXQSiwEKClN0b3BXb3JrZXISGy5jb3J2by52MS5TdG9wV29ya2VyUmVxdWVzdBocLmNvcnZvLnYxLlN0b3BXb3JrZXJSZXNwb25zZSJCorUYFAoHd29ya2VycxIFd3JpdGUYBiAEqrUYAgg+gtPkkwIeOgEqIhkvYXBpL3YxL3dvcmtlcnMve2lkfS9zdG9wEpQBCgxSZXN1bWVXb3JrZXISHS5jb3J2by52MS5SZXN1bWVXb3JrZXJSZXF1ZXN0Gh4uY29ydm8udjEuUmVzdW1lV29ya2VyUmVzcG9uc2UiRaK1GBUKB3dvcmtlcnMSBnJlc3VtZRgGIASqtRgCCD+C0+STAiA6ASoiGy9hcGkvdjEvd29ya2Vycy97aWR9L3Jlc3VtZUIpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_queue, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * The parameters of `GetClusterStatus`.
@@ -796,6 +796,43 @@ export type ClusterNode = Message<"corvo.v1.ClusterNode"> & {
    * @generated from field: bool behind = 20;
    */
   behind: boolean;
+
+  /**
+   * When the node's TLS certificate expires. If another certificate of its chain or all authorities in `--tls-client-ca`
+   * expire earlier, this is that time. It is not set if the node does not use TLS.
+   *
+   * @generated from field: google.protobuf.Timestamp certificate_expires_at = 31;
+   */
+  certificateExpiresAt?: Timestamp | undefined;
+
+  /**
+   * True if an operator has drained the node, so that it leads only if no other node can.
+   *
+   * @generated from field: bool drained = 32;
+   */
+  drained: boolean;
+
+  /**
+   * The median time that the node needed to sync its log to disk, in microseconds. It covers the last 30 to 60 seconds,
+   * and is 0 if there were fewer than 10 syncs.
+   *
+   * @generated from field: int64 sync_p50_us = 33;
+   */
+  syncP50Us: bigint;
+
+  /**
+   * How many bytes of the leader's data the node has received, while it is copying that data.
+   *
+   * @generated from field: uint64 copied_bytes = 34;
+   */
+  copiedBytes: bigint;
+
+  /**
+   * The estimated size of the copy that the node is receiving, in bytes. It is 0 if the node is not receiving one.
+   *
+   * @generated from field: uint64 copy_total_bytes = 35;
+   */
+  copyTotalBytes: bigint;
 };
 
 /**
@@ -1054,6 +1091,90 @@ export const TransferLeadershipResponseSchema: GenMessage<TransferLeadershipResp
   messageDesc(file_corvo_v1_cluster, 14);
 
 /**
+ * The parameters of `DrainNode`.
+ *
+ * @generated from message corvo.v1.DrainNodeRequest
+ */
+export type DrainNodeRequest = Message<"corvo.v1.DrainNodeRequest"> & {
+  /**
+   * The name of the node.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+};
+
+/**
+ * Describes the message corvo.v1.DrainNodeRequest.
+ * Use `create(DrainNodeRequestSchema)` to create a new message.
+ */
+export const DrainNodeRequestSchema: GenMessage<DrainNodeRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_cluster, 15);
+
+/**
+ * The result of `DrainNode`.
+ *
+ * @generated from message corvo.v1.DrainNodeResponse
+ */
+export type DrainNodeResponse = Message<"corvo.v1.DrainNodeResponse"> & {
+  /**
+   * This is `drained` if other nodes lead all shards, or `draining` if the node is still trying to hand a shard over.
+   *
+   * @generated from field: string status = 1;
+   */
+  status: string;
+};
+
+/**
+ * Describes the message corvo.v1.DrainNodeResponse.
+ * Use `create(DrainNodeResponseSchema)` to create a new message.
+ */
+export const DrainNodeResponseSchema: GenMessage<DrainNodeResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_cluster, 16);
+
+/**
+ * The parameters of `UndrainNode`.
+ *
+ * @generated from message corvo.v1.UndrainNodeRequest
+ */
+export type UndrainNodeRequest = Message<"corvo.v1.UndrainNodeRequest"> & {
+  /**
+   * The name of the node.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+};
+
+/**
+ * Describes the message corvo.v1.UndrainNodeRequest.
+ * Use `create(UndrainNodeRequestSchema)` to create a new message.
+ */
+export const UndrainNodeRequestSchema: GenMessage<UndrainNodeRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_cluster, 17);
+
+/**
+ * The result of `UndrainNode`.
+ *
+ * @generated from message corvo.v1.UndrainNodeResponse
+ */
+export type UndrainNodeResponse = Message<"corvo.v1.UndrainNodeResponse"> & {
+  /**
+   * This field is always `ok`.
+   *
+   * @generated from field: string status = 1;
+   */
+  status: string;
+};
+
+/**
+ * Describes the message corvo.v1.UndrainNodeResponse.
+ * Use `create(UndrainNodeResponseSchema)` to create a new message.
+ */
+export const UndrainNodeResponseSchema: GenMessage<UndrainNodeResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_cluster, 18);
+
+/**
  * The parameters of `ListWorkers`.
  *
  * @generated from message corvo.v1.ListWorkersRequest
@@ -1073,7 +1194,7 @@ export type ListWorkersRequest = Message<"corvo.v1.ListWorkersRequest"> & {
  * Use `create(ListWorkersRequestSchema)` to create a new message.
  */
 export const ListWorkersRequestSchema: GenMessage<ListWorkersRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 15);
+  messageDesc(file_corvo_v1_cluster, 19);
 
 /**
  * The result of `ListWorkers`.
@@ -1101,7 +1222,7 @@ export type ListWorkersResponse = Message<"corvo.v1.ListWorkersResponse"> & {
  * Use `create(ListWorkersResponseSchema)` to create a new message.
  */
 export const ListWorkersResponseSchema: GenMessage<ListWorkersResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 16);
+  messageDesc(file_corvo_v1_cluster, 20);
 
 /**
  * A worker process that is known to the server.
@@ -1208,7 +1329,7 @@ export type Worker = Message<"corvo.v1.Worker"> & {
  * Use `create(WorkerSchema)` to create a new message.
  */
 export const WorkerSchema: GenMessage<Worker> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 17);
+  messageDesc(file_corvo_v1_cluster, 21);
 
 /**
  * The parameters of `QuietWorker`.
@@ -1246,7 +1367,7 @@ export type QuietWorkerRequest = Message<"corvo.v1.QuietWorkerRequest"> & {
  * Use `create(QuietWorkerRequestSchema)` to create a new message.
  */
 export const QuietWorkerRequestSchema: GenMessage<QuietWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 18);
+  messageDesc(file_corvo_v1_cluster, 22);
 
 /**
  * The result of `QuietWorker`.
@@ -1267,7 +1388,7 @@ export type QuietWorkerResponse = Message<"corvo.v1.QuietWorkerResponse"> & {
  * Use `create(QuietWorkerResponseSchema)` to create a new message.
  */
 export const QuietWorkerResponseSchema: GenMessage<QuietWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 19);
+  messageDesc(file_corvo_v1_cluster, 23);
 
 /**
  * The parameters of `StopWorker`.
@@ -1305,7 +1426,7 @@ export type StopWorkerRequest = Message<"corvo.v1.StopWorkerRequest"> & {
  * Use `create(StopWorkerRequestSchema)` to create a new message.
  */
 export const StopWorkerRequestSchema: GenMessage<StopWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 20);
+  messageDesc(file_corvo_v1_cluster, 24);
 
 /**
  * The result of `StopWorker`.
@@ -1326,7 +1447,7 @@ export type StopWorkerResponse = Message<"corvo.v1.StopWorkerResponse"> & {
  * Use `create(StopWorkerResponseSchema)` to create a new message.
  */
 export const StopWorkerResponseSchema: GenMessage<StopWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 21);
+  messageDesc(file_corvo_v1_cluster, 25);
 
 /**
  * The parameters of `ResumeWorker`.
@@ -1364,7 +1485,7 @@ export type ResumeWorkerRequest = Message<"corvo.v1.ResumeWorkerRequest"> & {
  * Use `create(ResumeWorkerRequestSchema)` to create a new message.
  */
 export const ResumeWorkerRequestSchema: GenMessage<ResumeWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 22);
+  messageDesc(file_corvo_v1_cluster, 26);
 
 /**
  * The result of `ResumeWorker`.
@@ -1385,7 +1506,7 @@ export type ResumeWorkerResponse = Message<"corvo.v1.ResumeWorkerResponse"> & {
  * Use `create(ResumeWorkerResponseSchema)` to create a new message.
  */
 export const ResumeWorkerResponseSchema: GenMessage<ResumeWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 23);
+  messageDesc(file_corvo_v1_cluster, 27);
 
 /**
  * Reports on the cluster, adds and removes nodes, and lists and controls workers.
@@ -1441,6 +1562,29 @@ export const ClusterService: GenService<{
     methodKind: "unary";
     input: typeof TransferLeadershipRequestSchema;
     output: typeof TransferLeadershipResponseSchema;
+  },
+  /**
+   * Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, also if the
+   * node restarts. The node still stores data, votes and forwards requests, and it leads if no other node can. The
+   * request waits up to 5 seconds for the handover, and is safe to retry. It fails with `NOT_FOUND` if there is no such
+   * node, and with `WRONG_STATE` if all other voting nodes are drained.
+   *
+   * @generated from rpc corvo.v1.ClusterService.DrainNode
+   */
+  drainNode: {
+    methodKind: "unary";
+    input: typeof DrainNodeRequestSchema;
+    output: typeof DrainNodeResponseSchema;
+  },
+  /**
+   * Lets a drained node lead again. The request is safe to retry, and fails with `NOT_FOUND` if there is no such node.
+   *
+   * @generated from rpc corvo.v1.ClusterService.UndrainNode
+   */
+  undrainNode: {
+    methodKind: "unary";
+    input: typeof UndrainNodeRequestSchema;
+    output: typeof UndrainNodeResponseSchema;
   },
   /**
    * Returns the workers that have fetched a job or sent a heartbeat, most recently seen first.

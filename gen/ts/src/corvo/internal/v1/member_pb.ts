@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/member.proto.
  */
 export const file_corvo_internal_v1_member: GenFile = /*@__PURE__*/
-  fileDesc("Ch5jb3J2by9pbnRlcm5hbC92MS9tZW1iZXIucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIvEBCg1NZW1iZXJDb21tYW5kEgoKAmlkGAEgASgEEgwKBG5hbWUYAiABKAkSFAoMcGVlcl9hZGRyZXNzGAMgASgJEhIKCmNsaWVudF91cmwYBCABKAkSDwoHdmVyc2lvbhgFIAEoCRIYChBlbmdpbmVfbGV2ZWxfbWF4GAYgASgNEkAKCHNldHRpbmdzGAcgAygLMi4uY29ydm8uaW50ZXJuYWwudjEuTWVtYmVyQ29tbWFuZC5TZXR0aW5nc0VudHJ5Gi8KDVNldHRpbmdzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASIpChNSZW1vdmVNZW1iZXJDb21tYW5kEgoKAmlkGAEgASgEOgaatRgCCAFCNVozY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by9pbnRlcm5hbC92MTtpbnRlcm5hbHYxYgZwcm90bzM", [file_corvo_options_v1_options]);
+  fileDesc("Ch5jb3J2by9pbnRlcm5hbC92MS9tZW1iZXIucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIpMCCg1NZW1iZXJDb21tYW5kEgoKAmlkGAEgASgEEgwKBG5hbWUYAiABKAkSFAoMcGVlcl9hZGRyZXNzGAMgASgJEhIKCmNsaWVudF91cmwYBCABKAkSDwoHdmVyc2lvbhgFIAEoCRIYChBlbmdpbmVfbGV2ZWxfbWF4GAYgASgNEkAKCHNldHRpbmdzGAcgAygLMi4uY29ydm8uaW50ZXJuYWwudjEuTWVtYmVyQ29tbWFuZC5TZXR0aW5nc0VudHJ5EhQKB2RyYWluZWQYCCABKAhIAIgBARovCg1TZXR0aW5nc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCCgoIX2RyYWluZWQiKQoTUmVtb3ZlTWVtYmVyQ29tbWFuZBIKCgJpZBgBIAEoBDoGmrUYAggBQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
 
 /**
  * Body of VERB_SET_MEMBER, and text of the entity: adds a member, or replaces what is known about it.
@@ -69,6 +69,14 @@ export type MemberCommand = Message<"corvo.internal.v1.MemberCommand"> & {
    * @generated from field: map<string, string> settings = 7;
    */
   settings: { [key: string]: string };
+
+  /**
+   * Whether the node should leave the leadership to others. Shard 0 decides this for all shards. If it is absent, the value that is known under
+   * this name is kept.
+   *
+   * @generated from field: optional bool drained = 8;
+   */
+  drained?: boolean | undefined;
 };
 
 /**
