@@ -349,7 +349,8 @@ export class ClusterNodes {
     const changes = nextChange(records, raft.nodes, (id) => this.catchUp.isDone(id));
     if (changes.some(({ type, id }) => id === raft.id && type === ConfChangeType.Remove)) void this.handOver();
     else if (changes.length > 0) raft.changeMembers(changes);
-    const isSettled = changes.length === 0 && raft.nodes.learners.length === 0 && !this.logging;
+    const isLogged = !this.logging && !records.some((one) => this.hasNewSettings(one));
+    const isSettled = changes.length === 0 && raft.nodes.learners.length === 0 && isLogged;
     if (isSettled || this.cancelCheck !== undefined) return;
     this.cancelCheck = clock.after(checkMs, () => {
       this.cancelCheck = undefined;
@@ -364,15 +365,23 @@ export class ClusterNodes {
     for (const node of this.announced.values()) {
       const known = records.find(({ id }) => id === node.id);
       const isInitialNode = known === undefined && voters.includes(node.id);
-      if (!isInitialNode && (known?.standing !== Standing.member || isSame(known, node))) continue;
+      // A silent node may have told an earlier leader newer settings than those that this node has heard.
+      const isHeard = node.id === this.options.raft.id || this.isReachable(node.id);
+      const logsSettings = known === undefined || (isHeard && this.hasNewSettings(known));
+      if (!isInitialNode && (known?.standing !== Standing.member || (isSame(known, node) && !logsSettings))) continue;
       this.logging = true;
-      void this.set(node).then((refusal) => {
+      void this.set(logsSettings ? node : { ...node, settings: undefined }).then((refusal) => {
         this.logging = false;
         if (refusal !== undefined && this.options.replica.serving) this.announced.delete(node.id);
         this.follow();
       });
       return;
     }
+  }
+
+  private hasNewSettings({ id, standing, settings }: MemberRecord): boolean {
+    const announced = Object.entries(this.announced.get(id)?.settings ?? {});
+    return standing === Standing.member && announced.some(([flag, value]) => settings[flag] !== value);
   }
 
   private until(holds: () => boolean, timeoutMs: number): Promise<boolean> {
@@ -397,10 +406,7 @@ const unknownNode = (name: string): Refusal =>
     field: "name",
   });
 
-function isSame(known: MemberRecord, announced: NodeInfo): boolean {
+function isSame(a: NodeInfo, b: NodeInfo): boolean {
   const facts = ["name", "peerAddress", "clientUrl", "version", "engineLevelMax"] as const;
-  return (
-    facts.every((fact) => known[fact] === announced[fact]) &&
-    Object.entries(announced.settings ?? {}).every(([flag, value]) => known.settings[flag] === value)
-  );
+  return facts.every((fact) => a[fact] === b[fact]);
 }

@@ -5,8 +5,7 @@ import { nextChange } from "./next-change.js";
 
 const record = (id: number, name = `n${id}`, standing = Standing.member): MemberRecord => ({
   ...{ id, name, standing },
-  ...{ peerAddress: `${name}:9400`, clientUrl: `http://${name}:8080`, version: "1", settings: {},
-engineLevelMax: 1 },
+  ...{ peerAddress: `${name}:9400`, clientUrl: `http://${name}:8080`, version: "1", settings: {}, engineLevelMax: 1 },
 });
 const verbs = {
   [ConfChangeType.AddVoter]: "voter",
