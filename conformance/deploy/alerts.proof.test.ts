@@ -162,10 +162,11 @@ async function startCluster(): Promise<{ nodes: ClusterNode[]; disks: Disk[] }> 
   return { nodes, disks };
 }
 
-/** Repeats `step` until the test ends. Steps fail while nodes are down, and then they are simply tried again. */
-function repeat(pauseMs: number, step: (turn: number) => Promise<unknown>): void {
+/** Repeats `step` until the test ends or calls the result. A step that fails while nodes are down is tried again. */
+function repeat(pauseMs: number, step: (turn: number) => Promise<unknown>): () => void {
   let hasEnded = false;
-  cleanUps.push(() => (hasEnded = true));
+  const stop = () => (hasEnded = true);
+  cleanUps.push(stop);
   void (async () => {
     for (let turn = 0; !hasEnded; turn++)
       await step(turn).then(
@@ -173,6 +174,7 @@ function repeat(pauseMs: number, step: (turn: number) => Promise<unknown>): void
         () => sleep(200),
       );
   })();
+  return stop;
 }
 
 /** Starts a single node with TLS and regular backups. `renew` gives it a certificate that lasts this many days. */
@@ -330,10 +332,13 @@ test.runIf(await canMakeDisks())(
     for (const disk of disks) disk.fill();
     const large = { queue: "large", payload: "x".repeat(100_000), delay: "1h" };
     await until(async () => (await rest.post("enqueue", large)).json?.reason === "DISK_FULL");
+    // A node frees some of its log and then accepts jobs again, so the producer has to go on.
+    const stopFilling = repeat(200, () => rest.post("enqueue", large));
     await prometheus.expectFiring(
       "CorvoJobsRejected corvo",
       ...nodes.map((node) => `CorvoDiskFillingUp ${nameOf(node)}`),
     );
+    stopFilling();
     for (const disk of disks) disk.free();
     await prometheus.expectQuiet(/^Corvo(JobsRejected|DiskFillingUp|NodeRepaired|BackupOld) (corvo|node-.)$/);
 
