@@ -2546,7 +2546,7 @@ type AuditEntry struct {
 
 	// Decision is what an approval, a rejection or a revision has decided, for example `approved
 	// hold_mjx3k2a1_2f5_1 (kind reservation, step "draft", $6)`. It does not include the text of a question,
-	// because that is erased with its job.
+	// because that is erased with its job. For a bulk action, it has the action, the filter and the number of jobs.
 	Decision string
 }
 
@@ -4218,9 +4218,14 @@ type ClusterStatus struct {
 	// if you have access to all queues in the `default` namespace.
 	DiskUsage *DiskUsage
 
-	// DefaultRetention is this node's retention flags. The durations apply to queues that do not set their own, and
-	// `max_bytes` limits the finished jobs of all queues together.
+	// DefaultRetention is the retention flags that are in effect. If the nodes have different flags, these are the
+	// values that keep the most jobs. The durations apply to queues that do not set their own, and `max_bytes`
+	// limits the finished jobs of all queues together.
 	DefaultRetention *Retention
+
+	// SettingDifferences is the flags that should be equal on all nodes, but are not. They are returned only if you
+	// have access to all queues in the `default` namespace.
+	SettingDifferences []SettingDifference
 }
 
 func decodeClusterStatus(message *corvov1.GetClusterStatusResponse) (value ClusterStatus) {
@@ -4259,6 +4264,7 @@ func decodeClusterStatus(message *corvov1.GetClusterStatusResponse) (value Clust
 	value.EngineLevel = int(message.GetEngineLevel())
 	value.DiskUsage = decodeIfSet(message.GetDiskUsage(), decodeDiskUsage)
 	value.DefaultRetention = decodeIfSet(message.GetDefaultRetention(), decodeRetention)
+	value.SettingDifferences = mapList(message.GetSettingDifferences(), func(item *corvov1.SettingDifference) SettingDifference { return decodeSettingDifference(item) })
 	return value
 }
 
@@ -4357,6 +4363,25 @@ type NodeInfo struct {
 
 	// Behind is true if the node is reachable, but is still starting or has not caught up with the leader.
 	Behind bool
+
+	// CertificateExpiresAt is when the node's TLS certificate expires. If another certificate of its chain or all
+	// authorities in `--tls-client-ca` expire earlier, this is that time. It is not set if the node does not use
+	// TLS.
+	CertificateExpiresAt time.Time
+
+	// Drained is true if an operator has drained the node, so that it leads only if no other node can.
+	Drained bool
+
+	// SyncP50 is the median time that the node needed to sync its log to disk. It covers the last 30 to 60 seconds,
+	// and is 0 if there were fewer than 10 syncs.
+	SyncP50 time.Duration
+
+	// CopiedBytes is how many bytes of the leader's data the node has received, while it is copying that data.
+	CopiedBytes uint64
+
+	// CopyTotalBytes is the estimated size of the copy that the node is receiving, in bytes. It is 0 if the node is
+	// not receiving one.
+	CopyTotalBytes uint64
 }
 
 func decodeNodeInfo(message *corvov1.ClusterNode) (value NodeInfo) {
@@ -4383,6 +4408,11 @@ func decodeNodeInfo(message *corvov1.ClusterNode) (value NodeInfo) {
 	value.HeardAt = timeOf(message.GetHeardAt())
 	value.EngineLevelMax = int(message.GetEngineLevelMax())
 	value.Behind = message.GetBehind()
+	value.CertificateExpiresAt = timeOf(message.GetCertificateExpiresAt())
+	value.Drained = message.GetDrained()
+	value.SyncP50 = time.Duration(message.GetSyncP50Us()) * time.Microsecond
+	value.CopiedBytes = message.GetCopiedBytes()
+	value.CopyTotalBytes = message.GetCopyTotalBytes()
 	return value
 }
 
@@ -4540,6 +4570,29 @@ func decodeDiskUsage(message *corvov1.DiskUsage) (value DiskUsage) {
 	value.SnapshotBytes = message.GetSnapshotBytes()
 	value.SearchIndexBytes = message.GetSearchIndexBytes()
 	value.ReservedBytes = message.GetReservedBytes()
+	return value
+}
+
+// SettingDifference is a server flag whose value differs between the nodes of a cluster.
+type SettingDifference struct {
+	// Flag is the name of the flag without its leading dashes, such as `retention-dead`.
+	Flag string
+
+	// Each node's value by the node's name, such as `30d` or `not set`. A node that is down is listed with its last
+	// known value. A long value is shortened, and ends with a hash of the whole value.
+	Values map[string]string
+
+	// Effective is the value that the whole cluster uses. It is empty if each node uses its own value.
+	Effective string
+}
+
+func decodeSettingDifference(message *corvov1.SettingDifference) (value SettingDifference) {
+	if message == nil {
+		return value
+	}
+	value.Flag = message.GetFlag()
+	value.Values = message.GetValues()
+	value.Effective = message.GetEffective()
 	return value
 }
 

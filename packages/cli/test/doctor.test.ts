@@ -57,6 +57,43 @@ test("doctor says whether the namespaces use several shards, and which shard has
   expect(await finding("", ["default"], ["acme"])).toMatch(/^fail .*no leader for shard 1/);
 });
 
+/** Returns the doctor's output for a healthy cluster whose status also has these fields. */
+async function doctorWith(status: object): Promise<string> {
+  server.on("GET /api/v1/cluster/status", 200, { status: "healthy", leader_id: "a", ...status });
+  return (await corvo("doctor")).out;
+}
+
+test("doctor names each flag that differs between nodes, and the value that applies", async () => {
+  const out = await doctorWith({
+    setting_differences: [
+      { flag: "retention-dead", values: { a: "30d", b: "not set" }, effective: "30d" },
+      { flag: "durable", values: { a: "true", b: "false" } },
+    ],
+  });
+  expect(out).toMatch(/warn +settings +--retention-dead is 30d on a, not set on b; the cluster uses 30d/);
+  expect(out).toContain("--durable is true on a, false on b; each node uses its own value");
+});
+
+test.each([
+  [30, /ok +tls +the certificates of a are valid until/],
+  [1, /warn +tls +a certificate of a expires in/],
+  [-1, /fail +tls +a certificate of a expired at/],
+])("doctor judges a certificate that has %i days left", async (days, expected) => {
+  const nodes = [{ id: "a", certificate_expires_at: new Date(Date.now() + days * 86_400_000) }];
+  expect(await doctorWith({ nodes })).toMatch(expected);
+});
+
+test("doctor names a node that has a slow disk, and one that is drained", async () => {
+  const out = await doctorWith({
+    nodes: [
+      { id: "a", sync_p50_us: 2000, drained: true },
+      { id: "b", sync_p50_us: 600_000 },
+    ],
+  });
+  expect(out.match(/\w+ has needed about .* ms/g)).toEqual(["b has needed about 600 ms"]);
+  expect(out).toContain("corvo cluster undrain a");
+});
+
 test("doctor and status go on with the next server, and name the node that is gone", async () => {
   const env = { CORVO_SERVER: `http://127.0.0.1:1,${server.url}` };
   expect(await corvo("status", { env })).toMatchObject({ code: 0, err: "" });

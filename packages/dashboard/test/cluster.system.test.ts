@@ -1,10 +1,15 @@
 import { beforeAll, expect, it } from "vitest";
-import { type ClusterNode, leaderOf, threeVoters } from "../../../conformance/test/cluster/nodes.js";
+import { type ClusterNode, documented, leaderOf, threeVoters } from "../../../conformance/test/cluster/nodes.js";
 import { open } from "./browser.js";
 
 let nodes: ClusterNode[];
 beforeAll(async () => {
-  nodes = await threeVoters();
+  nodes = await threeVoters(undefined, [`${documented[0]} --retention 30d`, ...documented.slice(1)]);
+});
+
+it("shows the flags that differ between nodes", async () => {
+  const { page } = await open(`${nodes[1].url}/ui/cluster`);
+  await page.getByText("--retention is 30d on node-1, 7d on node-2, 7d on node-3. The cluster uses 30d.").waitFor();
 });
 
 it("transfers the leadership to the chosen node", async () => {
@@ -28,6 +33,19 @@ it("transfers the leadership to the chosen node", async () => {
   const changes = async () => (await asked.rest.get("cluster/status")).json.leader_changes;
   await expect.poll(changes).toContainEqual(expect.objectContaining({ leader_id: chosen }));
   await page.getByText(`${chosen} became leader after`).first().waitFor();
+});
+
+it("drains a node and undrains it again", async () => {
+  const { page } = await open(`${nodes[0].url}/ui/cluster`);
+  for (const [name, state] of [
+    ["Drain", "visible"],
+    ["Undrain", "detached"],
+  ] as const) {
+    await page.getByRole("button", { name: "Drain or undrain" }).click();
+    await page.getByRole("dialog").getByRole("button", { name, exact: true }).click();
+    await page.getByRole("dialog").waitFor({ state: "detached" });
+    await page.getByRole("table", { name: "Nodes" }).getByText("drained").waitFor({ state });
+  }
 });
 
 it("shows how long the syncs of every node take", async () => {

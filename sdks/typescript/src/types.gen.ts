@@ -399,7 +399,7 @@ export interface AuditEntry {
   /**
    * What an approval, a rejection or a revision has decided, for example `approved hold_mjx3k2a1_2f5_1 (kind
    * reservation, step "draft", $6)`. It does not include the text of a question, because that is erased with its
-   * job.
+   * job. For a bulk action, it has the action, the filter and the number of jobs.
    */
   decision: string;
 }
@@ -1349,10 +1349,16 @@ export interface ClusterStatus {
    */
   diskUsage: DiskUsage | undefined;
   /**
-   * This node's retention flags. The durations apply to queues that do not set their own, and `max_bytes` limits
-   * the finished jobs of all queues together.
+   * The retention flags that are in effect. If the nodes have different flags, these are the values that keep
+   * the most jobs. The durations apply to queues that do not set their own, and `max_bytes` limits the finished
+   * jobs of all queues together.
    */
   defaultRetention: Retention | undefined;
+  /**
+   * The flags that should be equal on all nodes, but are not. They are returned only if you have access to all
+   * queues in the `default` namespace.
+   */
+  settingDifferences: SettingDifference[];
 }
 
 /** Details of the snapshots on a node's disk. */
@@ -1427,6 +1433,25 @@ export interface NodeInfo {
   engineLevelMax: number;
   /** True if the node is reachable, but is still starting or has not caught up with the leader. */
   behind: boolean;
+  /**
+   * When the node's TLS certificate expires. If another certificate of its chain or all authorities in
+   * `--tls-client-ca` expire earlier, this is that time. It is not set if the node does not use TLS.
+   */
+  certificateExpiresAt: Date | undefined;
+  /** True if an operator has drained the node, so that it leads only if no other node can. */
+  drained: boolean;
+  /**
+   * The median time that the node needed to sync its log to disk, in microseconds. It covers the last 30 to 60
+   * seconds, and is 0 if there were fewer than 10 syncs.
+   */
+  syncP50Us: number;
+  /** How many bytes of the leader's data the node has received, while it is copying that data. */
+  copiedBytes: number;
+  /**
+   * The estimated size of the copy that the node is receiving, in bytes. It is 0 if the node is not receiving
+   * one.
+   */
+  copyTotalBytes: number;
 }
 
 /** The status of the search index, a SQLite database that Corvo updates in the background. */
@@ -1509,6 +1534,19 @@ export interface DiskUsage {
   searchIndexBytes: number;
   /** Space that is set aside, so that jobs can still finish when the disk is full. */
   reservedBytes: number;
+}
+
+/** A server flag whose value differs between the nodes of a cluster. */
+export interface SettingDifference {
+  /** The name of the flag without its leading dashes, such as `retention-dead`. */
+  flag: string;
+  /**
+   * Each node's value by the node's name, such as `30d` or `not set`. A node that is down is listed with its
+   * last known value. A long value is shortened, and ends with a hash of the whole value.
+   */
+  values: Record<string, string>;
+  /** The value that the whole cluster uses. It is empty if each node uses its own value. */
+  effective: string;
 }
 
 /** A worker process that is known to the server. */

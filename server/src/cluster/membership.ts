@@ -31,6 +31,7 @@ import type { Cluster } from "./cluster.js";
 import { type ClusterFile, ClusterFileStore, clusterKeys } from "./cluster-file.js";
 import { CorruptionRecovery } from "./corruption-recovery.js";
 import { respondAsNode } from "./discover.js";
+import { handOverWhileDrained } from "./drain.js";
 import { Elections } from "./elections.js";
 import { Lag } from "./lag.js";
 import { LeaderHealth } from "./leader-health.js";
@@ -83,6 +84,7 @@ export class Membership implements Cluster {
   /** It is created by `begin`. */
   copies: SnapshotTransfers | undefined;
   private watch: Watch | undefined;
+  private stopDraining: (() => void) | undefined;
   /** It is created by `begin`. */
   health: LeaderHealth | undefined;
   private readonly lag = new Lag();
@@ -92,7 +94,7 @@ export class Membership implements Cluster {
   /** The last leader that this node knew, also during an election. */
   private lastLeader: NodeState | undefined;
   readonly addresses: Addresses;
-  /** This node's memberships in all shards. It is only set for shard 0, after all shards have started. */
+  /** This node's memberships in all shards. It is set after all shards have started. */
   inAllShards: readonly Membership[] = [];
   /** False while the node starts. It takes part in Raft before that, and reports itself as behind. */
   servesClients = false;
@@ -122,6 +124,7 @@ export class Membership implements Cluster {
     if (keys.length === 0) throw new Error("This node was set up with --cluster-key. Start it with the same key.");
     const links = new TlsLinks({
       credentials: { keys },
+      unprovenMax: options.socketsPerUseMax,
       onError: (address, error) => log.debug("connection to another node failed", { address, error: error.message }),
     });
     respondAsNode(links, () => this.self.clientUrl);
@@ -138,6 +141,7 @@ export class Membership implements Cluster {
       clientUrl,
       ...describeBuild(options),
       electionTimeoutMs,
+      settings: options.sharedFlags,
       get engineLevel() {
         return level();
       },
@@ -252,6 +256,7 @@ export class Membership implements Cluster {
       clock: this.options.clock,
       lastSeenMs,
       followsLevel: this.followsLevel,
+      isDrained: (name) => this.isDrained(name),
     });
     this.known.onChanged = () => this.follow();
     this.known.announce(factsOf(this.self));
@@ -273,7 +278,14 @@ export class Membership implements Cluster {
       syncs: this.stores.log.counters,
       followers: () => (this.takesWrites ? raft.nodes.voters.filter((id) => id !== this.self.id) : undefined),
       handOver: (to, why) => this.resign(to, why),
+      isDrained: (id) => this.isDrained(this.nameOf(id)),
     });
+    this.stopDraining = handOverWhileDrained(this, this.log);
+  }
+
+  /** Reports whether an operator has drained the node with this name. Shard 0 records that for all shards. */
+  isDrained(name: string | undefined): boolean {
+    return this.inAllShards[0]?.nodes.all().some((node) => node.name === name && node.drained) === true;
   }
 
   /** Resolves when a leader is known, or after 5 s, because clients should then get a response in any case. */
@@ -306,6 +318,13 @@ export class Membership implements Cluster {
   /** Whether this node is receiving its state from the leader, or still waiting for it. */
   get receivesCopy(): boolean {
     return this.copies?.receiving === true || (this.hasPeers && !this.isSettled);
+  }
+
+  /** The progress of the copies that this node is receiving, summed over all shards. */
+  get copyProgress(): { copiedBytes: bigint; copyTotalBytes: bigint } {
+    const sum = (field: "copiedBytes" | "totalBytes"): bigint =>
+      BigInt(Math.round(this.inAllShards.reduce((bytes, { copies }) => bytes + (copies?.progress?.[field] || 0), 0)));
+    return { copiedBytes: sum("copiedBytes"), copyTotalBytes: sum("totalBytes") };
   }
 
   /** This node's state is not recent. */
@@ -374,6 +393,7 @@ export class Membership implements Cluster {
     this.archiveCheck?.stop();
     this.watch?.stop();
     this.health?.stop();
+    this.stopDraining?.();
     this.addresses.stop();
     this.known?.stop();
     this.lease.stop();
@@ -465,6 +485,8 @@ export class Membership implements Cluster {
       engineLevelMax: this.self.engineLevelMax,
       diskFull: this.stores.space.pressure !== "none",
       slowestSyncUs: this.health?.slowSyncUs,
+      typicalSyncUs: this.health?.typicalSyncUs,
+      ...this.copyProgress,
       resigned: this.health?.hasResigned,
       behind: this.isBehind || !this.servesClients,
     };

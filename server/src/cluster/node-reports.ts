@@ -17,12 +17,16 @@ type NodeFacts = Pick<
   | "appliedIndex"
   | "entriesPerSecond"
   | "roundTripUs"
+  | "syncP50Us"
   | "syncP99Us"
   | "diskFreeBytes"
   | "diskBytes"
   | "snapshotAt"
   | "clockOffsetMs"
   | "heardAt"
+  | "copiedBytes"
+  | "copyTotalBytes"
+  | "certificateExpiresAt"
 >;
 type OwnReport = Pick<
   MessageInitShape<typeof PeerReportSchema>,
@@ -34,6 +38,8 @@ type OwnReport = Pick<
   | "echoes"
   | "snapshotAtMs"
   | "backupAtMs"
+  | "certificateExpiresMs"
+  | "syncP50Us"
   | "syncP99Us"
 >;
 
@@ -75,6 +81,8 @@ export class NodeReports {
   onBackup = async (): Promise<void> => {};
   /** When this node wrote its last snapshot, in Unix milliseconds. */
   snapshotMs = () => 0;
+  /** When this node's TLS certificate expires, in Unix milliseconds, or 0 without TLS. */
+  certificateExpiresMs = () => 0;
   /** Syncs of the logs of all shards of this node. */
   readonly syncTimes = new RecentTimes();
   private readonly nodes = new Map<number, Known>();
@@ -115,7 +123,7 @@ export class NodeReports {
 
   /** What this node tells the others. */
   own(appliedIndex: number, nowMs: number): OwnReport {
-    const { diskFreeBytes, diskBytes, syncP99Us } = this.ofSelf(appliedIndex, nowMs);
+    const { diskFreeBytes, diskBytes, syncP50Us, syncP99Us } = this.ofSelf(appliedIndex, nowMs);
     const sentUs = nowUs(this.clock);
     return {
       appliedIndex: BigInt(appliedIndex),
@@ -129,7 +137,9 @@ export class NodeReports {
         heldUs: sentUs - lastSeenUs,
       })),
       snapshotAtMs: BigInt(this.snapshotMs()),
+      certificateExpiresMs: BigInt(this.certificateExpiresMs()),
       backupAtMs: BigInt(this.backupMs),
+      syncP50Us: Number(syncP50Us),
       syncP99Us: Number(syncP99Us),
     };
   }
@@ -158,11 +168,15 @@ export class NodeReports {
       appliedIndex,
       entriesPerSecond,
       roundTripUs,
+      syncP50Us: BigInt(report.syncP50Us),
       syncP99Us: BigInt(report.syncP99Us),
       diskFreeBytes,
       diskBytes,
       snapshotAt: timeOf(report.snapshotAtMs),
       clockOffsetMs,
+      certificateExpiresAt: timeOf(report.certificateExpiresMs),
+      copiedBytes: report.copiedBytes,
+      copyTotalBytes: report.copyTotalBytes,
       heardAt: timestamp(lastSeenMs),
     };
   }
@@ -174,8 +188,18 @@ export class NodeReports {
     const entriesPerSecond = Math.round(this.ownPace.perSecond * 10) / 10;
     const { freeBytes: diskFreeBytes, bytes: diskBytes } = this.disk;
     const snapshotAt = timeOf(BigInt(this.snapshotMs()));
+    const syncP50Us = BigInt(Math.round(this.syncTimes.median(this.clock.monotonicMs()) * 1000));
     const syncP99Us = BigInt(Math.round(this.syncTimes.p99(this.clock.monotonicMs()) * 1000));
-    return { appliedIndex: BigInt(appliedIndex), entriesPerSecond, syncP99Us, diskFreeBytes, diskBytes, snapshotAt };
+    return {
+      appliedIndex: BigInt(appliedIndex),
+      entriesPerSecond,
+      syncP50Us,
+      syncP99Us,
+      diskFreeBytes,
+      diskBytes,
+      snapshotAt,
+      certificateExpiresAt: timeOf(BigInt(this.certificateExpiresMs())),
+    };
   }
 
   /** The latest measurement of the data disk, which is repeated every 10 s. Both numbers are 0 before the first one. */

@@ -98,6 +98,33 @@ groups:
           description: "Check the cron job or timer that runs corvo backup."
           runbook_url: docs/operations/troubleshooting.md#the-last-backup-is-old
 
+      - alert: CorvoSettingsDiffer
+        expr: max by (namespace, job, flag) (corvo_cluster_setting_differs{job=~"corvo.*"}) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The nodes of {{ $labels.job }} have different values for --{{ $labels.flag }}."
+          description: "Run corvo doctor to see each node's value, and give all nodes the same one."
+          runbook_url: docs/operations/troubleshooting.md#settings-differ-between-nodes
+
+      - alert: CorvoCertificateExpiring
+        expr: corvo_tls_certificate_expiry_seconds{job=~"corvo.*"} < 14 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A TLS certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
+          description: "Clients cannot connect after that. Renew the certificate, and the node loads it without a restart."
+          runbook_url: docs/operations/troubleshooting.md#a-certificate-is-expiring
+
+      - alert: CorvoDiskSlow
+        expr: histogram_quantile(0.5, rate(corvo_log_sync_seconds_bucket{job=~"corvo.*"}[5m])) > 0.1
+        for: 6m
+        labels: { severity: warning }
+        annotations:
+          summary: "A disk sync on {{ $labels.instance }} takes about {{ $value | humanizeDuration }}."
+          description: "Writes wait for these syncs. Check the kernel log, the volume's I/O limits and the node's CPU load."
+          runbook_url: docs/operations/troubleshooting.md#a-disk-is-slow
+
   # Only the leader of a queue's shard reports these gauges and increments these counters, so nothing is counted twice.
   - name: corvo-queues
     rules:

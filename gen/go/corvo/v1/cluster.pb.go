@@ -148,9 +148,13 @@ type GetClusterStatusResponse struct {
 	// What uses the space in this node's data directory, for all shards together. It is returned only if you have access
 	// to all queues in the `default` namespace.
 	DiskUsage *DiskUsage `protobuf:"bytes,31,opt,name=disk_usage,json=diskUsage,proto3" json:"disk_usage,omitempty"`
-	// This node's retention flags. The durations apply to queues that do not set their own, and `max_bytes` limits the
-	// finished jobs of all queues together.
+	// The retention flags that are in effect. If the nodes have different flags, these are the values that keep the most
+	// jobs. The durations apply to queues that do not set their own, and `max_bytes` limits the finished jobs of all
+	// queues together.
 	DefaultRetention *Retention `protobuf:"bytes,32,opt,name=default_retention,json=defaultRetention,proto3" json:"default_retention,omitempty"`
+	// The flags that should be equal on all nodes, but are not. They are returned only if you have access to all queues
+	// in the `default` namespace.
+	SettingDifferences []*SettingDifference `protobuf:"bytes,43,rep,name=setting_differences,json=settingDifferences,proto3" json:"setting_differences,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -411,11 +415,83 @@ func (x *GetClusterStatusResponse) GetDefaultRetention() *Retention {
 	return nil
 }
 
+func (x *GetClusterStatusResponse) GetSettingDifferences() []*SettingDifference {
+	if x != nil {
+		return x.SettingDifferences
+	}
+	return nil
+}
+
 func (x *GetClusterStatusResponse) GetLogIndex() uint64 {
 	if x != nil {
 		return x.LogIndex
 	}
 	return 0
+}
+
+// A server flag whose value differs between the nodes of a cluster.
+type SettingDifference struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the flag without its leading dashes, such as `retention-dead`.
+	Flag string `protobuf:"bytes,1,opt,name=flag,proto3" json:"flag,omitempty"`
+	// Each node's value by the node's name, such as `30d` or `not set`. A node that is down is listed with its last known
+	// value. A long value is shortened, and ends with a hash of the whole value.
+	Values map[string]string `protobuf:"bytes,2,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The value that the whole cluster uses. It is empty if each node uses its own value.
+	Effective     string `protobuf:"bytes,3,opt,name=effective,proto3" json:"effective,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SettingDifference) Reset() {
+	*x = SettingDifference{}
+	mi := &file_corvo_v1_cluster_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SettingDifference) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SettingDifference) ProtoMessage() {}
+
+func (x *SettingDifference) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_cluster_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SettingDifference.ProtoReflect.Descriptor instead.
+func (*SettingDifference) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *SettingDifference) GetFlag() string {
+	if x != nil {
+		return x.Flag
+	}
+	return ""
+}
+
+func (x *SettingDifference) GetValues() map[string]string {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+func (x *SettingDifference) GetEffective() string {
+	if x != nil {
+		return x.Effective
+	}
+	return ""
 }
 
 // The status of one shard. Each shard is a separate Raft group that stores some of the namespaces.
@@ -451,7 +527,7 @@ type ShardStatus struct {
 
 func (x *ShardStatus) Reset() {
 	*x = ShardStatus{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[2]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -463,7 +539,7 @@ func (x *ShardStatus) String() string {
 func (*ShardStatus) ProtoMessage() {}
 
 func (x *ShardStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[2]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -476,7 +552,7 @@ func (x *ShardStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardStatus.ProtoReflect.Descriptor instead.
 func (*ShardStatus) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{2}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ShardStatus) GetShard() int32 {
@@ -578,7 +654,7 @@ type LeaderChange struct {
 
 func (x *LeaderChange) Reset() {
 	*x = LeaderChange{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[3]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -590,7 +666,7 @@ func (x *LeaderChange) String() string {
 func (*LeaderChange) ProtoMessage() {}
 
 func (x *LeaderChange) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[3]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -603,7 +679,7 @@ func (x *LeaderChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderChange.ProtoReflect.Descriptor instead.
 func (*LeaderChange) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *LeaderChange) GetLeaderId() string {
@@ -651,7 +727,7 @@ type DiskUsage struct {
 
 func (x *DiskUsage) Reset() {
 	*x = DiskUsage{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[4]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -663,7 +739,7 @@ func (x *DiskUsage) String() string {
 func (*DiskUsage) ProtoMessage() {}
 
 func (x *DiskUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[4]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -676,7 +752,7 @@ func (x *DiskUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiskUsage.ProtoReflect.Descriptor instead.
 func (*DiskUsage) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *DiskUsage) GetUnfinishedBytes() int64 {
@@ -745,7 +821,7 @@ type SnapshotInfo struct {
 
 func (x *SnapshotInfo) Reset() {
 	*x = SnapshotInfo{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[5]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -757,7 +833,7 @@ func (x *SnapshotInfo) String() string {
 func (*SnapshotInfo) ProtoMessage() {}
 
 func (x *SnapshotInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[5]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -770,7 +846,7 @@ func (x *SnapshotInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotInfo.ProtoReflect.Descriptor instead.
 func (*SnapshotInfo) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *SnapshotInfo) GetCount() int32 {
@@ -825,7 +901,7 @@ type SqliteMirror struct {
 
 func (x *SqliteMirror) Reset() {
 	*x = SqliteMirror{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[6]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -837,7 +913,7 @@ func (x *SqliteMirror) String() string {
 func (*SqliteMirror) ProtoMessage() {}
 
 func (x *SqliteMirror) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[6]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -850,7 +926,7 @@ func (x *SqliteMirror) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SqliteMirror.ProtoReflect.Descriptor instead.
 func (*SqliteMirror) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *SqliteMirror) GetState() string {
@@ -949,14 +1025,26 @@ type ClusterNode struct {
 	// The highest version of the job-processing rules (the engine level) that the node supports.
 	EngineLevelMax uint32 `protobuf:"varint,19,opt,name=engine_level_max,json=engineLevelMax,proto3" json:"engine_level_max,omitempty"`
 	// True if the node is reachable, but is still starting or has not caught up with the leader.
-	Behind        bool `protobuf:"varint,20,opt,name=behind,proto3" json:"behind,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Behind bool `protobuf:"varint,20,opt,name=behind,proto3" json:"behind,omitempty"`
+	// When the node's TLS certificate expires. If another certificate of its chain or all authorities in `--tls-client-ca`
+	// expire earlier, this is that time. It is not set if the node does not use TLS.
+	CertificateExpiresAt *timestamppb.Timestamp `protobuf:"bytes,31,opt,name=certificate_expires_at,json=certificateExpiresAt,proto3" json:"certificate_expires_at,omitempty"`
+	// True if an operator has drained the node, so that it leads only if no other node can.
+	Drained bool `protobuf:"varint,32,opt,name=drained,proto3" json:"drained,omitempty"`
+	// The median time that the node needed to sync its log to disk, in microseconds. It covers the last 30 to 60 seconds,
+	// and is 0 if there were fewer than 10 syncs.
+	SyncP50Us int64 `protobuf:"varint,33,opt,name=sync_p50_us,json=syncP50Us,proto3" json:"sync_p50_us,omitempty"`
+	// How many bytes of the leader's data the node has received, while it is copying that data.
+	CopiedBytes uint64 `protobuf:"varint,34,opt,name=copied_bytes,json=copiedBytes,proto3" json:"copied_bytes,omitempty"`
+	// The estimated size of the copy that the node is receiving, in bytes. It is 0 if the node is not receiving one.
+	CopyTotalBytes uint64 `protobuf:"varint,35,opt,name=copy_total_bytes,json=copyTotalBytes,proto3" json:"copy_total_bytes,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ClusterNode) Reset() {
 	*x = ClusterNode{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[7]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -968,7 +1056,7 @@ func (x *ClusterNode) String() string {
 func (*ClusterNode) ProtoMessage() {}
 
 func (x *ClusterNode) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[7]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -981,7 +1069,7 @@ func (x *ClusterNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterNode.ProtoReflect.Descriptor instead.
 func (*ClusterNode) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ClusterNode) GetId() string {
@@ -1124,6 +1212,41 @@ func (x *ClusterNode) GetBehind() bool {
 	return false
 }
 
+func (x *ClusterNode) GetCertificateExpiresAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.CertificateExpiresAt
+	}
+	return nil
+}
+
+func (x *ClusterNode) GetDrained() bool {
+	if x != nil {
+		return x.Drained
+	}
+	return false
+}
+
+func (x *ClusterNode) GetSyncP50Us() int64 {
+	if x != nil {
+		return x.SyncP50Us
+	}
+	return 0
+}
+
+func (x *ClusterNode) GetCopiedBytes() uint64 {
+	if x != nil {
+		return x.CopiedBytes
+	}
+	return 0
+}
+
+func (x *ClusterNode) GetCopyTotalBytes() uint64 {
+	if x != nil {
+		return x.CopyTotalBytes
+	}
+	return 0
+}
+
 // The parameters of `JoinCluster`.
 type JoinClusterRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1152,7 +1275,7 @@ type JoinClusterRequest struct {
 
 func (x *JoinClusterRequest) Reset() {
 	*x = JoinClusterRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[8]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1164,7 +1287,7 @@ func (x *JoinClusterRequest) String() string {
 func (*JoinClusterRequest) ProtoMessage() {}
 
 func (x *JoinClusterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[8]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1177,7 +1300,7 @@ func (x *JoinClusterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinClusterRequest.ProtoReflect.Descriptor instead.
 func (*JoinClusterRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *JoinClusterRequest) GetNodeId() string {
@@ -1269,7 +1392,7 @@ type JoinClusterResponse struct {
 
 func (x *JoinClusterResponse) Reset() {
 	*x = JoinClusterResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[9]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1281,7 +1404,7 @@ func (x *JoinClusterResponse) String() string {
 func (*JoinClusterResponse) ProtoMessage() {}
 
 func (x *JoinClusterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[9]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1294,7 +1417,7 @@ func (x *JoinClusterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinClusterResponse.ProtoReflect.Descriptor instead.
 func (*JoinClusterResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *JoinClusterResponse) GetStatus() string {
@@ -1364,7 +1487,7 @@ type RemoveNodeRequest struct {
 
 func (x *RemoveNodeRequest) Reset() {
 	*x = RemoveNodeRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[10]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1376,7 +1499,7 @@ func (x *RemoveNodeRequest) String() string {
 func (*RemoveNodeRequest) ProtoMessage() {}
 
 func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[10]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1389,7 +1512,7 @@ func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeRequest.ProtoReflect.Descriptor instead.
 func (*RemoveNodeRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RemoveNodeRequest) GetName() string {
@@ -1412,7 +1535,7 @@ type RemoveNodeResponse struct {
 
 func (x *RemoveNodeResponse) Reset() {
 	*x = RemoveNodeResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[11]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1424,7 +1547,7 @@ func (x *RemoveNodeResponse) String() string {
 func (*RemoveNodeResponse) ProtoMessage() {}
 
 func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[11]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1437,7 +1560,7 @@ func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeResponse.ProtoReflect.Descriptor instead.
 func (*RemoveNodeResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RemoveNodeResponse) GetStatus() string {
@@ -1466,7 +1589,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[12]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1478,7 +1601,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[12]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1491,7 +1614,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TransferLeadershipRequest) GetNodeId() string {
@@ -1514,7 +1637,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[13]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1526,7 +1649,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[13]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1539,7 +1662,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *TransferLeadershipResponse) GetStatus() string {
@@ -1556,6 +1679,190 @@ func (x *TransferLeadershipResponse) GetLeaderId() string {
 	return ""
 }
 
+// The parameters of `DrainNode`.
+type DrainNodeRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the node.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DrainNodeRequest) Reset() {
+	*x = DrainNodeRequest{}
+	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DrainNodeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DrainNodeRequest) ProtoMessage() {}
+
+func (x *DrainNodeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DrainNodeRequest.ProtoReflect.Descriptor instead.
+func (*DrainNodeRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *DrainNodeRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+// The result of `DrainNode`.
+type DrainNodeResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// This is `drained` if other nodes lead all shards, or `draining` if the node is still trying to hand a shard over.
+	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DrainNodeResponse) Reset() {
+	*x = DrainNodeResponse{}
+	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DrainNodeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DrainNodeResponse) ProtoMessage() {}
+
+func (x *DrainNodeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DrainNodeResponse.ProtoReflect.Descriptor instead.
+func (*DrainNodeResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *DrainNodeResponse) GetStatus() string {
+	if x != nil {
+		return x.Status
+	}
+	return ""
+}
+
+// The parameters of `UndrainNode`.
+type UndrainNodeRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the node.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UndrainNodeRequest) Reset() {
+	*x = UndrainNodeRequest{}
+	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UndrainNodeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UndrainNodeRequest) ProtoMessage() {}
+
+func (x *UndrainNodeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UndrainNodeRequest.ProtoReflect.Descriptor instead.
+func (*UndrainNodeRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *UndrainNodeRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+// The result of `UndrainNode`.
+type UndrainNodeResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// This field is always `ok`.
+	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UndrainNodeResponse) Reset() {
+	*x = UndrainNodeResponse{}
+	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UndrainNodeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UndrainNodeResponse) ProtoMessage() {}
+
+func (x *UndrainNodeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UndrainNodeResponse.ProtoReflect.Descriptor instead.
+func (*UndrainNodeResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *UndrainNodeResponse) GetStatus() string {
+	if x != nil {
+		return x.Status
+	}
+	return ""
+}
+
 // The parameters of `ListWorkers`.
 type ListWorkersRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1568,7 +1875,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[14]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1580,7 +1887,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[14]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1593,7 +1900,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListWorkersRequest) GetMinIndex() uint64 {
@@ -1616,7 +1923,7 @@ type ListWorkersResponse struct {
 
 func (x *ListWorkersResponse) Reset() {
 	*x = ListWorkersResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1628,7 +1935,7 @@ func (x *ListWorkersResponse) String() string {
 func (*ListWorkersResponse) ProtoMessage() {}
 
 func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1641,7 +1948,7 @@ func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersResponse.ProtoReflect.Descriptor instead.
 func (*ListWorkersResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListWorkersResponse) GetWorkers() []*Worker {
@@ -1695,7 +2002,7 @@ type Worker struct {
 
 func (x *Worker) Reset() {
 	*x = Worker{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1707,7 +2014,7 @@ func (x *Worker) String() string {
 func (*Worker) ProtoMessage() {}
 
 func (x *Worker) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1720,7 +2027,7 @@ func (x *Worker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Worker.ProtoReflect.Descriptor instead.
 func (*Worker) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Worker) GetId() string {
@@ -1832,7 +2139,7 @@ type QuietWorkerRequest struct {
 
 func (x *QuietWorkerRequest) Reset() {
 	*x = QuietWorkerRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1844,7 +2151,7 @@ func (x *QuietWorkerRequest) String() string {
 func (*QuietWorkerRequest) ProtoMessage() {}
 
 func (x *QuietWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1857,7 +2164,7 @@ func (x *QuietWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuietWorkerRequest.ProtoReflect.Descriptor instead.
 func (*QuietWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *QuietWorkerRequest) GetId() string {
@@ -1892,7 +2199,7 @@ type QuietWorkerResponse struct {
 
 func (x *QuietWorkerResponse) Reset() {
 	*x = QuietWorkerResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1904,7 +2211,7 @@ func (x *QuietWorkerResponse) String() string {
 func (*QuietWorkerResponse) ProtoMessage() {}
 
 func (x *QuietWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1917,7 +2224,7 @@ func (x *QuietWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuietWorkerResponse.ProtoReflect.Descriptor instead.
 func (*QuietWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *QuietWorkerResponse) GetStatus() string {
@@ -1945,7 +2252,7 @@ type StopWorkerRequest struct {
 
 func (x *StopWorkerRequest) Reset() {
 	*x = StopWorkerRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1957,7 +2264,7 @@ func (x *StopWorkerRequest) String() string {
 func (*StopWorkerRequest) ProtoMessage() {}
 
 func (x *StopWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1970,7 +2277,7 @@ func (x *StopWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopWorkerRequest.ProtoReflect.Descriptor instead.
 func (*StopWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *StopWorkerRequest) GetId() string {
@@ -2005,7 +2312,7 @@ type StopWorkerResponse struct {
 
 func (x *StopWorkerResponse) Reset() {
 	*x = StopWorkerResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2017,7 +2324,7 @@ func (x *StopWorkerResponse) String() string {
 func (*StopWorkerResponse) ProtoMessage() {}
 
 func (x *StopWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2030,7 +2337,7 @@ func (x *StopWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopWorkerResponse.ProtoReflect.Descriptor instead.
 func (*StopWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *StopWorkerResponse) GetStatus() string {
@@ -2058,7 +2365,7 @@ type ResumeWorkerRequest struct {
 
 func (x *ResumeWorkerRequest) Reset() {
 	*x = ResumeWorkerRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2070,7 +2377,7 @@ func (x *ResumeWorkerRequest) String() string {
 func (*ResumeWorkerRequest) ProtoMessage() {}
 
 func (x *ResumeWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2083,7 +2390,7 @@ func (x *ResumeWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWorkerRequest.ProtoReflect.Descriptor instead.
 func (*ResumeWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ResumeWorkerRequest) GetId() string {
@@ -2118,7 +2425,7 @@ type ResumeWorkerResponse struct {
 
 func (x *ResumeWorkerResponse) Reset() {
 	*x = ResumeWorkerResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[22]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2130,7 +2437,7 @@ func (x *ResumeWorkerResponse) String() string {
 func (*ResumeWorkerResponse) ProtoMessage() {}
 
 func (x *ResumeWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[22]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2143,7 +2450,7 @@ func (x *ResumeWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWorkerResponse.ProtoReflect.Descriptor instead.
 func (*ResumeWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ResumeWorkerResponse) GetStatus() string {
@@ -2159,7 +2466,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"\x16corvo/v1/cluster.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x14corvo/v1/queue.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"7\n" +
 	"\x17GetClusterStatusRequest\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xeb\v\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xb9\f\n" +
 	"\x18GetClusterStatusResponse\x12\x1a\n" +
 	"\x04mode\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04mode\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x1e\n" +
@@ -2199,8 +2506,16 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\fengine_level\x18\x1e \x01(\rR\vengineLevel\x122\n" +
 	"\n" +
 	"disk_usage\x18\x1f \x01(\v2\x13.corvo.v1.DiskUsageR\tdiskUsage\x12@\n" +
-	"\x11default_retention\x18  \x01(\v2\x13.corvo.v1.RetentionR\x10defaultRetention\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xed\x03\n" +
+	"\x11default_retention\x18  \x01(\v2\x13.corvo.v1.RetentionR\x10defaultRetention\x12L\n" +
+	"\x13setting_differences\x18+ \x03(\v2\x1b.corvo.v1.SettingDifferenceR\x12settingDifferences\x12$\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xd1\x01\n" +
+	"\x11SettingDifference\x12\x1a\n" +
+	"\x04flag\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04flag\x12G\n" +
+	"\x06values\x18\x02 \x03(\v2'.corvo.v1.SettingDifference.ValuesEntryB\x06\x8a\xb5\x18\x02\x18\x01R\x06values\x12\x1c\n" +
+	"\teffective\x18\x03 \x01(\tR\teffective\x1a9\n" +
+	"\vValuesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xed\x03\n" +
 	"\vShardStatus\x12\x1c\n" +
 	"\x05shard\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05shard\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12+\n" +
@@ -2246,7 +2561,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\adropped\x18\x05 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\adropped\x12\x18\n" +
 	"\x03lag\x18\x06 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x03lag\x12'\n" +
 	"\vqueue_depth\x18\a \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\n" +
-	"queueDepth\"\xd8\x05\n" +
+	"queueDepth\"\xbb\a\n" +
 	"\vClusterNode\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12 \n" +
 	"\aaddress\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\aaddress\x12\x1c\n" +
@@ -2271,7 +2586,12 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\x0fclock_offset_ms\x18\x11 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\rclockOffsetMs\x125\n" +
 	"\bheard_at\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampR\aheardAt\x12(\n" +
 	"\x10engine_level_max\x18\x13 \x01(\rR\x0eengineLevelMax\x12\x16\n" +
-	"\x06behind\x18\x14 \x01(\bR\x06behind\"\xc6\x03\n" +
+	"\x06behind\x18\x14 \x01(\bR\x06behind\x12P\n" +
+	"\x16certificate_expires_at\x18\x1f \x01(\v2\x1a.google.protobuf.TimestampR\x14certificateExpiresAt\x12\x18\n" +
+	"\adrained\x18  \x01(\bR\adrained\x12(\n" +
+	"\vsync_p50_us\x18! \x01(\x03B\b\x8a\xb5\x18\x042\x02usR\tsyncP50Us\x12!\n" +
+	"\fcopied_bytes\x18\" \x01(\x04R\vcopiedBytes\x12(\n" +
+	"\x10copy_total_bytes\x18# \x01(\x04R\x0ecopyTotalBytes\"\xc6\x03\n" +
 	"\x12JoinClusterRequest\x12\xa8\x01\n" +
 	"\anode_id\x18\x01 \x01(\tB\x8e\x01\x8a\xb5\x18\x89\x01@\x01X\x01\x92\x01\x1e[A-Za-z0-9][A-Za-z0-9.-]{0,63}\xaa\x01aInvalid node_id %: use 1 to 64 letters, digits, dots or dashes, and start with a letter or digit.R\x06nodeId\x12\x1d\n" +
 	"\x04addr\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04addr\x12\x14\n" +
@@ -2306,6 +2626,16 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\x1aTransferLeadershipResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12#\n" +
 	"\tleader_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\bleaderId\"2\n" +
+	"\x10DrainNodeRequest\x12\x1e\n" +
+	"\x04name\x18\x01 \x01(\tB\n" +
+	"\x8a\xb5\x18\x06@\x01X\x01`@R\x04name\"3\n" +
+	"\x11DrainNodeResponse\x12\x1e\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"4\n" +
+	"\x12UndrainNodeRequest\x12\x1e\n" +
+	"\x04name\x18\x01 \x01(\tB\n" +
+	"\x8a\xb5\x18\x06@\x01X\x01`@R\x04name\"5\n" +
+	"\x13UndrainNodeResponse\x12\x1e\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"2\n" +
 	"\x12ListWorkersRequest\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"o\n" +
 	"\x13ListWorkersResponse\x122\n" +
@@ -2348,7 +2678,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"6\n" +
 	"\x14ResumeWorkerResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status2\xab\t\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status2\xd0\v\n" +
 	"\x0eClusterService\x12\x93\x01\n" +
 	"\x10GetClusterStatus\x12!.corvo.v1.GetClusterStatusRequest\x1a\".corvo.v1.GetClusterStatusResponse\"8\xa2\xb5\x18\x13\n" +
 	"\acluster\x12\x04read\x18\x03 \x01\x82\xd3\xe4\x93\x02\x18\x12\x16/api/v1/cluster/status\x90\x02\x01\x12\x95\x01\n" +
@@ -2359,7 +2689,11 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"RemoveNode\x12\x1b.corvo.v1.RemoveNodeRequest\x1a\x1c.corvo.v1.RemoveNodeResponse\"<\xa2\xb5\x18\x14\n" +
 	"\acluster\x12\x05write\x18\a \x05\x82\xd3\xe4\x93\x02\x1e*\x1c/api/v1/cluster/nodes/{name}\x12\xa2\x01\n" +
 	"\x12TransferLeadership\x12#.corvo.v1.TransferLeadershipRequest\x1a$.corvo.v1.TransferLeadershipResponse\"A\x92\xb5\x18\x02@\x01\xa2\xb5\x18\x14\n" +
-	"\acluster\x12\x05write\x18\a \x05\x82\xd3\xe4\x93\x02\x1d:\x01*\"\x18/api/v1/cluster/transfer\x12\x86\x01\n" +
+	"\acluster\x12\x05write\x18\a \x05\x82\xd3\xe4\x93\x02\x1d:\x01*\"\x18/api/v1/cluster/transfer\x12\x91\x01\n" +
+	"\tDrainNode\x12\x1a.corvo.v1.DrainNodeRequest\x1a\x1b.corvo.v1.DrainNodeResponse\"K\x92\xb5\x18\x02@\x01\xa2\xb5\x18\x14\n" +
+	"\acluster\x12\x05write\x18\a \x05\x82\xd3\xe4\x93\x02':\x01*\"\"/api/v1/cluster/nodes/{name}/drain\x12\x8e\x01\n" +
+	"\vUndrainNode\x12\x1c.corvo.v1.UndrainNodeRequest\x1a\x1d.corvo.v1.UndrainNodeResponse\"B\xa2\xb5\x18\x14\n" +
+	"\acluster\x12\x05write\x18\a \x05\x82\xd3\xe4\x93\x02$*\"/api/v1/cluster/nodes/{name}/drain\x12\x86\x01\n" +
 	"\vListWorkers\x12\x1c.corvo.v1.ListWorkersRequest\x1a\x1d.corvo.v1.ListWorkersResponse\":\xa2\xb5\x18\x13\n" +
 	"\aworkers\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02\x1ab\aworkers\x12\x0f/api/v1/workers\x90\x02\x01\x12\x8f\x01\n" +
 	"\vQuietWorker\x12\x1c.corvo.v1.QuietWorkerRequest\x1a\x1d.corvo.v1.QuietWorkerResponse\"C\xa2\xb5\x18\x14\n" +
@@ -2382,69 +2716,82 @@ func file_corvo_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_cluster_proto_rawDescData
 }
 
-var file_corvo_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_corvo_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_corvo_v1_cluster_proto_goTypes = []any{
 	(*GetClusterStatusRequest)(nil),    // 0: corvo.v1.GetClusterStatusRequest
 	(*GetClusterStatusResponse)(nil),   // 1: corvo.v1.GetClusterStatusResponse
-	(*ShardStatus)(nil),                // 2: corvo.v1.ShardStatus
-	(*LeaderChange)(nil),               // 3: corvo.v1.LeaderChange
-	(*DiskUsage)(nil),                  // 4: corvo.v1.DiskUsage
-	(*SnapshotInfo)(nil),               // 5: corvo.v1.SnapshotInfo
-	(*SqliteMirror)(nil),               // 6: corvo.v1.SqliteMirror
-	(*ClusterNode)(nil),                // 7: corvo.v1.ClusterNode
-	(*JoinClusterRequest)(nil),         // 8: corvo.v1.JoinClusterRequest
-	(*JoinClusterResponse)(nil),        // 9: corvo.v1.JoinClusterResponse
-	(*RemoveNodeRequest)(nil),          // 10: corvo.v1.RemoveNodeRequest
-	(*RemoveNodeResponse)(nil),         // 11: corvo.v1.RemoveNodeResponse
-	(*TransferLeadershipRequest)(nil),  // 12: corvo.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 13: corvo.v1.TransferLeadershipResponse
-	(*ListWorkersRequest)(nil),         // 14: corvo.v1.ListWorkersRequest
-	(*ListWorkersResponse)(nil),        // 15: corvo.v1.ListWorkersResponse
-	(*Worker)(nil),                     // 16: corvo.v1.Worker
-	(*QuietWorkerRequest)(nil),         // 17: corvo.v1.QuietWorkerRequest
-	(*QuietWorkerResponse)(nil),        // 18: corvo.v1.QuietWorkerResponse
-	(*StopWorkerRequest)(nil),          // 19: corvo.v1.StopWorkerRequest
-	(*StopWorkerResponse)(nil),         // 20: corvo.v1.StopWorkerResponse
-	(*ResumeWorkerRequest)(nil),        // 21: corvo.v1.ResumeWorkerRequest
-	(*ResumeWorkerResponse)(nil),       // 22: corvo.v1.ResumeWorkerResponse
-	(*timestamppb.Timestamp)(nil),      // 23: google.protobuf.Timestamp
-	(*Retention)(nil),                  // 24: corvo.v1.Retention
+	(*SettingDifference)(nil),          // 2: corvo.v1.SettingDifference
+	(*ShardStatus)(nil),                // 3: corvo.v1.ShardStatus
+	(*LeaderChange)(nil),               // 4: corvo.v1.LeaderChange
+	(*DiskUsage)(nil),                  // 5: corvo.v1.DiskUsage
+	(*SnapshotInfo)(nil),               // 6: corvo.v1.SnapshotInfo
+	(*SqliteMirror)(nil),               // 7: corvo.v1.SqliteMirror
+	(*ClusterNode)(nil),                // 8: corvo.v1.ClusterNode
+	(*JoinClusterRequest)(nil),         // 9: corvo.v1.JoinClusterRequest
+	(*JoinClusterResponse)(nil),        // 10: corvo.v1.JoinClusterResponse
+	(*RemoveNodeRequest)(nil),          // 11: corvo.v1.RemoveNodeRequest
+	(*RemoveNodeResponse)(nil),         // 12: corvo.v1.RemoveNodeResponse
+	(*TransferLeadershipRequest)(nil),  // 13: corvo.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 14: corvo.v1.TransferLeadershipResponse
+	(*DrainNodeRequest)(nil),           // 15: corvo.v1.DrainNodeRequest
+	(*DrainNodeResponse)(nil),          // 16: corvo.v1.DrainNodeResponse
+	(*UndrainNodeRequest)(nil),         // 17: corvo.v1.UndrainNodeRequest
+	(*UndrainNodeResponse)(nil),        // 18: corvo.v1.UndrainNodeResponse
+	(*ListWorkersRequest)(nil),         // 19: corvo.v1.ListWorkersRequest
+	(*ListWorkersResponse)(nil),        // 20: corvo.v1.ListWorkersResponse
+	(*Worker)(nil),                     // 21: corvo.v1.Worker
+	(*QuietWorkerRequest)(nil),         // 22: corvo.v1.QuietWorkerRequest
+	(*QuietWorkerResponse)(nil),        // 23: corvo.v1.QuietWorkerResponse
+	(*StopWorkerRequest)(nil),          // 24: corvo.v1.StopWorkerRequest
+	(*StopWorkerResponse)(nil),         // 25: corvo.v1.StopWorkerResponse
+	(*ResumeWorkerRequest)(nil),        // 26: corvo.v1.ResumeWorkerRequest
+	(*ResumeWorkerResponse)(nil),       // 27: corvo.v1.ResumeWorkerResponse
+	nil,                                // 28: corvo.v1.SettingDifference.ValuesEntry
+	(*timestamppb.Timestamp)(nil),      // 29: google.protobuf.Timestamp
+	(*Retention)(nil),                  // 30: corvo.v1.Retention
 }
 var file_corvo_v1_cluster_proto_depIdxs = []int32{
-	5,  // 0: corvo.v1.GetClusterStatusResponse.snapshot:type_name -> corvo.v1.SnapshotInfo
-	7,  // 1: corvo.v1.GetClusterStatusResponse.nodes:type_name -> corvo.v1.ClusterNode
-	6,  // 2: corvo.v1.GetClusterStatusResponse.sqlite_mirror:type_name -> corvo.v1.SqliteMirror
-	3,  // 3: corvo.v1.GetClusterStatusResponse.leader_changes:type_name -> corvo.v1.LeaderChange
-	2,  // 4: corvo.v1.GetClusterStatusResponse.groups:type_name -> corvo.v1.ShardStatus
-	23, // 5: corvo.v1.GetClusterStatusResponse.leader_since:type_name -> google.protobuf.Timestamp
-	23, // 6: corvo.v1.GetClusterStatusResponse.backup_at:type_name -> google.protobuf.Timestamp
-	4,  // 7: corvo.v1.GetClusterStatusResponse.disk_usage:type_name -> corvo.v1.DiskUsage
-	24, // 8: corvo.v1.GetClusterStatusResponse.default_retention:type_name -> corvo.v1.Retention
-	23, // 9: corvo.v1.LeaderChange.at:type_name -> google.protobuf.Timestamp
-	23, // 10: corvo.v1.ClusterNode.snapshot_at:type_name -> google.protobuf.Timestamp
-	23, // 11: corvo.v1.ClusterNode.heard_at:type_name -> google.protobuf.Timestamp
-	16, // 12: corvo.v1.ListWorkersResponse.workers:type_name -> corvo.v1.Worker
-	0,  // 13: corvo.v1.ClusterService.GetClusterStatus:input_type -> corvo.v1.GetClusterStatusRequest
-	8,  // 14: corvo.v1.ClusterService.JoinCluster:input_type -> corvo.v1.JoinClusterRequest
-	10, // 15: corvo.v1.ClusterService.RemoveNode:input_type -> corvo.v1.RemoveNodeRequest
-	12, // 16: corvo.v1.ClusterService.TransferLeadership:input_type -> corvo.v1.TransferLeadershipRequest
-	14, // 17: corvo.v1.ClusterService.ListWorkers:input_type -> corvo.v1.ListWorkersRequest
-	17, // 18: corvo.v1.ClusterService.QuietWorker:input_type -> corvo.v1.QuietWorkerRequest
-	19, // 19: corvo.v1.ClusterService.StopWorker:input_type -> corvo.v1.StopWorkerRequest
-	21, // 20: corvo.v1.ClusterService.ResumeWorker:input_type -> corvo.v1.ResumeWorkerRequest
-	1,  // 21: corvo.v1.ClusterService.GetClusterStatus:output_type -> corvo.v1.GetClusterStatusResponse
-	9,  // 22: corvo.v1.ClusterService.JoinCluster:output_type -> corvo.v1.JoinClusterResponse
-	11, // 23: corvo.v1.ClusterService.RemoveNode:output_type -> corvo.v1.RemoveNodeResponse
-	13, // 24: corvo.v1.ClusterService.TransferLeadership:output_type -> corvo.v1.TransferLeadershipResponse
-	15, // 25: corvo.v1.ClusterService.ListWorkers:output_type -> corvo.v1.ListWorkersResponse
-	18, // 26: corvo.v1.ClusterService.QuietWorker:output_type -> corvo.v1.QuietWorkerResponse
-	20, // 27: corvo.v1.ClusterService.StopWorker:output_type -> corvo.v1.StopWorkerResponse
-	22, // 28: corvo.v1.ClusterService.ResumeWorker:output_type -> corvo.v1.ResumeWorkerResponse
-	21, // [21:29] is the sub-list for method output_type
-	13, // [13:21] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	6,  // 0: corvo.v1.GetClusterStatusResponse.snapshot:type_name -> corvo.v1.SnapshotInfo
+	8,  // 1: corvo.v1.GetClusterStatusResponse.nodes:type_name -> corvo.v1.ClusterNode
+	7,  // 2: corvo.v1.GetClusterStatusResponse.sqlite_mirror:type_name -> corvo.v1.SqliteMirror
+	4,  // 3: corvo.v1.GetClusterStatusResponse.leader_changes:type_name -> corvo.v1.LeaderChange
+	3,  // 4: corvo.v1.GetClusterStatusResponse.groups:type_name -> corvo.v1.ShardStatus
+	29, // 5: corvo.v1.GetClusterStatusResponse.leader_since:type_name -> google.protobuf.Timestamp
+	29, // 6: corvo.v1.GetClusterStatusResponse.backup_at:type_name -> google.protobuf.Timestamp
+	5,  // 7: corvo.v1.GetClusterStatusResponse.disk_usage:type_name -> corvo.v1.DiskUsage
+	30, // 8: corvo.v1.GetClusterStatusResponse.default_retention:type_name -> corvo.v1.Retention
+	2,  // 9: corvo.v1.GetClusterStatusResponse.setting_differences:type_name -> corvo.v1.SettingDifference
+	28, // 10: corvo.v1.SettingDifference.values:type_name -> corvo.v1.SettingDifference.ValuesEntry
+	29, // 11: corvo.v1.LeaderChange.at:type_name -> google.protobuf.Timestamp
+	29, // 12: corvo.v1.ClusterNode.snapshot_at:type_name -> google.protobuf.Timestamp
+	29, // 13: corvo.v1.ClusterNode.heard_at:type_name -> google.protobuf.Timestamp
+	29, // 14: corvo.v1.ClusterNode.certificate_expires_at:type_name -> google.protobuf.Timestamp
+	21, // 15: corvo.v1.ListWorkersResponse.workers:type_name -> corvo.v1.Worker
+	0,  // 16: corvo.v1.ClusterService.GetClusterStatus:input_type -> corvo.v1.GetClusterStatusRequest
+	9,  // 17: corvo.v1.ClusterService.JoinCluster:input_type -> corvo.v1.JoinClusterRequest
+	11, // 18: corvo.v1.ClusterService.RemoveNode:input_type -> corvo.v1.RemoveNodeRequest
+	13, // 19: corvo.v1.ClusterService.TransferLeadership:input_type -> corvo.v1.TransferLeadershipRequest
+	15, // 20: corvo.v1.ClusterService.DrainNode:input_type -> corvo.v1.DrainNodeRequest
+	17, // 21: corvo.v1.ClusterService.UndrainNode:input_type -> corvo.v1.UndrainNodeRequest
+	19, // 22: corvo.v1.ClusterService.ListWorkers:input_type -> corvo.v1.ListWorkersRequest
+	22, // 23: corvo.v1.ClusterService.QuietWorker:input_type -> corvo.v1.QuietWorkerRequest
+	24, // 24: corvo.v1.ClusterService.StopWorker:input_type -> corvo.v1.StopWorkerRequest
+	26, // 25: corvo.v1.ClusterService.ResumeWorker:input_type -> corvo.v1.ResumeWorkerRequest
+	1,  // 26: corvo.v1.ClusterService.GetClusterStatus:output_type -> corvo.v1.GetClusterStatusResponse
+	10, // 27: corvo.v1.ClusterService.JoinCluster:output_type -> corvo.v1.JoinClusterResponse
+	12, // 28: corvo.v1.ClusterService.RemoveNode:output_type -> corvo.v1.RemoveNodeResponse
+	14, // 29: corvo.v1.ClusterService.TransferLeadership:output_type -> corvo.v1.TransferLeadershipResponse
+	16, // 30: corvo.v1.ClusterService.DrainNode:output_type -> corvo.v1.DrainNodeResponse
+	18, // 31: corvo.v1.ClusterService.UndrainNode:output_type -> corvo.v1.UndrainNodeResponse
+	20, // 32: corvo.v1.ClusterService.ListWorkers:output_type -> corvo.v1.ListWorkersResponse
+	23, // 33: corvo.v1.ClusterService.QuietWorker:output_type -> corvo.v1.QuietWorkerResponse
+	25, // 34: corvo.v1.ClusterService.StopWorker:output_type -> corvo.v1.StopWorkerResponse
+	27, // 35: corvo.v1.ClusterService.ResumeWorker:output_type -> corvo.v1.ResumeWorkerResponse
+	26, // [26:36] is the sub-list for method output_type
+	16, // [16:26] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_cluster_proto_init() }
@@ -2459,7 +2806,7 @@ func file_corvo_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_cluster_proto_rawDesc), len(file_corvo_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   23,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -52,6 +52,7 @@ class GetClusterStatusResponse(_message.Message):
     ENGINE_LEVEL_FIELD_NUMBER: _ClassVar[int]
     DISK_USAGE_FIELD_NUMBER: _ClassVar[int]
     DEFAULT_RETENTION_FIELD_NUMBER: _ClassVar[int]
+    SETTING_DIFFERENCES_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     mode: str
     state: str
@@ -85,8 +86,26 @@ class GetClusterStatusResponse(_message.Message):
     engine_level: int
     disk_usage: DiskUsage
     default_retention: _queue_pb2.Retention
+    setting_differences: _containers.RepeatedCompositeFieldContainer[SettingDifference]
     log_index: int
-    def __init__(self, mode: _Optional[str] = ..., state: _Optional[str] = ..., status: _Optional[str] = ..., leader_id: _Optional[str] = ..., leader_addr: _Optional[str] = ..., node_id: _Optional[str] = ..., applied_index: _Optional[str] = ..., commit_index: _Optional[str] = ..., term: _Optional[int] = ..., raft_nosync: _Optional[bool] = ..., raft_store: _Optional[str] = ..., lifecycle_events: _Optional[bool] = ..., snapshot_threshold: _Optional[int] = ..., apply_max_pending: _Optional[int] = ..., apply_pending_now: _Optional[int] = ..., applied_total: _Optional[int] = ..., overload_total: _Optional[int] = ..., state_hash: _Optional[str] = ..., snapshot: _Optional[_Union[SnapshotInfo, _Mapping]] = ..., nodes: _Optional[_Iterable[_Union[ClusterNode, _Mapping]]] = ..., live_jobs: _Optional[int] = ..., state_bytes: _Optional[int] = ..., sqlite_mirror: _Optional[_Union[SqliteMirror, _Mapping]] = ..., leader_changes: _Optional[_Iterable[_Union[LeaderChange, _Mapping]]] = ..., shards: _Optional[int] = ..., groups: _Optional[_Iterable[_Union[ShardStatus, _Mapping]]] = ..., leader_since: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., commit_p99_us: _Optional[int] = ..., backup_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., engine_level: _Optional[int] = ..., disk_usage: _Optional[_Union[DiskUsage, _Mapping]] = ..., default_retention: _Optional[_Union[_queue_pb2.Retention, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, mode: _Optional[str] = ..., state: _Optional[str] = ..., status: _Optional[str] = ..., leader_id: _Optional[str] = ..., leader_addr: _Optional[str] = ..., node_id: _Optional[str] = ..., applied_index: _Optional[str] = ..., commit_index: _Optional[str] = ..., term: _Optional[int] = ..., raft_nosync: _Optional[bool] = ..., raft_store: _Optional[str] = ..., lifecycle_events: _Optional[bool] = ..., snapshot_threshold: _Optional[int] = ..., apply_max_pending: _Optional[int] = ..., apply_pending_now: _Optional[int] = ..., applied_total: _Optional[int] = ..., overload_total: _Optional[int] = ..., state_hash: _Optional[str] = ..., snapshot: _Optional[_Union[SnapshotInfo, _Mapping]] = ..., nodes: _Optional[_Iterable[_Union[ClusterNode, _Mapping]]] = ..., live_jobs: _Optional[int] = ..., state_bytes: _Optional[int] = ..., sqlite_mirror: _Optional[_Union[SqliteMirror, _Mapping]] = ..., leader_changes: _Optional[_Iterable[_Union[LeaderChange, _Mapping]]] = ..., shards: _Optional[int] = ..., groups: _Optional[_Iterable[_Union[ShardStatus, _Mapping]]] = ..., leader_since: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., commit_p99_us: _Optional[int] = ..., backup_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., engine_level: _Optional[int] = ..., disk_usage: _Optional[_Union[DiskUsage, _Mapping]] = ..., default_retention: _Optional[_Union[_queue_pb2.Retention, _Mapping]] = ..., setting_differences: _Optional[_Iterable[_Union[SettingDifference, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
+
+class SettingDifference(_message.Message):
+    __slots__ = ()
+    class ValuesEntry(_message.Message):
+        __slots__ = ()
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    FLAG_FIELD_NUMBER: _ClassVar[int]
+    VALUES_FIELD_NUMBER: _ClassVar[int]
+    EFFECTIVE_FIELD_NUMBER: _ClassVar[int]
+    flag: str
+    values: _containers.ScalarMap[str, str]
+    effective: str
+    def __init__(self, flag: _Optional[str] = ..., values: _Optional[_Mapping[str, str]] = ..., effective: _Optional[str] = ...) -> None: ...
 
 class ShardStatus(_message.Message):
     __slots__ = ()
@@ -195,6 +214,11 @@ class ClusterNode(_message.Message):
     HEARD_AT_FIELD_NUMBER: _ClassVar[int]
     ENGINE_LEVEL_MAX_FIELD_NUMBER: _ClassVar[int]
     BEHIND_FIELD_NUMBER: _ClassVar[int]
+    CERTIFICATE_EXPIRES_AT_FIELD_NUMBER: _ClassVar[int]
+    DRAINED_FIELD_NUMBER: _ClassVar[int]
+    SYNC_P50_US_FIELD_NUMBER: _ClassVar[int]
+    COPIED_BYTES_FIELD_NUMBER: _ClassVar[int]
+    COPY_TOTAL_BYTES_FIELD_NUMBER: _ClassVar[int]
     id: str
     address: str
     voter: bool
@@ -215,7 +239,12 @@ class ClusterNode(_message.Message):
     heard_at: _timestamp_pb2.Timestamp
     engine_level_max: int
     behind: bool
-    def __init__(self_, id: _Optional[str] = ..., address: _Optional[str] = ..., voter: _Optional[bool] = ..., role: _Optional[str] = ..., self: _Optional[bool] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., reachable: _Optional[bool] = ..., lag: _Optional[int] = ..., applied_index: _Optional[int] = ..., entries_per_second: _Optional[float] = ..., round_trip_us: _Optional[int] = ..., sync_p99_us: _Optional[int] = ..., disk_free_bytes: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., snapshot_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., clock_offset_ms: _Optional[int] = ..., heard_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., engine_level_max: _Optional[int] = ..., behind: _Optional[bool] = ...) -> None: ...
+    certificate_expires_at: _timestamp_pb2.Timestamp
+    drained: bool
+    sync_p50_us: int
+    copied_bytes: int
+    copy_total_bytes: int
+    def __init__(self_, id: _Optional[str] = ..., address: _Optional[str] = ..., voter: _Optional[bool] = ..., role: _Optional[str] = ..., self: _Optional[bool] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., reachable: _Optional[bool] = ..., lag: _Optional[int] = ..., applied_index: _Optional[int] = ..., entries_per_second: _Optional[float] = ..., round_trip_us: _Optional[int] = ..., sync_p99_us: _Optional[int] = ..., disk_free_bytes: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., snapshot_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., clock_offset_ms: _Optional[int] = ..., heard_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., engine_level_max: _Optional[int] = ..., behind: _Optional[bool] = ..., certificate_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., drained: _Optional[bool] = ..., sync_p50_us: _Optional[int] = ..., copied_bytes: _Optional[int] = ..., copy_total_bytes: _Optional[int] = ...) -> None: ...
 
 class JoinClusterRequest(_message.Message):
     __slots__ = ()
@@ -286,6 +315,30 @@ class TransferLeadershipResponse(_message.Message):
     status: str
     leader_id: str
     def __init__(self, status: _Optional[str] = ..., leader_id: _Optional[str] = ...) -> None: ...
+
+class DrainNodeRequest(_message.Message):
+    __slots__ = ()
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    def __init__(self, name: _Optional[str] = ...) -> None: ...
+
+class DrainNodeResponse(_message.Message):
+    __slots__ = ()
+    STATUS_FIELD_NUMBER: _ClassVar[int]
+    status: str
+    def __init__(self, status: _Optional[str] = ...) -> None: ...
+
+class UndrainNodeRequest(_message.Message):
+    __slots__ = ()
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    def __init__(self, name: _Optional[str] = ...) -> None: ...
+
+class UndrainNodeResponse(_message.Message):
+    __slots__ = ()
+    STATUS_FIELD_NUMBER: _ClassVar[int]
+    status: str
+    def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class ListWorkersRequest(_message.Message):
     __slots__ = ()

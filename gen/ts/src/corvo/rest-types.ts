@@ -95,6 +95,8 @@ export interface Responses {
   joinCluster: JoinClusterResponse;
   removeNode: RemoveNodeResponse;
   transferLeadership: TransferLeadershipResponse;
+  drainNode: DrainNodeResponse;
+  undrainNode: UndrainNodeResponse;
   listWorkers: Worker[];
   quietWorker: QuietWorkerResponse;
   stopWorker: StopWorkerResponse;
@@ -832,6 +834,7 @@ export interface GetClusterStatusResponse {
   engine_level?: number;
   disk_usage?: DiskUsage;
   default_retention?: Retention;
+  setting_differences?: SettingDifference[];
 }
 
 export interface JoinClusterResponse {
@@ -853,6 +856,14 @@ export interface RemoveNodeResponse {
 export interface TransferLeadershipResponse {
   status: string;
   leader_id: string;
+}
+
+export interface DrainNodeResponse {
+  status: string;
+}
+
+export interface UndrainNodeResponse {
+  status: string;
 }
 
 export interface Worker {
@@ -1541,6 +1552,11 @@ export interface ClusterNode {
   heard_at?: string;
   engine_level_max?: number;
   behind?: boolean;
+  certificate_expires_at?: string;
+  drained?: boolean;
+  sync_p50_us?: number;
+  copied_bytes?: number;
+  copy_total_bytes?: number;
 }
 
 export interface SqliteMirror {
@@ -1582,6 +1598,12 @@ export interface DiskUsage {
   snapshot_bytes: number;
   search_index_bytes: number;
   reserved_bytes: number;
+}
+
+export interface SettingDifference {
+  flag: string;
+  values: Record<string, string>;
+  effective?: string;
 }
 
 export interface SubscribeEvent {

@@ -1,10 +1,19 @@
 // Checks the cluster and each of its nodes. Everything here works without a leader: the status comes from the node that was
 // asked, and the other nodes answer `/healthz` even while they are damaged or cannot start serving.
 
-import type { ClusterNode, GetClusterStatusResponse, ShardStatus } from "@corvo/gen/corvo/rest-types.js";
+import type {
+  ClusterNode,
+  GetClusterStatusResponse,
+  SettingDifference,
+  ShardStatus,
+} from "@corvo/gen/corvo/rest-types.js";
 import { Failure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
+import { shortDuration } from "../text/format.js";
 import { diskAdvice, type Finding, fail, freeSpace, ok, warn } from "./finding.js";
+
+/** A node is reported if half of its syncs take longer than this. */
+const slowSyncMs = 100;
 
 /** The response of `/healthz`. */
 interface Health {
@@ -17,6 +26,8 @@ export async function clusterChecks(session: Session, status: GetClusterStatusRe
   const ofNodes = await Promise.all(nodes.map(async (node) => nodeChecks(node, await healthOf(session, node, status))));
   const findings = [leadership(status), ...ofNodes.flat()];
   if (groups.length > 0 && status.leader_id) findings.push(shards(groups));
+  findings.push(...(status.setting_differences ?? []).map(differentSetting));
+  findings.push(...nodes.flatMap((node) => certificate(node, session.io.nowMs())));
   if (status.raft_nosync)
     findings.push(
       warn(
@@ -95,6 +106,24 @@ function nodeChecks(node: ClusterNode, { status, reason = "" }: Health = {}): Fi
     return [fail("node", message, advice, "docs/operations/troubleshooting.md#a-node-is-down")];
   }
   const findings: Finding[] = [];
+  if (node.drained)
+    findings.push(
+      warn(
+        "node",
+        `${id} is drained, so it leaves the leadership to others`,
+        `when its maintenance is over, run corvo cluster undrain ${id}`,
+      ),
+    );
+  const syncMs = Math.round((node.sync_p50_us ?? 0) / 1000);
+  if (syncMs > slowSyncMs)
+    findings.push(
+      warn(
+        "disk",
+        `${id} has needed about ${syncMs} ms for a disk sync in the last minute`,
+        "check its system log, its volume's I/O limits and its CPU load",
+        "docs/operations/troubleshooting.md#a-disk-is-slow",
+      ),
+    );
   if (role === "Rejoining")
     findings.push(
       fail(
@@ -141,6 +170,31 @@ export const diverged = (node: string): Finding =>
     "do not delete its data directory, which may hold the only copy of acknowledged jobs",
     "docs/operations/troubleshooting.md#a-node-has-diverged",
   );
+
+/** Tools that renew certificates normally do so earlier than this. */
+const renewalMs = 14 * 86_400_000;
+
+function certificate({ id, certificate_expires_at: expiresAt }: ClusterNode, nowMs: number): Finding[] {
+  if (!expiresAt) return [];
+  const leftMs = Date.parse(expiresAt) - nowMs;
+  if (leftMs >= renewalMs) return [ok("tls", `the certificates of ${id} are valid until ${expiresAt}`)];
+  const advice = [
+    "renew it in --tls-cert or --tls-client-ca; the node loads the new files without a restart",
+    "docs/operations/troubleshooting.md#a-certificate-is-expiring",
+  ] as const;
+  if (leftMs <= 0) return [fail("tls", `a certificate of ${id} expired at ${expiresAt}`, ...advice)];
+  return [warn("tls", `a certificate of ${id} expires in ${shortDuration(leftMs)}, at ${expiresAt}`, ...advice)];
+}
+
+function differentSetting({ flag, values, effective }: SettingDifference): Finding {
+  const ofNodes = Object.entries(values).map(([node, value]) => `${value} on ${node}`);
+  return warn(
+    "settings",
+    `--${flag} is ${ofNodes.join(", ")}; ${effective ? `the cluster uses ${effective}` : "each node uses its own value"}`,
+    "give all nodes the same value, and restart the ones that you change, one at a time",
+    "docs/operations/troubleshooting.md#settings-differ-between-nodes",
+  );
+}
 
 /** Checks that every shard has a leader, and that the namespaces are spread over several shards. */
 function shards(groups: readonly ShardStatus[]): Finding {

@@ -1,9 +1,11 @@
 // Adds, replaces and removes the nodes of a cluster. The engine's state says who should belong to it, and the leader
 // makes Raft's configuration follow, one safe change at a time.
 
+import { create, toBinary } from "@bufbuild/protobuf";
 import { type MemberRecord, Standing } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { encodeMemberCommand, encodeRemoveMemberCommand } from "@corvo/gen/corvo/internal/v1/member_fast.js";
+import { encodeRemoveMemberCommand } from "@corvo/gen/corvo/internal/v1/member_fast.js";
+import { MemberCommandSchema } from "@corvo/gen/corvo/internal/v1/member_pb.js";
 import { type Clock, isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { ConfChangeType, heartbeatsPerTimeoutMin, type RaftNode } from "@corvo/raft";
 import { notLeader } from "../commands.js";
@@ -28,9 +30,11 @@ export interface NodeInfo {
   version: string;
   /** The highest engine level that its version supports. */
   engineLevelMax: number;
+  /** The values of the flags that all nodes should share. A node reports them when it connects, and not when it joins. */
+  settings?: Readonly<Record<string, string>>;
 }
 
-export interface NodeState extends NodeInfo {
+export interface NodeState extends NodeInfo, Pick<MemberRecord, "drained"> {
   /**
    * Whether the node counts towards majorities. A learner only receives the log, and so does a node whose promotion
    * still needs a majority of the former voters.
@@ -51,6 +55,8 @@ export interface ClusterNodesOptions {
   lastSeenMs: (id: number) => number;
   /** See `LevelRiseOptions`. */
   followsLevel?: () => number;
+  /** Reports whether the node with this name should lead only if no other node can. By default no node is drained. */
+  isDrained?: (name: string) => boolean;
 }
 
 /** A node counts as reachable if it was heard from within this time. It reports every second. */
@@ -75,6 +81,8 @@ export class ClusterNodes {
   private readonly announced = new Map<number, NodeInfo>();
   private readonly waiting = new Set<() => void>();
   private logging = false;
+  /** Every forwarded request looks up the leader, so the records are decoded only when they have changed. */
+  private decoded: { version: number; records: MemberRecord[] } | undefined;
   private cancelCheck: (() => void) | undefined;
 
   constructor(private readonly options: ClusterNodesOptions) {
@@ -93,9 +101,9 @@ export class ClusterNodes {
     const votes = (id: number) => voters.includes(id) && (votersOutgoing.length === 0 || votersOutgoing.includes(id));
     return this.records()
       .filter((one) => !this.isGone(one))
-      .map(({ id, name, peerAddress, clientUrl, version, engineLevelMax }) => {
-        const rejoining = !votes(id) && this.replacedVoter(name) !== undefined;
-        return { id, name, peerAddress, clientUrl, version, engineLevelMax, voter: votes(id), rejoining };
+      .map(({ standing: _, ...node }) => {
+        const rejoining = !votes(node.id) && this.replacedVoter(node.name) !== undefined;
+        return { ...node, voter: votes(node.id), rejoining };
       });
   }
 
@@ -147,7 +155,7 @@ export class ClusterNodes {
           { field: "name" },
         );
     }
-    this.announced.set(node.id, { ...node });
+    this.announced.set(node.id, { ...this.announced.get(node.id), ...node });
     const refusal = await this.set(node);
     return refusal ?? { added: known === undefined };
   }
@@ -212,18 +220,26 @@ export class ClusterNodes {
     const { replica } = this.options;
     if (!replica.serving) return notLeader();
     const node = this.records().find((one) => one.name === name && one.standing === Standing.member);
-    if (node === undefined)
-      return refuse(
-        "NOT_FOUND",
-        `The cluster has no node named ${name}. Run \`corvo cluster status\` to list the nodes.`,
-        { field: "name" },
-      );
+    if (node === undefined) return unknownNode(name);
     const refusal = this.mustStay(node);
     if (refusal !== undefined) return refusal;
     const w = new Writer(16);
     encodeRemoveMemberCommand(w, { id: node.id });
     const response = await replica.call(internalCommand(Verb.REMOVE_MEMBER, w.copy()));
     return isRefusal(response) ? response : undefined;
+  }
+
+  /** Records, on the leader, whether a node is drained. At least one voter must remain that is not. */
+  async setDrained(name: string, drained: boolean): Promise<Refusal | undefined> {
+    const node = this.records().find((one) => one.name === name && one.standing === Standing.member);
+    if (node === undefined) return unknownNode(name);
+    if (drained && !this.all().some((other) => other.voter && !other.drained && other.name !== name))
+      return refuse(
+        "WRONG_STATE",
+        `Node ${name} cannot be drained, because no other voting node could lead. Add nodes, or run \`corvo cluster undrain\` for another node first.`,
+        { field: "name" },
+      );
+    return this.set({ ...node, settings: undefined }, drained);
   }
 
   /**
@@ -255,7 +271,10 @@ export class ClusterNodes {
   }
 
   private records(): MemberRecord[] {
-    return this.options.replica.engine.memberRecords();
+    const { engine } = this.options.replica;
+    if (this.decoded?.version !== engine.membersVersion)
+      this.decoded = { version: engine.membersVersion, records: engine.memberRecords() };
+    return this.decoded.records;
   }
 
   private isGone({ id, standing }: MemberRecord): boolean {
@@ -264,14 +283,18 @@ export class ClusterNodes {
     return !voters.includes(id) && !learners.includes(id) && !votersOutgoing.includes(id);
   }
 
-  /** Returns the voter with the longest log, preferring those that are reachable. */
+  /** Returns the voter with the longest log, preferring those that are reachable, and then those that are not drained. */
   private longestLog(): number | undefined {
     const { raft, clock, lastSeenMs } = this.options;
     const { voters } = raft.nodes;
     const silentMs = (id: number) => clock.monotonicMs() - lastSeenMs(id);
     const others = raft.status().progress.filter(({ id }) => id !== raft.id && voters.includes(id));
     const reachable = others.filter(({ id }) => silentMs(id) < heartbeatsPerTimeoutMin * raft.heartbeatMs);
-    return (reachable.length > 0 ? reachable : others).sort((a, b) => b.match - a.match)[0]?.id;
+    const drained = (id: number) =>
+      Number(this.all().some((node) => node.id === id && this.options.isDrained?.(node.name)));
+    return (reachable.length > 0 ? reachable : others).sort(
+      (a, b) => drained(a.id) - drained(b.id) || b.match - a.match,
+    )[0]?.id;
   }
 
   private isReachable(id: number): boolean {
@@ -302,12 +325,11 @@ export class ClusterNodes {
     return refuse("WRONG_STATE", `Node ${name} cannot be removed: ${why}.`, { field: "name" });
   }
 
-  private async set(node: NodeInfo): Promise<Refusal | undefined> {
+  private async set(node: NodeInfo, drained?: boolean): Promise<Refusal | undefined> {
     const tooOld = this.levelRise.admit(node);
     if (tooOld !== undefined) return tooOld;
-    const w = new Writer(256);
-    encodeMemberCommand(w, node);
-    const response = await this.options.replica.call(internalCommand(Verb.SET_MEMBER, w.copy()));
+    const body = toBinary(MemberCommandSchema, create(MemberCommandSchema, { ...node, id: BigInt(node.id), drained }));
+    const response = await this.options.replica.call(internalCommand(Verb.SET_MEMBER, body));
     return isRefusal(response) ? response : undefined;
   }
 
@@ -327,7 +349,8 @@ export class ClusterNodes {
     const changes = nextChange(records, raft.nodes, (id) => this.catchUp.isDone(id));
     if (changes.some(({ type, id }) => id === raft.id && type === ConfChangeType.Remove)) void this.handOver();
     else if (changes.length > 0) raft.changeMembers(changes);
-    const isSettled = changes.length === 0 && raft.nodes.learners.length === 0 && !this.logging;
+    const isLogged = !this.logging && !records.some((one) => this.hasNewSettings(one));
+    const isSettled = changes.length === 0 && raft.nodes.learners.length === 0 && isLogged;
     if (isSettled || this.cancelCheck !== undefined) return;
     this.cancelCheck = clock.after(checkMs, () => {
       this.cancelCheck = undefined;
@@ -342,15 +365,23 @@ export class ClusterNodes {
     for (const node of this.announced.values()) {
       const known = records.find(({ id }) => id === node.id);
       const isInitialNode = known === undefined && voters.includes(node.id);
-      if (!isInitialNode && (known?.standing !== Standing.member || isSame(known, node))) continue;
+      // A silent node may have told an earlier leader newer settings than those that this node has heard.
+      const isHeard = node.id === this.options.raft.id || this.isReachable(node.id);
+      const logsSettings = known === undefined || (isHeard && this.hasNewSettings(known));
+      if (!isInitialNode && (known?.standing !== Standing.member || (isSame(known, node) && !logsSettings))) continue;
       this.logging = true;
-      void this.set(node).then((refusal) => {
+      void this.set(logsSettings ? node : { ...node, settings: undefined }).then((refusal) => {
         this.logging = false;
         if (refusal !== undefined && this.options.replica.serving) this.announced.delete(node.id);
         this.follow();
       });
       return;
     }
+  }
+
+  private hasNewSettings({ id, standing, settings }: MemberRecord): boolean {
+    const announced = Object.entries(this.announced.get(id)?.settings ?? {});
+    return standing === Standing.member && announced.some(([flag, value]) => settings[flag] !== value);
   }
 
   private until(holds: () => boolean, timeoutMs: number): Promise<boolean> {
@@ -369,6 +400,11 @@ export class ClusterNodes {
     });
   }
 }
+
+const unknownNode = (name: string): Refusal =>
+  refuse("NOT_FOUND", `The cluster has no node named ${name}. Run \`corvo cluster status\` to list the nodes.`, {
+    field: "name",
+  });
 
 function isSame(a: NodeInfo, b: NodeInfo): boolean {
   const facts = ["name", "peerAddress", "clientUrl", "version", "engineLevelMax"] as const;

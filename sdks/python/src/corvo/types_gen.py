@@ -89,6 +89,7 @@ __all__ = [
     "LeaderChange",
     "ShardStatus",
     "DiskUsage",
+    "SettingDifference",
     "WorkerInfo",
     "EventPage",
     "Event",
@@ -695,7 +696,8 @@ class AuditEntry:
         note: The note in which the caller explained the change, if any, truncated to 1,024 characters.
         decision: What an approval, a rejection or a revision has decided, for example `approved
             hold_mjx3k2a1_2f5_1 (kind reservation, step "draft", $6)`. It does not include the text of a
-            question, because that is erased with its job.
+            question, because that is erased with its job. For a bulk action, it has the action, the filter and
+            the number of jobs.
     """
 
     id: int
@@ -2140,8 +2142,11 @@ class ClusterStatus:
             With several shards, this is the lowest level of any shard.
         disk_usage: What uses the space in this node's data directory, for all shards together. It is
             returned only if you have access to all queues in the `default` namespace.
-        default_retention: This node's retention flags. The durations apply to queues that do not set their
-            own, and `max_bytes` limits the finished jobs of all queues together.
+        default_retention: The retention flags that are in effect. If the nodes have different flags, these
+            are the values that keep the most jobs. The durations apply to queues that do not set their own, and
+            `max_bytes` limits the finished jobs of all queues together.
+        setting_differences: The flags that should be equal on all nodes, but are not. They are returned only
+            if you have access to all queues in the `default` namespace.
     """
 
     mode: str
@@ -2176,6 +2181,7 @@ class ClusterStatus:
     engine_level: int
     disk_usage: DiskUsage | None
     default_retention: Retention | None
+    setting_differences: list[SettingDifference]
 
 
 def decode_cluster_status(message: cluster_pb2.GetClusterStatusResponse) -> ClusterStatus:
@@ -2212,6 +2218,7 @@ def decode_cluster_status(message: cluster_pb2.GetClusterStatusResponse) -> Clus
         engine_level=message.engine_level,
         disk_usage=decode_disk_usage(message.disk_usage) if message.HasField("disk_usage") else None,
         default_retention=decode_retention(message.default_retention) if message.HasField("default_retention") else None,
+        setting_differences=[decode_setting_difference(item) for item in message.setting_differences],
     )
 
 
@@ -2278,6 +2285,16 @@ class NodeInfo:
         engine_level_max: The highest version of the job-processing rules (the engine level) that the node
             supports.
         behind: True if the node is reachable, but is still starting or has not caught up with the leader.
+        certificate_expires_at: When the node's TLS certificate expires. If another certificate of its chain
+            or all authorities in `--tls-client-ca` expire earlier, this is that time. It is not set if the node
+            does not use TLS.
+        drained: True if an operator has drained the node, so that it leads only if no other node can.
+        sync_p50: The median time that the node needed to sync its log to disk in seconds. It covers the last
+            30 to 60 seconds, and is 0 if there were fewer than 10 syncs.
+        copied_bytes: How many bytes of the leader's data the node has received, while it is copying that
+            data.
+        copy_total_bytes: The estimated size of the copy that the node is receiving, in bytes. It is 0 if the
+            node is not receiving one.
     """
 
     id: str
@@ -2300,6 +2317,11 @@ class NodeInfo:
     heard_at: datetime | None
     engine_level_max: int
     behind: bool
+    certificate_expires_at: datetime | None
+    drained: bool
+    sync_p50: float
+    copied_bytes: int
+    copy_total_bytes: int
 
 
 def decode_node_info(message: cluster_pb2.ClusterNode) -> NodeInfo:
@@ -2324,6 +2346,11 @@ def decode_node_info(message: cluster_pb2.ClusterNode) -> NodeInfo:
         heard_at=message.heard_at.ToDatetime(UTC) if message.HasField("heard_at") else None,
         engine_level_max=message.engine_level_max,
         behind=message.behind,
+        certificate_expires_at=message.certificate_expires_at.ToDatetime(UTC) if message.HasField("certificate_expires_at") else None,
+        drained=message.drained,
+        sync_p50=message.sync_p50_us / 1000000,
+        copied_bytes=message.copied_bytes,
+        copy_total_bytes=message.copy_total_bytes,
     )
 
 
@@ -2469,6 +2496,30 @@ def decode_disk_usage(message: cluster_pb2.DiskUsage) -> DiskUsage:
         snapshot_bytes=message.snapshot_bytes,
         search_index_bytes=message.search_index_bytes,
         reserved_bytes=message.reserved_bytes,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class SettingDifference:
+    """A server flag whose value differs between the nodes of a cluster.
+
+    Attributes:
+        flag: The name of the flag without its leading dashes, such as `retention-dead`.
+        values: Each node's value by the node's name, such as `30d` or `not set`. A node that is down is
+            listed with its last known value. A long value is shortened, and ends with a hash of the whole value.
+        effective: The value that the whole cluster uses. It is empty if each node uses its own value.
+    """
+
+    flag: str
+    values: dict[str, str]
+    effective: str | None
+
+
+def decode_setting_difference(message: cluster_pb2.SettingDifference) -> SettingDifference:
+    return SettingDifference(
+        flag=message.flag,
+        values={key: item for key, item in message.values.items()},
+        effective=message.effective or None,
     )
 
 

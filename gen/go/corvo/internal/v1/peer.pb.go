@@ -249,8 +249,10 @@ type PeerHello struct {
 	// How long the sender waits for a silent leader before it helps to elect another one, in milliseconds. A leader's lease must be shorter.
 	// 0 means 1,000.
 	ElectionTimeoutMs uint32 `protobuf:"varint,23,opt,name=election_timeout_ms,json=electionTimeoutMs,proto3" json:"election_timeout_ms,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The sender's values of the flags that should be equal on all nodes, by flag name. Durations are in milliseconds, and sizes in bytes.
+	Settings      map[string]string `protobuf:"bytes,34,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PeerHello) Reset() {
@@ -393,6 +395,13 @@ func (x *PeerHello) GetElectionTimeoutMs() uint32 {
 		return x.ElectionTimeoutMs
 	}
 	return 0
+}
+
+func (x *PeerHello) GetSettings() map[string]string {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
 }
 
 // A member has had all entries of a leader's log up to one of them on its disk.
@@ -550,9 +559,19 @@ type PeerReport struct {
 	// True: it has given leadership up for its health within the last 5 minutes.
 	Resigned bool `protobuf:"varint,17,opt,name=resigned,proto3" json:"resigned,omitempty"`
 	// True if it does not serve clients yet, has not caught up since its start, or lacks what the leader had 5 s ago.
-	Behind        bool `protobuf:"varint,18,opt,name=behind,proto3" json:"behind,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Behind bool `protobuf:"varint,18,opt,name=behind,proto3" json:"behind,omitempty"`
+	// See ClusterNode.certificate_expires_at. It is in Unix milliseconds, and 0 without TLS.
+	CertificateExpiresMs uint64 `protobuf:"varint,29,opt,name=certificate_expires_ms,json=certificateExpiresMs,proto3" json:"certificate_expires_ms,omitempty"`
+	// The median duration of a recent sync of this shard's log, in microseconds. It is 0 if there have been too few.
+	TypicalSyncUs uint64 `protobuf:"varint,30,opt,name=typical_sync_us,json=typicalSyncUs,proto3" json:"typical_sync_us,omitempty"`
+	// See ClusterNode.sync_p50_us.
+	SyncP50Us uint32 `protobuf:"varint,31,opt,name=sync_p50_us,json=syncP50Us,proto3" json:"sync_p50_us,omitempty"`
+	// See ClusterNode.copied_bytes.
+	CopiedBytes uint64 `protobuf:"varint,32,opt,name=copied_bytes,json=copiedBytes,proto3" json:"copied_bytes,omitempty"`
+	// See ClusterNode.copy_total_bytes.
+	CopyTotalBytes uint64 `protobuf:"varint,33,opt,name=copy_total_bytes,json=copyTotalBytes,proto3" json:"copy_total_bytes,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *PeerReport) Reset() {
@@ -704,6 +723,41 @@ func (x *PeerReport) GetBehind() bool {
 	return false
 }
 
+func (x *PeerReport) GetCertificateExpiresMs() uint64 {
+	if x != nil {
+		return x.CertificateExpiresMs
+	}
+	return 0
+}
+
+func (x *PeerReport) GetTypicalSyncUs() uint64 {
+	if x != nil {
+		return x.TypicalSyncUs
+	}
+	return 0
+}
+
+func (x *PeerReport) GetSyncP50Us() uint32 {
+	if x != nil {
+		return x.SyncP50Us
+	}
+	return 0
+}
+
+func (x *PeerReport) GetCopiedBytes() uint64 {
+	if x != nil {
+		return x.CopiedBytes
+	}
+	return 0
+}
+
+func (x *PeerReport) GetCopyTotalBytes() uint64 {
+	if x != nil {
+		return x.CopyTotalBytes
+	}
+	return 0
+}
+
 // A report that has arrived.
 type PeerEcho struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -827,7 +881,7 @@ var File_corvo_internal_v1_peer_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x1ccorvo/internal/v1/peer.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xb1\x04\n" +
+	"\x1ccorvo/internal/v1/peer.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xb6\x05\n" +
 	"\tPeerHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12/\n" +
 	"\x04lane\x18\x02 \x01(\x0e2\x1b.corvo.internal.v1.PeerLaneR\x04lane\x12\x1d\n" +
@@ -848,7 +902,11 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\fengine_level\x18\r \x01(\rR\vengineLevel\x12(\n" +
 	"\x10engine_level_max\x18\x0e \x01(\rR\x0eengineLevelMax\x12G\n" +
 	"\facknowledged\x18\x0f \x01(\v2#.corvo.internal.v1.PeerAcknowledgedR\facknowledged\x12.\n" +
-	"\x13election_timeout_ms\x18\x17 \x01(\rR\x11electionTimeoutMs\"T\n" +
+	"\x13election_timeout_ms\x18\x17 \x01(\rR\x11electionTimeoutMs\x12F\n" +
+	"\bsettings\x18\" \x03(\v2*.corvo.internal.v1.PeerHello.SettingsEntryR\bsettings\x1a;\n" +
+	"\rSettingsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"T\n" +
 	"\x10PeerAcknowledged\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -864,7 +922,7 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\x0eREASON_REMOVED\x10\x04\x12\x14\n" +
 	"\x10REASON_DUPLICATE\x10\x05\x12\x12\n" +
 	"\x0eREASON_TOO_OLD\x10\x06\x12\x13\n" +
-	"\x0fREASON_STOPPING\x10\a\"\xe0\x05\n" +
+	"\x0fREASON_STOPPING\x10\a\"\xc9\a\n" +
 	"\n" +
 	"PeerReport\x12*\n" +
 	"\fwall_time_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\n" +
@@ -887,7 +945,12 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"backupAtMs\x12(\n" +
 	"\vsync_p99_us\x18\x10 \x01(\rB\b\x8a\xb5\x18\x042\x02usR\tsyncP99Us\x12\x1a\n" +
 	"\bresigned\x18\x11 \x01(\bR\bresigned\x12\x16\n" +
-	"\x06behind\x18\x12 \x01(\bR\x06behind\"h\n" +
+	"\x06behind\x18\x12 \x01(\bR\x06behind\x12>\n" +
+	"\x16certificate_expires_ms\x18\x1d \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x14certificateExpiresMs\x120\n" +
+	"\x0ftypical_sync_us\x18\x1e \x01(\x04B\b\x8a\xb5\x18\x042\x02usR\rtypicalSyncUs\x12(\n" +
+	"\vsync_p50_us\x18\x1f \x01(\rB\b\x8a\xb5\x18\x042\x02usR\tsyncP50Us\x12!\n" +
+	"\fcopied_bytes\x18  \x01(\x04R\vcopiedBytes\x12(\n" +
+	"\x10copy_total_bytes\x18! \x01(\x04R\x0ecopyTotalBytes\"h\n" +
 	"\bPeerEcho\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\x04R\x06member\x12!\n" +
 	"\asent_us\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02usR\x06sentUs\x12!\n" +
@@ -919,7 +982,7 @@ func file_corvo_internal_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_internal_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_corvo_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_corvo_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_corvo_internal_v1_peer_proto_goTypes = []any{
 	(PeerFrame)(0),           // 0: corvo.internal.v1.PeerFrame
 	(PeerLane)(0),            // 1: corvo.internal.v1.PeerLane
@@ -930,19 +993,21 @@ var file_corvo_internal_v1_peer_proto_goTypes = []any{
 	(*PeerReport)(nil),       // 6: corvo.internal.v1.PeerReport
 	(*PeerEcho)(nil),         // 7: corvo.internal.v1.PeerEcho
 	(*PeerStateHash)(nil),    // 8: corvo.internal.v1.PeerStateHash
+	nil,                      // 9: corvo.internal.v1.PeerHello.SettingsEntry
 }
 var file_corvo_internal_v1_peer_proto_depIdxs = []int32{
 	1, // 0: corvo.internal.v1.PeerHello.lane:type_name -> corvo.internal.v1.PeerLane
 	4, // 1: corvo.internal.v1.PeerHello.acknowledged:type_name -> corvo.internal.v1.PeerAcknowledged
-	2, // 2: corvo.internal.v1.PeerGoodbye.reason:type_name -> corvo.internal.v1.PeerGoodbye.Reason
-	8, // 3: corvo.internal.v1.PeerReport.state_hashes:type_name -> corvo.internal.v1.PeerStateHash
-	4, // 4: corvo.internal.v1.PeerReport.acknowledged:type_name -> corvo.internal.v1.PeerAcknowledged
-	7, // 5: corvo.internal.v1.PeerReport.echoes:type_name -> corvo.internal.v1.PeerEcho
-	6, // [6:6] is the sub-list for method output_type
-	6, // [6:6] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	9, // 2: corvo.internal.v1.PeerHello.settings:type_name -> corvo.internal.v1.PeerHello.SettingsEntry
+	2, // 3: corvo.internal.v1.PeerGoodbye.reason:type_name -> corvo.internal.v1.PeerGoodbye.Reason
+	8, // 4: corvo.internal.v1.PeerReport.state_hashes:type_name -> corvo.internal.v1.PeerStateHash
+	4, // 5: corvo.internal.v1.PeerReport.acknowledged:type_name -> corvo.internal.v1.PeerAcknowledged
+	7, // 6: corvo.internal.v1.PeerReport.echoes:type_name -> corvo.internal.v1.PeerEcho
+	7, // [7:7] is the sub-list for method output_type
+	7, // [7:7] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_peer_proto_init() }
@@ -956,7 +1021,7 @@ func file_corvo_internal_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_peer_proto_rawDesc), len(file_corvo_internal_v1_peer_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   6,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

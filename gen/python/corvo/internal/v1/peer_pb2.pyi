@@ -32,6 +32,13 @@ PEER_LANE_LOG: PeerLane
 
 class PeerHello(_message.Message):
     __slots__ = ()
+    class SettingsEntry(_message.Message):
+        __slots__ = ()
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
     PROTOCOL_FIELD_NUMBER: _ClassVar[int]
     LANE_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
@@ -48,6 +55,7 @@ class PeerHello(_message.Message):
     ENGINE_LEVEL_MAX_FIELD_NUMBER: _ClassVar[int]
     ACKNOWLEDGED_FIELD_NUMBER: _ClassVar[int]
     ELECTION_TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
+    SETTINGS_FIELD_NUMBER: _ClassVar[int]
     protocol: int
     lane: PeerLane
     cluster_id: str
@@ -64,7 +72,8 @@ class PeerHello(_message.Message):
     engine_level_max: int
     acknowledged: PeerAcknowledged
     election_timeout_ms: int
-    def __init__(self, protocol: _Optional[int] = ..., lane: _Optional[_Union[PeerLane, str]] = ..., cluster_id: _Optional[str] = ..., shard: _Optional[int] = ..., shard_count: _Optional[int] = ..., sender: _Optional[int] = ..., receiver: _Optional[int] = ..., boot_id: _Optional[bytes] = ..., name: _Optional[str] = ..., peer_address: _Optional[str] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., acknowledged: _Optional[_Union[PeerAcknowledged, _Mapping]] = ..., election_timeout_ms: _Optional[int] = ...) -> None: ...
+    settings: _containers.ScalarMap[str, str]
+    def __init__(self, protocol: _Optional[int] = ..., lane: _Optional[_Union[PeerLane, str]] = ..., cluster_id: _Optional[str] = ..., shard: _Optional[int] = ..., shard_count: _Optional[int] = ..., sender: _Optional[int] = ..., receiver: _Optional[int] = ..., boot_id: _Optional[bytes] = ..., name: _Optional[str] = ..., peer_address: _Optional[str] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., acknowledged: _Optional[_Union[PeerAcknowledged, _Mapping]] = ..., election_timeout_ms: _Optional[int] = ..., settings: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class PeerAcknowledged(_message.Message):
     __slots__ = ()
@@ -121,6 +130,11 @@ class PeerReport(_message.Message):
     SYNC_P99_US_FIELD_NUMBER: _ClassVar[int]
     RESIGNED_FIELD_NUMBER: _ClassVar[int]
     BEHIND_FIELD_NUMBER: _ClassVar[int]
+    CERTIFICATE_EXPIRES_MS_FIELD_NUMBER: _ClassVar[int]
+    TYPICAL_SYNC_US_FIELD_NUMBER: _ClassVar[int]
+    SYNC_P50_US_FIELD_NUMBER: _ClassVar[int]
+    COPIED_BYTES_FIELD_NUMBER: _ClassVar[int]
+    COPY_TOTAL_BYTES_FIELD_NUMBER: _ClassVar[int]
     wall_time_ms: int
     applied_index: int
     state_hashes: _containers.RepeatedCompositeFieldContainer[PeerStateHash]
@@ -138,7 +152,12 @@ class PeerReport(_message.Message):
     sync_p99_us: int
     resigned: bool
     behind: bool
-    def __init__(self, wall_time_ms: _Optional[int] = ..., applied_index: _Optional[int] = ..., state_hashes: _Optional[_Iterable[_Union[PeerStateHash, _Mapping]]] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., disk_full: _Optional[bool] = ..., slowest_sync_us: _Optional[int] = ..., acknowledged: _Optional[_Iterable[_Union[PeerAcknowledged, _Mapping]]] = ..., disk_free_bytes: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., sent_us: _Optional[int] = ..., echoes: _Optional[_Iterable[_Union[PeerEcho, _Mapping]]] = ..., snapshot_at_ms: _Optional[int] = ..., backup_at_ms: _Optional[int] = ..., sync_p99_us: _Optional[int] = ..., resigned: _Optional[bool] = ..., behind: _Optional[bool] = ...) -> None: ...
+    certificate_expires_ms: int
+    typical_sync_us: int
+    sync_p50_us: int
+    copied_bytes: int
+    copy_total_bytes: int
+    def __init__(self, wall_time_ms: _Optional[int] = ..., applied_index: _Optional[int] = ..., state_hashes: _Optional[_Iterable[_Union[PeerStateHash, _Mapping]]] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., disk_full: _Optional[bool] = ..., slowest_sync_us: _Optional[int] = ..., acknowledged: _Optional[_Iterable[_Union[PeerAcknowledged, _Mapping]]] = ..., disk_free_bytes: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., sent_us: _Optional[int] = ..., echoes: _Optional[_Iterable[_Union[PeerEcho, _Mapping]]] = ..., snapshot_at_ms: _Optional[int] = ..., backup_at_ms: _Optional[int] = ..., sync_p99_us: _Optional[int] = ..., resigned: _Optional[bool] = ..., behind: _Optional[bool] = ..., certificate_expires_ms: _Optional[int] = ..., typical_sync_us: _Optional[int] = ..., sync_p50_us: _Optional[int] = ..., copied_bytes: _Optional[int] = ..., copy_total_bytes: _Optional[int] = ...) -> None: ...
 
 class PeerEcho(_message.Message):
     __slots__ = ()

@@ -26,12 +26,13 @@ import { clock, msOf } from "../../words/time.js";
 import { BackupButton } from "./backup.js";
 import { DiskUsage } from "./disk-usage.js";
 
-const { getClusterStatus, transferLeadership } = ClusterService.method;
+const { getClusterStatus, transferLeadership, drainNode, undrainNode } = ClusterService.method;
 const backup = corvo("backup", "corvo.backup");
 
 export default function ClusterPage() {
   const cluster = useWatched("cluster");
   const [asks, setAsks] = useState(false);
+  const [asksToDrain, setAsksToDrain] = useState(false);
   const response = cluster && clusterSummary(cluster);
   return (
     <>
@@ -52,6 +53,11 @@ export default function ClusterPage() {
             Transfer leadership
           </ActionButton>
         )}
+        {cluster && cluster.nodes.length > 1 && (
+          <ActionButton method={drainNode} onClick={() => setAsksToDrain(true)}>
+            Drain or undrain
+          </ActionButton>
+        )}
         <BackupButton />
       </PageHead>
       {cluster === undefined ? (
@@ -59,6 +65,7 @@ export default function ClusterPage() {
       ) : (
         <>
           <Numbers cluster={cluster} />
+          <SettingDifferences cluster={cluster} />
           <Lanes cluster={cluster} />
           <DataTable label="Nodes" layout="t-nodes" columns={columns} rows={cluster.nodes} idOf={({ id }) => id} />
           {cluster.groups.length > 0 && (
@@ -74,6 +81,7 @@ export default function ClusterPage() {
           {cluster.diskUsage && <DiskUsage nodeId={cluster.nodeId} usage={cluster.diskUsage} />}
         </>
       )}
+      {asksToDrain && cluster && <DrainDialog nodes={cluster.nodes} onClose={() => setAsksToDrain(false)} />}
       {asks && cluster && <TransferDialog cluster={cluster} onClose={() => setAsks(false)} />}
     </>
   );
@@ -115,6 +123,28 @@ function Numbers({ cluster }: { cluster: GetClusterStatusResponse }) {
   );
 }
 
+function SettingDifferences({ cluster }: { cluster: GetClusterStatusResponse }) {
+  if (cluster.settingDifferences.length === 0) return null;
+  return (
+    <section className="band" aria-labelledby="differences">
+      <div className="w6">
+        <div className="cap">
+          <h2 id="differences">Settings that differ between nodes</h2>
+        </div>
+        {cluster.settingDifferences.map(({ flag, values, effective }) => (
+          <p key={flag}>
+            <code>--{flag}</code> is{" "}
+            {Object.entries(values)
+              .map(([node, value]) => `${value} on ${node}`)
+              .join(", ")}
+            . {effective ? `The cluster uses ${effective}.` : "Each node uses its own value."}
+          </p>
+        ))}
+      </div>
+    </section>
+  );
+}
+
 /** How far each node is in the log. */
 function Lanes({ cluster }: { cluster: GetClusterStatusResponse }) {
   if (cluster.nodes.length < 2) return null;
@@ -126,17 +156,20 @@ function Lanes({ cluster }: { cluster: GetClusterStatusResponse }) {
           <h2 id="lanes">Replication progress</h2>
           <span className="t-12 muted">last {amount(worst)} log entries</span>
         </div>
-        {cluster.nodes.map(({ id, lag, role, self, reachable }) => {
-          const share = `${Math.max(1, 99.6 - (Number(lag) / worst) * 99.6)}%`;
+        {cluster.nodes.map(({ id, lag, role, self, reachable, copiedBytes, copyTotalBytes }) => {
+          const isCopying = copyTotalBytes > 0n;
+          const done = isCopying ? Number(copiedBytes) / Number(copyTotalBytes) : 1 - Number(lag) / worst;
+          const share = `${Math.max(1, done * 99.6)}%`;
+          const progress = isCopying ? `${Math.floor(done * 100)}% copied` : `${exact(lag)} behind`;
           const silent = !reachable && !self;
           const words = silent
             ? "unreachable"
             : role === "Leader"
               ? "leader"
-              : lag === 0n
+              : lag === 0n && !isCopying
                 ? "up to date"
-                : `${exact(lag)} behind`;
-          const tone = silent || lag > 1000n ? "late" : "ok";
+                : progress;
+          const tone = silent || isCopying || lag > 1000n ? "late" : "ok";
           return (
             <div key={id} className="lane">
               <b>{id}</b>
@@ -260,12 +293,15 @@ function Facts({ cluster }: { cluster: GetClusterStatusResponse }) {
     ],
     ["Search index", view && `${view.state}${view.lag > 0n ? `, ${exact(view.lag)} behind` : ""}`],
   ];
+  const expiries = cluster.nodes.flatMap(({ certificateExpiresAt }) => msOf(certificateExpiresAt) ?? []);
+  const leftMs = Math.min(...expiries) - now;
+  if (expiries.length > 0) rows.push(["TLS certificate", leftMs > 0 ? `expires in ${age(leftMs)}` : "expired"]);
   return (
-    <section className="band" aria-label="Storage and leader changes">
+    <section className="band" aria-label="Details and leader changes">
       <CommitChart />
       <div className="w2">
         <div className="cap">
-          <h2>Storage</h2>
+          <h2>Details</h2>
         </div>
         <dl className="facts">
           {rows.map(([name, value]) => (
@@ -310,15 +346,15 @@ function Disk({ node: { diskBytes, diskFreeBytes } }: { node: ClusterNode }) {
   );
 }
 
-function Role({ node: { role, voter, self, reachable } }: { node: ClusterNode }) {
+function Role({ node: { role, voter, self, reachable, drained } }: { node: ClusterNode }) {
   if (!reachable && !self) return <StateMark state="dead" icon="offline" word="unreachable" />;
   const name = role === "" ? "node" : role.toLowerCase();
-  return `${name}${voter ? "" : ", non-voting"}${self ? " (this node)" : ""}`;
+  return `${name}${voter ? "" : ", non-voting"}${drained ? ", drained" : ""}${self ? " (this node)" : ""}`;
 }
 
 function TransferDialog({ cluster, onClose }: { cluster: GetClusterStatusResponse; onClose(): void }) {
   const act = useAct();
-  const others = cluster.nodes.filter((node) => node.voter && node.role !== "Leader");
+  const others = cluster.nodes.filter((node) => node.voter && !node.drained && node.role !== "Leader");
   const [nodeId, setNodeId] = useState("");
   const transfer = call(transferLeadership, { nodeId }, corvo("cluster", "transfer", nodeId));
   return (
@@ -337,6 +373,39 @@ function TransferDialog({ cluster, onClose }: { cluster: GetClusterStatusRespons
           <select value={nodeId} onChange={(event) => setNodeId(event.target.value)}>
             <option value="">The most up-to-date node</option>
             {others.map(({ id }) => (
+              <option key={id}>{id}</option>
+            ))}
+          </select>
+        </span>
+      </label>
+    </Dialog>
+  );
+}
+
+function DrainDialog({ nodes, onClose }: { nodes: ClusterNode[]; onClose(): void }) {
+  const act = useAct();
+  // The node is kept as it was chosen, so that a live update cannot turn the action into its opposite.
+  const [{ id: name, drained }, choose] = useState(nodes.find((node) => node.drained) ?? nodes[0]);
+  const drain = call(drainNode, { name }, corvo("cluster", "drain", name));
+  const undrain = call(undrainNode, { name }, corvo("cluster", "undrain", name));
+  return (
+    <Dialog
+      title="Drain or undrain a node"
+      action={drained ? "Undrain" : "Drain"}
+      call={drained ? undrain : drain}
+      onAct={() =>
+        drained
+          ? act(undrain, { done: `${name} can lead again` })
+          : act(drain, { done: `${name} is marked as drained` })
+      }
+      onClose={onClose}
+    >
+      <p>A drained node leaves the leadership to other nodes until you undrain it. It still stores data and votes.</p>
+      <label className="labelled">
+        Node
+        <span className="field">
+          <select value={name} onChange={(event) => choose(nodes[event.target.selectedIndex])}>
+            {nodes.map(({ id }) => (
               <option key={id}>{id}</option>
             ))}
           </select>
