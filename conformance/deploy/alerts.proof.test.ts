@@ -1,6 +1,7 @@
 // A real Prometheus, configured as in docs/operations/monitoring.md, scrapes three real nodes with two shards and a single node,
 // under light load. No alert may fire while they are healthy, and each alert must fire for its fault and resolve after
 // the repair. The times in the rules are shortened from minutes to seconds.
+
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, rmSync, writeFileSync } from "node:fs";
@@ -11,6 +12,7 @@ import { expect, onTestFailed, type TestContext, test } from "vitest";
 import { parse } from "yaml";
 import { directoryOfShard } from "../../server/src/config/shard-directories.js";
 import { cleanUps } from "../../server/test/clean-up.js";
+import { damageArchive, findInArchive } from "../../server/test/damage-archive.js";
 import { temporaryDirectory } from "../../server/test/harness.js";
 import { startProcess } from "../../server/test/process.js";
 import { Rest } from "../../server/test/rest.js";
@@ -285,6 +287,12 @@ test.runIf(await canMakeDisks())(
     for (const disk of disks) disk.free();
     await prometheus.expectQuiet(/^Corvo(JobsRejected|DiskFillingUp|NodeRepaired|BackupOld) (corvo|node-.)$/);
 
+    // The single node's next backup finds that a payload is damaged.
+    const [singleData, payload] = [join(singleDisk.path, "data"), "will be damaged".repeat(100)];
+    await single.add("later", { payload, delay: "1h" });
+    await until(async () => findInArchive(singleData, payload));
+    damageArchive(singleData, payload);
+
     // A node is rolled back to an old copy of its disk, and elects a leader together with a node that lags.
     await Promise.all([second.kill(), third.kill()]);
     const oldCopy = temporaryDirectory();
@@ -299,7 +307,7 @@ test.runIf(await canMakeDisks())(
     await Promise.all([second.start(), third.start()]);
     await until(() => third.rest.add("kept", { delay: "1h" }).catch(() => undefined));
     first.start().catch(() => {}); // it never serves
-    await prometheus.expectFiring(`CorvoNodeDiverged ${nameOf(first)}`);
+    await prometheus.expectFiring(`CorvoNodeDiverged ${nameOf(first)}`, "CorvoRecordsDamaged corvo-single");
 
     expect(prometheus.proven).toEqual(new Set(alertRules.map(({ alert }) => alert)));
   },

@@ -2,16 +2,16 @@
 
 import * as worker from "@corvo/gen/corvo/v1/worker_pb.js";
 import * as step from "@corvo/gen/corvo/v1/step_pb.js";
+import * as explain from "@corvo/gen/corvo/v1/explain_pb.js";
+import * as queue from "@corvo/gen/corvo/v1/queue_pb.js";
+import * as cluster from "@corvo/gen/corvo/v1/cluster_pb.js";
 import * as agent from "@corvo/gen/corvo/v1/agent_pb.js";
 import * as auth from "@corvo/gen/corvo/v1/auth_pb.js";
 import * as job from "@corvo/gen/corvo/v1/job_pb.js";
-import * as explain from "@corvo/gen/corvo/v1/explain_pb.js";
 import * as search from "@corvo/gen/corvo/v1/search_pb.js";
 import * as batch from "@corvo/gen/corvo/v1/batch_pb.js";
 import * as budget from "@corvo/gen/corvo/v1/budget_pb.js";
 import * as bulk from "@corvo/gen/corvo/v1/bulk_pb.js";
-import * as queue from "@corvo/gen/corvo/v1/queue_pb.js";
-import * as cluster from "@corvo/gen/corvo/v1/cluster_pb.js";
 import * as event from "@corvo/gen/corvo/v1/event_pb.js";
 import * as limit from "@corvo/gen/corvo/v1/limit_pb.js";
 import * as stats from "@corvo/gen/corvo/v1/stats_pb.js";
@@ -26,15 +26,6 @@ export const generatedCalls = {
   "serverInfo": { method: worker.WorkerService.method.getServerInfo, ...{"args":[],"fields":{}} },
   "previewRetry": { method: step.StepService.method.previewRetry, ...{"args":["jobId"],"fields":{"jobId":"job_id","fromStep":"from_step","fromStart":"from_start","keepSteps":"keep_steps","force":"force"}} },
   "deleteSignals": { method: step.StepService.method.deleteSignals, ...{"args":["jobId","name"],"fields":{"jobId":"job_id","name":"name"},"result":"deleted"} },
-  "retry": { method: job.JobService.method.retryJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","fromStep":"from_step","fromStart":"from_start","keepSteps":"keep_steps","force":"force"},"result":"holdReason"} },
-  "cancel": { method: job.JobService.method.cancelJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note","force":"force"},"result":"status"} },
-  "hold": { method: job.JobService.method.holdJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note"}} },
-  "approve": { method: job.JobService.method.approveJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note","holdId":"hold_id"}} },
-  "reject": { method: job.JobService.method.rejectJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note","holdId":"hold_id"}} },
-  "move": { method: job.JobService.method.moveJob, ...{"args":["jobId","queue"],"fields":{"jobId":"job_id","queue":"queue"}} },
-  "requeue": { method: job.JobService.method.requeueJob, ...{"args":["jobId"],"fields":{"jobId":"job_id"}} },
-  "setPriority": { method: job.JobService.method.changeJobPriority, ...{"args":["jobId","priority"],"fields":{"jobId":"job_id","priority":"priority"}} },
-  "delete": { method: job.JobService.method.deleteJob, ...{"args":["jobId"],"fields":{"jobId":"job_id"}} },
   "explain": { method: explain.ExplainService.method.explainJob, ...{"args":["jobId"],"fields":{"jobId":"job_id"}} },
   "queues": { method: queue.QueueService.method.listQueues, ...{"args":[],"fields":{},"result":"queues"} },
   "queue": { method: queue.QueueService.method.getQueue, ...{"args":["queue"],"fields":{"queue":"name"},"result":"queue"} },
@@ -53,6 +44,15 @@ export const generatedCalls = {
   "quietWorker": { method: cluster.ClusterService.method.quietWorker, ...{"args":["workerId"],"fields":{"workerId":"id"}} },
   "stopWorker": { method: cluster.ClusterService.method.stopWorker, ...{"args":["workerId"],"fields":{"workerId":"id"}} },
   "resumeWorker": { method: cluster.ClusterService.method.resumeWorker, ...{"args":["workerId"],"fields":{"workerId":"id"}} },
+  "retry": { method: job.JobService.method.retryJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","fromStep":"from_step","fromStart":"from_start","keepSteps":"keep_steps","force":"force"},"result":"holdReason"} },
+  "cancel": { method: job.JobService.method.cancelJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note","force":"force"},"result":"status"} },
+  "hold": { method: job.JobService.method.holdJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note"}} },
+  "approve": { method: job.JobService.method.approveJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note","holdId":"hold_id"}} },
+  "reject": { method: job.JobService.method.rejectJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note","holdId":"hold_id"}} },
+  "move": { method: job.JobService.method.moveJob, ...{"args":["jobId","queue"],"fields":{"jobId":"job_id","queue":"queue"}} },
+  "requeue": { method: job.JobService.method.requeueJob, ...{"args":["jobId"],"fields":{"jobId":"job_id"}} },
+  "setPriority": { method: job.JobService.method.changeJobPriority, ...{"args":["jobId","priority"],"fields":{"jobId":"job_id","priority":"priority"}} },
+  "delete": { method: job.JobService.method.deleteJob, ...{"args":["jobId"],"fields":{"jobId":"job_id"}} },
   "events": { method: event.EventService.method.listEvents, ...{"args":[],"fields":{"after":"after_seq","limit":"limit","queues":"queues","jobIds":"job_ids","types":"types"}} },
   "createJobToken": { method: output.OutputService.method.createJobToken, ...{"args":["jobId"],"fields":{"jobId":"job_id","ttlMs":"ttl_ms","logs":"logs","questions":"questions","signals":"signals"}} },
   "setGroupWeight": { method: scheduling.SchedulingService.method.setGroupWeight, ...{"args":["name","group","weight"],"fields":{"name":"name","group":"group","weight":"weight"}} },

@@ -113,6 +113,30 @@ tests:
         expr: *firing
         exp_samples: []
 
+  - name: one node has lost a record, and another waits for a copy and then gets it
+    interval: 1m
+    input_series:
+      - { series: 'up{job="corvo", instance="a"}', values: 1x20 }
+      - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x20 }
+      - { series: 'corvo_archive_damaged_records{job="corvo", instance="a"}', values: 0x20 }
+      - { series: 'corvo_archive_lost_records{job="corvo", instance="a"}', values: 1x9 0x10 }
+      - { series: 'corvo_archive_damaged_records{job="corvo", instance="b"}', values: 2x9 0x10 }
+      - { series: 'corvo_archive_lost_records{job="corvo", instance="b"}', values: 0x20 }
+      - { series: 'corvo_archive_repaired_records_total{job="corvo", instance="b"}', values: 0x9 2x10 }
+    promql_expr_test:
+      - eval_time: 3m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 7m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="CorvoRecordsDamaged", instance="a"}', value: 1 }
+          - { labels: '{alertname="CorvoRecordsDamaged", instance="b"}', value: 1 }
+      - eval_time: 12m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="CorvoNodeRepaired", instance="b"}', value: 1 }
+
   - name: a node has diverged
     interval: 1m
     input_series:

@@ -19,6 +19,12 @@ type stubs struct {
 
 	step corvov1connect.StepServiceClient
 
+	explain corvov1connect.ExplainServiceClient
+
+	queue corvov1connect.QueueServiceClient
+
+	cluster corvov1connect.ClusterServiceClient
+
 	admin corvov1connect.AdminServiceClient
 
 	agent corvov1connect.AgentServiceClient
@@ -27,8 +33,6 @@ type stubs struct {
 
 	job corvov1connect.JobServiceClient
 
-	explain corvov1connect.ExplainServiceClient
-
 	search corvov1connect.SearchServiceClient
 
 	batch corvov1connect.BatchServiceClient
@@ -36,10 +40,6 @@ type stubs struct {
 	budget corvov1connect.BudgetServiceClient
 
 	bulk corvov1connect.BulkServiceClient
-
-	queue corvov1connect.QueueServiceClient
-
-	cluster corvov1connect.ClusterServiceClient
 
 	dev corvov1connect.DevServiceClient
 
@@ -69,17 +69,17 @@ type stubs struct {
 func newStubs(client connect.HTTPClient, url string, options ...connect.ClientOption) (s stubs) {
 	s.worker = corvov1connect.NewWorkerServiceClient(client, url, options...)
 	s.step = corvov1connect.NewStepServiceClient(client, url, options...)
+	s.explain = corvov1connect.NewExplainServiceClient(client, url, options...)
+	s.queue = corvov1connect.NewQueueServiceClient(client, url, options...)
+	s.cluster = corvov1connect.NewClusterServiceClient(client, url, options...)
 	s.admin = corvov1connect.NewAdminServiceClient(client, url, options...)
 	s.agent = corvov1connect.NewAgentServiceClient(client, url, options...)
 	s.auth = corvov1connect.NewAuthServiceClient(client, url, options...)
 	s.job = corvov1connect.NewJobServiceClient(client, url, options...)
-	s.explain = corvov1connect.NewExplainServiceClient(client, url, options...)
 	s.search = corvov1connect.NewSearchServiceClient(client, url, options...)
 	s.batch = corvov1connect.NewBatchServiceClient(client, url, options...)
 	s.budget = corvov1connect.NewBudgetServiceClient(client, url, options...)
 	s.bulk = corvov1connect.NewBulkServiceClient(client, url, options...)
-	s.queue = corvov1connect.NewQueueServiceClient(client, url, options...)
-	s.cluster = corvov1connect.NewClusterServiceClient(client, url, options...)
 	s.dev = corvov1connect.NewDevServiceClient(client, url, options...)
 	s.event = corvov1connect.NewEventServiceClient(client, url, options...)
 	s.limit = corvov1connect.NewLimitServiceClient(client, url, options...)
@@ -204,126 +204,6 @@ func (c *Client) DeleteSignals(ctx context.Context, jobID string, name string, o
 	request.Name = name
 	response, err := checkedCall(ctx, c, check, c.rpc.step.DeleteSignals, request, options...)
 	return int(response.GetDeleted()), err
-}
-
-// Retry makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
-// back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The request
-// fails with `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS`
-// if another job now holds its unique key. A job that was rejected, or that finished while it was waiting for a
-// decision, is held again. A job's calls continue their child jobs. Retrying a child that is not detached fails
-// with `WRONG_STATE`, unless the child is dead or cancelled and its parent can still use its outcome. If the job
-// has steps, `PreviewRetry` tells you which of them will run again.
-//
-// jobID: The ID of the job.
-//
-// Result: Why the job is held after the retry. It then runs only when that hold has ended, for example through
-// `Approve`. The field is empty if the job is not held.
-func (c *Client) Retry(ctx context.Context, jobID string, options ...CallOption) (string, error) {
-	check, request := new(argumentCheck), new(corvov1.RetryJobRequest)
-	request.JobId = jobID
-	response, err := checkedCall(ctx, c, check, c.rpc.job.RetryJob, request, options...)
-	return response.GetHoldReason(), err
-}
-
-// Cancel cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
-// failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at the
-// latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo them,
-// unless you set `force`. Without `force`, the step functions that it is running are not interrupted. You can
-// ask that of a job with any hold, but its handler runs only when the hold has ended.
-//
-// jobID: The ID of the job.
-//
-// Result: `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without steps is
-// cancelled immediately all the same. A job with steps finishes once its handler has undone them.
-func (c *Client) Cancel(ctx context.Context, jobID string, options ...CallOption) (CancelStatus, error) {
-	check, request := new(argumentCheck), new(corvov1.CancelJobRequest)
-	request.JobId = jobID
-	response, err := checkedCall(ctx, c, check, c.rpc.job.CancelJob, request, options...)
-	return CancelStatus(response.GetStatus()), err
-}
-
-// Hold holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
-// already has a hold that only a decision can end and that outlasts a retry, such as another operator's or a
-// policy's.
-//
-// jobID: The ID of the job.
-func (c *Client) Hold(ctx context.Context, jobID string, options ...CallOption) error {
-	check, request := new(argumentCheck), new(corvov1.HoldJobRequest)
-	request.JobId = jobID
-	_, err := checkedCall(ctx, c, check, c.rpc.job.HoldJob, request, options...)
-	return err
-}
-
-// Approve approves one hold of a job, or answers one of its questions with yes. The job runs when it has no
-// holds left.
-//
-// jobID: The ID of the job.
-func (c *Client) Approve(ctx context.Context, jobID string, options ...CallOption) error {
-	check, request := new(argumentCheck), new(corvov1.ApproveJobRequest)
-	request.JobId = jobID
-	_, err := checkedCall(ctx, c, check, c.rpc.job.ApproveJob, request, options...)
-	return err
-}
-
-// Reject rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
-// revise it instead.
-//
-// jobID: The ID of the job.
-func (c *Client) Reject(ctx context.Context, jobID string, options ...CallOption) error {
-	check, request := new(argumentCheck), new(corvov1.RejectJobRequest)
-	request.JobId = jobID
-	_, err := checkedCall(ctx, c, check, c.rpc.job.RejectJob, request, options...)
-	return err
-}
-
-// Move moves a job to the back of another queue, without changing its state.
-//
-// jobID: The ID of the job.
-//
-// queue: The queue to move the job to. Corvo creates the queue if it does not exist.
-func (c *Client) Move(ctx context.Context, jobID string, queue string, options ...CallOption) error {
-	check, request := new(argumentCheck), new(corvov1.MoveJobRequest)
-	request.JobId = jobID
-	request.Queue = check.queue(queue)
-	_, err := checkedCall(ctx, c, check, c.rpc.job.MoveJob, request, options...)
-	return err
-}
-
-// Requeue runs a dead job once more without resetting its attempts, so the job is dead again if it fails. The
-// request fails if another job now holds the job's unique key.
-//
-// jobID: The ID of the job.
-func (c *Client) Requeue(ctx context.Context, jobID string, options ...CallOption) error {
-	check, request := new(argumentCheck), new(corvov1.RequeueJobRequest)
-	request.JobId = jobID
-	_, err := checkedCall(ctx, c, check, c.rpc.job.RequeueJob, request, options...)
-	return err
-}
-
-// SetPriority changes the priority of a pending or scheduled job. A pending job moves to the back of its new
-// priority level.
-//
-// jobID: The ID of the job.
-//
-// priority: A job's priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and `3`
-// to `9`.
-func (c *Client) SetPriority(ctx context.Context, jobID string, priority Priority, options ...CallOption) error {
-	check, request := new(argumentCheck), new(corvov1.ChangeJobPriorityRequest)
-	request.JobId = jobID
-	request.Priority = string(checkedWord(check, "priority", priority, "critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"))
-	_, err := checkedCall(ctx, c, check, c.rpc.job.ChangeJobPriority, request, options...)
-	return err
-}
-
-// Delete permanently deletes a job in any state. Its data is erased from the server's files within the time of
-// `--erase-within`, which is one hour by default.
-//
-// jobID: The ID of the job.
-func (c *Client) Delete(ctx context.Context, jobID string, options ...CallOption) error {
-	check, request := new(argumentCheck), new(corvov1.DeleteJobRequest)
-	request.JobId = jobID
-	_, err := checkedCall(ctx, c, check, c.rpc.job.DeleteJob, request, options...)
-	return err
 }
 
 // Explain returns every reason why a job is not running, along with its position in the queue and its estimated
@@ -550,6 +430,126 @@ func (c *Client) ResumeWorker(ctx context.Context, workerID string, options ...C
 	check, request := new(argumentCheck), new(corvov1.ResumeWorkerRequest)
 	request.Id = workerID
 	_, err := checkedCall(ctx, c, check, c.rpc.cluster.ResumeWorker, request, options...)
+	return err
+}
+
+// Retry makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
+// back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The request
+// fails with `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS`
+// if another job now holds its unique key. A job that was rejected, or that finished while it was waiting for a
+// decision, is held again. A job's calls continue their child jobs. Retrying a child that is not detached fails
+// with `WRONG_STATE`, unless the child is dead or cancelled and its parent can still use its outcome. If the job
+// has steps, `PreviewRetry` tells you which of them will run again.
+//
+// jobID: The ID of the job.
+//
+// Result: Why the job is held after the retry. It then runs only when that hold has ended, for example through
+// `Approve`. The field is empty if the job is not held.
+func (c *Client) Retry(ctx context.Context, jobID string, options ...CallOption) (string, error) {
+	check, request := new(argumentCheck), new(corvov1.RetryJobRequest)
+	request.JobId = jobID
+	response, err := checkedCall(ctx, c, check, c.rpc.job.RetryJob, request, options...)
+	return response.GetHoldReason(), err
+}
+
+// Cancel cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
+// failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at the
+// latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo them,
+// unless you set `force`. Without `force`, the step functions that it is running are not interrupted. You can
+// ask that of a job with any hold, but its handler runs only when the hold has ended.
+//
+// jobID: The ID of the job.
+//
+// Result: `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without steps is
+// cancelled immediately all the same. A job with steps finishes once its handler has undone them.
+func (c *Client) Cancel(ctx context.Context, jobID string, options ...CallOption) (CancelStatus, error) {
+	check, request := new(argumentCheck), new(corvov1.CancelJobRequest)
+	request.JobId = jobID
+	response, err := checkedCall(ctx, c, check, c.rpc.job.CancelJob, request, options...)
+	return CancelStatus(response.GetStatus()), err
+}
+
+// Hold holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
+// already has a hold that only a decision can end and that outlasts a retry, such as another operator's or a
+// policy's.
+//
+// jobID: The ID of the job.
+func (c *Client) Hold(ctx context.Context, jobID string, options ...CallOption) error {
+	check, request := new(argumentCheck), new(corvov1.HoldJobRequest)
+	request.JobId = jobID
+	_, err := checkedCall(ctx, c, check, c.rpc.job.HoldJob, request, options...)
+	return err
+}
+
+// Approve approves one hold of a job, or answers one of its questions with yes. The job runs when it has no
+// holds left.
+//
+// jobID: The ID of the job.
+func (c *Client) Approve(ctx context.Context, jobID string, options ...CallOption) error {
+	check, request := new(argumentCheck), new(corvov1.ApproveJobRequest)
+	request.JobId = jobID
+	_, err := checkedCall(ctx, c, check, c.rpc.job.ApproveJob, request, options...)
+	return err
+}
+
+// Reject rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
+// revise it instead.
+//
+// jobID: The ID of the job.
+func (c *Client) Reject(ctx context.Context, jobID string, options ...CallOption) error {
+	check, request := new(argumentCheck), new(corvov1.RejectJobRequest)
+	request.JobId = jobID
+	_, err := checkedCall(ctx, c, check, c.rpc.job.RejectJob, request, options...)
+	return err
+}
+
+// Move moves a job to the back of another queue, without changing its state.
+//
+// jobID: The ID of the job.
+//
+// queue: The queue to move the job to. Corvo creates the queue if it does not exist.
+func (c *Client) Move(ctx context.Context, jobID string, queue string, options ...CallOption) error {
+	check, request := new(argumentCheck), new(corvov1.MoveJobRequest)
+	request.JobId = jobID
+	request.Queue = check.queue(queue)
+	_, err := checkedCall(ctx, c, check, c.rpc.job.MoveJob, request, options...)
+	return err
+}
+
+// Requeue runs a dead job once more without resetting its attempts, so the job is dead again if it fails. The
+// request fails if another job now holds the job's unique key.
+//
+// jobID: The ID of the job.
+func (c *Client) Requeue(ctx context.Context, jobID string, options ...CallOption) error {
+	check, request := new(argumentCheck), new(corvov1.RequeueJobRequest)
+	request.JobId = jobID
+	_, err := checkedCall(ctx, c, check, c.rpc.job.RequeueJob, request, options...)
+	return err
+}
+
+// SetPriority changes the priority of a pending or scheduled job. A pending job moves to the back of its new
+// priority level.
+//
+// jobID: The ID of the job.
+//
+// priority: A job's priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and `3`
+// to `9`.
+func (c *Client) SetPriority(ctx context.Context, jobID string, priority Priority, options ...CallOption) error {
+	check, request := new(argumentCheck), new(corvov1.ChangeJobPriorityRequest)
+	request.JobId = jobID
+	request.Priority = string(checkedWord(check, "priority", priority, "critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"))
+	_, err := checkedCall(ctx, c, check, c.rpc.job.ChangeJobPriority, request, options...)
+	return err
+}
+
+// Delete permanently deletes a job in any state. Its data is erased from the server's files within the time of
+// `--erase-within`, which is one hour by default.
+//
+// jobID: The ID of the job.
+func (c *Client) Delete(ctx context.Context, jobID string, options ...CallOption) error {
+	check, request := new(argumentCheck), new(corvov1.DeleteJobRequest)
+	request.JobId = jobID
+	_, err := checkedCall(ctx, c, check, c.rpc.job.DeleteJob, request, options...)
 	return err
 }
 
@@ -2080,6 +2080,925 @@ func decodePreviewedStep(message *corvov1.PreviewedStep) (value PreviewedStep) {
 	return value
 }
 
+// Explanation is why a job is not running, and when it is likely to start.
+type Explanation struct {
+	// JobID is the ID of the job.
+	JobID string
+
+	// Queue is the queue that the job belongs to.
+	Queue string
+
+	// State is the job's state: `Pending`, `scheduled`, `active`, `retrying`, `held`, `completed`, `dead` or
+	// `cancelled`.
+	State JobState
+
+	// Summary is a human-readable explanation of the most important reason.
+	Summary string
+
+	// Reasons holds all reasons why the job is not running. The reasons that you can act on come first.
+	Reasons []WaitReason
+
+	// Place is the job's position in its queue, where 1 means that it is next. It is 0 if the job is not pending.
+	Place int64
+
+	// Pending is the number of pending jobs in the job's queue.
+	Pending int64
+
+	// RatePerSecond is how many jobs per second have been starting in the job's queue, over about the last minute.
+	// It is 0 if none started or if there is not enough data yet.
+	RatePerSecond float64
+
+	// EstimatedStartAt is when the job should start if the queue keeps its current pace and nothing else blocks the
+	// job. It is not set if no estimate is possible.
+	EstimatedStartAt time.Time
+
+	// Where the waiting ends, if the job waits for a child, a dependency or an earlier job of its sequence. Of
+	// several such jobs, it names one that needs someone to act. It is not set in a deadlock, or if you cannot
+	// access that job's queue.
+	RootCause *RootCause
+}
+
+func decodeExplanation(message *corvov1.ExplainJobResponse) (value Explanation) {
+	if message == nil {
+		return value
+	}
+	value.JobID = message.GetJobId()
+	value.Queue = message.GetQueue()
+	value.State = JobState(message.GetState())
+	value.Summary = message.GetSummary()
+	value.Reasons = mapList(message.GetReasons(), func(item *corvov1.ExplainReason) WaitReason { return decodeWaitReason(item) })
+	value.Place = message.GetPlace()
+	value.Pending = message.GetPending()
+	value.RatePerSecond = message.GetRatePerSecond()
+	value.EstimatedStartAt = timeOf(message.GetEstimatedStartAt())
+	value.RootCause = decodeIfSet(message.GetRootCause(), decodeRootCause)
+	return value
+}
+
+// WaitReason is one reason why a job is not running. Which fields are set depends on `Code`.
+type WaitReason struct {
+	// Code is the kind of reason.
+	Code WaitCode
+
+	// Message is a human-readable explanation.
+	Message string
+
+	// Until is when the reason will stop applying without any intervention, if that time is known.
+	Until time.Time
+
+	// JobIDs is the IDs of up to 10 other jobs that are involved.
+	JobIDs []string
+
+	// Workers is the IDs of up to 10 workers that are involved.
+	Workers []string
+
+	// Name is the name of the budget, policy or state that is involved.
+	Name string
+
+	// Limit is the limit that is involved, such as a queue's concurrency limit.
+	Limit int64
+
+	// Current is the current value that is being compared with `Limit`.
+	Current int64
+
+	// Actor is the name of the user or API key that caused the situation, for example by pausing the queue.
+	Actor string
+
+	// At is when the situation began, for example when the queue was paused.
+	At time.Time
+
+	// Detail holds further details, such as the last error or why the job was held.
+	Detail string
+
+	// Remedy is a CLI command that would unblock the job, if there is one.
+	Remedy string
+
+	// Key is the key of the limit or sequence, the group, or the signal that is involved.
+	Key string
+}
+
+func decodeWaitReason(message *corvov1.ExplainReason) (value WaitReason) {
+	if message == nil {
+		return value
+	}
+	value.Code = WaitCode(enumWord("EXPLAIN_REASON_CODE_", message.GetCode()))
+	value.Message = message.GetMessage()
+	value.Until = timeOf(message.GetUntil())
+	value.JobIDs = message.GetJobIds()
+	value.Workers = message.GetWorkers()
+	value.Name = message.GetName()
+	value.Limit = message.GetLimit()
+	value.Current = message.GetCurrent()
+	value.Actor = message.GetActor()
+	value.At = timeOf(message.GetAt())
+	value.Detail = message.GetDetail()
+	value.Remedy = message.GetRemedy()
+	value.Key = message.GetKey()
+	return value
+}
+
+// RootCause is the job at the end of a chain of waits, and why that job has not finished.
+type RootCause struct {
+	// JobID is the ID of that job.
+	JobID string
+
+	// Queue is the queue that it belongs to.
+	Queue string
+
+	// Reason its most important reason, with a remedy if there is one.
+	Reason *WaitReason
+
+	// ViaJobIDs is the IDs of the first 10 jobs between the explained job and that job, each of which waits for the
+	// next.
+	ViaJobIDs []string
+}
+
+func decodeRootCause(message *corvov1.RootCause) (value RootCause) {
+	if message == nil {
+		return value
+	}
+	value.JobID = message.GetJobId()
+	value.Queue = message.GetQueue()
+	value.Reason = decodeIfSet(message.GetReason(), decodeWaitReason)
+	value.ViaJobIDs = message.GetViaJobIds()
+	return value
+}
+
+// QueueInfo is a queue with its settings and job counts.
+type QueueInfo struct {
+	// Name is the name of the queue.
+	Name string
+
+	// Paused is true if the queue is paused, so that workers receive no jobs from it.
+	Paused bool
+
+	// MaxConcurrency is the queue's concurrency limit, which is the most jobs that can run at once. It is 0 if
+	// there is no limit.
+	MaxConcurrency int
+
+	// RateLimit is the queue's rate limit, which is the most jobs that can start within `RateWindow`. It is 0 if
+	// there is no limit.
+	RateLimit int
+
+	// RateWindow is the length of the rate limit's sliding window.
+	RateWindow time.Duration
+
+	// CreatedAt is when the queue was first used.
+	CreatedAt time.Time
+
+	// Pending is the number of jobs that are waiting for a worker.
+	Pending int64
+
+	// Active is the number of jobs that are running.
+	Active int64
+
+	// Held is the number of jobs that are held for approval.
+	Held int64
+
+	// Completed is the number of completed jobs that are still stored.
+	Completed int64
+
+	// Dead is the number of dead jobs that are still stored.
+	Dead int64
+
+	// Scheduled is the number of jobs in the state `Scheduled`. They are either `Delayed`, or suspended until a
+	// step finishes.
+	Scheduled int64
+
+	// Retrying is the number of jobs that are waiting to be retried.
+	Retrying int64
+
+	// Cancelled is the number of cancelled jobs that are still stored.
+	Cancelled int64
+
+	// Enqueued is the total number of stored jobs in all states.
+	Enqueued int64
+
+	// Failed is the number of failed attempts since the queue was created.
+	Failed int64
+
+	// OldestPendingAt is when the job at the front of the queue was enqueued. It is not set if there are no pending
+	// jobs.
+	OldestPendingAt time.Time
+
+	// MaxDepth is the queue's maximum size, counted as its pending, scheduled and retrying jobs. It is 0 if there
+	// is no limit.
+	MaxDepth int
+
+	// InPerSecond is the number of jobs enqueued per second, over about the last 10 seconds.
+	InPerSecond float64
+
+	// OutPerSecond is the number of attempts started per second, over about the last 10 seconds.
+	OutPerSecond float64
+
+	// Workers is the number of workers that are waiting for the queue's jobs or have fetched from it within the
+	// last minute.
+	Workers int
+
+	// Why is why the job at the front of the queue is not starting. It is not set if nothing is blocking the queue.
+	Why *WaitReason
+
+	// MaxGroupDepth is the maximum number of unfinished jobs in each group. It is 0 if there is no limit.
+	MaxGroupDepth int
+
+	// Ageing is the waiting time that makes up for one level of priority. It is 0 if ageing is off.
+	Ageing time.Duration
+
+	// Retention is the queue's own retention settings. It is not set if the server's defaults apply.
+	Retention *Retention
+
+	// TextIndex is true if the words in the queue's payloads are indexed for search.
+	TextIndex bool
+
+	// UnfinishedBytes is the disk space that the large values of unfinished jobs use on each node, in bytes.
+	UnfinishedBytes int64
+
+	// FinishedBytes is the disk space that finished jobs use on each node, in bytes.
+	FinishedBytes int64
+
+	// Suspended is the number of jobs that are suspended until a step finishes. Each of them also counts as
+	// `Scheduled` or `Held`.
+	Suspended int64
+
+	// Delayed is the number of `Scheduled` jobs that are waiting for their scheduled time, and are not suspended.
+	Delayed int64
+}
+
+func decodeQueueInfo(message *corvov1.Queue) (value QueueInfo) {
+	if message == nil {
+		return value
+	}
+	value.Name = message.GetName()
+	value.Paused = message.GetPaused()
+	value.MaxConcurrency = int(message.GetMaxConcurrency())
+	value.RateLimit = int(message.GetRateLimit())
+	value.RateWindow = time.Duration(message.GetRateWindowMs()) * time.Millisecond
+	value.CreatedAt = timeOf(message.GetCreatedAt())
+	value.Pending = message.GetPending()
+	value.Active = message.GetActive()
+	value.Held = message.GetHeld()
+	value.Completed = message.GetCompleted()
+	value.Dead = message.GetDead()
+	value.Scheduled = message.GetScheduled()
+	value.Retrying = message.GetRetrying()
+	value.Cancelled = message.GetCancelled()
+	value.Enqueued = message.GetEnqueued()
+	value.Failed = message.GetFailed()
+	value.OldestPendingAt = timeOf(message.GetOldestPendingAt())
+	value.MaxDepth = int(message.GetMaxDepth())
+	value.InPerSecond = message.GetInPerSecond()
+	value.OutPerSecond = message.GetOutPerSecond()
+	value.Workers = int(message.GetWorkers())
+	value.Why = decodeIfSet(message.GetWhy(), decodeWaitReason)
+	value.MaxGroupDepth = int(message.GetMaxGroupDepth())
+	value.Ageing = time.Duration(message.GetAgeingMs()) * time.Millisecond
+	value.Retention = decodeIfSet(message.GetRetention(), decodeRetention)
+	value.TextIndex = message.GetTextIndex()
+	value.UnfinishedBytes = message.GetUnfinishedBytes()
+	value.FinishedBytes = message.GetFinishedBytes()
+	value.Suspended = message.GetSuspended()
+	value.Delayed = message.GetDelayed()
+	return value
+}
+
+// Retention is how long finished jobs are kept. The server's default applies to each duration that is not set.
+type Retention struct {
+	// Completed is how long completed jobs are kept.
+	Completed *time.Duration
+
+	// Dead is how long dead jobs are kept.
+	Dead *time.Duration
+
+	// Cancelled is how long cancelled jobs are kept.
+	Cancelled *time.Duration
+
+	// MaxBytes is the most disk space that finished jobs may use, in bytes. It is 0 if there is no limit.
+	MaxBytes int64
+}
+
+func decodeRetention(message *corvov1.Retention) (value Retention) {
+	if message == nil {
+		return value
+	}
+	value.Completed = mapPointer(message.CompletedMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
+	value.Dead = mapPointer(message.DeadMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
+	value.Cancelled = mapPointer(message.CancelledMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
+	value.MaxBytes = message.GetMaxBytes()
+	return value
+}
+
+// WaitingSteps is the steps at which suspended jobs are waiting.
+type WaitingSteps struct {
+	// Steps is the steps, starting with the one that has the most jobs.
+	Steps []WaitingStep
+
+	// Suspended is the number of suspended jobs. Each job counts once, even if its steps are not listed.
+	Suspended int64
+
+	// Omitted is the number of steps that were left out because of `limit`.
+	Omitted int
+}
+
+func decodeWaitingSteps(message *corvov1.ListWaitingStepsResponse) (value WaitingSteps) {
+	if message == nil {
+		return value
+	}
+	value.Steps = mapList(message.GetSteps(), func(item *corvov1.WaitingStep) WaitingStep { return decodeWaitingStep(item) })
+	value.Suspended = message.GetSuspended()
+	value.Omitted = int(message.GetOmitted())
+	return value
+}
+
+// WaitingStep is the jobs of one queue that are waiting at the same step.
+type WaitingStep struct {
+	// Queue is the name of the queue.
+	Queue string
+
+	// Step is the step's pattern, which is its name with `*` in place of numbers, IDs and everything after a slash.
+	// For example, `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search for these jobs.
+	// If a queue has more than 1,000 patterns, the rest are combined in entries whose `Step` is empty.
+	Step string
+
+	// WaitingFor is what the step is waiting for.
+	WaitingFor WaitKind
+
+	// Jobs is the number of jobs that are waiting at the step.
+	Jobs int64
+
+	// LongestWait is the longest time that one of these jobs has waited since its step started.
+	LongestWait time.Duration
+
+	// MedianWait is the median time that these jobs have waited so far.
+	MedianWait time.Duration
+}
+
+func decodeWaitingStep(message *corvov1.WaitingStep) (value WaitingStep) {
+	if message == nil {
+		return value
+	}
+	value.Queue = message.GetQueue()
+	value.Step = message.GetStep()
+	value.WaitingFor = WaitKind(enumWord("WAIT_KIND_", message.GetWaitingFor()))
+	value.Jobs = message.GetJobs()
+	value.LongestWait = time.Duration(message.GetLongestWaitMs()) * time.Millisecond
+	value.MedianWait = time.Duration(message.GetMedianWaitMs()) * time.Millisecond
+	return value
+}
+
+// ClearResult is the result of `ClearQueue`.
+type ClearResult struct {
+	// Kept is the number of pending and scheduled jobs that were kept because they belong to workflows that have
+	// started.
+	Kept int
+}
+
+func decodeClearResult(message *corvov1.ClearQueueResponse) (value ClearResult) {
+	if message == nil {
+		return value
+	}
+	value.Kept = int(message.GetKept())
+	return value
+}
+
+// ClusterStatus is the health of a cluster, as one of its nodes sees it.
+type ClusterStatus struct {
+	// `cluster` if the server has one shard, or `multi-raft` if it has several.
+	Mode string
+
+	// State is this node's Raft role: `Leader`, `Follower`, `Candidate` or `Shutdown`.
+	State string
+
+	// Status is the overall health, which is normally `healthy`. `degraded` means that everything works but a node
+	// is not responding. `read_only` means that new jobs are rejected because disk or memory is full. `no_leader`
+	// means that the cluster has no leader. `copying` means that this node is copying data from the leader, and
+	// `starting` means that it is not ready yet.
+	Status string
+
+	// LeaderID is the name of the leader. It is empty if no leader is known.
+	LeaderID string
+
+	// LeaderAddr is the leader's Raft address. It is empty for a standalone server.
+	LeaderAddr string
+
+	// NodeID is the name of the node that answered this request.
+	NodeID string
+
+	// AppliedIndex is the index of the last log entry that this node has applied.
+	AppliedIndex uint64
+
+	// CommitIndex is the index of the last log entry that this node knows to be committed.
+	CommitIndex uint64
+
+	// Term is the current Raft term, which increases with each leader election.
+	Term uint64
+
+	// Durable is false if the server was started with `--durable=false`, so that it responds before data is on
+	// disk.
+	Durable bool
+
+	// RaftStore is the storage engine for the Raft log: `segments` or `level`.
+	RaftStore string
+
+	// LifecycleEvents is true if the server records job events.
+	LifecycleEvents bool
+
+	// SnapshotThreshold is the minimum number of log entries between two snapshots.
+	SnapshotThreshold int
+
+	// ApplyMaxPending is the maximum number of write requests that can wait to be applied. Beyond this limit, the
+	// server rejects requests as overloaded.
+	ApplyMaxPending int
+
+	// ApplyPendingNow is the number of write requests that are currently waiting to be applied.
+	ApplyPendingNow int
+
+	// AppliedTotal is the number of commands that this node has applied since it started.
+	AppliedTotal int64
+
+	// OverloadTotal is the number of requests that this node has rejected because too many writes were waiting.
+	OverloadTotal int64
+
+	// StateHash is a hash of all changes to the data, in hexadecimal. Healthy nodes have the same hash at the same
+	// `AppliedIndex`.
+	StateHash string
+
+	// Snapshot holds details of this node's snapshots.
+	Snapshot SnapshotInfo
+
+	// Nodes is the nodes in the cluster.
+	Nodes []NodeInfo
+
+	// LiveJobs is the number of unfinished jobs.
+	LiveJobs int64
+
+	// StateBytes is the memory used by jobs and other stored data, in bytes.
+	StateBytes int64
+
+	// SearchIndex is the status of this node's search index.
+	SearchIndex SearchIndexStatus
+
+	// LeaderChanges is the last 20 leader changes that this node has seen since it started, newest first.
+	LeaderChanges []LeaderChange
+
+	// Shards is the number of shards.
+	Shards int
+
+	// Groups is the status of each shard. It is returned only if there are several shards and you have access to
+	// all queues in the `default` namespace. In that case, the top-level leader, term and state hash describe shard
+	// 0, and the top-level counters are totals for all shards.
+	Groups []ShardStatus
+
+	// LeaderSince is when this node first saw the current leader take over. It is not set if there is no leader.
+	LeaderSince time.Time
+
+	// CommitP99 is the 99th percentile of the time to commit and apply a log entry on this node. It covers the last
+	// 30 to 60 seconds, is accurate to about 10%, and is 0 if there were no writes.
+	CommitP99 time.Duration
+
+	// BackupAt is when the most recent backup of any node was completed. It is not set if no backup is known.
+	BackupAt time.Time
+
+	// EngineLevel is the version of the job-processing rules that the cluster currently uses. During an upgrade,
+	// the level rises 10 minutes after every node supports a higher level, and it never falls. With several shards,
+	// this is the lowest level of any shard.
+	EngineLevel int
+
+	// DiskUsage is what uses the space in this node's data directory, for all shards together. It is returned only
+	// if you have access to all queues in the `default` namespace.
+	DiskUsage *DiskUsage
+
+	// DefaultRetention is this node's retention flags. The durations apply to queues that do not set their own, and
+	// `max_bytes` limits the finished jobs of all queues together.
+	DefaultRetention *Retention
+}
+
+func decodeClusterStatus(message *corvov1.GetClusterStatusResponse) (value ClusterStatus) {
+	if message == nil {
+		return value
+	}
+	value.Mode = message.GetMode()
+	value.State = message.GetState()
+	value.Status = message.GetStatus()
+	value.LeaderID = message.GetLeaderId()
+	value.LeaderAddr = message.GetLeaderAddr()
+	value.NodeID = message.GetNodeId()
+	value.AppliedIndex = parseDecimal(message.GetAppliedIndex())
+	value.CommitIndex = parseDecimal(message.GetCommitIndex())
+	value.Term = message.GetTerm()
+	value.Durable = !message.GetRaftNosync()
+	value.RaftStore = message.GetRaftStore()
+	value.LifecycleEvents = message.GetLifecycleEvents()
+	value.SnapshotThreshold = int(message.GetSnapshotThreshold())
+	value.ApplyMaxPending = int(message.GetApplyMaxPending())
+	value.ApplyPendingNow = int(message.GetApplyPendingNow())
+	value.AppliedTotal = message.GetAppliedTotal()
+	value.OverloadTotal = message.GetOverloadTotal()
+	value.StateHash = message.GetStateHash()
+	value.Snapshot = decodeSnapshotInfo(message.GetSnapshot())
+	value.Nodes = mapList(message.GetNodes(), func(item *corvov1.ClusterNode) NodeInfo { return decodeNodeInfo(item) })
+	value.LiveJobs = message.GetLiveJobs()
+	value.StateBytes = message.GetStateBytes()
+	value.SearchIndex = decodeSearchIndexStatus(message.GetSqliteMirror())
+	value.LeaderChanges = mapList(message.GetLeaderChanges(), func(item *corvov1.LeaderChange) LeaderChange { return decodeLeaderChange(item) })
+	value.Shards = max(1, int(message.GetShards()))
+	value.Groups = mapList(message.GetGroups(), func(item *corvov1.ShardStatus) ShardStatus { return decodeShardStatus(item) })
+	value.LeaderSince = timeOf(message.GetLeaderSince())
+	value.CommitP99 = time.Duration(message.GetCommitP99Us()) * time.Microsecond
+	value.BackupAt = timeOf(message.GetBackupAt())
+	value.EngineLevel = int(message.GetEngineLevel())
+	value.DiskUsage = decodeIfSet(message.GetDiskUsage(), decodeDiskUsage)
+	value.DefaultRetention = decodeIfSet(message.GetDefaultRetention(), decodeRetention)
+	return value
+}
+
+// SnapshotInfo holds details of the snapshots on a node's disk.
+type SnapshotInfo struct {
+	// Count is the number of snapshots on disk.
+	Count int
+
+	// LatestIndex is the log index of the latest snapshot, or 0 if there is no snapshot.
+	LatestIndex uint64
+
+	// LatestTerm is the Raft term of the latest snapshot.
+	LatestTerm uint64
+
+	// LatestSize is the size of the latest snapshot in bytes.
+	LatestSize uint64
+}
+
+func decodeSnapshotInfo(message *corvov1.SnapshotInfo) (value SnapshotInfo) {
+	if message == nil {
+		return value
+	}
+	value.Count = int(message.GetCount())
+	value.LatestIndex = message.GetLatestIndex()
+	value.LatestTerm = message.GetLatestTerm()
+	value.LatestSize = message.GetLatestSize()
+	return value
+}
+
+// NodeInfo is one node in the cluster.
+type NodeInfo struct {
+	// ID is the node's name.
+	ID string
+
+	// Address is the address at which other nodes reach this node.
+	Address string
+
+	// Voter is true if the node votes in leader elections and counts towards a majority.
+	Voter bool
+
+	// Role is the node's Raft role: `Leader`, `Follower` or `Candidate`. It is `Rejoining` while the node replaces
+	// damaged or lost data with a copy from the cluster, and empty if the node is not responding.
+	Role string
+
+	// Self is true for the node that answered this request.
+	Self bool
+
+	// URL is the URL at which clients reach the node, if known.
+	URL string
+
+	// Version is the version of Corvo that the node runs, if known.
+	Version string
+
+	// Reachable is true if the node has been heard from within the last 2 seconds.
+	Reachable bool
+
+	// Lag is how many log entries the node is behind the leader. Only the leader reports this number, and other
+	// nodes report 0.
+	Lag uint64
+
+	// AppliedIndex is the index of the last log entry that the node has applied. Nodes report it every second.
+	AppliedIndex uint64
+
+	// EntriesPerSecond is how many log entries the node has applied per second, over about the last 10 seconds.
+	EntriesPerSecond float64
+
+	// RoundTrip is the network round-trip time to the node, taken as the shortest of the last 8 measurements. It is
+	// 0 if unknown, and for the node that answered this request.
+	RoundTrip time.Duration
+
+	// SyncP99 is the 99th percentile of the time that the node needed to sync its log to disk. It covers the last
+	// 30 to 60 seconds, and is 0 if unknown or if there were no writes.
+	SyncP99 time.Duration
+
+	// DiskFreeBytes is the free space on the disk that holds the node's data directory, in bytes. It is 0 if
+	// unknown.
+	DiskFreeBytes uint64
+
+	// DiskBytes is the total size of the disk that holds the node's data directory, in bytes. It is 0 if unknown.
+	DiskBytes uint64
+
+	// SnapshotAt is when the node last wrote a snapshot. It is not set if the node has written none since it
+	// started.
+	SnapshotAt time.Time
+
+	// ClockOffset is how far the node's clock is ahead of the clock of the node that answered this request. The
+	// measurement includes network delay.
+	ClockOffset time.Duration
+
+	// HeardAt is when the node last reported its status. It is not set for the node that answered this request, or
+	// if there has been no report yet.
+	HeardAt time.Time
+
+	// EngineLevelMax is the highest version of the job-processing rules (the engine level) that the node supports.
+	EngineLevelMax int
+
+	// Behind is true if the node is reachable, but is still starting or has not caught up with the leader.
+	Behind bool
+
+	// Archive is what the node has found in its archive, which holds finished jobs and large payloads. Only admins
+	// of the whole server see it.
+	Archive *ArchiveStatus
+}
+
+func decodeNodeInfo(message *corvov1.ClusterNode) (value NodeInfo) {
+	if message == nil {
+		return value
+	}
+	value.ID = message.GetId()
+	value.Address = message.GetAddress()
+	value.Voter = message.GetVoter()
+	value.Role = message.GetRole()
+	value.Self = message.GetSelf()
+	value.URL = message.GetClientUrl()
+	value.Version = message.GetVersion()
+	value.Reachable = message.GetReachable()
+	value.Lag = message.GetLag()
+	value.AppliedIndex = message.GetAppliedIndex()
+	value.EntriesPerSecond = message.GetEntriesPerSecond()
+	value.RoundTrip = time.Duration(message.GetRoundTripUs()) * time.Microsecond
+	value.SyncP99 = time.Duration(message.GetSyncP99Us()) * time.Microsecond
+	value.DiskFreeBytes = message.GetDiskFreeBytes()
+	value.DiskBytes = message.GetDiskBytes()
+	value.SnapshotAt = timeOf(message.GetSnapshotAt())
+	value.ClockOffset = time.Duration(message.GetClockOffsetMs()) * time.Millisecond
+	value.HeardAt = timeOf(message.GetHeardAt())
+	value.EngineLevelMax = int(message.GetEngineLevelMax())
+	value.Behind = message.GetBehind()
+	value.Archive = decodeIfSet(message.GetArchive(), decodeArchiveStatus)
+	return value
+}
+
+// ArchiveStatus is the result of a node's background check of its archive. Neighbouring records that cannot be
+// told apart count as one.
+type ArchiveStatus struct {
+	// DamagedRecords is the damaged records that the node has not repaired yet, for example because another node is
+	// down.
+	DamagedRecords int
+
+	// LostRecords is the damaged records of which no node has an intact copy.
+	LostRecords int
+
+	// LostJobIDs is up to 20 of the jobs that the lost records belong to. If a job's creation time is unknown, its
+	// ID has zeros in that place. You can use such an ID to delete the job.
+	LostJobIDs []string
+
+	// RepairedRecords is the records that the node has repaired since it started.
+	RepairedRecords int
+
+	// CheckedAt is when the node last finished reading its whole archive. It is absent until the first check after
+	// a start has ended.
+	CheckedAt time.Time
+
+	// Problem is why a repair or the latest check has not succeeded.
+	Problem string
+}
+
+func decodeArchiveStatus(message *corvov1.ArchiveStatus) (value ArchiveStatus) {
+	if message == nil {
+		return value
+	}
+	value.DamagedRecords = int(message.GetDamagedRecords())
+	value.LostRecords = int(message.GetLostRecords())
+	value.LostJobIDs = message.GetLostJobIds()
+	value.RepairedRecords = int(message.GetRepairedRecords())
+	value.CheckedAt = timeOf(message.GetCheckedAt())
+	value.Problem = message.GetProblem()
+	return value
+}
+
+// SearchIndexStatus is the status of the search index, a SQLite database that Corvo updates in the background.
+type SearchIndexStatus struct {
+	// State is the state of the search index: `ready`, `rebuilding`, `failed` or `off`. The server rebuilds a
+	// failed index automatically.
+	State string
+
+	// Async is true if writes return without waiting for the search index to be updated.
+	Async bool
+
+	// Queued is the number of log entries that have been sent to the search index.
+	Queued int64
+
+	// Applied is the number of log entries that the search index has processed.
+	Applied int64
+
+	// Lag is the number of log entries that the search index has yet to process.
+	Lag int64
+
+	// QueueDepth is the number of changed jobs and queues that are waiting in memory to be indexed.
+	QueueDepth int64
+}
+
+func decodeSearchIndexStatus(message *corvov1.SqliteMirror) (value SearchIndexStatus) {
+	if message == nil {
+		return value
+	}
+	value.State = message.GetState()
+	value.Async = message.GetAsync()
+	value.Queued = message.GetQueued()
+	value.Applied = message.GetApplied()
+	value.Lag = message.GetLag()
+	value.QueueDepth = message.GetQueueDepth()
+	return value
+}
+
+// LeaderChange is a record of a node becoming the leader.
+type LeaderChange struct {
+	// LeaderID is the name of the new leader.
+	LeaderID string
+
+	// At is when the node became the leader.
+	At time.Time
+
+	// Gap is how long the cluster had no leader before the change.
+	Gap time.Duration
+}
+
+func decodeLeaderChange(message *corvov1.LeaderChange) (value LeaderChange) {
+	if message == nil {
+		return value
+	}
+	value.LeaderID = message.GetLeaderId()
+	value.At = timeOf(message.GetAt())
+	value.Gap = time.Duration(message.GetGapMs()) * time.Millisecond
+	return value
+}
+
+// ShardStatus is the status of one shard. Each shard is a separate Raft group that stores some of the
+// namespaces.
+type ShardStatus struct {
+	// Shard is the shard's number, starting at 0.
+	Shard int
+
+	// State is this node's Raft role in the shard: `Leader`, `Follower`, `Candidate` or `Shutdown`.
+	State string
+
+	// AppliedIndex is the index of the last log entry that this node has applied.
+	AppliedIndex uint64
+
+	// CommitIndex is the index of the last log entry that this node knows to be committed.
+	CommitIndex uint64
+
+	// Term is the current Raft term, which increases with each leader election.
+	Term uint64
+
+	// ApplyPendingNow is the number of write requests that are currently waiting to be applied.
+	ApplyPendingNow int
+
+	// AppliedTotal is the number of commands that this node has applied since it started.
+	AppliedTotal int64
+
+	// LiveJobs is the number of unfinished jobs.
+	LiveJobs int64
+
+	// StateBytes is the memory used by jobs and other stored data, in bytes.
+	StateBytes int64
+
+	// LeaderID is the name of the shard's leader. It is empty if no leader is known.
+	LeaderID string
+
+	// EventsPerSecond is the shard's load, measured in job events per second over about the last 10 seconds.
+	EventsPerSecond float64
+
+	// Namespaces is the namespaces that the shard stores, sorted by name. The list is empty if your role may not
+	// list namespaces.
+	Namespaces []string
+}
+
+func decodeShardStatus(message *corvov1.ShardStatus) (value ShardStatus) {
+	if message == nil {
+		return value
+	}
+	value.Shard = int(message.GetShard())
+	value.State = message.GetState()
+	value.AppliedIndex = parseDecimal(message.GetAppliedIndex())
+	value.CommitIndex = parseDecimal(message.GetCommitIndex())
+	value.Term = message.GetTerm()
+	value.ApplyPendingNow = int(message.GetApplyPendingNow())
+	value.AppliedTotal = message.GetAppliedTotal()
+	value.LiveJobs = message.GetLiveJobs()
+	value.StateBytes = message.GetStateBytes()
+	value.LeaderID = message.GetLeaderId()
+	value.EventsPerSecond = message.GetEventsPerSecond()
+	value.Namespaces = message.GetNamespaces()
+	return value
+}
+
+// DiskUsage is what uses the space in a node's data directory. All sizes are in bytes, and count the space that
+// files really take, as `du` does. The sizes of the log, the snapshots, the search index and the reserve can be
+// 10 seconds old.
+type DiskUsage struct {
+	// UnfinishedBytes is the large payloads, checkpoints and results of unfinished jobs.
+	UnfinishedBytes int64
+
+	// Finished jobs whose retention has not expired.
+	FinishedBytes int64
+
+	// Deleted and expired jobs whose space has not been reclaimed yet.
+	ReclaimableBytes int64
+
+	// LogBytes is the Raft log.
+	LogBytes int64
+
+	// SnapshotBytes is the snapshots, which contain the unfinished jobs without their large values.
+	SnapshotBytes int64
+
+	// SearchIndexBytes is the search index.
+	SearchIndexBytes int64
+
+	// Space that is set aside, so that jobs can still finish when the disk is full.
+	ReservedBytes int64
+}
+
+func decodeDiskUsage(message *corvov1.DiskUsage) (value DiskUsage) {
+	if message == nil {
+		return value
+	}
+	value.UnfinishedBytes = message.GetUnfinishedBytes()
+	value.FinishedBytes = message.GetFinishedBytes()
+	value.ReclaimableBytes = message.GetReclaimableBytes()
+	value.LogBytes = message.GetLogBytes()
+	value.SnapshotBytes = message.GetSnapshotBytes()
+	value.SearchIndexBytes = message.GetSearchIndexBytes()
+	value.ReservedBytes = message.GetReservedBytes()
+	return value
+}
+
+// WorkerInfo is a worker process that is known to the server.
+type WorkerInfo struct {
+	// ID is the worker's ID.
+	ID string
+
+	// Hostname is the name of the machine on which the worker runs.
+	Hostname string
+
+	// Queues is the queues that the worker fetches from.
+	Queues []string
+
+	// LastHeartbeatAt is when the worker last made a request.
+	LastHeartbeatAt time.Time
+
+	// StartedAt is when the worker first fetched a job. If it has not fetched a job yet, this is the time of its
+	// first heartbeat.
+	StartedAt time.Time
+
+	// Active is the number of jobs that are currently leased to the worker.
+	Active int64
+
+	// SDK is the name of the worker's SDK, if the worker has reported it in a heartbeat within the last hour.
+	SDK string
+
+	// SDKVersion is the version of the worker's SDK, if the worker has reported it.
+	SDKVersion string
+
+	// Slots is how many jobs the worker can run concurrently, or 0 if the worker has not reported it.
+	Slots int
+
+	// Order is the operator command that is in effect for the worker: `quiet`, `stop`, or empty for none.
+	Order string
+
+	// Capabilities is the operator commands that the worker supports: `quiet`, `stop` or both. If the list is
+	// empty, a command only stops Corvo from giving the worker new jobs.
+	Capabilities []string
+
+	// Version is the version of the worker's application, if the worker has reported it.
+	Version string
+
+	// JobIDs is the IDs of up to 100 jobs that are currently leased to the worker.
+	JobIDs []string
+}
+
+func decodeWorkerInfo(message *corvov1.Worker) (value WorkerInfo) {
+	if message == nil {
+		return value
+	}
+	value.ID = message.GetId()
+	value.Hostname = message.GetHostname()
+	value.Queues = parseList(message.GetQueues())
+	value.LastHeartbeatAt = parseTime(message.GetLastHeartbeat())
+	value.StartedAt = parseTime(message.GetStartedAt())
+	value.Active = message.GetActive()
+	value.SDK = message.GetSdk()
+	value.SDKVersion = message.GetSdkVersion()
+	value.Slots = int(message.GetSlots())
+	value.Order = message.GetOrder()
+	value.Capabilities = message.GetCapabilities()
+	value.Version = message.GetVersion()
+	value.JobIDs = message.GetJobIds()
+	return value
+}
+
 // IterationInfo is the record of one iteration of an agent job.
 type IterationInfo struct {
 	// ID is the position of this record in the job's list of iterations, starting at 1.
@@ -2584,150 +3503,6 @@ func decodeAuditMetadata(message *corvov1.AuditMetadata) (value AuditMetadata) {
 	}
 	value.Duration = time.Duration(message.GetDurationMs()) * time.Millisecond
 	value.Query = message.GetQuery()
-	return value
-}
-
-// Explanation is why a job is not running, and when it is likely to start.
-type Explanation struct {
-	// JobID is the ID of the job.
-	JobID string
-
-	// Queue is the queue that the job belongs to.
-	Queue string
-
-	// State is the job's state: `Pending`, `scheduled`, `active`, `retrying`, `held`, `completed`, `dead` or
-	// `cancelled`.
-	State JobState
-
-	// Summary is a human-readable explanation of the most important reason.
-	Summary string
-
-	// Reasons holds all reasons why the job is not running. The reasons that you can act on come first.
-	Reasons []WaitReason
-
-	// Place is the job's position in its queue, where 1 means that it is next. It is 0 if the job is not pending.
-	Place int64
-
-	// Pending is the number of pending jobs in the job's queue.
-	Pending int64
-
-	// RatePerSecond is how many jobs per second have been starting in the job's queue, over about the last minute.
-	// It is 0 if none started or if there is not enough data yet.
-	RatePerSecond float64
-
-	// EstimatedStartAt is when the job should start if the queue keeps its current pace and nothing else blocks the
-	// job. It is not set if no estimate is possible.
-	EstimatedStartAt time.Time
-
-	// Where the waiting ends, if the job waits for a child, a dependency or an earlier job of its sequence. Of
-	// several such jobs, it names one that needs someone to act. It is not set in a deadlock, or if you cannot
-	// access that job's queue.
-	RootCause *RootCause
-}
-
-func decodeExplanation(message *corvov1.ExplainJobResponse) (value Explanation) {
-	if message == nil {
-		return value
-	}
-	value.JobID = message.GetJobId()
-	value.Queue = message.GetQueue()
-	value.State = JobState(message.GetState())
-	value.Summary = message.GetSummary()
-	value.Reasons = mapList(message.GetReasons(), func(item *corvov1.ExplainReason) WaitReason { return decodeWaitReason(item) })
-	value.Place = message.GetPlace()
-	value.Pending = message.GetPending()
-	value.RatePerSecond = message.GetRatePerSecond()
-	value.EstimatedStartAt = timeOf(message.GetEstimatedStartAt())
-	value.RootCause = decodeIfSet(message.GetRootCause(), decodeRootCause)
-	return value
-}
-
-// WaitReason is one reason why a job is not running. Which fields are set depends on `Code`.
-type WaitReason struct {
-	// Code is the kind of reason.
-	Code WaitCode
-
-	// Message is a human-readable explanation.
-	Message string
-
-	// Until is when the reason will stop applying without any intervention, if that time is known.
-	Until time.Time
-
-	// JobIDs is the IDs of up to 10 other jobs that are involved.
-	JobIDs []string
-
-	// Workers is the IDs of up to 10 workers that are involved.
-	Workers []string
-
-	// Name is the name of the budget, policy or state that is involved.
-	Name string
-
-	// Limit is the limit that is involved, such as a queue's concurrency limit.
-	Limit int64
-
-	// Current is the current value that is being compared with `Limit`.
-	Current int64
-
-	// Actor is the name of the user or API key that caused the situation, for example by pausing the queue.
-	Actor string
-
-	// At is when the situation began, for example when the queue was paused.
-	At time.Time
-
-	// Detail holds further details, such as the last error or why the job was held.
-	Detail string
-
-	// Remedy is a CLI command that would unblock the job, if there is one.
-	Remedy string
-
-	// Key is the key of the limit or sequence, the group, or the signal that is involved.
-	Key string
-}
-
-func decodeWaitReason(message *corvov1.ExplainReason) (value WaitReason) {
-	if message == nil {
-		return value
-	}
-	value.Code = WaitCode(enumWord("EXPLAIN_REASON_CODE_", message.GetCode()))
-	value.Message = message.GetMessage()
-	value.Until = timeOf(message.GetUntil())
-	value.JobIDs = message.GetJobIds()
-	value.Workers = message.GetWorkers()
-	value.Name = message.GetName()
-	value.Limit = message.GetLimit()
-	value.Current = message.GetCurrent()
-	value.Actor = message.GetActor()
-	value.At = timeOf(message.GetAt())
-	value.Detail = message.GetDetail()
-	value.Remedy = message.GetRemedy()
-	value.Key = message.GetKey()
-	return value
-}
-
-// RootCause is the job at the end of a chain of waits, and why that job has not finished.
-type RootCause struct {
-	// JobID is the ID of that job.
-	JobID string
-
-	// Queue is the queue that it belongs to.
-	Queue string
-
-	// Reason its most important reason, with a remedy if there is one.
-	Reason *WaitReason
-
-	// ViaJobIDs is the IDs of the first 10 jobs between the explained job and that job, each of which waits for the
-	// next.
-	ViaJobIDs []string
-}
-
-func decodeRootCause(message *corvov1.RootCause) (value RootCause) {
-	if message == nil {
-		return value
-	}
-	value.JobID = message.GetJobId()
-	value.Queue = message.GetQueue()
-	value.Reason = decodeIfSet(message.GetReason(), decodeWaitReason)
-	value.ViaJobIDs = message.GetViaJobIds()
 	return value
 }
 
@@ -3872,738 +4647,6 @@ func decodeBulkItemOutcome(message *corvov1.BulkItemOutcome) (value BulkItemOutc
 	}
 	value.JobID = message.GetJobId()
 	value.Outcome = message.GetOutcome()
-	return value
-}
-
-// QueueInfo is a queue with its settings and job counts.
-type QueueInfo struct {
-	// Name is the name of the queue.
-	Name string
-
-	// Paused is true if the queue is paused, so that workers receive no jobs from it.
-	Paused bool
-
-	// MaxConcurrency is the queue's concurrency limit, which is the most jobs that can run at once. It is 0 if
-	// there is no limit.
-	MaxConcurrency int
-
-	// RateLimit is the queue's rate limit, which is the most jobs that can start within `RateWindow`. It is 0 if
-	// there is no limit.
-	RateLimit int
-
-	// RateWindow is the length of the rate limit's sliding window.
-	RateWindow time.Duration
-
-	// CreatedAt is when the queue was first used.
-	CreatedAt time.Time
-
-	// Pending is the number of jobs that are waiting for a worker.
-	Pending int64
-
-	// Active is the number of jobs that are running.
-	Active int64
-
-	// Held is the number of jobs that are held for approval.
-	Held int64
-
-	// Completed is the number of completed jobs that are still stored.
-	Completed int64
-
-	// Dead is the number of dead jobs that are still stored.
-	Dead int64
-
-	// Scheduled is the number of jobs in the state `Scheduled`. They are either `Delayed`, or suspended until a
-	// step finishes.
-	Scheduled int64
-
-	// Retrying is the number of jobs that are waiting to be retried.
-	Retrying int64
-
-	// Cancelled is the number of cancelled jobs that are still stored.
-	Cancelled int64
-
-	// Enqueued is the total number of stored jobs in all states.
-	Enqueued int64
-
-	// Failed is the number of failed attempts since the queue was created.
-	Failed int64
-
-	// OldestPendingAt is when the job at the front of the queue was enqueued. It is not set if there are no pending
-	// jobs.
-	OldestPendingAt time.Time
-
-	// MaxDepth is the queue's maximum size, counted as its pending, scheduled and retrying jobs. It is 0 if there
-	// is no limit.
-	MaxDepth int
-
-	// InPerSecond is the number of jobs enqueued per second, over about the last 10 seconds.
-	InPerSecond float64
-
-	// OutPerSecond is the number of attempts started per second, over about the last 10 seconds.
-	OutPerSecond float64
-
-	// Workers is the number of workers that are waiting for the queue's jobs or have fetched from it within the
-	// last minute.
-	Workers int
-
-	// Why is why the job at the front of the queue is not starting. It is not set if nothing is blocking the queue.
-	Why *WaitReason
-
-	// MaxGroupDepth is the maximum number of unfinished jobs in each group. It is 0 if there is no limit.
-	MaxGroupDepth int
-
-	// Ageing is the waiting time that makes up for one level of priority. It is 0 if ageing is off.
-	Ageing time.Duration
-
-	// Retention is the queue's own retention settings. It is not set if the server's defaults apply.
-	Retention *Retention
-
-	// TextIndex is true if the words in the queue's payloads are indexed for search.
-	TextIndex bool
-
-	// UnfinishedBytes is the disk space that the large values of unfinished jobs use on each node, in bytes.
-	UnfinishedBytes int64
-
-	// FinishedBytes is the disk space that finished jobs use on each node, in bytes.
-	FinishedBytes int64
-
-	// Suspended is the number of jobs that are suspended until a step finishes. Each of them also counts as
-	// `Scheduled` or `Held`.
-	Suspended int64
-
-	// Delayed is the number of `Scheduled` jobs that are waiting for their scheduled time, and are not suspended.
-	Delayed int64
-}
-
-func decodeQueueInfo(message *corvov1.Queue) (value QueueInfo) {
-	if message == nil {
-		return value
-	}
-	value.Name = message.GetName()
-	value.Paused = message.GetPaused()
-	value.MaxConcurrency = int(message.GetMaxConcurrency())
-	value.RateLimit = int(message.GetRateLimit())
-	value.RateWindow = time.Duration(message.GetRateWindowMs()) * time.Millisecond
-	value.CreatedAt = timeOf(message.GetCreatedAt())
-	value.Pending = message.GetPending()
-	value.Active = message.GetActive()
-	value.Held = message.GetHeld()
-	value.Completed = message.GetCompleted()
-	value.Dead = message.GetDead()
-	value.Scheduled = message.GetScheduled()
-	value.Retrying = message.GetRetrying()
-	value.Cancelled = message.GetCancelled()
-	value.Enqueued = message.GetEnqueued()
-	value.Failed = message.GetFailed()
-	value.OldestPendingAt = timeOf(message.GetOldestPendingAt())
-	value.MaxDepth = int(message.GetMaxDepth())
-	value.InPerSecond = message.GetInPerSecond()
-	value.OutPerSecond = message.GetOutPerSecond()
-	value.Workers = int(message.GetWorkers())
-	value.Why = decodeIfSet(message.GetWhy(), decodeWaitReason)
-	value.MaxGroupDepth = int(message.GetMaxGroupDepth())
-	value.Ageing = time.Duration(message.GetAgeingMs()) * time.Millisecond
-	value.Retention = decodeIfSet(message.GetRetention(), decodeRetention)
-	value.TextIndex = message.GetTextIndex()
-	value.UnfinishedBytes = message.GetUnfinishedBytes()
-	value.FinishedBytes = message.GetFinishedBytes()
-	value.Suspended = message.GetSuspended()
-	value.Delayed = message.GetDelayed()
-	return value
-}
-
-// Retention is how long finished jobs are kept. The server's default applies to each duration that is not set.
-type Retention struct {
-	// Completed is how long completed jobs are kept.
-	Completed *time.Duration
-
-	// Dead is how long dead jobs are kept.
-	Dead *time.Duration
-
-	// Cancelled is how long cancelled jobs are kept.
-	Cancelled *time.Duration
-
-	// MaxBytes is the most disk space that finished jobs may use, in bytes. It is 0 if there is no limit.
-	MaxBytes int64
-}
-
-func decodeRetention(message *corvov1.Retention) (value Retention) {
-	if message == nil {
-		return value
-	}
-	value.Completed = mapPointer(message.CompletedMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
-	value.Dead = mapPointer(message.DeadMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
-	value.Cancelled = mapPointer(message.CancelledMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
-	value.MaxBytes = message.GetMaxBytes()
-	return value
-}
-
-// WaitingSteps is the steps at which suspended jobs are waiting.
-type WaitingSteps struct {
-	// Steps is the steps, starting with the one that has the most jobs.
-	Steps []WaitingStep
-
-	// Suspended is the number of suspended jobs. Each job counts once, even if its steps are not listed.
-	Suspended int64
-
-	// Omitted is the number of steps that were left out because of `limit`.
-	Omitted int
-}
-
-func decodeWaitingSteps(message *corvov1.ListWaitingStepsResponse) (value WaitingSteps) {
-	if message == nil {
-		return value
-	}
-	value.Steps = mapList(message.GetSteps(), func(item *corvov1.WaitingStep) WaitingStep { return decodeWaitingStep(item) })
-	value.Suspended = message.GetSuspended()
-	value.Omitted = int(message.GetOmitted())
-	return value
-}
-
-// WaitingStep is the jobs of one queue that are waiting at the same step.
-type WaitingStep struct {
-	// Queue is the name of the queue.
-	Queue string
-
-	// Step is the step's pattern, which is its name with `*` in place of numbers, IDs and everything after a slash.
-	// For example, `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search for these jobs.
-	// If a queue has more than 1,000 patterns, the rest are combined in entries whose `Step` is empty.
-	Step string
-
-	// WaitingFor is what the step is waiting for.
-	WaitingFor WaitKind
-
-	// Jobs is the number of jobs that are waiting at the step.
-	Jobs int64
-
-	// LongestWait is the longest time that one of these jobs has waited since its step started.
-	LongestWait time.Duration
-
-	// MedianWait is the median time that these jobs have waited so far.
-	MedianWait time.Duration
-}
-
-func decodeWaitingStep(message *corvov1.WaitingStep) (value WaitingStep) {
-	if message == nil {
-		return value
-	}
-	value.Queue = message.GetQueue()
-	value.Step = message.GetStep()
-	value.WaitingFor = WaitKind(enumWord("WAIT_KIND_", message.GetWaitingFor()))
-	value.Jobs = message.GetJobs()
-	value.LongestWait = time.Duration(message.GetLongestWaitMs()) * time.Millisecond
-	value.MedianWait = time.Duration(message.GetMedianWaitMs()) * time.Millisecond
-	return value
-}
-
-// ClearResult is the result of `ClearQueue`.
-type ClearResult struct {
-	// Kept is the number of pending and scheduled jobs that were kept because they belong to workflows that have
-	// started.
-	Kept int
-}
-
-func decodeClearResult(message *corvov1.ClearQueueResponse) (value ClearResult) {
-	if message == nil {
-		return value
-	}
-	value.Kept = int(message.GetKept())
-	return value
-}
-
-// ClusterStatus is the health of a cluster, as one of its nodes sees it.
-type ClusterStatus struct {
-	// `cluster` if the server has one shard, or `multi-raft` if it has several.
-	Mode string
-
-	// State is this node's Raft role: `Leader`, `Follower`, `Candidate` or `Shutdown`.
-	State string
-
-	// Status is the overall health, which is normally `healthy`. `degraded` means that everything works but a node
-	// is not responding. `read_only` means that new jobs are rejected because disk or memory is full. `no_leader`
-	// means that the cluster has no leader. `copying` means that this node is copying data from the leader, and
-	// `starting` means that it is not ready yet.
-	Status string
-
-	// LeaderID is the name of the leader. It is empty if no leader is known.
-	LeaderID string
-
-	// LeaderAddr is the leader's Raft address. It is empty for a standalone server.
-	LeaderAddr string
-
-	// NodeID is the name of the node that answered this request.
-	NodeID string
-
-	// AppliedIndex is the index of the last log entry that this node has applied.
-	AppliedIndex uint64
-
-	// CommitIndex is the index of the last log entry that this node knows to be committed.
-	CommitIndex uint64
-
-	// Term is the current Raft term, which increases with each leader election.
-	Term uint64
-
-	// Durable is false if the server was started with `--durable=false`, so that it responds before data is on
-	// disk.
-	Durable bool
-
-	// RaftStore is the storage engine for the Raft log: `segments` or `level`.
-	RaftStore string
-
-	// LifecycleEvents is true if the server records job events.
-	LifecycleEvents bool
-
-	// SnapshotThreshold is the minimum number of log entries between two snapshots.
-	SnapshotThreshold int
-
-	// ApplyMaxPending is the maximum number of write requests that can wait to be applied. Beyond this limit, the
-	// server rejects requests as overloaded.
-	ApplyMaxPending int
-
-	// ApplyPendingNow is the number of write requests that are currently waiting to be applied.
-	ApplyPendingNow int
-
-	// AppliedTotal is the number of commands that this node has applied since it started.
-	AppliedTotal int64
-
-	// OverloadTotal is the number of requests that this node has rejected because too many writes were waiting.
-	OverloadTotal int64
-
-	// StateHash is a hash of all changes to the data, in hexadecimal. Healthy nodes have the same hash at the same
-	// `AppliedIndex`.
-	StateHash string
-
-	// Snapshot holds details of this node's snapshots.
-	Snapshot SnapshotInfo
-
-	// Nodes is the nodes in the cluster.
-	Nodes []NodeInfo
-
-	// LiveJobs is the number of unfinished jobs.
-	LiveJobs int64
-
-	// StateBytes is the memory used by jobs and other stored data, in bytes.
-	StateBytes int64
-
-	// SearchIndex is the status of this node's search index.
-	SearchIndex SearchIndexStatus
-
-	// LeaderChanges is the last 20 leader changes that this node has seen since it started, newest first.
-	LeaderChanges []LeaderChange
-
-	// Shards is the number of shards.
-	Shards int
-
-	// Groups is the status of each shard. It is returned only if there are several shards and you have access to
-	// all queues in the `default` namespace. In that case, the top-level leader, term and state hash describe shard
-	// 0, and the top-level counters are totals for all shards.
-	Groups []ShardStatus
-
-	// LeaderSince is when this node first saw the current leader take over. It is not set if there is no leader.
-	LeaderSince time.Time
-
-	// CommitP99 is the 99th percentile of the time to commit and apply a log entry on this node. It covers the last
-	// 30 to 60 seconds, is accurate to about 10%, and is 0 if there were no writes.
-	CommitP99 time.Duration
-
-	// BackupAt is when the most recent backup of any node was completed. It is not set if no backup is known.
-	BackupAt time.Time
-
-	// EngineLevel is the version of the job-processing rules that the cluster currently uses. During an upgrade,
-	// the level rises 10 minutes after every node supports a higher level, and it never falls. With several shards,
-	// this is the lowest level of any shard.
-	EngineLevel int
-
-	// DiskUsage is what uses the space in this node's data directory, for all shards together. It is returned only
-	// if you have access to all queues in the `default` namespace.
-	DiskUsage *DiskUsage
-
-	// DefaultRetention is this node's retention flags. The durations apply to queues that do not set their own, and
-	// `max_bytes` limits the finished jobs of all queues together.
-	DefaultRetention *Retention
-}
-
-func decodeClusterStatus(message *corvov1.GetClusterStatusResponse) (value ClusterStatus) {
-	if message == nil {
-		return value
-	}
-	value.Mode = message.GetMode()
-	value.State = message.GetState()
-	value.Status = message.GetStatus()
-	value.LeaderID = message.GetLeaderId()
-	value.LeaderAddr = message.GetLeaderAddr()
-	value.NodeID = message.GetNodeId()
-	value.AppliedIndex = parseDecimal(message.GetAppliedIndex())
-	value.CommitIndex = parseDecimal(message.GetCommitIndex())
-	value.Term = message.GetTerm()
-	value.Durable = !message.GetRaftNosync()
-	value.RaftStore = message.GetRaftStore()
-	value.LifecycleEvents = message.GetLifecycleEvents()
-	value.SnapshotThreshold = int(message.GetSnapshotThreshold())
-	value.ApplyMaxPending = int(message.GetApplyMaxPending())
-	value.ApplyPendingNow = int(message.GetApplyPendingNow())
-	value.AppliedTotal = message.GetAppliedTotal()
-	value.OverloadTotal = message.GetOverloadTotal()
-	value.StateHash = message.GetStateHash()
-	value.Snapshot = decodeSnapshotInfo(message.GetSnapshot())
-	value.Nodes = mapList(message.GetNodes(), func(item *corvov1.ClusterNode) NodeInfo { return decodeNodeInfo(item) })
-	value.LiveJobs = message.GetLiveJobs()
-	value.StateBytes = message.GetStateBytes()
-	value.SearchIndex = decodeSearchIndexStatus(message.GetSqliteMirror())
-	value.LeaderChanges = mapList(message.GetLeaderChanges(), func(item *corvov1.LeaderChange) LeaderChange { return decodeLeaderChange(item) })
-	value.Shards = max(1, int(message.GetShards()))
-	value.Groups = mapList(message.GetGroups(), func(item *corvov1.ShardStatus) ShardStatus { return decodeShardStatus(item) })
-	value.LeaderSince = timeOf(message.GetLeaderSince())
-	value.CommitP99 = time.Duration(message.GetCommitP99Us()) * time.Microsecond
-	value.BackupAt = timeOf(message.GetBackupAt())
-	value.EngineLevel = int(message.GetEngineLevel())
-	value.DiskUsage = decodeIfSet(message.GetDiskUsage(), decodeDiskUsage)
-	value.DefaultRetention = decodeIfSet(message.GetDefaultRetention(), decodeRetention)
-	return value
-}
-
-// SnapshotInfo holds details of the snapshots on a node's disk.
-type SnapshotInfo struct {
-	// Count is the number of snapshots on disk.
-	Count int
-
-	// LatestIndex is the log index of the latest snapshot, or 0 if there is no snapshot.
-	LatestIndex uint64
-
-	// LatestTerm is the Raft term of the latest snapshot.
-	LatestTerm uint64
-
-	// LatestSize is the size of the latest snapshot in bytes.
-	LatestSize uint64
-}
-
-func decodeSnapshotInfo(message *corvov1.SnapshotInfo) (value SnapshotInfo) {
-	if message == nil {
-		return value
-	}
-	value.Count = int(message.GetCount())
-	value.LatestIndex = message.GetLatestIndex()
-	value.LatestTerm = message.GetLatestTerm()
-	value.LatestSize = message.GetLatestSize()
-	return value
-}
-
-// NodeInfo is one node in the cluster.
-type NodeInfo struct {
-	// ID is the node's name.
-	ID string
-
-	// Address is the address at which other nodes reach this node.
-	Address string
-
-	// Voter is true if the node votes in leader elections and counts towards a majority.
-	Voter bool
-
-	// Role is the node's Raft role: `Leader`, `Follower` or `Candidate`. It is `Rejoining` while the node replaces
-	// damaged or lost data with a copy from the cluster, and empty if the node is not responding.
-	Role string
-
-	// Self is true for the node that answered this request.
-	Self bool
-
-	// URL is the URL at which clients reach the node, if known.
-	URL string
-
-	// Version is the version of Corvo that the node runs, if known.
-	Version string
-
-	// Reachable is true if the node has been heard from within the last 2 seconds.
-	Reachable bool
-
-	// Lag is how many log entries the node is behind the leader. Only the leader reports this number, and other
-	// nodes report 0.
-	Lag uint64
-
-	// AppliedIndex is the index of the last log entry that the node has applied. Nodes report it every second.
-	AppliedIndex uint64
-
-	// EntriesPerSecond is how many log entries the node has applied per second, over about the last 10 seconds.
-	EntriesPerSecond float64
-
-	// RoundTrip is the network round-trip time to the node, taken as the shortest of the last 8 measurements. It is
-	// 0 if unknown, and for the node that answered this request.
-	RoundTrip time.Duration
-
-	// SyncP99 is the 99th percentile of the time that the node needed to sync its log to disk. It covers the last
-	// 30 to 60 seconds, and is 0 if unknown or if there were no writes.
-	SyncP99 time.Duration
-
-	// DiskFreeBytes is the free space on the disk that holds the node's data directory, in bytes. It is 0 if
-	// unknown.
-	DiskFreeBytes uint64
-
-	// DiskBytes is the total size of the disk that holds the node's data directory, in bytes. It is 0 if unknown.
-	DiskBytes uint64
-
-	// SnapshotAt is when the node last wrote a snapshot. It is not set if the node has written none since it
-	// started.
-	SnapshotAt time.Time
-
-	// ClockOffset is how far the node's clock is ahead of the clock of the node that answered this request. The
-	// measurement includes network delay.
-	ClockOffset time.Duration
-
-	// HeardAt is when the node last reported its status. It is not set for the node that answered this request, or
-	// if there has been no report yet.
-	HeardAt time.Time
-
-	// EngineLevelMax is the highest version of the job-processing rules (the engine level) that the node supports.
-	EngineLevelMax int
-
-	// Behind is true if the node is reachable, but is still starting or has not caught up with the leader.
-	Behind bool
-}
-
-func decodeNodeInfo(message *corvov1.ClusterNode) (value NodeInfo) {
-	if message == nil {
-		return value
-	}
-	value.ID = message.GetId()
-	value.Address = message.GetAddress()
-	value.Voter = message.GetVoter()
-	value.Role = message.GetRole()
-	value.Self = message.GetSelf()
-	value.URL = message.GetClientUrl()
-	value.Version = message.GetVersion()
-	value.Reachable = message.GetReachable()
-	value.Lag = message.GetLag()
-	value.AppliedIndex = message.GetAppliedIndex()
-	value.EntriesPerSecond = message.GetEntriesPerSecond()
-	value.RoundTrip = time.Duration(message.GetRoundTripUs()) * time.Microsecond
-	value.SyncP99 = time.Duration(message.GetSyncP99Us()) * time.Microsecond
-	value.DiskFreeBytes = message.GetDiskFreeBytes()
-	value.DiskBytes = message.GetDiskBytes()
-	value.SnapshotAt = timeOf(message.GetSnapshotAt())
-	value.ClockOffset = time.Duration(message.GetClockOffsetMs()) * time.Millisecond
-	value.HeardAt = timeOf(message.GetHeardAt())
-	value.EngineLevelMax = int(message.GetEngineLevelMax())
-	value.Behind = message.GetBehind()
-	return value
-}
-
-// SearchIndexStatus is the status of the search index, a SQLite database that Corvo updates in the background.
-type SearchIndexStatus struct {
-	// State is the state of the search index: `ready`, `rebuilding`, `failed` or `off`. The server rebuilds a
-	// failed index automatically.
-	State string
-
-	// Async is true if writes return without waiting for the search index to be updated.
-	Async bool
-
-	// Queued is the number of log entries that have been sent to the search index.
-	Queued int64
-
-	// Applied is the number of log entries that the search index has processed.
-	Applied int64
-
-	// Lag is the number of log entries that the search index has yet to process.
-	Lag int64
-
-	// QueueDepth is the number of changed jobs and queues that are waiting in memory to be indexed.
-	QueueDepth int64
-}
-
-func decodeSearchIndexStatus(message *corvov1.SqliteMirror) (value SearchIndexStatus) {
-	if message == nil {
-		return value
-	}
-	value.State = message.GetState()
-	value.Async = message.GetAsync()
-	value.Queued = message.GetQueued()
-	value.Applied = message.GetApplied()
-	value.Lag = message.GetLag()
-	value.QueueDepth = message.GetQueueDepth()
-	return value
-}
-
-// LeaderChange is a record of a node becoming the leader.
-type LeaderChange struct {
-	// LeaderID is the name of the new leader.
-	LeaderID string
-
-	// At is when the node became the leader.
-	At time.Time
-
-	// Gap is how long the cluster had no leader before the change.
-	Gap time.Duration
-}
-
-func decodeLeaderChange(message *corvov1.LeaderChange) (value LeaderChange) {
-	if message == nil {
-		return value
-	}
-	value.LeaderID = message.GetLeaderId()
-	value.At = timeOf(message.GetAt())
-	value.Gap = time.Duration(message.GetGapMs()) * time.Millisecond
-	return value
-}
-
-// ShardStatus is the status of one shard. Each shard is a separate Raft group that stores some of the
-// namespaces.
-type ShardStatus struct {
-	// Shard is the shard's number, starting at 0.
-	Shard int
-
-	// State is this node's Raft role in the shard: `Leader`, `Follower`, `Candidate` or `Shutdown`.
-	State string
-
-	// AppliedIndex is the index of the last log entry that this node has applied.
-	AppliedIndex uint64
-
-	// CommitIndex is the index of the last log entry that this node knows to be committed.
-	CommitIndex uint64
-
-	// Term is the current Raft term, which increases with each leader election.
-	Term uint64
-
-	// ApplyPendingNow is the number of write requests that are currently waiting to be applied.
-	ApplyPendingNow int
-
-	// AppliedTotal is the number of commands that this node has applied since it started.
-	AppliedTotal int64
-
-	// LiveJobs is the number of unfinished jobs.
-	LiveJobs int64
-
-	// StateBytes is the memory used by jobs and other stored data, in bytes.
-	StateBytes int64
-
-	// LeaderID is the name of the shard's leader. It is empty if no leader is known.
-	LeaderID string
-
-	// EventsPerSecond is the shard's load, measured in job events per second over about the last 10 seconds.
-	EventsPerSecond float64
-
-	// Namespaces is the namespaces that the shard stores, sorted by name. The list is empty if your role may not
-	// list namespaces.
-	Namespaces []string
-}
-
-func decodeShardStatus(message *corvov1.ShardStatus) (value ShardStatus) {
-	if message == nil {
-		return value
-	}
-	value.Shard = int(message.GetShard())
-	value.State = message.GetState()
-	value.AppliedIndex = parseDecimal(message.GetAppliedIndex())
-	value.CommitIndex = parseDecimal(message.GetCommitIndex())
-	value.Term = message.GetTerm()
-	value.ApplyPendingNow = int(message.GetApplyPendingNow())
-	value.AppliedTotal = message.GetAppliedTotal()
-	value.LiveJobs = message.GetLiveJobs()
-	value.StateBytes = message.GetStateBytes()
-	value.LeaderID = message.GetLeaderId()
-	value.EventsPerSecond = message.GetEventsPerSecond()
-	value.Namespaces = message.GetNamespaces()
-	return value
-}
-
-// DiskUsage is what uses the space in a node's data directory. All sizes are in bytes, and count the space that
-// files really take, as `du` does. The sizes of the log, the snapshots, the search index and the reserve can be
-// 10 seconds old.
-type DiskUsage struct {
-	// UnfinishedBytes is the large payloads, checkpoints and results of unfinished jobs.
-	UnfinishedBytes int64
-
-	// Finished jobs whose retention has not expired.
-	FinishedBytes int64
-
-	// Deleted and expired jobs whose space has not been reclaimed yet.
-	ReclaimableBytes int64
-
-	// LogBytes is the Raft log.
-	LogBytes int64
-
-	// SnapshotBytes is the snapshots, which contain the unfinished jobs without their large values.
-	SnapshotBytes int64
-
-	// SearchIndexBytes is the search index.
-	SearchIndexBytes int64
-
-	// Space that is set aside, so that jobs can still finish when the disk is full.
-	ReservedBytes int64
-}
-
-func decodeDiskUsage(message *corvov1.DiskUsage) (value DiskUsage) {
-	if message == nil {
-		return value
-	}
-	value.UnfinishedBytes = message.GetUnfinishedBytes()
-	value.FinishedBytes = message.GetFinishedBytes()
-	value.ReclaimableBytes = message.GetReclaimableBytes()
-	value.LogBytes = message.GetLogBytes()
-	value.SnapshotBytes = message.GetSnapshotBytes()
-	value.SearchIndexBytes = message.GetSearchIndexBytes()
-	value.ReservedBytes = message.GetReservedBytes()
-	return value
-}
-
-// WorkerInfo is a worker process that is known to the server.
-type WorkerInfo struct {
-	// ID is the worker's ID.
-	ID string
-
-	// Hostname is the name of the machine on which the worker runs.
-	Hostname string
-
-	// Queues is the queues that the worker fetches from.
-	Queues []string
-
-	// LastHeartbeatAt is when the worker last made a request.
-	LastHeartbeatAt time.Time
-
-	// StartedAt is when the worker first fetched a job. If it has not fetched a job yet, this is the time of its
-	// first heartbeat.
-	StartedAt time.Time
-
-	// Active is the number of jobs that are currently leased to the worker.
-	Active int64
-
-	// SDK is the name of the worker's SDK, if the worker has reported it in a heartbeat within the last hour.
-	SDK string
-
-	// SDKVersion is the version of the worker's SDK, if the worker has reported it.
-	SDKVersion string
-
-	// Slots is how many jobs the worker can run concurrently, or 0 if the worker has not reported it.
-	Slots int
-
-	// Order is the operator command that is in effect for the worker: `quiet`, `stop`, or empty for none.
-	Order string
-
-	// Capabilities is the operator commands that the worker supports: `quiet`, `stop` or both. If the list is
-	// empty, a command only stops Corvo from giving the worker new jobs.
-	Capabilities []string
-
-	// Version is the version of the worker's application, if the worker has reported it.
-	Version string
-
-	// JobIDs is the IDs of up to 100 jobs that are currently leased to the worker.
-	JobIDs []string
-}
-
-func decodeWorkerInfo(message *corvov1.Worker) (value WorkerInfo) {
-	if message == nil {
-		return value
-	}
-	value.ID = message.GetId()
-	value.Hostname = message.GetHostname()
-	value.Queues = parseList(message.GetQueues())
-	value.LastHeartbeatAt = parseTime(message.GetLastHeartbeat())
-	value.StartedAt = parseTime(message.GetStartedAt())
-	value.Active = message.GetActive()
-	value.SDK = message.GetSdk()
-	value.SDKVersion = message.GetSdkVersion()
-	value.Slots = int(message.GetSlots())
-	value.Order = message.GetOrder()
-	value.Capabilities = message.GetCapabilities()
-	value.Version = message.GetVersion()
-	value.JobIDs = message.GetJobIds()
 	return value
 }
 
@@ -6133,6 +6176,27 @@ const (
 	WaitCodeCancelling WaitCode = "cancelling"
 )
 
+// WaitKind is what a suspended job is waiting for at one step.
+type WaitKind string
+
+// The values of [WaitKind].
+const (
+	// The step is waiting for a signal.
+	WaitKindSignal WaitKind = "signal"
+
+	// The step is waiting only for time to pass.
+	WaitKindSleep WaitKind = "sleep"
+
+	// The step is waiting for a person to answer its question.
+	WaitKindQuestion WaitKind = "question"
+
+	// The step is waiting for its child job.
+	WaitKindChild WaitKind = "child"
+
+	// The step is waiting for the first of several other steps and signals.
+	WaitKindRace WaitKind = "race"
+)
+
 // JobState is the state of a job.
 type JobState string
 
@@ -6237,27 +6301,6 @@ const (
 	// although one of its descendants was held, rejected or moved. A retry also gets this hold if it repeats a step
 	// and keeps the unfinished child of a later call.
 	HoldKindRepetition HoldKind = "repetition"
-)
-
-// WaitKind is what a suspended job is waiting for at one step.
-type WaitKind string
-
-// The values of [WaitKind].
-const (
-	// The step is waiting for a signal.
-	WaitKindSignal WaitKind = "signal"
-
-	// The step is waiting only for time to pass.
-	WaitKindSleep WaitKind = "sleep"
-
-	// The step is waiting for a person to answer its question.
-	WaitKindQuestion WaitKind = "question"
-
-	// The step is waiting for its child job.
-	WaitKindChild WaitKind = "child"
-
-	// The step is waiting for the first of several other steps and signals.
-	WaitKindRace WaitKind = "race"
 )
 
 // LimitKeyState is whether a key of a limit lets jobs start.

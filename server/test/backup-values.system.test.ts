@@ -91,7 +91,7 @@ test("a split into shards gives each shard the values of its own namespaces, and
   for (const [i, name] of namespaces.entries()) await checks[i](within(divided, name));
 });
 
-test("a single node starts with a damaged value, and makes backups again once its job is cancelled", async () => {
+test("a single node starts with a damaged value, and its backups name that job and contain all others", async () => {
   const first = await start();
   const damaged = await first.rest.add("other", { payload: large("damaged") });
   const check = await addJobs(first.rest, "job");
@@ -103,15 +103,12 @@ test("a single node starts with a damaged value, and makes backups again once it
   ]);
 
   const server = await start({}, first.dir);
-  const readAll = async (): Promise<void> => {
-    for await (const _ of streamBackup(server));
-  };
-  await expect(readAll()).rejects.toThrow(`unfinished job ${damaged} is damaged`);
-  await server.rest.post(`jobs/${damaged}/cancel`);
   const dir = temporaryDirectory();
   await restoreDirectory(await backupOf(server), dir);
-  expect(server.lines).toContainEqual(expect.stringContaining("the backup leaves out damaged data"));
-  await check((await start({}, dir)).rest);
+  expect(server.lines).toContainEqual(expect.stringMatching(`the backup leaves out damaged records.*${damaged}`));
+  const restored = await start({}, dir);
+  await check(restored.rest);
+  expect((await restored.rest.get(`jobs/${damaged}`)).json.reason).toBe("DATA_LOST");
 });
 
 test("a backup that is read slowly is logged, because it keeps deleted jobs on disk", async () => {

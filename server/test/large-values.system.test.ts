@@ -92,8 +92,8 @@ test("a single node fails the job whose payload is damaged, and delivers the oth
 
   const unreadable = await rest.get(`jobs/${ids[1]}`);
   expect([unreadable.status, unreadable.json.error]).toEqual([
-    503,
-    expect.stringContaining(`The payload of job ${ids[1]} is damaged on the server's disk. Run \`corvo verify\``),
+    500,
+    expect.stringContaining(`The payload of job ${ids[1]} is damaged on disk, and there is no intact copy`),
   ]);
   const { jobs } = await rpc.worker.fetchBatch({ queues: ["q"], count: 10 });
   expect(jobs.map(({ payloadJson }) => JSON.parse(payloadJson))).toEqual([large("before"), large("after")]);
@@ -103,7 +103,7 @@ test("a single node fails the job whose payload is damaged, and delivers the oth
     expect((await rest.get(`jobs/${id}`)).json).toMatchObject({
       state: "dead",
       errors: [
-        { error: expect.stringMatching(/disk is damaged, so its payload cannot be read.*corvo verify.*backup/) },
+        { error: expect.stringMatching(/disk is damaged, so its payload cannot be read.*no intact copy.*backup/) },
       ],
     });
   expect(server.lines).toContainEqual(expect.stringMatching(new RegExp(`^error a job was not sent.*${ids[1]}`)));

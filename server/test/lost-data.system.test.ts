@@ -66,9 +66,7 @@ test("a single node whose log has lost jobs and an election refuses to start, an
   // The same flag must not let a node with peers vote without those entries.
   const options = resolveServerOptions({ "data-dir": dir, durable: "false" }, {});
   const member = { others: ["127.0.0.1:9001"] } as unknown as ClusterFile;
-  await expect(openStoresOfShard(options, { shard: 0 }, logTo(ignore), ignore, member, ignore)).rejects.toThrow(
-    LogEndLost,
-  );
+  await expect(openStoresOfShard(options, { shard: 0 }, logTo(ignore), ignore, member)).rejects.toThrow(LogEndLost);
 
   const accepting = await serve({ ...withoutSearch, durable: "false" }, dir);
   expect(accepting.lines).toContainEqual(expect.stringMatching(/^warn .* are lost and may have been acknowledged/));

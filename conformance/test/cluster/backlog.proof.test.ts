@@ -33,7 +33,7 @@ test("new nodes catch up with a large backlog, a damaged payload is repaired, an
   await third.kill();
   expect(flipInArchive(dataDirOf(third), backlogPayload(quarter + 1).slice(0, 40), 0)).toBeDefined();
   await third.start();
-  await third.process.line(/rejoined the cluster/);
+  await third.process.line(/repaired damage in the archive/);
   await voting(nodes);
   await settled(nodes);
   await makeLeader(third, nodes);

@@ -32,6 +32,7 @@ async function simulate<T>(
     syncMsMax: [0, 4, 40][seed % 3],
     damagesSnapshots: true,
     eraseWithinMs: 4000,
+    repairsArchive: true,
   });
   await cluster.form(3);
   const testbed = new SimulatedTestbed(cluster);

@@ -162,18 +162,12 @@ test.runIf(proving)("members with damaged data get those of the others, without 
   expect((await leader.rest.get("admin/backup?format=archive")).status).toBe(200);
   expect(statSync(archive).size).toBeGreaterThan(200);
   writeFileSync(archive, readFileSync(archive).fill(0x5a, 200));
-  const refusals = new Set<string>();
   await until(async () => {
     // After an election, this node would forward the reads and never open its own archive.
-    if (refusals.size === 0) await makeLeader(leader, nodes);
-    for (const id of jobs) {
-      const answer = await leader.rest.get(`jobs/${id}`).catch(() => undefined); // it starts again
-      if (answer !== undefined && answer.status !== 200) refusals.add(`${answer.status} ${answer.json?.reason}`);
-    }
-    return rejoined.test(leader.process.lines.join("\n"));
+    await makeLeader(leader, nodes);
+    for (const id of jobs) expect([200, 503]).toContain((await leader.rest.get(`jobs/${id}`)).status);
+    return leader.process.lines.some((line) => line.includes("repaired damage in the archive"));
   });
-  expect([...refusals].filter((refusal) => !refusal.startsWith("503 "))).toEqual([]);
-  expect(refusals).toContain("503 UNAVAILABLE");
   await healed(nodes);
   for (const id of jobs)
     for (const node of nodes) expect(await jobOnceStarted(node, id)).toMatchObject({ state: "completed" });

@@ -10,11 +10,9 @@ import {
 import * as worker from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isRefusal, parseJobId, Verb } from "@corvo/protocol";
 import { coreUrl } from "@corvo/raft";
-import { ArchiveDamaged } from "@corvo/storage";
 import { expect, test } from "vitest";
 import { Cluster } from "../../../packages/simulator/src/cluster/cluster.js";
 import type { Machine } from "../../../packages/simulator/src/cluster/machine.js";
-import { lostJobs } from "../../../server/src/cluster/archive-check.js";
 import { damageIn } from "../../../server/src/cluster/damage.js";
 import { proving, requestedSeed, scaled } from "../../../tools/scale.js";
 import { forEachSeed } from "../../../tools/seeded.js";
@@ -117,22 +115,6 @@ class Damaged {
     return `${path} (${used} bytes used) ${how} at ${at}`;
   }
 
-  /** Why this member cannot go on with its data. */
-  async fault(machine: Machine): Promise<unknown> {
-    if (machine.fatal !== undefined) return machine.fatal;
-    const { storage, opened } = machine.process!;
-    try {
-      const { engine } = opened.replica;
-      const lost = lostJobs(engine, storage.archive);
-      if (lost !== undefined) return lost;
-      for await (const _ of storage.archive.records(engine.archiveEnd));
-      return undefined;
-    } catch (cause) {
-      if (cause instanceof ArchiveDamaged) return cause;
-      throw cause;
-    }
-  }
-
   /** What the server does: the member gets a new ID and the data of the others. */
   async rejoin(old: Machine): Promise<void> {
     const { cluster } = this;
@@ -160,8 +142,8 @@ class Damaged {
       return states.length === 3 && new Set(states).size === 1 && cluster.voters().length === 3;
     };
     await cluster.until(isLevel, "three vote and have the same state");
+    await cluster.until(() => cluster.running.every((one) => one.hasIntactArchive), "all archives are intact");
     for (const { engine, process } of cluster.running) {
-      expect(lostJobs(engine!, process!.storage.archive)).toBeUndefined();
       for (const id of this.live) expect(engine!.findLive(parseJobId(id)!)?.id).toBe(id);
       for (const id of this.completed) {
         const found = await process!.storage.archive.find(engine!.finishedSeq(parseJobId(id)!)!);
@@ -173,7 +155,7 @@ class Damaged {
 
 /** Resolves with the number of members that joined again. */
 async function run(core: WebAssembly.Module, seed: number): Promise<number> {
-  const cluster = new Cluster({ seed, core, damagesSnapshots: true });
+  const cluster = new Cluster({ seed, core, damagesSnapshots: true, repairsArchive: true });
   await cluster.form(3);
   const damaged = new Damaged(cluster);
   await damaged.work(60);
@@ -187,8 +169,9 @@ async function run(core: WebAssembly.Module, seed: number): Promise<number> {
       await damaged.work(cluster.world.rng.below(10));
       await cluster.world.await(victim.start());
       await cluster.world.run(() => victim.fatal !== undefined, 3000);
-      const fault = await cluster.world.await(damaged.fault(victim));
+      const fault = victim.fatal;
       if (isTruncation) expect(String(fault)).toMatch(/LogDamaged.*the file has only \d+ of its \d+ bytes/);
+      if (/archive\/\d+\.seg/.test(damage)) expect(fault).toBeUndefined();
       if (fault !== undefined) {
         if (damageIn(fault) === undefined) throw fault;
         await damaged.rejoin(victim);

@@ -22,7 +22,7 @@ async function work({ rest }: ClusterNode, count: number): Promise<Record<string
   return jobs;
 }
 
-test("a leader with a damaged payload hands over and is repaired, and no job loses an attempt", async () => {
+test("a leader with a damaged payload gets it from another node, and no job loses an attempt", async () => {
   const nodes = await threeVoters(undefined, documentedWithoutSearch);
   const damaged = await leaderOf(nodes);
   const other = nodes.find((node) => node !== damaged)!;
@@ -36,7 +36,7 @@ test("a leader with a damaged payload hands over and is repaired, and no job los
 
   expect((await damaged.rest.post("fetch", { queues: ["q"] })).status).toBe(204);
   expect(await work(other, 1)).toEqual(expected);
-  await damaged.process.line(/rejoined the cluster/);
+  await damaged.process.line(/repaired damage in the archive/);
   await voting(nodes);
   await settled(nodes);
   await until(async () => findInArchive(dataDirOf(damaged), payloadOf(0)) !== undefined);

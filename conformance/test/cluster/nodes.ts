@@ -2,6 +2,7 @@ import { spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { ArchiveStatus } from "@corvo/gen/corvo/rest-types.js";
 import { freePort } from "../../../packages/bench/src/free-port.js";
 import { cleanUps } from "../../../server/test/clean-up.js";
 import { corvo, corvoArgs, ServerProcess, withoutOptimizers } from "../../../server/test/process.js";
@@ -28,7 +29,15 @@ export interface Status {
   leader_id: string;
   /** Only with several shards. */
   groups?: { shard: number; applied_index: string; leader_id: string }[];
-  nodes: { id: string; address: string; voter: boolean; role?: string; self?: boolean; reachable: boolean }[];
+  nodes: {
+    id: string;
+    address: string;
+    voter: boolean;
+    role?: string;
+    self?: boolean;
+    reachable: boolean;
+    archive?: ArchiveStatus;
+  }[];
 }
 
 /** One node, which can be killed and started again with the same command. */
@@ -190,3 +199,13 @@ export const voting = (nodes: readonly ClusterNode[], pauseMs?: number) =>
     const status = await (await leaderOf(nodes, pauseMs)).status();
     return status?.nodes.length === 3 && status.nodes.every(({ voter, reachable }) => voter && reachable);
   }, pauseMs);
+
+/** Returns what a node says about its own archive. */
+export const archiveOf = (status: Status | undefined): ArchiveStatus =>
+  status?.nodes.find(({ self }) => self)?.archive ?? {};
+
+/** Reports whether a node has checked its whole archive, and has repaired all damage that it knows of. */
+export function hasIntactArchive(status: Status | undefined): boolean {
+  const { checked_at, damaged_records, lost_records } = archiveOf(status);
+  return checked_at !== undefined && !damaged_records && !lost_records;
+}

@@ -1,5 +1,6 @@
 // Combined faults on real server processes. As root on Linux, each node has a network and a disk of its own. Otherwise
 // partitions and full disks are left out, and a power cut is a `kill -9`.
+
 import { cpSync, readdirSync, rmSync } from "node:fs";
 import { join, relative } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -11,13 +12,19 @@ import { serve, temporaryDirectory } from "../../../server/test/harness.js";
 import { withoutSearch } from "../../../server/test/small-files.js";
 import { type Condition, type Fault, type Jobs, payloadOf, type Testbed } from "./combined-faults.js";
 import { dataDirOf } from "./faults.js";
-import { type ClusterNode, documented, nodesOf, nodesOnMachines, type Status, voting } from "./nodes.js";
+import {
+  type ClusterNode,
+  documented,
+  hasIntactArchive,
+  nodesOf,
+  nodesOnMachines,
+  type Status,
+  voting,
+} from "./nodes.js";
 
 const fourthCommand =
   "bin/corvo server --bootstrap=false --join http://localhost:8080 --node-id node-4 --bind :8083 --raft-bind :9003 --data-dir data/node-4";
 const callMsMax = 4000;
-/** A node reads its archive two seconds after it has caught up, and does not report when it has finished. */
-const scrubMs = 5000;
 
 /** Returns undefined if the node does not respond in time. */
 async function call(url: string, method: string, path: string, body?: object) {
@@ -61,7 +68,6 @@ export class RealTestbed implements Testbed {
   private fourthState: "absent" | "wanted" | "leaving" = "absent";
   private failure: unknown;
   private isOver = false;
-  private isScrubbed = true;
   private lastRejection = "none";
 
   private constructor(
@@ -188,16 +194,7 @@ export class RealTestbed implements Testbed {
     );
   }
 
-  /** A node with a damaged archive takes part until its repair, and that damage must not reach the next round. */
   async isHealthy(): Promise<boolean> {
-    if (!(await this.nodesAgree())) return false;
-    if (!this.isScrubbed) await sleep(scrubMs);
-    this.isScrubbed = true;
-    const metrics = await Promise.all(this.nodes.map(({ url }) => call(url, "GET", "/api/v1/metrics")));
-    return metrics.every((one) => one?.text.includes("\ncorvo_cluster_damaged 0")) && (await this.nodesAgree());
-  }
-
-  private async nodesAgree(): Promise<boolean> {
     const all = await this.statuses();
     const leader = all.find((status) => status?.state === "Leader");
     return (
@@ -205,6 +202,8 @@ export class RealTestbed implements Testbed {
       leader?.nodes.length === 3 &&
       leader.nodes.every(({ voter, reachable }) => voter && reachable) &&
       all.every((status) => status?.status === "healthy" && status.applied_index === leader.applied_index) &&
+      // Damage in an archive must not reach the next round.
+      all.every(hasIntactArchive) &&
       all.every((status) => status?.state_hash === leader.state_hash)
     );
   }
@@ -237,7 +236,6 @@ export class RealTestbed implements Testbed {
 
   /** Starts a node without waiting for it. `conditions` notices if it exits. */
   private launch(node: ClusterNode): void {
-    this.isScrubbed = false;
     node.start().catch(() => {});
   }
 

@@ -2,11 +2,10 @@
 // the parts of the server that restart a node and replace its damaged data.
 import { isRefusal } from "@corvo/protocol";
 import { Diverged } from "@corvo/raft";
-import { ArchiveDamaged, DiskFull, isNoSpace } from "@corvo/storage";
+import { DiskFull, isNoSpace } from "@corvo/storage";
 import type { Cluster } from "../../../packages/simulator/src/cluster/cluster.js";
 import type { Machine } from "../../../packages/simulator/src/cluster/machine.js";
 import type { Command, Outcome } from "../../../packages/simulator/src/model/command.js";
-import { lostJobs } from "../../../server/src/cluster/archive-check.js";
 import { damageIn } from "../../../server/src/cluster/damage.js";
 import { type Condition, type Jobs, payloadOf, type Testbed } from "./combined-faults.js";
 
@@ -18,8 +17,6 @@ interface Node {
   /** A fault keeps it from running. */
   isHeld: boolean;
   condition: Condition;
-  /** Whether its archive has been read since a fault stopped it. */
-  isArchiveChecked: boolean;
 }
 
 export class SimulatedTestbed implements Testbed {
@@ -84,7 +81,6 @@ export class SimulatedTestbed implements Testbed {
   async stop(number: number, how: "kill" | "power"): Promise<void> {
     const node = this.nodes[number];
     node.isHeld = true;
-    node.isArchiveChecked = false;
     // A node that has received a snapshot restarts by itself.
     while (node.machine.process === undefined && !node.machine.isOff) await this.wait(10);
     node.machine.end(how);
@@ -129,10 +125,10 @@ export class SimulatedTestbed implements Testbed {
     const { nodes, lastIndex } = leader.process.opened.raft;
     if (nodes.voters.length !== 3 || nodes.learners.length + nodes.votersOutgoing.length > 0) return false;
     return this.nodes.every(
-      ({ machine: { id, engine, fatal, process }, isArchiveChecked }) =>
+      ({ machine: { id, engine, fatal, process, hasIntactArchive } }) =>
         nodes.voters.includes(id) &&
         fatal === undefined &&
-        isArchiveChecked &&
+        hasIntactArchive &&
         process?.opened.raft.leaderId === leader.id &&
         process.storage.space.pressure === "none" &&
         process.opened.raft.appliedIndex === lastIndex &&
@@ -191,7 +187,7 @@ export class SimulatedTestbed implements Testbed {
   }
 
   private supervised(machine: Machine): Node {
-    const node: Node = { machine, isHeld: false, condition: "other", isArchiveChecked: true };
+    const node: Node = { machine, isHeld: false, condition: "other" };
     this.inBackground(this.supervise(node));
     return node;
   }
@@ -203,10 +199,7 @@ export class SimulatedTestbed implements Testbed {
       if (node.isHeld || machine.isPaused || (process === undefined && !machine.isOff)) continue;
       if (fatal === undefined) {
         if (process === undefined) await machine.start();
-        else {
-          await process.storage.space.refill();
-          if (!node.isArchiveChecked && machine.process === process) await this.checkArchive(node);
-        }
+        else await process.storage.space.refill();
         continue;
       }
       machine.end("kill");
@@ -218,34 +211,13 @@ export class SimulatedTestbed implements Testbed {
     }
   }
 
-  /** A node with damaged finished jobs takes part until the leader lets it join again. */
-  private async checkArchive(node: Node): Promise<void> {
-    const { machine } = node;
-    const { storage, opened, nodes } = machine.process!;
-    const { engine } = opened.replica;
-    if (!opened.hasCaughtUp()) return;
-    try {
-      const lost = lostJobs(engine, storage.archive);
-      if (lost !== undefined) throw lost;
-      for await (const _ of storage.archive.records(engine.archiveEnd));
-      node.isArchiveChecked = true;
-    } catch (cause) {
-      if (cause instanceof DiskFull) return;
-      if (!(cause instanceof ArchiveDamaged)) throw cause;
-      if (machine.serves) return void nodes.handOver();
-      const next = this.cluster.add(machine.name);
-      if (!(await this.askToRejoin(machine, next))) return void this.cluster.gone.add(next);
-      machine.end("kill");
-      await this.rejoin(node, next);
-    }
-  }
-
   /** Waits until the leader accepts the node under a new ID, and only then gives up its data. */
-  private async rejoin(node: Node, next = this.cluster.add(node.machine.name)): Promise<void> {
+  private async rejoin(node: Node): Promise<void> {
+    const next = this.cluster.add(node.machine.name);
     node.condition = "damaged";
     while (!(await this.askToRejoin(node.machine, next))) await this.wait(500);
     this.cluster.gone.add(node.machine);
-    Object.assign(node, { machine: next, condition: "other", isArchiveChecked: true });
+    Object.assign(node, { machine: next, condition: "other" });
   }
 
   private async askToRejoin(former: Machine, next: Machine): Promise<boolean> {

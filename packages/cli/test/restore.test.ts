@@ -50,5 +50,7 @@ test("an archive is neither made nor restored for one namespace", async () => {
   server.on("GET /api/v1/admin/backup", 200, "{}");
   for (const flags of ["--namespace default", "--format json"])
     expect(await corvo(`backup - ${flags}`, around)).toMatchObject({ code: 0 });
-  expect(server.seen.map(({ headers }) => headers["x-corvo-namespace"])).toEqual(["default", "acme"]);
+  // Each backup is followed by a request for the status.
+  const namespaces = server.seen.map(({ headers }) => headers["x-corvo-namespace"]);
+  expect(namespaces).toEqual(["default", "default", "acme", "acme"]);
 });

@@ -52,6 +52,7 @@ export { type Holdings, SplitImpossible, type SplitPlan } from "./features/shard
 export type { WebhookDeliveryRecord, WebhookRecord } from "./features/webhooks/index.js";
 export type { WorkerOrder } from "./features/worker-commands/index.js";
 export { AckOutcome } from "./lifecycle/ack.js";
+export { damageRefusal } from "./lifecycle/damaged-jobs.js";
 export { EnqueueOutcome } from "./lifecycle/enqueue.js";
 export type { Explanation } from "./lifecycle/explain.js";
 export { copiedOptions, copiedOptionsToJson, readOptions } from "./lifecycle/job-options.js";

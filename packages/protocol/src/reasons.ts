@@ -183,6 +183,11 @@ const table = {
    * the same request ID.
    */
   CANCELED: { code: "canceled", status: 499, restCode: "CANCELED" },
+  /**
+   * A job's stored data is damaged, and no node has an intact copy. Retrying will not help. Delete the job, or get it
+   * from a backup.
+   */
+  DATA_LOST: { code: "data_loss", status: 500, restCode: "DATA_LOST" },
   /** The server hit an unexpected error. Look for details in the server's log, and report it as a bug. */
   INTERNAL: { code: "internal", status: 500, restCode: "INTERNAL_ERROR" },
   /**

@@ -8,39 +8,38 @@ import {
   type FinishedJobFactInit,
 } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { commandFlags, decodeUtf8 } from "@corvo/protocol";
-import type { ArchivePlace, ArchiveStore } from "@corvo/storage";
+import type { ArchivePlace } from "@corvo/storage";
 import type { Command } from "./commands.js";
-
-/** A finished job in the archive. */
-export interface FinishedJob {
-  place: ArchivePlace;
-  /** An encoded corvo.internal.v1.ArchivedJob. */
-  bytes: Uint8Array;
-}
+import type { FinishedJob, JobDamaged, RepairingReader } from "./repairing-reader.js";
 
 /** Finds finished jobs by their creation sequence. */
-export type FinishedJobs = Pick<ArchiveStore, "find" | "findEach">;
+export type FinishedJobs = Pick<RepairingReader, "find" | "findEach">;
 
 const archived = new ArchivedJobReader();
 
 /**
  * Looks up finished jobs that other jobs depend on, and keeps only the few facts that the engine needs. The result is
- * incomplete if `mayContinue` has returned false.
+ * incomplete if `mayContinue` has returned false. `onDamaged` works as in `RepairingReader.findEach`.
  */
 export async function finishedFacts(
   jobs: Pick<FinishedJobs, "findEach">,
   seqs: readonly number[],
   mayContinue?: () => boolean,
+  onDamaged?: (job: JobDamaged) => void,
 ): Promise<FinishedFact[]> {
   const facts = new Map<number, FinishedFact>();
   const queues = new Map<string, Uint8Array>();
-  await jobs.findEach(seqs, ({ seq, place, bytes }) => {
-    const { state, createdMs, queueStart, queueEnd } = archived.read(bytes, 0, bytes.length);
-    const name = decodeUtf8(bytes.subarray(queueStart, queueEnd));
-    if (!queues.has(name)) queues.set(name, new Uint8Array(bytes.subarray(queueStart, queueEnd)));
-    facts.set(seq, { seq, state, createdMs, queue: queues.get(name), ...place });
-    return mayContinue?.();
-  });
+  await jobs.findEach(
+    seqs,
+    ({ seq, place, bytes }) => {
+      const { state, createdMs, queueStart, queueEnd } = archived.read(bytes, 0, bytes.length);
+      const name = decodeUtf8(bytes.subarray(queueStart, queueEnd));
+      if (!queues.has(name)) queues.set(name, new Uint8Array(bytes.subarray(queueStart, queueEnd)));
+      facts.set(seq, { seq, state, createdMs, queue: queues.get(name), ...place });
+      return mayContinue?.();
+    },
+    onDamaged,
+  );
   return seqs.map((seq) => facts.get(seq) ?? { seq });
 }
 
@@ -60,5 +59,12 @@ export function finishedCommand(
   const w = new Writer((found?.bytes.length ?? 0) + command.body.length + 64);
   const { segment, offset } = found?.place ?? {};
   encodeFinishedJobCommand(w, { request: command.body, archivedJob: found?.bytes, segment, offset, others, values });
+  return { ...command, flags: command.flags | commandFlags.finishedJob, body: w.copy() };
+}
+
+/** Like `finishedCommand`, for a job whose record at this place, or whose result, has no intact copy on any node. */
+export function lostJobCommand(command: Command, { segment, offset }: ArchivePlace): Command {
+  const w = new Writer(command.body.length + 64);
+  encodeFinishedJobCommand(w, { request: command.body, segment, offset, damaged: true, lost: true });
   return { ...command, flags: command.flags | commandFlags.finishedJob, body: w.copy() };
 }

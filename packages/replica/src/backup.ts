@@ -25,7 +25,7 @@ import {
   type BackupMeta,
   type BackupStep,
   copyInto,
-  type ExportOptions,
+  type DamagedRange,
   openBackup,
   readBackup,
   SnapshotDamaged,
@@ -41,8 +41,8 @@ export interface BackupSource {
   archive: ArchiveExport;
   clusterId: string;
   random: Random;
-  /** Without it, a damaged value makes the backup fail. */
-  skipDamagedValue?: ExportOptions["skipDamagedValue"];
+  /** Called for each damaged range, which the backup contains only as a marker. */
+  onDamaged?: (range: DamagedRange) => void;
 }
 
 /** Thrown if no snapshot is as new as the backup should be, because the disk is full. */
@@ -98,7 +98,8 @@ export async function* writeBackup(
       yield encoder.chunk(chunk);
     }
     if (encoder === undefined) throw new BackupImpossible("the snapshot is empty");
-    for await (const record of archive.records(archiveEnd, { skipDamagedValue: source.skipDamagedValue })) {
+    for await (const record of archive.records(archiveEnd)) {
+      if ("skipTo" in record && record.lost !== undefined) source.onDamaged?.(record.lost);
       const bytes = encoder.record(record);
       if (bytes !== undefined) yield bytes;
     }
@@ -145,6 +146,8 @@ export interface RestoredBackup {
   contentDigest: string;
   liveJobs: number;
   finishedJobs: number;
+  /** The records that were already damaged on the server's disk, and that the backup therefore lacks. */
+  damagedRecords: number;
   queues: number;
 }
 
@@ -172,25 +175,31 @@ export async function examineBackup(
   if (engine.appliedIndex !== meta.index || segment !== meta.archiveEnd.segment || offset !== meta.archiveEnd.offset) {
     throw new BackupDamaged(0, "the checksum of the saved state does not match");
   }
-  const finishedJobs = await examineArchive(backup, engine);
+  const counts = await examineArchive(backup, engine);
   backup.onExamined?.(engine);
   return {
     meta,
     engine,
     contentDigest: engine.contentDigest(),
     liveJobs: engine.liveJobs,
-    finishedJobs,
+    ...counts,
     queues: engine.queues().length,
   };
 }
 
-/** Checks the archive's records against the state, and returns the number of finished jobs. */
-async function examineArchive(backup: BackupContent, engine: Engine): Promise<number> {
+/** Checks the archive's records against the state, and counts them. */
+async function examineArchive(backup: BackupContent, engine: Engine) {
   let missingValues = 0;
   for (const _ of engine.liveValues()) missingValues++;
   let finishedJobs = 0;
   const reader = new ArchivedJobReader();
-  for await (const { seq, bytes, place, isValue } of recordsOf(backup)) {
+  let damagedRecords = 0;
+  for await (const item of itemsOf(backup)) {
+    if ("skipTo" in item) {
+      if (item.lost !== undefined && !engine.wasDeleted(item.lost.seq)) damagedRecords++;
+      continue;
+    }
+    const { seq, bytes, place, isValue } = item;
     if (isValue) {
       if (engine.isValueOfLiveJob(seq, place)) missingValues--;
       continue;
@@ -203,12 +212,16 @@ async function examineArchive(backup: BackupContent, engine: Engine): Promise<nu
       );
     if (asBackup(() => engine.ownsArchived(bytes, place))) finishedJobs++;
   }
+  if (damagedRecords > 0)
+    backup.onWarning?.(
+      `records of finished jobs or large payloads are missing (${damagedRecords} in all), because they were damaged on the server's disk; corvo doctor names their jobs`,
+    );
   // A state that is older than its archive can refer to the erased values of jobs that have finished since.
   if (missingValues > 0)
     backup.onWarning?.(
       `large payloads or checkpoints of unfinished jobs are missing (${missingValues} in all), because they were damaged or had already been deleted; such a job is marked as dead when a worker fetches it`,
     );
-  return finishedJobs;
+  return { finishedJobs, damagedRecords };
 }
 
 const keyOf = ({ segment, offset }: ArchivePlace): number => segment * archiveSegmentBytesMax + offset;

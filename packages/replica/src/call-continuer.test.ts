@@ -1,11 +1,11 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { ArchiveDamaged } from "@corvo/storage";
 import { expect, it, vi } from "vitest";
 import { CallContinuer } from "./call-continuer.js";
 import type { Command } from "./commands.js";
 import { LookupSubmitter } from "./lookup-submitter.js";
+import { JobDamaged } from "./repairing-reader.js";
 
-it("a damaged child does not stop a single server, and is tried again only after a pause", async () => {
+it("a child that waits for its repair does not stop the server, and is tried again only after a pause", async () => {
   const engine = {
     hasCallsToContinue: true,
     callsToContinue: (_max: number, without: Set<string>) =>
@@ -13,10 +13,10 @@ it("a damaged child does not stop a single server, and is tried again only after
     dependencies: () => undefined,
     needsArchive: () => 1,
   };
-  const find = vi.fn(() => Promise.reject(new ArchiveDamaged(1, 0, "bad checksum")));
+  const find = vi.fn(() => Promise.reject(new JobDamaged(1, undefined)));
   const timers: (() => void)[] = [];
   const clock = { soon: (run: () => void) => run(), after: (_ms: number, run: () => void) => timers.push(run) };
-  const host = { notServing() {}, hasOthers: () => false, fail: vi.fn(), soon: clock.soon };
+  const host = { notServing() {}, fail: vi.fn(), soon: clock.soon };
   const lookups = new LookupSubmitter(engine as never, { find } as never, host as never);
   const continuer = new CallContinuer(engine as never, clock as never, () => true, lookups.submit.bind(lookups));
 

@@ -76,14 +76,6 @@ export class Batch {
 
 export const notLeader = (): Refusal =>
   refuse("NOT_LEADER", "This node is not the leader. Try again.", { retryAfterMs: 100 });
-export const unreadableJob = (): Refusal =>
-  refuse(
-    "UNAVAILABLE",
-    "This node cannot read a finished job from its disk, so another node is taking over as leader. Try again.",
-    {
-      retryAfterMs: 1000,
-    },
-  );
 export const shuttingDown = (): Refusal =>
   refuse("SHUTTING_DOWN", "the server is shutting down", { retryAfterMs: 1000 });
 export const outcomeUnknown = (): Refusal =>

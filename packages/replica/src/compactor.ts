@@ -10,12 +10,20 @@
 
 import { snapshotArchiveEnd } from "@corvo/engine";
 import { repeat } from "@corvo/protocol";
-import { type ArchivedRecord, type ArchiveStore, archiveRecordOverheadBytes, DiskFull } from "@corvo/storage";
-import type { FinishedJob } from "./archive-lookup.js";
+import {
+  ArchiveDamaged,
+  archiveRecordOverheadBytes,
+  DiskFull,
+  type RepairableArchive,
+  restOfSegment,
+} from "@corvo/storage";
+import type { ArchiveRepair } from "./archive-repair.js";
 import { HistoryErasure, type HistoryParts } from "./history-erasure.js";
+import { findInUse } from "./records-in-use.js";
 
 export interface CompactorParts extends HistoryParts {
-  archive: ArchiveStore;
+  archive: RepairableArchive;
+  repair: Pick<ArchiveRepair, "damage">;
   /** Reads the clock of the log's timestamps. */
   nowMs: () => number;
   diskPressure: () => boolean;
@@ -66,6 +74,7 @@ export class Compactor {
   /** The engine's `erasureIndex` when the last pass began, and the highest one that has been satisfied. */
   private seenIndex = 0;
   private erasedIndex = 0;
+  private mustEraseAgain = false;
   /** The monotonic time before which a failed erasure is not continued. */
   private retryAtMs = 0;
   /** For each segment that is mostly garbage, the bytes in use, and the monotonic time from which to compact it. */
@@ -112,6 +121,14 @@ export class Compactor {
   entriesApplied(bytes: number): void {
     this.period.logBytes += bytes;
     if (this.parts.replica.engine.erasureIndex !== this.seenIndex) this.check();
+  }
+
+  /**
+   * Call this after a repair. It repeats the last erasure, which has kept the values of the jobs that it could not read,
+   * and may have passed the segment just before a record came back.
+   */
+  eraseAgain(): void {
+    this.mustEraseAgain = true;
   }
 
   private check(): void {
@@ -176,7 +193,8 @@ export class Compactor {
       this.assertRunning();
       return (await step()) !== false;
     } catch (cause) {
-      this.options?.onError(cause);
+      // A compaction stops at damage until the repair has looked at it, and the repair reports it.
+      if (!(cause instanceof ArchiveDamaged)) this.options?.onError(cause);
       return false;
     }
   }
@@ -202,6 +220,15 @@ export class Compactor {
     return liveBytes === undefined ? 0 : archive.storedBytes(segment) - liveBytes;
   }
 
+  private mayHaveGarbage(segment: number): boolean {
+    return this.garbageBytes(segment) > 0 || (this.isTruncated(segment) && this.parts.archive.storedBytes(segment) > 0);
+  }
+
+  /** Reports whether a segment has lost an unknown number of bytes, so that its size says nothing about its garbage. */
+  private isTruncated(segment: number): boolean {
+    return this.parts.repair.damage.get(segment)?.ranges.at(-1)?.end === restOfSegment;
+  }
+
   private async compactSparseSegments(): Promise<void> {
     const { archive, replica, clock, diskPressure } = this.parts;
     const nowMs = clock.monotonicMs();
@@ -210,6 +237,8 @@ export class Compactor {
     for (const number of archive.segments()) {
       const liveBytes = replica.engine.liveBytesOfSegment(number) ?? 0;
       if (liveBytes === 0 || !this.isWorthCompacting(number)) continue;
+      // A compaction gives up the damaged bytes, which may become readable again. Only an urgent reason justifies that.
+      if (this.parts.repair.damage.has(number) && !diskPressure()) continue;
       // A segment that keeps losing records will probably be empty soon, and then needs no copy.
       const known = before.get(number);
       const dueMs = nowMs + (diskPressure() ? 0 : quietMs);
@@ -248,12 +277,13 @@ export class Compactor {
   /** Resolves to false if the segment has to wait. */
   private async compact(segment: number, method: "compact" | "compactInPlace" = "compact"): Promise<boolean> {
     const { archive, replica } = this.parts;
-    if (this.garbageBytes(segment) <= 0) return true;
+    if (!this.mayHaveGarbage(segment)) return true;
     let isPinned = replica.engine.pinnedSegments.has(segment);
     if (isPinned) return false;
-    let remainingBytes = archive.storedBytes(segment);
+    let remainingBytes = this.isTruncated(segment) ? Number.POSITIVE_INFINITY : archive.storedBytes(segment);
     await archive[method](segment, async (records) => {
-      const inUse = await this.findInUse(records);
+      const inUse = (await findInUse(replica.engine, archive, records)).map((isInUse) => isInUse !== false);
+      this.assertRunning();
       // A job with a pending callback can be deleted while its segment is being copied.
       isPinned ||= inUse.includes(false) && replica.engine.pinnedSegments.has(segment);
       if (isPinned) return inUse.fill(true);
@@ -268,26 +298,12 @@ export class Compactor {
     return !isPinned;
   }
 
-  private async findInUse(records: readonly ArchivedRecord[]): Promise<boolean[]> {
-    const { archive, replica } = this.parts;
-    const { engine } = replica;
-    const owners = records.filter(({ isValue, seq }) => isValue && !engine.isUnfinished(seq)).map(({ seq }) => seq);
-    const unfinished = records.map(({ isValue, seq, place }) => isValue && engine.isValueOfLiveJob(seq, place));
-    const found = new Map<number, FinishedJob>();
-    await archive.findEach([...new Set(owners)], ({ seq, place, bytes }) => {
-      found.set(seq, { place, bytes: new Uint8Array(bytes) });
-    });
-    this.assertRunning();
-    return records.map(({ isValue, seq, place, bytes }, i) =>
-      isValue ? unfinished[i] || engine.isValueInUse(seq, place, found.get(seq)) : engine.ownsArchived(bytes, place),
-    );
-  }
-
   private async nextErasure(options: CompactorOptions): Promise<Erasure | undefined> {
     const { replica, log, snapshots } = this.parts;
     const graceMs = Math.min(quietMs, options.eraseWithinMs / 20);
     const history = () => new HistoryErasure(this.parts, graceMs, this.assertRunning);
     const index = replica.engine.erasureIndex;
+    if (this.mustEraseAgain) [this.erasedIndex, this.mustEraseAgain] = [0, false];
     if (index > this.erasedIndex) {
       // After a restart, the last process has usually done this part.
       const isClean = log.firstIndex > index && (await snapshots.list()).every((one) => one.index >= index);
@@ -307,7 +323,7 @@ export class Compactor {
       erasure.segments = new Set(archive.segments().filter((number) => number < replayedFrom));
     }
     for (const number of erasure.segments)
-      if (this.garbageBytes(number) <= 0 || (await this.attempt(() => this.compact(number))))
+      if (!this.mayHaveGarbage(number) || (await this.attempt(() => this.compact(number))))
         erasure.segments.delete(number);
     if (erasure.hasDerived && eraseDerived !== undefined) erasure.hasDerived = !(await this.attempt(eraseDerived));
     else erasure.hasDerived = false;

@@ -8,9 +8,11 @@ import {
   archiveDirectory,
   type BackupStep,
   type CopiedSnapshot,
+  DataDirectoryError,
   type Disk,
   openCopiedSnapshot,
   readDropped,
+  restOfSegment,
   SnapshotDamaged,
 } from "@corvo/storage";
 import type { BackupContent } from "./backup.js";
@@ -41,7 +43,7 @@ export async function copiedContent(disk: Disk, name: string): Promise<BackupCon
 }
 
 function incomplete({ snapshot }: CopiedSnapshot, cause: unknown): unknown {
-  if (!(cause instanceof ArchiveDamaged)) return cause;
+  if (!(cause instanceof ArchiveDamaged || cause instanceof DataDirectoryError)) return cause;
   return new SnapshotDamaged(snapshot.name, `its finished jobs or large payloads are incomplete: ${cause.message}`);
 }
 
@@ -63,12 +65,12 @@ function contentOf(copied: CopiedSnapshot, end: ArchivePlace, archive: ArchiveSe
   const { index, term } = snapshot;
   async function* steps(): AsyncIterable<BackupStep> {
     for await (const bytes of read()) yield { type: "chunk", bytes };
-    try {
-      // An older snapshot would need the same values, so a damaged one costs only its job.
-      for await (const record of archive?.records(end, { skipDamagedValue: () => true }) ?? [])
-        yield { type: "record", record };
-    } catch (cause) {
-      throw incomplete(copied, cause);
+    for await (const record of archive?.records(end) ?? []) {
+      // An older snapshot would need the same records, so damage costs only its jobs, unless a file was not copied to its end.
+      const lost = "skipTo" in record ? record.lost : undefined;
+      if (lost !== undefined && lost.end === (lost.segment === end.segment ? end.offset : restOfSegment))
+        throw incomplete(copied, new ArchiveDamaged(lost.segment, lost.offset, lost.what));
+      yield { type: "record", record };
     }
   }
   return {

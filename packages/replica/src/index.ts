@@ -1,4 +1,5 @@
-export { type FinishedJob, finishedFacts } from "./archive-lookup.js";
+export { type FinishedJobs, finishedFacts } from "./archive-lookup.js";
+export type { KnownDamage } from "./archive-repair.js";
 export {
   type BackupContent,
   backupFile,
@@ -18,12 +19,12 @@ export { ClusterNodes, type NodeInfo, type NodeState } from "./cluster/cluster-n
 export { accessLost, type Command, notLeader, outcomeUnknown, type Reply } from "./commands.js";
 export { copiedContent } from "./copied-snapshots.js";
 export type { Calendar } from "./cron-scheduler.js";
-export { NeededValueDamaged, skipUnneededValues } from "./damaged-values.js";
 export type { WaitingFetch } from "./fetch-waiters.js";
 export { internalCommand, type Purge, purgeCommand } from "./internal-commands.js";
 export { buildLevels, type Levels } from "./level.js";
 export { LogClock } from "./log-clock.js";
 export { type OpenedReplica, openReplica } from "./open.js";
+export { type FinishedJob, JobDamaged } from "./repairing-reader.js";
 export { Replica } from "./replica.js";
 export { Snapshotter } from "./snapshotter.js";
 export type { OfferedSnapshot, SnapshotTransfer } from "./transfer.js";

@@ -1,11 +1,12 @@
 // Prepares commands that need data from the archive before they go into the log.
 
 import { type Engine, ValueUnreadable } from "@corvo/engine";
-import { commandFlags, mayNeedArchive, type Refusal, Verb } from "@corvo/protocol";
-import { ArchiveDamaged, Semaphore } from "@corvo/storage";
-import { type FinishedJob, type FinishedJobs, finishedCommand, finishedFacts } from "./archive-lookup.js";
-import { accessLost, type Command, outcomeUnknown, type Reply, unreadableJob } from "./commands.js";
-import { unreadableRefusal } from "./unreadable-values.js";
+import { commandFlags, formatJobId, mayNeedArchive, type Refusal, Verb } from "@corvo/protocol";
+import { Semaphore } from "@corvo/storage";
+import { finishedCommand, finishedFacts, lostJobCommand } from "./archive-lookup.js";
+import { accessLost, type Command, outcomeUnknown, type Reply } from "./commands.js";
+import { type FinishedJob, JobDamaged, type RepairingReader } from "./repairing-reader.js";
+import { isValueLost, unreadableRefusal } from "./unreadable-values.js";
 
 /** How often a job may change during its lookup before the caller gets an error. */
 const triesMax = 5;
@@ -25,8 +26,6 @@ interface Host {
   add(command: Command, reply: Reply): void;
   /** Returns the error for commands if the replica is not serving. */
   notServing(): Refusal | undefined;
-  /** Reports whether other nodes could serve the command. */
-  hasOthers(): boolean;
   fail(cause: unknown): void;
   /** See `Clock.soon`. */
   soon(run: () => void): void;
@@ -43,7 +42,7 @@ export class LookupSubmitter {
 
   constructor(
     private readonly engine: Engine,
-    private readonly finished: FinishedJobs,
+    private readonly finished: Pick<RepairingReader, "find" | "findEach" | "isLost">,
     private readonly host: Host,
   ) {}
 
@@ -130,15 +129,10 @@ export class LookupSubmitter {
     }, command.namespace);
   }
 
-  /**
-   * Handles a failed archive read. Returns an error if only a value was unreadable or if another node can serve the
-   * command, and otherwise stops this node.
-   */
-  private failed(cause: unknown, { verb }: Command): Refusal | undefined {
-    if (cause instanceof ValueUnreadable) return unreadableRefusal(cause, this.host.hasOthers());
-    // The leader would send its own command again after a restart, and would then never stay up.
-    const staysUp = this.host.hasOthers() || verb === Verb.CONTINUE_CALL;
-    if (staysUp && cause instanceof ArchiveDamaged) return unreadableJob();
+  /** Handles a failed archive read. Returns an error if the data is damaged, and otherwise stops this node. */
+  private failed(cause: unknown, command: Command): Refusal | undefined {
+    if (cause instanceof ValueUnreadable) return unreadableRefusal(cause, this.finished);
+    if (cause instanceof JobDamaged) return cause.toRefusal(idIn(command, cause.seq));
     this.host.fail(cause);
     return undefined;
   }
@@ -159,24 +153,32 @@ export class LookupSubmitter {
 
   /** Adds the archived record of a job and, if it will run again, those of its dependencies. */
   private async withRecord(command: Command, seq: number): Promise<Command> {
-    const found = await this.finished.find(seq);
+    let found: FinishedJob | undefined;
+    try {
+      found = await this.finished.find(seq);
+    } catch (cause) {
+      const worksWithoutRecord = command.verb === Verb.DELETE || command.verb === Verb.CONTINUE_CALL;
+      if (worksWithoutRecord && cause instanceof JobDamaged && cause.lostAt)
+        return lostJobCommand(command, cause.lostAt);
+      throw cause;
+    }
     const others =
       found && this.engine.runsAgain(command.verb)
         ? await finishedFacts(this.finished, this.engine.dependenciesOfRecord(found.bytes), command.mayContinue)
         : [];
-    return finishedCommand(command, found, others, this.valuesFor(command, found));
+    const values = this.engine.valuesToAttach(command, found);
+    if (!(values instanceof ValueUnreadable)) return finishedCommand(command, found, others, values);
+    // The parent would otherwise wait for ever for its child's result.
+    const isAwaited = command.verb === Verb.CONTINUE_CALL && isValueLost(values, this.finished);
+    if (isAwaited && found !== undefined) return lostJobCommand(command, found.place);
+    throw values;
   }
 
   /** Adds the values that a command copies from an unfinished job, if there are any. */
   private withValues(command: Command): Command {
-    const values = this.valuesFor(command, undefined);
-    return values.length === 0 ? command : finishedCommand(command, undefined, [], values);
-  }
-
-  private valuesFor(command: Command, found: FinishedJob | undefined) {
-    const values = this.engine.valuesToAttach(command, found);
+    const values = this.engine.valuesToAttach(command);
     if (values instanceof ValueUnreadable) throw values;
-    return values;
+    return values.length === 0 ? command : finishedCommand(command, undefined, [], values);
   }
 
   /** Adds what the archive contains about jobs on which others in the request depend. */
@@ -187,6 +189,13 @@ export class LookupSubmitter {
       await finishedFacts(this.finished, seqs, command.mayContinue),
     );
   }
+}
+
+/** Returns the ID with which a request names a job. An ID ends with ten digits of the job's sequence. */
+function idIn({ body }: Command, seq: number): string | undefined {
+  return new RegExp(`job_[0-9a-f]{16}${formatJobId(0, seq).slice(-10)}`).exec(
+    Buffer.from(body).toString("latin1"),
+  )?.[0];
 }
 
 function asDependent(command: Command): Command {

@@ -3,20 +3,22 @@
 
 import { Engine, type EngineOptions } from "@corvo/engine";
 import { failpoint, type Random, type Refusal } from "@corvo/protocol";
-import { coreTiming, type Network, RaftNode, type SnapshotWanted, type Timing } from "@corvo/raft";
+import { coreTiming, decodeConf, type Network, RaftNode, type SnapshotWanted, type Timing } from "@corvo/raft";
 import {
-  type ArchiveExport,
   type ArchivePlace,
-  type ArchiveStore,
   archiveRecordOverheadBytes,
   archiveSegmentBytesMax,
   type LogStore,
+  type RepairableArchive,
   SnapshotDamaged,
   type SnapshotStore,
   type StoredSnapshot,
 } from "@corvo/storage";
+import { ArchiveRepair } from "./archive-repair.js";
+import { ArchiveScrub } from "./archive-scrub.js";
 import { watchCatchingUp } from "./caught-up.js";
 import { Compactor } from "./compactor.js";
+import { RepairingReader } from "./repairing-reader.js";
 import { Replica } from "./replica.js";
 import type { ReplicaOptions } from "./replica-options.js";
 import { Snapshotter } from "./snapshotter.js";
@@ -25,7 +27,7 @@ import { unreadableRefusal } from "./unreadable-values.js";
 
 export interface OpenReplicaOptions extends ReplicaOptions {
   log: LogStore;
-  archive: ArchiveStore & ArchiveExport;
+  archive: RepairableArchive;
   snapshots: SnapshotStore;
   core: WebAssembly.Module;
   random: Random;
@@ -74,8 +76,11 @@ export interface OpenedReplica {
   replica: Replica;
   raft: RaftNode;
   snapshotter: Snapshotter;
-  /** It does nothing until you start it. */
+  /** These three do nothing until you start them. */
   compactor: Compactor;
+  repair: ArchiveRepair;
+  scrub: ArchiveScrub;
+  reader: RepairingReader;
   /** See `watchCatchingUp`. */
   hasCaughtUp(): boolean;
   /** The snapshot that the state was restored from. */
@@ -106,11 +111,23 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
   const { log, archive, snapshots, clock, onFatal } = options;
   failpoint("start-after-open");
   const appended = { valueBytes: 0 };
-  const { engine, restoredFrom } = await restore(options, () => replica.hasOthers, appended);
-  await archive.rewindTo(engine.archiveEnd);
+  const { engine, restoredFrom } = await restore(options, (place) => repair.isLost(place), appended);
+  const othersIn = ({ voters, learners, votersOutgoing }: RaftNode["nodes"]): number[] =>
+    [...new Set([...voters, ...learners, ...votersOutgoing])].filter((id) => id !== options.id);
+  await archive.rewindTo(engine.archiveEnd, restoredFrom && othersIn(decodeConf(restoredFrom.conf)).length > 0);
   failpoint("start-after-restore");
   let stopped = false;
-  const replica: Replica = new Replica(engine, archive, {
+  const repair: ArchiveRepair = new ArchiveRepair({
+    engine,
+    archive,
+    clock,
+    peers: () => othersIn(raft.nodes),
+    readIndex: (timeoutMs) => raft.readIndex(timeoutMs),
+    hasCaughtUp: () => hasCaughtUp(),
+    onRewritten: () => compactor?.eraseAgain(),
+  });
+  const reader = new RepairingReader(engine, archive, repair);
+  const replica: Replica = new Replica(engine, reader, {
     ...options,
     onFatal: (cause) => {
       if (!stopped) onFatal(cause);
@@ -165,27 +182,33 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
   const { diskPressure } = options;
   const hasCaughtUp = watchCatchingUp(raft, replica);
   const history = { replica, raft, log, snapshots, snapshotter, clock };
-  compactor = new Compactor({ ...history, archive, nowMs, diskPressure, hasCaughtUp });
+  compactor = new Compactor({ ...history, archive, repair, nowMs, diskPressure, hasCaughtUp });
+  const scrub = new ArchiveScrub(archive, repair, hasCaughtUp, clock);
   failpoint("start-after-replay");
   const stop = async (): Promise<void> => {
-    await Promise.all([compactor.stop(), replica.drain()]);
+    scrub.stop();
+    await Promise.all([compactor.stop(), repair.stop(), replica.drain()]);
     stopped = true;
     await snapshotter?.stop();
     await raft.stop();
   };
-  const source = { engine, raft, snapshotter, snapshots, archive };
+  const source = { raft, snapshotter, snapshots, archive: reader };
   return {
     replica,
     raft,
     snapshotter,
     compactor,
+    repair,
+    scrub,
+    reader,
     hasCaughtUp,
     restoredFrom,
     stop,
     offerSnapshot: (wanted, archiveEnd) => offerSnapshot(source, wanted, archiveEnd),
     takeSnapshot: async (ask) => {
       superseded = true;
-      await compactor.stop();
+      scrub.stop();
+      await Promise.all([compactor.stop(), repair.stop()]);
       await source.snapshotter.stop();
       const offered = await ask(engine.archiveEnd);
       return offered !== undefined && takeSnapshot({ raft, snapshots, archive }, offered);
@@ -195,7 +218,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
 
 async function restore(
   options: OpenReplicaOptions,
-  hasOthers: () => boolean,
+  isLost: ArchiveRepair["isLost"],
   appended: { valueBytes: number },
 ): Promise<{ engine: Engine; restoredFrom: StoredSnapshot | undefined }> {
   const engineOptions: EngineOptions = {
@@ -214,7 +237,10 @@ async function restore(
     },
     values: {
       readValue: (place, seq, length) => options.archive.readValue(place, seq, length),
-      errorFor: (problem) => options.toError?.(unreadableRefusal(problem, hasOthers())) ?? problem,
+      errorFor(problem) {
+        const error = options.toError?.(unreadableRefusal(problem, { isLost }));
+        return error === undefined ? problem : Object.assign(error, { cause: problem });
+      },
     },
     archiveRecordOverheadBytes,
     archiveSegmentBytesMax: options.archiveSegmentBytesMax ?? archiveSegmentBytesMax,

@@ -44,11 +44,8 @@ export interface ReplicaOptions {
   pauseMsMin?: number;
   /** The default is `programLevels`. */
   levels?: Levels;
-  /**
-   * Called when a fetch has left out a job because a value was unreadable. The replica takes care of the job. `damage` is
-   * set if the archive needs a repair.
-   */
-  onUndelivered?: (problem: ValueUnreadable, damage: Error | undefined) => void;
+  /** Called when a fetch has left out a job because a value was unreadable. The replica takes care of the job. */
+  onUndelivered?: (problem: ValueUnreadable) => void;
   /** Called when storage, Raft or the engine has failed. The process must exit without responding to any caller. */
   onFatal: (cause: unknown) => void;
 }

@@ -4,8 +4,6 @@
 import type { Engine } from "@corvo/engine";
 import { ConditionWaits, EntryWriter, failpoint, limits, type Refusal, Verb } from "@corvo/protocol";
 import type { CommittedEntry, RaftNode } from "@corvo/raft";
-import type { ArchiveStore } from "@corvo/storage";
-import type { FinishedJobs } from "./archive-lookup.js";
 import { CallContinuer } from "./call-continuer.js";
 import { Capacity, logFullRefusal } from "./capacity.js";
 import { Batch, type Command, loggedFlags, notLeader, overloaded, type Reply, shuttingDown } from "./commands.js";
@@ -23,10 +21,11 @@ import { LongPolls } from "./long-polls.js";
 import { LookupSubmitter } from "./lookup-submitter.js";
 import { PartialCommands } from "./partial-commands.js";
 import { Pauses } from "./pauses.js";
+import type { RepairingReader } from "./repairing-reader.js";
 import { decidedMs, newCounters, overlapBytesMin, type ReplicaOptions } from "./replica-options.js";
 import { StateHashes } from "./state-hashes.js";
 import { Ticker } from "./ticker.js";
-import { commandForUndelivered, damageOf } from "./unreadable-values.js";
+import { commandForUndelivered } from "./unreadable-values.js";
 import { waitUntil } from "./wait-until.js";
 
 /**
@@ -74,7 +73,8 @@ export class Replica {
 
   constructor(
     readonly engine: Engine,
-    private readonly archive: FinishedJobs & Pick<ArchiveStore, "warm">,
+    /** Reads finished jobs, and has damaged records repaired first. */
+    readonly archive: Pick<RepairingReader, "find" | "findEach" | "warm" | "isLost">,
     private readonly options: ReplicaOptions,
   ) {
     const clock = options.logClock ?? new LogClock(options.clock);
@@ -110,7 +110,6 @@ export class Replica {
     this.lookups = new LookupSubmitter(engine, archive, {
       add,
       notServing: () => this.notServing(),
-      hasOthers: () => this.hasOthers,
       fail: (cause) => this.stopNow(cause),
       soon: (run) => clock.soon(run),
     });
@@ -138,11 +137,6 @@ export class Replica {
   /** Whether this node is the leader and its first command has been applied. */
   get serving(): boolean {
     return this.leadership.isConfirmed && !this.stopping && !this.dead;
-  }
-
-  /** Whether other nodes have a copy of the data and could become the leader. */
-  get hasOthers(): boolean {
-    return (this.raft?.nodes.voters.length ?? 0) > 1;
   }
 
   /** Returns the error for commands if this node is not serving. */
@@ -430,8 +424,8 @@ export class Replica {
   private afterFetches(): void {
     for (const job of this.engine.takeUndelivered()) {
       // A hand-over waits for this command instead of holding it. The job would otherwise lose an attempt.
-      if (this.leadership.isConfirmed) this.gather(commandForUndelivered(job, this.hasOthers), undefined);
-      this.options.onUndelivered?.(job.problem, damageOf(job.problem));
+      if (this.leadership.isConfirmed) this.gather(commandForUndelivered(job, this.archive), undefined);
+      this.options.onUndelivered?.(job.problem);
     }
     const ahead = this.engine.takeValuesAhead();
     if (ahead.length > 0) void this.archive.warm(ahead);

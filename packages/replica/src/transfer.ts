@@ -1,6 +1,6 @@
 // Copies a snapshot and the archive to a node that the log can no longer bring up to date.
 
-import { type Engine, snapshotArchiveEnd } from "@corvo/engine";
+import { snapshotArchiveEnd } from "@corvo/engine";
 import { decodeConf, type RaftNode, type SnapshotWanted } from "@corvo/raft";
 import {
   type ArchiveExport,
@@ -13,14 +13,13 @@ import {
   type SnapshotStore,
   type StoredSnapshot,
 } from "@corvo/storage";
-import { skipUnneededValues } from "./damaged-values.js";
 import type { Snapshotter } from "./snapshotter.js";
 
 /** The data for a node that is further behind than the other nodes' logs reach. */
 export interface SnapshotTransfer {
   meta: SnapshotMeta;
   /**
-   * The records and gaps between the end of the receiver's archive and that of the snapshot. The sender keeps
+   * The records, gaps and damaged ranges between the end of the receiver's archive and that of the snapshot. The sender keeps
    * reclaiming space meanwhile, so the snapshot can refer to erased records. The log after it says why they are gone.
    */
   records: AsyncIterable<ArchiveItem>;
@@ -35,7 +34,6 @@ export interface OfferedSnapshot {
 }
 
 export interface TransferSource {
-  engine: Engine;
   raft: RaftNode;
   snapshotter: Snapshotter;
   snapshots: SnapshotStore;
@@ -62,11 +60,9 @@ export async function offerSnapshot(
   if (first.done) throw new Error(`${snapshot.name} is empty`);
   const until = snapshotArchiveEnd(first.value);
   const { index: at, term, conf, history } = snapshot;
-  // With other voters, one of them has an intact copy, and this node is repaired from it.
-  const skipDamagedValue = raft.nodes.voters.length === 1 ? skipUnneededValues(source.engine) : undefined;
   return {
     meta: { index: at, term, conf, history },
-    records: archive.records(until, { from: archiveEnd, skipDamagedValue }),
+    records: archive.records(until, { from: archiveEnd }),
     chunks: behind(first.value, chunks),
   };
 }

@@ -1,59 +1,51 @@
 // Decides what happens when a large payload, checkpoint or result cannot be read from this node's archive: what a caller is
 // told, and what becomes of a job that was leased but could not be sent to its worker.
 
-import { damagedJobPrefix, type UndeliveredJob, type ValueUnreadable } from "@corvo/engine";
+import { damagedJobPrefix, damageRefusal, type UndeliveredJob, type ValueUnreadable } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeFailRequest, encodeReleaseRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { ArchiveDamaged } from "@corvo/storage";
+import type { ArchiveRepair } from "./archive-repair.js";
 import type { Command } from "./commands.js";
 import { internalCommand } from "./internal-commands.js";
 
 /** A job that this node cannot deliver waits this long, so that it does not keep the jobs behind it from being fetched. */
 const retryDelayMs = 1000;
 
-const remedy = "Run `corvo verify` on the data directory to find the damaged file";
+type Losses = Pick<ArchiveRepair, "isLost">;
 
-/** Returns the error for a request that needs an unreadable value. `hasOthers` says that other nodes have a copy. */
-export function unreadableRefusal({ jobId, field, cause }: ValueUnreadable, hasOthers: boolean): Refusal {
+/** Returns the error for a request that needs an unreadable value. */
+export function unreadableRefusal({ jobId, field, place, cause }: ValueUnreadable, losses: Losses): Refusal {
   const what = `The ${field} of job ${jobId}`;
-  if (!(cause instanceof ArchiveDamaged))
-    return refuse("UNAVAILABLE", `${what} could not be read, or the job has just changed. Try again.`, {
-      retryAfterMs: 1000,
-    });
-  if (hasOthers)
-    return refuse("UNAVAILABLE", `${what} is damaged on this node, which is repairing itself. Try again.`, {
-      retryAfterMs: 1000,
-    });
-  return refuse(
-    "UNAVAILABLE",
-    `${what} is damaged on the server's disk. ${remedy}, and then delete the job or restore a backup.`,
-  );
+  if (cause instanceof ArchiveDamaged) return damageRefusal(what, losses.isLost(place));
+  return refuse("UNAVAILABLE", `${what} could not be read, or the job has just changed. Try again.`, {
+    retryAfterMs: 1000,
+  });
 }
 
 /**
- * Returns the damage that a fetch has met, or undefined if the read failed for another reason, such as a lack of file
- * descriptors. A leader never erases the values of unfinished jobs, so a missing value is damage too.
+ * Reports whether no node has a value that a job needs. Such a value can be erased only after a restore from copied
+ * snapshots, and is then erased on all nodes. A read can also fail for a passing reason, such as a lack of file descriptors.
  */
-export function damageOf({ cause, place }: ValueUnreadable): ArchiveDamaged | undefined {
-  if (cause === undefined) return new ArchiveDamaged(place.segment, place.offset, "the value is missing");
-  return cause instanceof ArchiveDamaged ? cause : undefined;
+export function isValueLost({ cause, place }: ValueUnreadable, losses: Losses): boolean {
+  return cause === undefined || (cause instanceof ArchiveDamaged && losses.isLost(place));
 }
 
 /**
- * Returns the command that ends the lease of an undelivered job. If the only copy of its value is damaged, the job fails
+ * Returns the command that ends the lease of an undelivered job. If no node has an intact copy of its value, the job fails
  * for good. Otherwise it goes back to its queue, and the attempt does not count.
  */
-export function commandForUndelivered({ problem, fence }: UndeliveredJob, hasOthers: boolean): Command {
+export function commandForUndelivered({ problem, fence }: UndeliveredJob, losses: Losses): Command {
   const { jobId, field } = problem;
-  const damage = hasOthers ? undefined : damageOf(problem);
+  const isLost = isValueLost(problem, losses);
   const w = new Writer(512);
-  if (damage === undefined) {
+  if (!isLost) {
     const reason = `the leader could not read the job's ${field}`;
     encodeReleaseRequest(w, { jobId, fence, reason, delayMs: retryDelayMs, unstarted: true });
   } else {
-    const error = `${damagedJobPrefix}, so its ${field} cannot be read (${damage.message}). ${remedy}, and then enqueue the job again or restore a backup.`;
+    const error = `${damagedJobPrefix}, so its ${field} cannot be read (${(problem.cause as Error)?.message ?? "the value is missing"}). There is no intact copy, so enqueue the job again or get it from a backup.`;
     encodeFailRequest(w, { jobId, fence, error, final: true });
   }
-  return { ...internalCommand(damage ? Verb.FAIL : Verb.RELEASE, w.copy()), flags: commandFlags.allNamespaces };
+  return { ...internalCommand(isLost ? Verb.FAIL : Verb.RELEASE, w.copy()), flags: commandFlags.allNamespaces };
 }

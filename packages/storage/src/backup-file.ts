@@ -50,10 +50,12 @@ const recordsBytes = 256 * 1024;
 const bodyBytesMax = 48 * 1024 * 1024;
 /**
  * An item starts with a u64 sequence, a u32 offset and a u32 length, whose highest bit marks a value. A gap has the
- * sequence 0, the offset at which it ends, and no bytes.
+ * sequence 0, the offset at which it ends, and no bytes. A damaged range is like a gap with the second highest bit set,
+ * and has the fields of its `LostRecord`.
  */
 const itemHeadBytes = 16;
 const valueBit = 0x8000_0000;
+const lostBit = 0x4000_0000;
 
 /** Thrown for a file that is not a complete, undamaged backup. None of its content may be used. */
 export class BackupDamaged extends Error {
@@ -137,6 +139,10 @@ export class BackupEncoder {
     for (const item of this.#gathered) {
       if ("skipTo" in item) {
         view.setUint32(at + 8, item.skipTo.offset, true);
+        if (item.lost !== undefined) {
+          putU64(view, at, item.lost.seq);
+          view.setUint32(at + 12, lostBit + (item.lost.isValue ? valueBit : 0), true);
+        }
         at += itemHeadBytes;
         continue;
       }
@@ -248,11 +254,13 @@ function* itemsOf(segment: number, body: Uint8Array, offset: number): Iterable<A
   for (let at = 0; at < body.length; ) {
     const start = at + itemHeadBytes;
     const word = start <= body.length ? view.getUint32(at + 12, true) : Number.NaN;
-    const end = start + (word % valueBit);
+    const isLost = word % valueBit === lostBit;
+    const end = isLost ? start : start + (word % valueBit);
     if (!(end <= body.length)) throw new BackupDamaged(offset, "the finished jobs are truncated");
     const place = { segment, offset: view.getUint32(at + 8, true) };
     const seq = getU64(view, at);
-    if (seq === 0 && word === 0) yield { skipTo: place };
+    if (isLost) yield { skipTo: place, lost: { seq, isValue: word >= valueBit } };
+    else if (seq === 0 && word === 0) yield { skipTo: place };
     else yield { place, seq, bytes: body.subarray(start, end), isValue: word >= valueBit };
     at = end;
   }

@@ -2,7 +2,7 @@
 // its three stores: the log, the archive and the snapshots.
 
 import { ArchiveSegments } from "./archive/archive-segments.js";
-import type { ArchiveDamaged, ArchiveExport, ArchiveStore } from "./archive/archive-store.js";
+import type { RepairableArchive } from "./archive/archive-store.js";
 import { archiveDirectory } from "./archive/scan.js";
 import { DataDirectoryError, type Disk, readWholeFile, writeWholeFile } from "./disk/disk.js";
 import type { FailpointHook } from "./disk/failpoints.js";
@@ -54,14 +54,12 @@ export interface StorageOptions {
   inlineSyncMsMax?: number;
   /** Called once per store when it stops permanently. The node must then exit. */
   onFailure?: (error: Error) => void;
-  /** Called when a reader of the archive finds damage. The store keeps running, because other records may be intact. */
-  onArchiveDamaged?: (error: ArchiveDamaged) => void;
 }
 
 export interface Storage {
   readonly log: LogStore & { readonly counters: LogCounters; readonly roomBytes: number };
   /** Call `rewindTo` before any other method. */
-  readonly archive: ArchiveStore & ArchiveExport & Pick<ArchiveSegments, "releaseReserve">;
+  readonly archive: RepairableArchive & Pick<ArchiveSegments, "releaseReserve">;
   readonly snapshots: SnapshotStore;
   readonly identity: DirectoryIdentity;
   /** What was found on disk. `fresh` means that the directory has just been created. */
@@ -103,7 +101,6 @@ async function openStores(options: StorageOptions, identity: DirectoryIdentity, 
     failpoint,
     onFailure,
     reserveBytes: options.archiveReserveBytes,
-    onDamaged: options.onArchiveDamaged,
   });
   return {
     log,

@@ -25,10 +25,14 @@ export async function currentPayloads(
   let missing: Payload = "gone";
   try {
     if (others.length > 0)
-      await archive.findEach(others, ({ seq, place, bytes }) => {
-        if (feed.hasJob(place, bytes)) take(seq, payloadOfRecord(bytes));
-        return true;
-      });
+      await archive.findEach(
+        others,
+        ({ seq, place, bytes }) => {
+          if (feed.hasJob(place, bytes)) take(seq, payloadOfRecord(bytes));
+          return true;
+        },
+        (seq) => found.set(seq, "damaged"),
+      );
   } catch {
     missing = "damaged"; // The archive reports the cause itself.
   }

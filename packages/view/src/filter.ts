@@ -49,6 +49,8 @@ export interface JobFilter extends FlowFilter, WaitingFilter {
   hasErrors?: boolean;
   errorContains?: string;
   idPrefix?: string;
+  /** Only the jobs with these creation sequences. */
+  seqs?: readonly number[];
   cause?: string;
 }
 
@@ -311,6 +313,7 @@ function conditions(f: JobFilter): Condition[] {
   if (f.agent) add("j.agent IS NOT NULL");
   if (f.hasErrors) add("j.errors IS NOT NULL");
   if (f.errorContains) found.push(textContains("j.errors", f.errorContains));
+  if (f.seqs) add("j.seq IN (SELECT value FROM json_each(?))", JSON.stringify(f.seqs));
   if (f.idPrefix) add(`substr(${idSql}, 1, ?) = ?`, f.idPrefix.length, f.idPrefix);
   return found;
 }

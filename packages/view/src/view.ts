@@ -64,6 +64,8 @@ const suspendedMessage =
  * `engine.appliedIndex`.
  */
 export class View {
+  /** The archive segments whose damaged jobs are missing from the index. */
+  private readonly incompleteSegments = new Set<number>();
   /** The last log index that the view contains. */
   index = 0;
   private readonly feed: ViewFeed;
@@ -296,9 +298,18 @@ export class View {
     }
   }
 
+  /** Call this when records of an archive segment have been repaired. If the index has had to skip them, it is rebuilt. */
+  async segmentRepaired(segment: number): Promise<void> {
+    await this.rebuilding?.catch(() => {});
+    if (!this.incompleteSegments.has(segment) || this.isSuspended || this.stopping) return;
+    this.incompleteSegments.clear();
+    await this.rebuild().catch(() => {}); // A failed rebuild is logged and tried again.
+  }
+
   private async sendArchived(from: ArchivePlace, to: ArchivePlace): Promise<void> {
     let chunks: Parameters<ViewFeed["packArchived"]>[0] = [];
-    for await (const { place, bytes } of this.options.archive.recordsBetween(from, to)) {
+    const onDamaged = ({ segment }: ArchivePlace) => void this.incompleteSegments.add(segment);
+    for await (const { place, bytes } of this.options.archive.recordsBetween(from, to, { onDamaged })) {
       this.feed.packArchived(chunks, place, bytes);
       if (chunks.length < 3) continue;
       await this.apply(chunks);

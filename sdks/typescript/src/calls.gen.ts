@@ -27,9 +27,9 @@ import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import type { CallOptions, ChangeOptions } from "./client-options.js";
 import { jsonText } from "./json.js";
 import { callOptionNames, changeOptionNames, checkOptions } from "./option-names.js";
-import type { Page, CancelStatus, Priority, BulkAction, ServerInfo, PreviewRetryResult, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, Explanation, JobFilter, JobCounts, TextMatch, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, QueueInfo, WaitingSteps, ClearResult, ClusterStatus, WorkerInfo, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, PreviewRetryOptions, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, ListWaitingStepsOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
+import type { Page, CancelStatus, Priority, BulkAction, ServerInfo, PreviewRetryResult, Explanation, QueueInfo, WaitingSteps, ClearResult, ClusterStatus, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, JobFilter, JobCounts, TextMatch, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, PreviewRetryOptions, ListWaitingStepsOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
 import type { Caller } from "./connection.js";
-import { decodeServerInfo, decodePreviewRetryResult, decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, decodeExplanation, encodeJobFilter, decodeJobCounts, decodeTextMatch, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeQueueInfo, decodeWaitingSteps, decodeClearResult, decodeClusterStatus, decodeWorkerInfo, decodeEventPage, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeJobToken, decodeScheduleInfo, decodeScheduleRun, decodeQueueGroups, decodeDemand, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "./converters.gen.js";
+import { decodeServerInfo, decodePreviewRetryResult, decodeExplanation, decodeQueueInfo, decodeWaitingSteps, decodeClearResult, decodeClusterStatus, decodeWorkerInfo, decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, encodeJobFilter, decodeJobCounts, decodeTextMatch, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeEventPage, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeJobToken, decodeScheduleInfo, decodeScheduleRun, decodeQueueGroups, decodeDemand, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "./converters.gen.js";
 import { WorkCalls } from "./work-calls.js";
 
 /** Reads the history of agent jobs, replays them, and manages approval policies. Use it as `client.agents`. */
@@ -1297,166 +1297,6 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
-   * Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, a
-   * scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails
-   * with `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if
-   * another job now holds its unique key. A job that was rejected, or that finished while it was waiting for a
-   * decision, is held again. A job's calls continue their child jobs. Retrying a child that is not detached
-   * fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can still use its outcome. If
-   * the job has steps, `previewRetry` tells you which of them will run again.
-   *
-   * @param jobId The ID of the job.
-   *
-   * @returns Why the job is held after the retry. It then runs only when that hold has ended, for example
-   * through `approve`. The field is empty if the job is not held.
-   */
-  async retry(jobId: string, options: RetryJobOptions = {}): Promise<string> {
-    checkOptions("retry", options, { ...changeOptionNames, fromStep: true, fromStart: true, keepSteps: true, force: true });
-    const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
-      fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", convert.notEmpty("fromStep", options.fromStep), "string"),
-      fromStart: options.fromStart === undefined ? undefined : convert.checkedType("fromStart", options.fromStart, "boolean"),
-      keepSteps: options.keepSteps === undefined ? undefined : convert.checkedType("keepSteps", options.keepSteps, "boolean"),
-      force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
-    };
-    const response = await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).retryJob({ ...request, requestId }, call));
-    return response.holdReason;
-  }
-
-  /**
-   * Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure
-   * in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
-   * A job that has recorded steps stays unfinished until its handler has had the chance to undo them, unless you
-   * set `force`. Without `force`, the step functions that it is running are not interrupted. You can ask that of
-   * a job with any hold, but its handler runs only when the hold has ended.
-   *
-   * @param jobId The ID of the job.
-   *
-   * @returns `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without steps
-   * is cancelled immediately all the same. A job with steps finishes once its handler has undone them.
-   */
-  async cancel(jobId: string, options: CancelJobOptions = {}): Promise<CancelStatus> {
-    checkOptions("cancel", options, { ...changeOptionNames, note: true, force: true });
-    const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
-      note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
-      force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
-    };
-    const response = await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).cancelJob({ ...request, requestId }, call));
-    return response.status as CancelStatus;
-  }
-
-  /**
-   * Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
-   * already has a hold that only a decision can end and that outlasts a retry, such as another operator's or a
-   * policy's.
-   *
-   * @param jobId The ID of the job.
-   */
-  async hold(jobId: string, options: HoldJobOptions = {}): Promise<void> {
-    checkOptions("hold", options, { ...changeOptionNames, note: true });
-    const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
-      note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
-    };
-    await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).holdJob({ ...request, requestId }, call));
-  }
-
-  /**
-   * Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds
-   * left.
-   *
-   * @param jobId The ID of the job.
-   */
-  async approve(jobId: string, options: ApproveJobOptions = {}): Promise<void> {
-    checkOptions("approve", options, { ...changeOptionNames, note: true, holdId: true });
-    const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
-      note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
-      holdId: options.holdId === undefined ? undefined : convert.checkedType("holdId", convert.notEmpty("holdId", options.holdId), "string"),
-    };
-    await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).approveJob({ ...request, requestId }, call));
-  }
-
-  /**
-   * Rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
-   * revise it instead.
-   *
-   * @param jobId The ID of the job.
-   */
-  async reject(jobId: string, options: RejectJobOptions = {}): Promise<void> {
-    checkOptions("reject", options, { ...changeOptionNames, note: true, holdId: true });
-    const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
-      note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
-      holdId: options.holdId === undefined ? undefined : convert.checkedType("holdId", convert.notEmpty("holdId", options.holdId), "string"),
-    };
-    await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).rejectJob({ ...request, requestId }, call));
-  }
-
-  /**
-   * Moves a job to the back of another queue, without changing its state.
-   *
-   * @param jobId The ID of the job.
-   *
-   * @param queue The queue to move the job to. Corvo creates the queue if it does not exist.
-   */
-  async move(jobId: string, queue: string, options: ChangeOptions = {}): Promise<void> {
-    checkOptions("move", options, { ...changeOptionNames });
-    const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
-      queue: convert.checkedQueue(convert.checkedType("queue", queue, "string")),
-    };
-    await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).moveJob({ ...request, requestId }, call));
-  }
-
-  /**
-   * Runs a dead job once more without resetting its attempts, so the job is dead again if it fails. The request
-   * fails if another job now holds the job's unique key.
-   *
-   * @param jobId The ID of the job.
-   */
-  async requeue(jobId: string, options: ChangeOptions = {}): Promise<void> {
-    checkOptions("requeue", options, { ...changeOptionNames });
-    const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
-    };
-    await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).requeueJob({ ...request, requestId }, call));
-  }
-
-  /**
-   * Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority
-   * level.
-   *
-   * @param jobId The ID of the job.
-   *
-   * @param priority A job's priority. From highest to lowest, the priorities are `critical`, `high`, `normal`,
-   * and `3` to `9`.
-   */
-  async setPriority(jobId: string, priority: Priority, options: ChangeOptions = {}): Promise<void> {
-    checkOptions("setPriority", options, { ...changeOptionNames });
-    const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
-      priority: convert.checkedWord("priority", priority, ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]),
-    };
-    await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).changeJobPriority({ ...request, requestId }, call));
-  }
-
-  /**
-   * Permanently deletes a job in any state. Its data is erased from the server's files within the time of
-   * `--erase-within`, which is one hour by default.
-   *
-   * @param jobId The ID of the job.
-   */
-  async delete(jobId: string, options: ChangeOptions = {}): Promise<void> {
-    checkOptions("delete", options, { ...changeOptionNames });
-    const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
-    };
-    await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).deleteJob({ ...request, requestId }, call));
-  }
-
-  /**
    * Returns every reason why a job is not running, along with its position in the queue and its estimated start
    * time. If the job is running or has finished, the response says so.
    *
@@ -1721,6 +1561,166 @@ export class ClientBase extends WorkCalls {
       id: convert.checkedType("workerId", workerId, "string"),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(clusterPb.ClusterService).resumeWorker({ ...request, requestId }, call));
+  }
+
+  /**
+   * Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, a
+   * scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails
+   * with `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if
+   * another job now holds its unique key. A job that was rejected, or that finished while it was waiting for a
+   * decision, is held again. A job's calls continue their child jobs. Retrying a child that is not detached
+   * fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can still use its outcome. If
+   * the job has steps, `previewRetry` tells you which of them will run again.
+   *
+   * @param jobId The ID of the job.
+   *
+   * @returns Why the job is held after the retry. It then runs only when that hold has ended, for example
+   * through `approve`. The field is empty if the job is not held.
+   */
+  async retry(jobId: string, options: RetryJobOptions = {}): Promise<string> {
+    checkOptions("retry", options, { ...changeOptionNames, fromStep: true, fromStart: true, keepSteps: true, force: true });
+    const request = {
+      jobId: convert.checkedType("jobId", jobId, "string"),
+      fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", convert.notEmpty("fromStep", options.fromStep), "string"),
+      fromStart: options.fromStart === undefined ? undefined : convert.checkedType("fromStart", options.fromStart, "boolean"),
+      keepSteps: options.keepSteps === undefined ? undefined : convert.checkedType("keepSteps", options.keepSteps, "boolean"),
+      force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
+    };
+    const response = await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).retryJob({ ...request, requestId }, call));
+    return response.holdReason;
+  }
+
+  /**
+   * Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure
+   * in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
+   * A job that has recorded steps stays unfinished until its handler has had the chance to undo them, unless you
+   * set `force`. Without `force`, the step functions that it is running are not interrupted. You can ask that of
+   * a job with any hold, but its handler runs only when the hold has ended.
+   *
+   * @param jobId The ID of the job.
+   *
+   * @returns `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without steps
+   * is cancelled immediately all the same. A job with steps finishes once its handler has undone them.
+   */
+  async cancel(jobId: string, options: CancelJobOptions = {}): Promise<CancelStatus> {
+    checkOptions("cancel", options, { ...changeOptionNames, note: true, force: true });
+    const request = {
+      jobId: convert.checkedType("jobId", jobId, "string"),
+      note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
+      force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
+    };
+    const response = await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).cancelJob({ ...request, requestId }, call));
+    return response.status as CancelStatus;
+  }
+
+  /**
+   * Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
+   * already has a hold that only a decision can end and that outlasts a retry, such as another operator's or a
+   * policy's.
+   *
+   * @param jobId The ID of the job.
+   */
+  async hold(jobId: string, options: HoldJobOptions = {}): Promise<void> {
+    checkOptions("hold", options, { ...changeOptionNames, note: true });
+    const request = {
+      jobId: convert.checkedType("jobId", jobId, "string"),
+      note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
+    };
+    await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).holdJob({ ...request, requestId }, call));
+  }
+
+  /**
+   * Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds
+   * left.
+   *
+   * @param jobId The ID of the job.
+   */
+  async approve(jobId: string, options: ApproveJobOptions = {}): Promise<void> {
+    checkOptions("approve", options, { ...changeOptionNames, note: true, holdId: true });
+    const request = {
+      jobId: convert.checkedType("jobId", jobId, "string"),
+      note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
+      holdId: options.holdId === undefined ? undefined : convert.checkedType("holdId", convert.notEmpty("holdId", options.holdId), "string"),
+    };
+    await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).approveJob({ ...request, requestId }, call));
+  }
+
+  /**
+   * Rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
+   * revise it instead.
+   *
+   * @param jobId The ID of the job.
+   */
+  async reject(jobId: string, options: RejectJobOptions = {}): Promise<void> {
+    checkOptions("reject", options, { ...changeOptionNames, note: true, holdId: true });
+    const request = {
+      jobId: convert.checkedType("jobId", jobId, "string"),
+      note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
+      holdId: options.holdId === undefined ? undefined : convert.checkedType("holdId", convert.notEmpty("holdId", options.holdId), "string"),
+    };
+    await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).rejectJob({ ...request, requestId }, call));
+  }
+
+  /**
+   * Moves a job to the back of another queue, without changing its state.
+   *
+   * @param jobId The ID of the job.
+   *
+   * @param queue The queue to move the job to. Corvo creates the queue if it does not exist.
+   */
+  async move(jobId: string, queue: string, options: ChangeOptions = {}): Promise<void> {
+    checkOptions("move", options, { ...changeOptionNames });
+    const request = {
+      jobId: convert.checkedType("jobId", jobId, "string"),
+      queue: convert.checkedQueue(convert.checkedType("queue", queue, "string")),
+    };
+    await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).moveJob({ ...request, requestId }, call));
+  }
+
+  /**
+   * Runs a dead job once more without resetting its attempts, so the job is dead again if it fails. The request
+   * fails if another job now holds the job's unique key.
+   *
+   * @param jobId The ID of the job.
+   */
+  async requeue(jobId: string, options: ChangeOptions = {}): Promise<void> {
+    checkOptions("requeue", options, { ...changeOptionNames });
+    const request = {
+      jobId: convert.checkedType("jobId", jobId, "string"),
+    };
+    await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).requeueJob({ ...request, requestId }, call));
+  }
+
+  /**
+   * Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority
+   * level.
+   *
+   * @param jobId The ID of the job.
+   *
+   * @param priority A job's priority. From highest to lowest, the priorities are `critical`, `high`, `normal`,
+   * and `3` to `9`.
+   */
+  async setPriority(jobId: string, priority: Priority, options: ChangeOptions = {}): Promise<void> {
+    checkOptions("setPriority", options, { ...changeOptionNames });
+    const request = {
+      jobId: convert.checkedType("jobId", jobId, "string"),
+      priority: convert.checkedWord("priority", priority, ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]),
+    };
+    await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).changeJobPriority({ ...request, requestId }, call));
+  }
+
+  /**
+   * Permanently deletes a job in any state. Its data is erased from the server's files within the time of
+   * `--erase-within`, which is one hour by default.
+   *
+   * @param jobId The ID of the job.
+   */
+  async delete(jobId: string, options: ChangeOptions = {}): Promise<void> {
+    checkOptions("delete", options, { ...changeOptionNames });
+    const request = {
+      jobId: convert.checkedType("jobId", jobId, "string"),
+    };
+    await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).deleteJob({ ...request, requestId }, call));
   }
 
   /** Returns a page of stored events, oldest first. */

@@ -27,7 +27,7 @@ import * as convert from "./conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "./option-names.js";
-import type { StepKind, StepState, WaitCode, JobState, SequenceMode, HoldKind, WaitKind, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, ServerInfo, PreviewRetryResult, PreviewedStep, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, Explanation, WaitReason, RootCause, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, ClusterStatus, SnapshotInfo, NodeInfo, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, WorkerInfo, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Artifact, Restored, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
+import type { StepKind, StepState, WaitCode, WaitKind, JobState, SequenceMode, HoldKind, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, ServerInfo, PreviewRetryResult, PreviewedStep, Explanation, WaitReason, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Artifact, Restored, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
 
 export function decodeServerInfo(message: workerPb.GetServerInfoResponse): ServerInfo {
   return {
@@ -51,6 +51,266 @@ export function decodePreviewedStep(message: stepPb.PreviewedStep): PreviewedSte
     kind: convert.enumWord(stepPb.StepKindSchema, message.kind) as StepKind,
     state: convert.enumWord(stepPb.StepStateSchema, message.state) as StepState,
     newKey: message.newKey,
+  };
+}
+
+export function decodeExplanation(message: explainPb.ExplainJobResponse): Explanation {
+  return {
+    jobId: message.jobId,
+    queue: message.queue,
+    state: message.state as JobState,
+    summary: message.summary,
+    reasons: message.reasons.map((item) => decodeWaitReason(item)),
+    place: Number(message.place),
+    pending: Number(message.pending),
+    ratePerSecond: message.ratePerSecond,
+    estimatedStartAt: message.estimatedStartAt === undefined ? undefined : timestampDate(message.estimatedStartAt),
+    rootCause: message.rootCause === undefined ? undefined : decodeRootCause(message.rootCause),
+  };
+}
+
+export function decodeWaitReason(message: explainPb.ExplainReason): WaitReason {
+  return {
+    code: convert.enumWord(explainPb.ExplainReasonCodeSchema, message.code) as WaitCode,
+    message: message.message,
+    until: message.until === undefined ? undefined : timestampDate(message.until),
+    jobIds: message.jobIds.map((item) => item),
+    workers: message.workers.map((item) => item),
+    name: message.name,
+    limit: Number(message.limit),
+    current: Number(message.current),
+    actor: message.actor,
+    at: message.at === undefined ? undefined : timestampDate(message.at),
+    detail: message.detail,
+    remedy: message.remedy,
+    key: message.key,
+  };
+}
+
+export function decodeRootCause(message: explainPb.RootCause): RootCause {
+  return {
+    jobId: message.jobId,
+    queue: message.queue,
+    reason: message.reason === undefined ? undefined : decodeWaitReason(message.reason),
+    viaJobIds: message.viaJobIds.map((item) => item),
+  };
+}
+
+export function decodeQueueInfo(message: queuePb.Queue): QueueInfo {
+  return {
+    name: message.name,
+    paused: message.paused,
+    maxConcurrency: message.maxConcurrency,
+    rateLimit: message.rateLimit,
+    rateWindowMs: message.rateWindowMs,
+    createdAt: message.createdAt === undefined ? undefined : timestampDate(message.createdAt),
+    pending: Number(message.pending),
+    active: Number(message.active),
+    held: Number(message.held),
+    completed: Number(message.completed),
+    dead: Number(message.dead),
+    scheduled: Number(message.scheduled),
+    retrying: Number(message.retrying),
+    cancelled: Number(message.cancelled),
+    enqueued: Number(message.enqueued),
+    failed: Number(message.failed),
+    oldestPendingAt: message.oldestPendingAt === undefined ? undefined : timestampDate(message.oldestPendingAt),
+    maxDepth: message.maxDepth,
+    inPerSecond: message.inPerSecond,
+    outPerSecond: message.outPerSecond,
+    workers: message.workers,
+    why: message.why === undefined ? undefined : decodeWaitReason(message.why),
+    maxGroupDepth: message.maxGroupDepth,
+    ageingMs: Number(message.ageingMs),
+    retention: message.retention === undefined ? undefined : decodeRetention(message.retention),
+    textIndex: message.textIndex,
+    unfinishedBytes: Number(message.unfinishedBytes),
+    finishedBytes: Number(message.finishedBytes),
+    suspended: Number(message.suspended),
+    delayed: Number(message.delayed),
+  };
+}
+
+export function decodeRetention(message: queuePb.Retention): Retention {
+  return {
+    completedMs: message.completedMs === undefined ? undefined : Number(message.completedMs),
+    deadMs: message.deadMs === undefined ? undefined : Number(message.deadMs),
+    cancelledMs: message.cancelledMs === undefined ? undefined : Number(message.cancelledMs),
+    maxBytes: Number(message.maxBytes),
+  };
+}
+
+export function decodeWaitingSteps(message: queuePb.ListWaitingStepsResponse): WaitingSteps {
+  return {
+    steps: message.steps.map((item) => decodeWaitingStep(item)),
+    suspended: Number(message.suspended),
+    omitted: message.omitted,
+  };
+}
+
+export function decodeWaitingStep(message: queuePb.WaitingStep): WaitingStep {
+  return {
+    queue: message.queue,
+    step: message.step,
+    waitingFor: convert.enumWord(queuePb.WaitKindSchema, message.waitingFor) as WaitKind,
+    jobs: Number(message.jobs),
+    longestWaitMs: Number(message.longestWaitMs),
+    medianWaitMs: Number(message.medianWaitMs),
+  };
+}
+
+export function decodeClearResult(message: queuePb.ClearQueueResponse): ClearResult {
+  return {
+    kept: message.kept,
+  };
+}
+
+export function decodeClusterStatus(message: clusterPb.GetClusterStatusResponse): ClusterStatus {
+  return {
+    mode: message.mode,
+    state: message.state as "Leader" | "Follower" | "Candidate" | "Shutdown",
+    status: message.status as "healthy" | "degraded" | "read_only" | "no_leader" | "copying" | "starting",
+    leaderId: message.leaderId,
+    leaderAddr: message.leaderAddr,
+    nodeId: message.nodeId,
+    appliedIndex: Number(message.appliedIndex),
+    commitIndex: Number(message.commitIndex),
+    term: Number(message.term),
+    durable: !message.raftNosync,
+    raftStore: message.raftStore,
+    lifecycleEvents: message.lifecycleEvents,
+    snapshotThreshold: message.snapshotThreshold,
+    applyMaxPending: message.applyMaxPending,
+    applyPendingNow: message.applyPendingNow,
+    appliedTotal: Number(message.appliedTotal),
+    overloadTotal: Number(message.overloadTotal),
+    stateHash: message.stateHash,
+    snapshot: decodeSnapshotInfo(message.snapshot ?? create(clusterPb.SnapshotInfoSchema)),
+    nodes: message.nodes.map((item) => decodeNodeInfo(item)),
+    liveJobs: Number(message.liveJobs),
+    stateBytes: Number(message.stateBytes),
+    searchIndex: decodeSearchIndexStatus(message.sqliteMirror ?? create(clusterPb.SqliteMirrorSchema)),
+    leaderChanges: message.leaderChanges.map((item) => decodeLeaderChange(item)),
+    shards: message.shards || 1,
+    groups: message.groups.map((item) => decodeShardStatus(item)),
+    leaderSince: message.leaderSince === undefined ? undefined : timestampDate(message.leaderSince),
+    commitP99Us: Number(message.commitP99Us),
+    backupAt: message.backupAt === undefined ? undefined : timestampDate(message.backupAt),
+    engineLevel: message.engineLevel,
+    diskUsage: message.diskUsage === undefined ? undefined : decodeDiskUsage(message.diskUsage),
+    defaultRetention: message.defaultRetention === undefined ? undefined : decodeRetention(message.defaultRetention),
+  };
+}
+
+export function decodeSnapshotInfo(message: clusterPb.SnapshotInfo): SnapshotInfo {
+  return {
+    count: message.count,
+    latestIndex: Number(message.latestIndex),
+    latestTerm: Number(message.latestTerm),
+    latestSize: Number(message.latestSize),
+  };
+}
+
+export function decodeNodeInfo(message: clusterPb.ClusterNode): NodeInfo {
+  return {
+    id: message.id,
+    address: message.address,
+    voter: message.voter,
+    role: message.role as "Leader" | "Follower" | "Candidate" | "Rejoining" | "",
+    self: message.self,
+    url: message.clientUrl,
+    version: message.version,
+    reachable: message.reachable,
+    lag: Number(message.lag),
+    appliedIndex: Number(message.appliedIndex),
+    entriesPerSecond: message.entriesPerSecond,
+    roundTripUs: Number(message.roundTripUs),
+    syncP99Us: Number(message.syncP99Us),
+    diskFreeBytes: Number(message.diskFreeBytes),
+    diskBytes: Number(message.diskBytes),
+    snapshotAt: message.snapshotAt === undefined ? undefined : timestampDate(message.snapshotAt),
+    clockOffsetMs: Number(message.clockOffsetMs),
+    heardAt: message.heardAt === undefined ? undefined : timestampDate(message.heardAt),
+    engineLevelMax: message.engineLevelMax,
+    behind: message.behind,
+    archive: message.archive === undefined ? undefined : decodeArchiveStatus(message.archive),
+  };
+}
+
+export function decodeArchiveStatus(message: clusterPb.ArchiveStatus): ArchiveStatus {
+  return {
+    damagedRecords: message.damagedRecords,
+    lostRecords: message.lostRecords,
+    lostJobIds: message.lostJobIds.map((item) => item),
+    repairedRecords: message.repairedRecords,
+    checkedAt: message.checkedAt === undefined ? undefined : timestampDate(message.checkedAt),
+    problem: message.problem,
+  };
+}
+
+export function decodeSearchIndexStatus(message: clusterPb.SqliteMirror): SearchIndexStatus {
+  return {
+    state: message.state,
+    async: message.async,
+    queued: Number(message.queued),
+    applied: Number(message.applied),
+    lag: Number(message.lag),
+    queueDepth: Number(message.queueDepth),
+  };
+}
+
+export function decodeLeaderChange(message: clusterPb.LeaderChange): LeaderChange {
+  return {
+    leaderId: message.leaderId,
+    at: message.at === undefined ? undefined : timestampDate(message.at),
+    gapMs: Number(message.gapMs),
+  };
+}
+
+export function decodeShardStatus(message: clusterPb.ShardStatus): ShardStatus {
+  return {
+    shard: message.shard,
+    state: message.state,
+    appliedIndex: Number(message.appliedIndex),
+    commitIndex: Number(message.commitIndex),
+    term: Number(message.term),
+    applyPendingNow: message.applyPendingNow,
+    appliedTotal: Number(message.appliedTotal),
+    liveJobs: Number(message.liveJobs),
+    stateBytes: Number(message.stateBytes),
+    leaderId: message.leaderId,
+    eventsPerSecond: message.eventsPerSecond,
+    namespaces: message.namespaces.map((item) => item),
+  };
+}
+
+export function decodeDiskUsage(message: clusterPb.DiskUsage): DiskUsage {
+  return {
+    unfinishedBytes: Number(message.unfinishedBytes),
+    finishedBytes: Number(message.finishedBytes),
+    reclaimableBytes: Number(message.reclaimableBytes),
+    logBytes: Number(message.logBytes),
+    snapshotBytes: Number(message.snapshotBytes),
+    searchIndexBytes: Number(message.searchIndexBytes),
+    reservedBytes: Number(message.reservedBytes),
+  };
+}
+
+export function decodeWorkerInfo(message: clusterPb.Worker): WorkerInfo {
+  return {
+    id: message.id,
+    hostname: message.hostname,
+    queues: convert.parseJson(message.queues, []) as string[],
+    lastHeartbeatAt: new Date(message.lastHeartbeat),
+    startedAt: new Date(message.startedAt),
+    active: Number(message.active),
+    sdk: message.sdk,
+    sdkVersion: message.sdkVersion,
+    slots: message.slots,
+    order: message.order as "quiet" | "stop" | "",
+    capabilities: message.capabilities.map((item) => item),
+    version: message.version,
+    jobIds: message.jobIds.map((item) => item),
   };
 }
 
@@ -212,48 +472,6 @@ export function decodeAuditMetadata(message: authPb.AuditMetadata): AuditMetadat
   return {
     durationMs: Number(message.durationMs),
     query: message.query,
-  };
-}
-
-export function decodeExplanation(message: explainPb.ExplainJobResponse): Explanation {
-  return {
-    jobId: message.jobId,
-    queue: message.queue,
-    state: message.state as JobState,
-    summary: message.summary,
-    reasons: message.reasons.map((item) => decodeWaitReason(item)),
-    place: Number(message.place),
-    pending: Number(message.pending),
-    ratePerSecond: message.ratePerSecond,
-    estimatedStartAt: message.estimatedStartAt === undefined ? undefined : timestampDate(message.estimatedStartAt),
-    rootCause: message.rootCause === undefined ? undefined : decodeRootCause(message.rootCause),
-  };
-}
-
-export function decodeWaitReason(message: explainPb.ExplainReason): WaitReason {
-  return {
-    code: convert.enumWord(explainPb.ExplainReasonCodeSchema, message.code) as WaitCode,
-    message: message.message,
-    until: message.until === undefined ? undefined : timestampDate(message.until),
-    jobIds: message.jobIds.map((item) => item),
-    workers: message.workers.map((item) => item),
-    name: message.name,
-    limit: Number(message.limit),
-    current: Number(message.current),
-    actor: message.actor,
-    at: message.at === undefined ? undefined : timestampDate(message.at),
-    detail: message.detail,
-    remedy: message.remedy,
-    key: message.key,
-  };
-}
-
-export function decodeRootCause(message: explainPb.RootCause): RootCause {
-  return {
-    jobId: message.jobId,
-    queue: message.queue,
-    reason: message.reason === undefined ? undefined : decodeWaitReason(message.reason),
-    viaJobIds: message.viaJobIds.map((item) => item),
   };
 }
 
@@ -592,212 +810,6 @@ export function decodeBulkItemOutcome(message: bulkPb.BulkItemOutcome): BulkItem
   return {
     jobId: message.jobId,
     outcome: message.outcome,
-  };
-}
-
-export function decodeQueueInfo(message: queuePb.Queue): QueueInfo {
-  return {
-    name: message.name,
-    paused: message.paused,
-    maxConcurrency: message.maxConcurrency,
-    rateLimit: message.rateLimit,
-    rateWindowMs: message.rateWindowMs,
-    createdAt: message.createdAt === undefined ? undefined : timestampDate(message.createdAt),
-    pending: Number(message.pending),
-    active: Number(message.active),
-    held: Number(message.held),
-    completed: Number(message.completed),
-    dead: Number(message.dead),
-    scheduled: Number(message.scheduled),
-    retrying: Number(message.retrying),
-    cancelled: Number(message.cancelled),
-    enqueued: Number(message.enqueued),
-    failed: Number(message.failed),
-    oldestPendingAt: message.oldestPendingAt === undefined ? undefined : timestampDate(message.oldestPendingAt),
-    maxDepth: message.maxDepth,
-    inPerSecond: message.inPerSecond,
-    outPerSecond: message.outPerSecond,
-    workers: message.workers,
-    why: message.why === undefined ? undefined : decodeWaitReason(message.why),
-    maxGroupDepth: message.maxGroupDepth,
-    ageingMs: Number(message.ageingMs),
-    retention: message.retention === undefined ? undefined : decodeRetention(message.retention),
-    textIndex: message.textIndex,
-    unfinishedBytes: Number(message.unfinishedBytes),
-    finishedBytes: Number(message.finishedBytes),
-    suspended: Number(message.suspended),
-    delayed: Number(message.delayed),
-  };
-}
-
-export function decodeRetention(message: queuePb.Retention): Retention {
-  return {
-    completedMs: message.completedMs === undefined ? undefined : Number(message.completedMs),
-    deadMs: message.deadMs === undefined ? undefined : Number(message.deadMs),
-    cancelledMs: message.cancelledMs === undefined ? undefined : Number(message.cancelledMs),
-    maxBytes: Number(message.maxBytes),
-  };
-}
-
-export function decodeWaitingSteps(message: queuePb.ListWaitingStepsResponse): WaitingSteps {
-  return {
-    steps: message.steps.map((item) => decodeWaitingStep(item)),
-    suspended: Number(message.suspended),
-    omitted: message.omitted,
-  };
-}
-
-export function decodeWaitingStep(message: queuePb.WaitingStep): WaitingStep {
-  return {
-    queue: message.queue,
-    step: message.step,
-    waitingFor: convert.enumWord(queuePb.WaitKindSchema, message.waitingFor) as WaitKind,
-    jobs: Number(message.jobs),
-    longestWaitMs: Number(message.longestWaitMs),
-    medianWaitMs: Number(message.medianWaitMs),
-  };
-}
-
-export function decodeClearResult(message: queuePb.ClearQueueResponse): ClearResult {
-  return {
-    kept: message.kept,
-  };
-}
-
-export function decodeClusterStatus(message: clusterPb.GetClusterStatusResponse): ClusterStatus {
-  return {
-    mode: message.mode,
-    state: message.state as "Leader" | "Follower" | "Candidate" | "Shutdown",
-    status: message.status as "healthy" | "degraded" | "read_only" | "no_leader" | "copying" | "starting",
-    leaderId: message.leaderId,
-    leaderAddr: message.leaderAddr,
-    nodeId: message.nodeId,
-    appliedIndex: Number(message.appliedIndex),
-    commitIndex: Number(message.commitIndex),
-    term: Number(message.term),
-    durable: !message.raftNosync,
-    raftStore: message.raftStore,
-    lifecycleEvents: message.lifecycleEvents,
-    snapshotThreshold: message.snapshotThreshold,
-    applyMaxPending: message.applyMaxPending,
-    applyPendingNow: message.applyPendingNow,
-    appliedTotal: Number(message.appliedTotal),
-    overloadTotal: Number(message.overloadTotal),
-    stateHash: message.stateHash,
-    snapshot: decodeSnapshotInfo(message.snapshot ?? create(clusterPb.SnapshotInfoSchema)),
-    nodes: message.nodes.map((item) => decodeNodeInfo(item)),
-    liveJobs: Number(message.liveJobs),
-    stateBytes: Number(message.stateBytes),
-    searchIndex: decodeSearchIndexStatus(message.sqliteMirror ?? create(clusterPb.SqliteMirrorSchema)),
-    leaderChanges: message.leaderChanges.map((item) => decodeLeaderChange(item)),
-    shards: message.shards || 1,
-    groups: message.groups.map((item) => decodeShardStatus(item)),
-    leaderSince: message.leaderSince === undefined ? undefined : timestampDate(message.leaderSince),
-    commitP99Us: Number(message.commitP99Us),
-    backupAt: message.backupAt === undefined ? undefined : timestampDate(message.backupAt),
-    engineLevel: message.engineLevel,
-    diskUsage: message.diskUsage === undefined ? undefined : decodeDiskUsage(message.diskUsage),
-    defaultRetention: message.defaultRetention === undefined ? undefined : decodeRetention(message.defaultRetention),
-  };
-}
-
-export function decodeSnapshotInfo(message: clusterPb.SnapshotInfo): SnapshotInfo {
-  return {
-    count: message.count,
-    latestIndex: Number(message.latestIndex),
-    latestTerm: Number(message.latestTerm),
-    latestSize: Number(message.latestSize),
-  };
-}
-
-export function decodeNodeInfo(message: clusterPb.ClusterNode): NodeInfo {
-  return {
-    id: message.id,
-    address: message.address,
-    voter: message.voter,
-    role: message.role as "Leader" | "Follower" | "Candidate" | "Rejoining" | "",
-    self: message.self,
-    url: message.clientUrl,
-    version: message.version,
-    reachable: message.reachable,
-    lag: Number(message.lag),
-    appliedIndex: Number(message.appliedIndex),
-    entriesPerSecond: message.entriesPerSecond,
-    roundTripUs: Number(message.roundTripUs),
-    syncP99Us: Number(message.syncP99Us),
-    diskFreeBytes: Number(message.diskFreeBytes),
-    diskBytes: Number(message.diskBytes),
-    snapshotAt: message.snapshotAt === undefined ? undefined : timestampDate(message.snapshotAt),
-    clockOffsetMs: Number(message.clockOffsetMs),
-    heardAt: message.heardAt === undefined ? undefined : timestampDate(message.heardAt),
-    engineLevelMax: message.engineLevelMax,
-    behind: message.behind,
-  };
-}
-
-export function decodeSearchIndexStatus(message: clusterPb.SqliteMirror): SearchIndexStatus {
-  return {
-    state: message.state,
-    async: message.async,
-    queued: Number(message.queued),
-    applied: Number(message.applied),
-    lag: Number(message.lag),
-    queueDepth: Number(message.queueDepth),
-  };
-}
-
-export function decodeLeaderChange(message: clusterPb.LeaderChange): LeaderChange {
-  return {
-    leaderId: message.leaderId,
-    at: message.at === undefined ? undefined : timestampDate(message.at),
-    gapMs: Number(message.gapMs),
-  };
-}
-
-export function decodeShardStatus(message: clusterPb.ShardStatus): ShardStatus {
-  return {
-    shard: message.shard,
-    state: message.state,
-    appliedIndex: Number(message.appliedIndex),
-    commitIndex: Number(message.commitIndex),
-    term: Number(message.term),
-    applyPendingNow: message.applyPendingNow,
-    appliedTotal: Number(message.appliedTotal),
-    liveJobs: Number(message.liveJobs),
-    stateBytes: Number(message.stateBytes),
-    leaderId: message.leaderId,
-    eventsPerSecond: message.eventsPerSecond,
-    namespaces: message.namespaces.map((item) => item),
-  };
-}
-
-export function decodeDiskUsage(message: clusterPb.DiskUsage): DiskUsage {
-  return {
-    unfinishedBytes: Number(message.unfinishedBytes),
-    finishedBytes: Number(message.finishedBytes),
-    reclaimableBytes: Number(message.reclaimableBytes),
-    logBytes: Number(message.logBytes),
-    snapshotBytes: Number(message.snapshotBytes),
-    searchIndexBytes: Number(message.searchIndexBytes),
-    reservedBytes: Number(message.reservedBytes),
-  };
-}
-
-export function decodeWorkerInfo(message: clusterPb.Worker): WorkerInfo {
-  return {
-    id: message.id,
-    hostname: message.hostname,
-    queues: convert.parseJson(message.queues, []) as string[],
-    lastHeartbeatAt: new Date(message.lastHeartbeat),
-    startedAt: new Date(message.startedAt),
-    active: Number(message.active),
-    sdk: message.sdk,
-    sdkVersion: message.sdkVersion,
-    slots: message.slots,
-    order: message.order as "quiet" | "stop" | "",
-    capabilities: message.capabilities.map((item) => item),
-    version: message.version,
-    jobIds: message.jobIds.map((item) => item),
   };
 }
 

@@ -11,6 +11,9 @@ export type StepState = "open" | "completed" | "failed" | "cancelled";
 /** A reason why a job is not running. Each value describes the fields of `ExplainReason` that give the details. */
 export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence" | "waits_for_step" | "deadlock" | "signal_taken" | "cancelling";
 
+/** What a suspended job is waiting for at one step. */
+export type WaitKind = "signal" | "sleep" | "question" | "child" | "race";
+
 /** The state of a job. */
 export type JobState = "pending" | "active" | "held" | "completed" | "retrying" | "dead" | "cancelled" | "scheduled";
 
@@ -22,9 +25,6 @@ export type SequenceMode = "append" | "replace" | "collect" | "cancel";
 
 /** What has put a job on hold. */
 export type HoldKind = "operator" | "handler" | "policy" | "max_iterations" | "max_cost" | "budget" | "job_budget" | "reservation" | "unknown_limit" | "failed_sequence" | "question" | "rejected" | "imported" | "repetition";
-
-/** What a suspended job is waiting for at one step. */
-export type WaitKind = "signal" | "sleep" | "question" | "child" | "race";
 
 /** Whether a key of a limit lets jobs start. */
 export type LimitKeyState = "open" | "full" | "rate_limited" | "paused";
@@ -117,6 +117,518 @@ export interface PreviewedStep {
    * cancellation. For a call, it is true if a new child starts, and false if the call continues its child.
    */
   newKey: boolean;
+}
+
+/** Why a job is not running, and when it is likely to start. */
+export interface Explanation {
+  /** The ID of the job. */
+  jobId: string;
+  /** The queue that the job belongs to. */
+  queue: string;
+  /** The job's state: `pending`, `scheduled`, `active`, `retrying`, `held`, `completed`, `dead` or `cancelled`. */
+  state: JobState;
+  /** A human-readable explanation of the most important reason. */
+  summary: string;
+  /** All reasons why the job is not running. The reasons that you can act on come first. */
+  reasons: WaitReason[];
+  /** The job's position in its queue, where 1 means that it is next. It is 0 if the job is not pending. */
+  place: number;
+  /** The number of pending jobs in the job's queue. */
+  pending: number;
+  /**
+   * How many jobs per second have been starting in the job's queue, over about the last minute. It is 0 if none
+   * started or if there is not enough data yet.
+   */
+  ratePerSecond: number;
+  /**
+   * When the job should start if the queue keeps its current pace and nothing else blocks the job. It is not set
+   * if no estimate is possible.
+   */
+  estimatedStartAt: Date | undefined;
+  /**
+   * Where the waiting ends, if the job waits for a child, a dependency or an earlier job of its sequence. Of
+   * several such jobs, it names one that needs someone to act. It is not set in a deadlock, or if you cannot
+   * access that job's queue.
+   */
+  rootCause: RootCause | undefined;
+}
+
+/** One reason why a job is not running. Which fields are set depends on `code`. */
+export interface WaitReason {
+  /** The kind of reason. */
+  code: WaitCode;
+  /** A human-readable explanation. */
+  message: string;
+  /** When the reason will stop applying without any intervention, if that time is known. */
+  until: Date | undefined;
+  /** The IDs of up to 10 other jobs that are involved. */
+  jobIds: string[];
+  /** The IDs of up to 10 workers that are involved. */
+  workers: string[];
+  /** The name of the budget, policy or state that is involved. */
+  name: string;
+  /** The limit that is involved, such as a queue's concurrency limit. */
+  limit: number;
+  /** The current value that is being compared with `limit`. */
+  current: number;
+  /** The name of the user or API key that caused the situation, for example by pausing the queue. */
+  actor: string;
+  /** When the situation began, for example when the queue was paused. */
+  at: Date | undefined;
+  /** Further details, such as the last error or why the job was held. */
+  detail: string;
+  /** A CLI command that would unblock the job, if there is one. */
+  remedy: string;
+  /** The key of the limit or sequence, the group, or the signal that is involved. */
+  key: string;
+}
+
+/** The job at the end of a chain of waits, and why that job has not finished. */
+export interface RootCause {
+  /** The ID of that job. */
+  jobId: string;
+  /** The queue that it belongs to. */
+  queue: string;
+  /** Its most important reason, with a remedy if there is one. */
+  reason: WaitReason | undefined;
+  /** The IDs of the first 10 jobs between the explained job and that job, each of which waits for the next. */
+  viaJobIds: string[];
+}
+
+/** A queue with its settings and job counts. */
+export interface QueueInfo {
+  /** The name of the queue. */
+  name: string;
+  /** True if the queue is paused, so that workers receive no jobs from it. */
+  paused: boolean;
+  /** The queue's concurrency limit, which is the most jobs that can run at once. It is 0 if there is no limit. */
+  maxConcurrency: number;
+  /**
+   * The queue's rate limit, which is the most jobs that can start within `rateWindowMs`. It is 0 if there is no
+   * limit.
+   */
+  rateLimit: number;
+  /** The length of the rate limit's sliding window, in milliseconds. */
+  rateWindowMs: number;
+  /** When the queue was first used. */
+  createdAt: Date | undefined;
+  /** The number of jobs that are waiting for a worker. */
+  pending: number;
+  /** The number of jobs that are running. */
+  active: number;
+  /** The number of jobs that are held for approval. */
+  held: number;
+  /** The number of completed jobs that are still stored. */
+  completed: number;
+  /** The number of dead jobs that are still stored. */
+  dead: number;
+  /** The number of jobs in the state `scheduled`. They are either `delayed`, or suspended until a step finishes. */
+  scheduled: number;
+  /** The number of jobs that are waiting to be retried. */
+  retrying: number;
+  /** The number of cancelled jobs that are still stored. */
+  cancelled: number;
+  /** The total number of stored jobs in all states. */
+  enqueued: number;
+  /** The number of failed attempts since the queue was created. */
+  failed: number;
+  /** When the job at the front of the queue was enqueued. It is not set if there are no pending jobs. */
+  oldestPendingAt: Date | undefined;
+  /** The queue's maximum size, counted as its pending, scheduled and retrying jobs. It is 0 if there is no limit. */
+  maxDepth: number;
+  /** The number of jobs enqueued per second, over about the last 10 seconds. */
+  inPerSecond: number;
+  /** The number of attempts started per second, over about the last 10 seconds. */
+  outPerSecond: number;
+  /** The number of workers that are waiting for the queue's jobs or have fetched from it within the last minute. */
+  workers: number;
+  /** Why the job at the front of the queue is not starting. It is not set if nothing is blocking the queue. */
+  why: WaitReason | undefined;
+  /** The maximum number of unfinished jobs in each group. It is 0 if there is no limit. */
+  maxGroupDepth: number;
+  /** The waiting time in milliseconds that makes up for one level of priority. It is 0 if ageing is off. */
+  ageingMs: number;
+  /** The queue's own retention settings. It is not set if the server's defaults apply. */
+  retention: Retention | undefined;
+  /** True if the words in the queue's payloads are indexed for search. */
+  textIndex: boolean;
+  /** The disk space that the large values of unfinished jobs use on each node, in bytes. */
+  unfinishedBytes: number;
+  /** The disk space that finished jobs use on each node, in bytes. */
+  finishedBytes: number;
+  /**
+   * The number of jobs that are suspended until a step finishes. Each of them also counts as `scheduled` or
+   * `held`.
+   */
+  suspended: number;
+  /** The number of `scheduled` jobs that are waiting for their scheduled time, and are not suspended. */
+  delayed: number;
+}
+
+/** How long finished jobs are kept. The server's default applies to each duration that is not set. */
+export interface Retention {
+  /** How long completed jobs are kept, in milliseconds. */
+  completedMs: number | undefined;
+  /** How long dead jobs are kept, in milliseconds. */
+  deadMs: number | undefined;
+  /** How long cancelled jobs are kept, in milliseconds. */
+  cancelledMs: number | undefined;
+  /** The most disk space that finished jobs may use, in bytes. It is 0 if there is no limit. */
+  maxBytes: number;
+}
+
+/** The steps at which suspended jobs are waiting. */
+export interface WaitingSteps {
+  /** The steps, starting with the one that has the most jobs. */
+  steps: WaitingStep[];
+  /** The number of suspended jobs. Each job counts once, even if its steps are not listed. */
+  suspended: number;
+  /** The number of steps that were left out because of `limit`. */
+  omitted: number;
+}
+
+/** The jobs of one queue that are waiting at the same step. */
+export interface WaitingStep {
+  /** The name of the queue. */
+  queue: string;
+  /**
+   * The step's pattern, which is its name with `*` in place of numbers, IDs and everything after a slash. For
+   * example, `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search for these jobs. If
+   * a queue has more than 1,000 patterns, the rest are combined in entries whose `step` is empty.
+   */
+  step: string;
+  /** What the step is waiting for. */
+  waitingFor: WaitKind;
+  /** The number of jobs that are waiting at the step. */
+  jobs: number;
+  /** The longest time that one of these jobs has waited since its step started, in milliseconds. */
+  longestWaitMs: number;
+  /** The median time that these jobs have waited so far, in milliseconds. */
+  medianWaitMs: number;
+}
+
+/** The result of `clearQueue`. */
+export interface ClearResult {
+  /** The number of pending and scheduled jobs that were kept because they belong to workflows that have started. */
+  kept: number;
+}
+
+/** The health of a cluster, as one of its nodes sees it. */
+export interface ClusterStatus {
+  /** `cluster` if the server has one shard, or `multi-raft` if it has several. */
+  mode: string;
+  /** This node's Raft role: `Leader`, `Follower`, `Candidate` or `Shutdown`. */
+  state: "Leader" | "Follower" | "Candidate" | "Shutdown";
+  /**
+   * The overall health, which is normally `healthy`. `degraded` means that everything works but a node is not
+   * responding. `read_only` means that new jobs are rejected because disk or memory is full. `no_leader` means
+   * that the cluster has no leader. `copying` means that this node is copying data from the leader, and
+   * `starting` means that it is not ready yet.
+   */
+  status: "healthy" | "degraded" | "read_only" | "no_leader" | "copying" | "starting";
+  /** The name of the leader. It is empty if no leader is known. */
+  leaderId: string;
+  /** The leader's Raft address. It is empty for a standalone server. */
+  leaderAddr: string;
+  /** The name of the node that answered this request. */
+  nodeId: string;
+  /** The index of the last log entry that this node has applied. */
+  appliedIndex: number;
+  /** The index of the last log entry that this node knows to be committed. */
+  commitIndex: number;
+  /** The current Raft term, which increases with each leader election. */
+  term: number;
+  /** False if the server was started with `--durable=false`, so that it responds before data is on disk. */
+  durable: boolean;
+  /** The storage engine for the Raft log: `segments` or `level`. */
+  raftStore: string;
+  /** True if the server records job events. */
+  lifecycleEvents: boolean;
+  /** The minimum number of log entries between two snapshots. */
+  snapshotThreshold: number;
+  /**
+   * The maximum number of write requests that can wait to be applied. Beyond this limit, the server rejects
+   * requests as overloaded.
+   */
+  applyMaxPending: number;
+  /** The number of write requests that are currently waiting to be applied. */
+  applyPendingNow: number;
+  /** The number of commands that this node has applied since it started. */
+  appliedTotal: number;
+  /** The number of requests that this node has rejected because too many writes were waiting. */
+  overloadTotal: number;
+  /**
+   * A hash of all changes to the data, in hexadecimal. Healthy nodes have the same hash at the same
+   * `appliedIndex`.
+   */
+  stateHash: string;
+  /** Details of this node's snapshots. */
+  snapshot: SnapshotInfo;
+  /** The nodes in the cluster. */
+  nodes: NodeInfo[];
+  /** The number of unfinished jobs. */
+  liveJobs: number;
+  /** The memory used by jobs and other stored data, in bytes. */
+  stateBytes: number;
+  /** The status of this node's search index. */
+  searchIndex: SearchIndexStatus;
+  /** The last 20 leader changes that this node has seen since it started, newest first. */
+  leaderChanges: LeaderChange[];
+  /** The number of shards. */
+  shards: number;
+  /**
+   * The status of each shard. It is returned only if there are several shards and you have access to all queues
+   * in the `default` namespace. In that case, the top-level leader, term and state hash describe shard 0, and
+   * the top-level counters are totals for all shards.
+   */
+  groups: ShardStatus[];
+  /** When this node first saw the current leader take over. It is not set if there is no leader. */
+  leaderSince: Date | undefined;
+  /**
+   * The 99th percentile of the time to commit and apply a log entry on this node, in microseconds. It covers the
+   * last 30 to 60 seconds, is accurate to about 10%, and is 0 if there were no writes.
+   */
+  commitP99Us: number;
+  /** When the most recent backup of any node was completed. It is not set if no backup is known. */
+  backupAt: Date | undefined;
+  /**
+   * The version of the job-processing rules that the cluster currently uses. During an upgrade, the level rises
+   * 10 minutes after every node supports a higher level, and it never falls. With several shards, this is the
+   * lowest level of any shard.
+   */
+  engineLevel: number;
+  /**
+   * What uses the space in this node's data directory, for all shards together. It is returned only if you have
+   * access to all queues in the `default` namespace.
+   */
+  diskUsage: DiskUsage | undefined;
+  /**
+   * This node's retention flags. The durations apply to queues that do not set their own, and `max_bytes` limits
+   * the finished jobs of all queues together.
+   */
+  defaultRetention: Retention | undefined;
+}
+
+/** Details of the snapshots on a node's disk. */
+export interface SnapshotInfo {
+  /** The number of snapshots on disk. */
+  count: number;
+  /** The log index of the latest snapshot, or 0 if there is no snapshot. */
+  latestIndex: number;
+  /** The Raft term of the latest snapshot. */
+  latestTerm: number;
+  /** The size of the latest snapshot in bytes. */
+  latestSize: number;
+}
+
+/** One node in the cluster. */
+export interface NodeInfo {
+  /** The node's name. */
+  id: string;
+  /** The address at which other nodes reach this node. */
+  address: string;
+  /** True if the node votes in leader elections and counts towards a majority. */
+  voter: boolean;
+  /**
+   * The node's Raft role: `Leader`, `Follower` or `Candidate`. It is `Rejoining` while the node replaces damaged
+   * or lost data with a copy from the cluster, and empty if the node is not responding.
+   */
+  role: "Leader" | "Follower" | "Candidate" | "Rejoining" | "";
+  /** True for the node that answered this request. */
+  self: boolean;
+  /** The URL at which clients reach the node, if known. */
+  url: string;
+  /** The version of Corvo that the node runs, if known. */
+  version: string;
+  /** True if the node has been heard from within the last 2 seconds. */
+  reachable: boolean;
+  /**
+   * How many log entries the node is behind the leader. Only the leader reports this number, and other nodes
+   * report 0.
+   */
+  lag: number;
+  /** The index of the last log entry that the node has applied. Nodes report it every second. */
+  appliedIndex: number;
+  /** How many log entries the node has applied per second, over about the last 10 seconds. */
+  entriesPerSecond: number;
+  /**
+   * The network round-trip time to the node in microseconds, taken as the shortest of the last 8 measurements.
+   * It is 0 if unknown, and for the node that answered this request.
+   */
+  roundTripUs: number;
+  /**
+   * The 99th percentile of the time that the node needed to sync its log to disk, in microseconds. It covers the
+   * last 30 to 60 seconds, and is 0 if unknown or if there were no writes.
+   */
+  syncP99Us: number;
+  /** The free space on the disk that holds the node's data directory, in bytes. It is 0 if unknown. */
+  diskFreeBytes: number;
+  /** The total size of the disk that holds the node's data directory, in bytes. It is 0 if unknown. */
+  diskBytes: number;
+  /** When the node last wrote a snapshot. It is not set if the node has written none since it started. */
+  snapshotAt: Date | undefined;
+  /**
+   * How far the node's clock is ahead of the clock of the node that answered this request, in milliseconds. The
+   * measurement includes network delay.
+   */
+  clockOffsetMs: number;
+  /**
+   * When the node last reported its status. It is not set for the node that answered this request, or if there
+   * has been no report yet.
+   */
+  heardAt: Date | undefined;
+  /** The highest version of the job-processing rules (the engine level) that the node supports. */
+  engineLevelMax: number;
+  /** True if the node is reachable, but is still starting or has not caught up with the leader. */
+  behind: boolean;
+  /**
+   * What the node has found in its archive, which holds finished jobs and large payloads. Only admins of the
+   * whole server see it.
+   */
+  archive: ArchiveStatus | undefined;
+}
+
+/**
+ * The result of a node's background check of its archive. Neighbouring records that cannot be told apart count
+ * as one.
+ */
+export interface ArchiveStatus {
+  /** The damaged records that the node has not repaired yet, for example because another node is down. */
+  damagedRecords: number;
+  /** The damaged records of which no node has an intact copy. */
+  lostRecords: number;
+  /**
+   * Up to 20 of the jobs that the lost records belong to. If a job's creation time is unknown, its ID has zeros
+   * in that place. You can use such an ID to delete the job.
+   */
+  lostJobIds: string[];
+  /** The records that the node has repaired since it started. */
+  repairedRecords: number;
+  /**
+   * When the node last finished reading its whole archive. It is absent until the first check after a start has
+   * ended.
+   */
+  checkedAt: Date | undefined;
+  /** Why a repair or the latest check has not succeeded. */
+  problem: string;
+}
+
+/** The status of the search index, a SQLite database that Corvo updates in the background. */
+export interface SearchIndexStatus {
+  /**
+   * The state of the search index: `ready`, `rebuilding`, `failed` or `off`. The server rebuilds a failed index
+   * automatically.
+   */
+  state: string;
+  /** True if writes return without waiting for the search index to be updated. */
+  async: boolean;
+  /** The number of log entries that have been sent to the search index. */
+  queued: number;
+  /** The number of log entries that the search index has processed. */
+  applied: number;
+  /** The number of log entries that the search index has yet to process. */
+  lag: number;
+  /** The number of changed jobs and queues that are waiting in memory to be indexed. */
+  queueDepth: number;
+}
+
+/** A record of a node becoming the leader. */
+export interface LeaderChange {
+  /** The name of the new leader. */
+  leaderId: string;
+  /** When the node became the leader. */
+  at: Date | undefined;
+  /** How long the cluster had no leader before the change, in milliseconds. */
+  gapMs: number;
+}
+
+/** The status of one shard. Each shard is a separate Raft group that stores some of the namespaces. */
+export interface ShardStatus {
+  /** The shard's number, starting at 0. */
+  shard: number;
+  /** This node's Raft role in the shard: `Leader`, `Follower`, `Candidate` or `Shutdown`. */
+  state: string;
+  /** The index of the last log entry that this node has applied. */
+  appliedIndex: number;
+  /** The index of the last log entry that this node knows to be committed. */
+  commitIndex: number;
+  /** The current Raft term, which increases with each leader election. */
+  term: number;
+  /** The number of write requests that are currently waiting to be applied. */
+  applyPendingNow: number;
+  /** The number of commands that this node has applied since it started. */
+  appliedTotal: number;
+  /** The number of unfinished jobs. */
+  liveJobs: number;
+  /** The memory used by jobs and other stored data, in bytes. */
+  stateBytes: number;
+  /** The name of the shard's leader. It is empty if no leader is known. */
+  leaderId: string;
+  /** The shard's load, measured in job events per second over about the last 10 seconds. */
+  eventsPerSecond: number;
+  /**
+   * The namespaces that the shard stores, sorted by name. The list is empty if your role may not list
+   * namespaces.
+   */
+  namespaces: string[];
+}
+
+/**
+ * What uses the space in a node's data directory. All sizes are in bytes, and count the space that files really
+ * take, as `du` does. The sizes of the log, the snapshots, the search index and the reserve can be 10 seconds
+ * old.
+ */
+export interface DiskUsage {
+  /** The large payloads, checkpoints and results of unfinished jobs. */
+  unfinishedBytes: number;
+  /** Finished jobs whose retention has not expired. */
+  finishedBytes: number;
+  /** Deleted and expired jobs whose space has not been reclaimed yet. */
+  reclaimableBytes: number;
+  /** The Raft log. */
+  logBytes: number;
+  /** The snapshots, which contain the unfinished jobs without their large values. */
+  snapshotBytes: number;
+  /** The search index. */
+  searchIndexBytes: number;
+  /** Space that is set aside, so that jobs can still finish when the disk is full. */
+  reservedBytes: number;
+}
+
+/** A worker process that is known to the server. */
+export interface WorkerInfo {
+  /** The worker's ID. */
+  id: string;
+  /** The name of the machine on which the worker runs. */
+  hostname: string;
+  /** The queues that the worker fetches from. */
+  queues: string[];
+  /** When the worker last made a request. */
+  lastHeartbeatAt: Date;
+  /**
+   * When the worker first fetched a job. If it has not fetched a job yet, this is the time of its first
+   * heartbeat.
+   */
+  startedAt: Date;
+  /** The number of jobs that are currently leased to the worker. */
+  active: number;
+  /** The name of the worker's SDK, if the worker has reported it in a heartbeat within the last hour. */
+  sdk: string;
+  /** The version of the worker's SDK, if the worker has reported it. */
+  sdkVersion: string;
+  /** How many jobs the worker can run concurrently, or 0 if the worker has not reported it. */
+  slots: number;
+  /** The operator command that is in effect for the worker: `quiet`, `stop`, or empty for none. */
+  order: "quiet" | "stop" | "";
+  /**
+   * The operator commands that the worker supports: `quiet`, `stop` or both. If the list is empty, a command
+   * only stops Corvo from giving the worker new jobs.
+   */
+  capabilities: string[];
+  /** The version of the worker's application, if the worker has reported it. */
+  version: string;
+  /** The IDs of up to 100 jobs that are currently leased to the worker. */
+  jobIds: string[];
 }
 
 /** The record of one iteration of an agent job. */
@@ -410,82 +922,6 @@ export interface AuditMetadata {
   durationMs: number;
   /** The query string of the request's URL. */
   query: string;
-}
-
-/** Why a job is not running, and when it is likely to start. */
-export interface Explanation {
-  /** The ID of the job. */
-  jobId: string;
-  /** The queue that the job belongs to. */
-  queue: string;
-  /** The job's state: `pending`, `scheduled`, `active`, `retrying`, `held`, `completed`, `dead` or `cancelled`. */
-  state: JobState;
-  /** A human-readable explanation of the most important reason. */
-  summary: string;
-  /** All reasons why the job is not running. The reasons that you can act on come first. */
-  reasons: WaitReason[];
-  /** The job's position in its queue, where 1 means that it is next. It is 0 if the job is not pending. */
-  place: number;
-  /** The number of pending jobs in the job's queue. */
-  pending: number;
-  /**
-   * How many jobs per second have been starting in the job's queue, over about the last minute. It is 0 if none
-   * started or if there is not enough data yet.
-   */
-  ratePerSecond: number;
-  /**
-   * When the job should start if the queue keeps its current pace and nothing else blocks the job. It is not set
-   * if no estimate is possible.
-   */
-  estimatedStartAt: Date | undefined;
-  /**
-   * Where the waiting ends, if the job waits for a child, a dependency or an earlier job of its sequence. Of
-   * several such jobs, it names one that needs someone to act. It is not set in a deadlock, or if you cannot
-   * access that job's queue.
-   */
-  rootCause: RootCause | undefined;
-}
-
-/** One reason why a job is not running. Which fields are set depends on `code`. */
-export interface WaitReason {
-  /** The kind of reason. */
-  code: WaitCode;
-  /** A human-readable explanation. */
-  message: string;
-  /** When the reason will stop applying without any intervention, if that time is known. */
-  until: Date | undefined;
-  /** The IDs of up to 10 other jobs that are involved. */
-  jobIds: string[];
-  /** The IDs of up to 10 workers that are involved. */
-  workers: string[];
-  /** The name of the budget, policy or state that is involved. */
-  name: string;
-  /** The limit that is involved, such as a queue's concurrency limit. */
-  limit: number;
-  /** The current value that is being compared with `limit`. */
-  current: number;
-  /** The name of the user or API key that caused the situation, for example by pausing the queue. */
-  actor: string;
-  /** When the situation began, for example when the queue was paused. */
-  at: Date | undefined;
-  /** Further details, such as the last error or why the job was held. */
-  detail: string;
-  /** A CLI command that would unblock the job, if there is one. */
-  remedy: string;
-  /** The key of the limit or sequence, the group, or the signal that is involved. */
-  key: string;
-}
-
-/** The job at the end of a chain of waits, and why that job has not finished. */
-export interface RootCause {
-  /** The ID of that job. */
-  jobId: string;
-  /** The queue that it belongs to. */
-  queue: string;
-  /** Its most important reason, with a remedy if there is one. */
-  reason: WaitReason | undefined;
-  /** The IDs of the first 10 jobs between the explained job and that job, each of which waits for the next. */
-  viaJobIds: string[];
 }
 
 /**
@@ -1139,412 +1575,6 @@ export interface BulkItemOutcome {
    * and has completed or compensated, so you must retry it by itself with `from_step` or `from_start`.
    */
   outcome: string;
-}
-
-/** A queue with its settings and job counts. */
-export interface QueueInfo {
-  /** The name of the queue. */
-  name: string;
-  /** True if the queue is paused, so that workers receive no jobs from it. */
-  paused: boolean;
-  /** The queue's concurrency limit, which is the most jobs that can run at once. It is 0 if there is no limit. */
-  maxConcurrency: number;
-  /**
-   * The queue's rate limit, which is the most jobs that can start within `rateWindowMs`. It is 0 if there is no
-   * limit.
-   */
-  rateLimit: number;
-  /** The length of the rate limit's sliding window, in milliseconds. */
-  rateWindowMs: number;
-  /** When the queue was first used. */
-  createdAt: Date | undefined;
-  /** The number of jobs that are waiting for a worker. */
-  pending: number;
-  /** The number of jobs that are running. */
-  active: number;
-  /** The number of jobs that are held for approval. */
-  held: number;
-  /** The number of completed jobs that are still stored. */
-  completed: number;
-  /** The number of dead jobs that are still stored. */
-  dead: number;
-  /** The number of jobs in the state `scheduled`. They are either `delayed`, or suspended until a step finishes. */
-  scheduled: number;
-  /** The number of jobs that are waiting to be retried. */
-  retrying: number;
-  /** The number of cancelled jobs that are still stored. */
-  cancelled: number;
-  /** The total number of stored jobs in all states. */
-  enqueued: number;
-  /** The number of failed attempts since the queue was created. */
-  failed: number;
-  /** When the job at the front of the queue was enqueued. It is not set if there are no pending jobs. */
-  oldestPendingAt: Date | undefined;
-  /** The queue's maximum size, counted as its pending, scheduled and retrying jobs. It is 0 if there is no limit. */
-  maxDepth: number;
-  /** The number of jobs enqueued per second, over about the last 10 seconds. */
-  inPerSecond: number;
-  /** The number of attempts started per second, over about the last 10 seconds. */
-  outPerSecond: number;
-  /** The number of workers that are waiting for the queue's jobs or have fetched from it within the last minute. */
-  workers: number;
-  /** Why the job at the front of the queue is not starting. It is not set if nothing is blocking the queue. */
-  why: WaitReason | undefined;
-  /** The maximum number of unfinished jobs in each group. It is 0 if there is no limit. */
-  maxGroupDepth: number;
-  /** The waiting time in milliseconds that makes up for one level of priority. It is 0 if ageing is off. */
-  ageingMs: number;
-  /** The queue's own retention settings. It is not set if the server's defaults apply. */
-  retention: Retention | undefined;
-  /** True if the words in the queue's payloads are indexed for search. */
-  textIndex: boolean;
-  /** The disk space that the large values of unfinished jobs use on each node, in bytes. */
-  unfinishedBytes: number;
-  /** The disk space that finished jobs use on each node, in bytes. */
-  finishedBytes: number;
-  /**
-   * The number of jobs that are suspended until a step finishes. Each of them also counts as `scheduled` or
-   * `held`.
-   */
-  suspended: number;
-  /** The number of `scheduled` jobs that are waiting for their scheduled time, and are not suspended. */
-  delayed: number;
-}
-
-/** How long finished jobs are kept. The server's default applies to each duration that is not set. */
-export interface Retention {
-  /** How long completed jobs are kept, in milliseconds. */
-  completedMs: number | undefined;
-  /** How long dead jobs are kept, in milliseconds. */
-  deadMs: number | undefined;
-  /** How long cancelled jobs are kept, in milliseconds. */
-  cancelledMs: number | undefined;
-  /** The most disk space that finished jobs may use, in bytes. It is 0 if there is no limit. */
-  maxBytes: number;
-}
-
-/** The steps at which suspended jobs are waiting. */
-export interface WaitingSteps {
-  /** The steps, starting with the one that has the most jobs. */
-  steps: WaitingStep[];
-  /** The number of suspended jobs. Each job counts once, even if its steps are not listed. */
-  suspended: number;
-  /** The number of steps that were left out because of `limit`. */
-  omitted: number;
-}
-
-/** The jobs of one queue that are waiting at the same step. */
-export interface WaitingStep {
-  /** The name of the queue. */
-  queue: string;
-  /**
-   * The step's pattern, which is its name with `*` in place of numbers, IDs and everything after a slash. For
-   * example, `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search for these jobs. If
-   * a queue has more than 1,000 patterns, the rest are combined in entries whose `step` is empty.
-   */
-  step: string;
-  /** What the step is waiting for. */
-  waitingFor: WaitKind;
-  /** The number of jobs that are waiting at the step. */
-  jobs: number;
-  /** The longest time that one of these jobs has waited since its step started, in milliseconds. */
-  longestWaitMs: number;
-  /** The median time that these jobs have waited so far, in milliseconds. */
-  medianWaitMs: number;
-}
-
-/** The result of `clearQueue`. */
-export interface ClearResult {
-  /** The number of pending and scheduled jobs that were kept because they belong to workflows that have started. */
-  kept: number;
-}
-
-/** The health of a cluster, as one of its nodes sees it. */
-export interface ClusterStatus {
-  /** `cluster` if the server has one shard, or `multi-raft` if it has several. */
-  mode: string;
-  /** This node's Raft role: `Leader`, `Follower`, `Candidate` or `Shutdown`. */
-  state: "Leader" | "Follower" | "Candidate" | "Shutdown";
-  /**
-   * The overall health, which is normally `healthy`. `degraded` means that everything works but a node is not
-   * responding. `read_only` means that new jobs are rejected because disk or memory is full. `no_leader` means
-   * that the cluster has no leader. `copying` means that this node is copying data from the leader, and
-   * `starting` means that it is not ready yet.
-   */
-  status: "healthy" | "degraded" | "read_only" | "no_leader" | "copying" | "starting";
-  /** The name of the leader. It is empty if no leader is known. */
-  leaderId: string;
-  /** The leader's Raft address. It is empty for a standalone server. */
-  leaderAddr: string;
-  /** The name of the node that answered this request. */
-  nodeId: string;
-  /** The index of the last log entry that this node has applied. */
-  appliedIndex: number;
-  /** The index of the last log entry that this node knows to be committed. */
-  commitIndex: number;
-  /** The current Raft term, which increases with each leader election. */
-  term: number;
-  /** False if the server was started with `--durable=false`, so that it responds before data is on disk. */
-  durable: boolean;
-  /** The storage engine for the Raft log: `segments` or `level`. */
-  raftStore: string;
-  /** True if the server records job events. */
-  lifecycleEvents: boolean;
-  /** The minimum number of log entries between two snapshots. */
-  snapshotThreshold: number;
-  /**
-   * The maximum number of write requests that can wait to be applied. Beyond this limit, the server rejects
-   * requests as overloaded.
-   */
-  applyMaxPending: number;
-  /** The number of write requests that are currently waiting to be applied. */
-  applyPendingNow: number;
-  /** The number of commands that this node has applied since it started. */
-  appliedTotal: number;
-  /** The number of requests that this node has rejected because too many writes were waiting. */
-  overloadTotal: number;
-  /**
-   * A hash of all changes to the data, in hexadecimal. Healthy nodes have the same hash at the same
-   * `appliedIndex`.
-   */
-  stateHash: string;
-  /** Details of this node's snapshots. */
-  snapshot: SnapshotInfo;
-  /** The nodes in the cluster. */
-  nodes: NodeInfo[];
-  /** The number of unfinished jobs. */
-  liveJobs: number;
-  /** The memory used by jobs and other stored data, in bytes. */
-  stateBytes: number;
-  /** The status of this node's search index. */
-  searchIndex: SearchIndexStatus;
-  /** The last 20 leader changes that this node has seen since it started, newest first. */
-  leaderChanges: LeaderChange[];
-  /** The number of shards. */
-  shards: number;
-  /**
-   * The status of each shard. It is returned only if there are several shards and you have access to all queues
-   * in the `default` namespace. In that case, the top-level leader, term and state hash describe shard 0, and
-   * the top-level counters are totals for all shards.
-   */
-  groups: ShardStatus[];
-  /** When this node first saw the current leader take over. It is not set if there is no leader. */
-  leaderSince: Date | undefined;
-  /**
-   * The 99th percentile of the time to commit and apply a log entry on this node, in microseconds. It covers the
-   * last 30 to 60 seconds, is accurate to about 10%, and is 0 if there were no writes.
-   */
-  commitP99Us: number;
-  /** When the most recent backup of any node was completed. It is not set if no backup is known. */
-  backupAt: Date | undefined;
-  /**
-   * The version of the job-processing rules that the cluster currently uses. During an upgrade, the level rises
-   * 10 minutes after every node supports a higher level, and it never falls. With several shards, this is the
-   * lowest level of any shard.
-   */
-  engineLevel: number;
-  /**
-   * What uses the space in this node's data directory, for all shards together. It is returned only if you have
-   * access to all queues in the `default` namespace.
-   */
-  diskUsage: DiskUsage | undefined;
-  /**
-   * This node's retention flags. The durations apply to queues that do not set their own, and `max_bytes` limits
-   * the finished jobs of all queues together.
-   */
-  defaultRetention: Retention | undefined;
-}
-
-/** Details of the snapshots on a node's disk. */
-export interface SnapshotInfo {
-  /** The number of snapshots on disk. */
-  count: number;
-  /** The log index of the latest snapshot, or 0 if there is no snapshot. */
-  latestIndex: number;
-  /** The Raft term of the latest snapshot. */
-  latestTerm: number;
-  /** The size of the latest snapshot in bytes. */
-  latestSize: number;
-}
-
-/** One node in the cluster. */
-export interface NodeInfo {
-  /** The node's name. */
-  id: string;
-  /** The address at which other nodes reach this node. */
-  address: string;
-  /** True if the node votes in leader elections and counts towards a majority. */
-  voter: boolean;
-  /**
-   * The node's Raft role: `Leader`, `Follower` or `Candidate`. It is `Rejoining` while the node replaces damaged
-   * or lost data with a copy from the cluster, and empty if the node is not responding.
-   */
-  role: "Leader" | "Follower" | "Candidate" | "Rejoining" | "";
-  /** True for the node that answered this request. */
-  self: boolean;
-  /** The URL at which clients reach the node, if known. */
-  url: string;
-  /** The version of Corvo that the node runs, if known. */
-  version: string;
-  /** True if the node has been heard from within the last 2 seconds. */
-  reachable: boolean;
-  /**
-   * How many log entries the node is behind the leader. Only the leader reports this number, and other nodes
-   * report 0.
-   */
-  lag: number;
-  /** The index of the last log entry that the node has applied. Nodes report it every second. */
-  appliedIndex: number;
-  /** How many log entries the node has applied per second, over about the last 10 seconds. */
-  entriesPerSecond: number;
-  /**
-   * The network round-trip time to the node in microseconds, taken as the shortest of the last 8 measurements.
-   * It is 0 if unknown, and for the node that answered this request.
-   */
-  roundTripUs: number;
-  /**
-   * The 99th percentile of the time that the node needed to sync its log to disk, in microseconds. It covers the
-   * last 30 to 60 seconds, and is 0 if unknown or if there were no writes.
-   */
-  syncP99Us: number;
-  /** The free space on the disk that holds the node's data directory, in bytes. It is 0 if unknown. */
-  diskFreeBytes: number;
-  /** The total size of the disk that holds the node's data directory, in bytes. It is 0 if unknown. */
-  diskBytes: number;
-  /** When the node last wrote a snapshot. It is not set if the node has written none since it started. */
-  snapshotAt: Date | undefined;
-  /**
-   * How far the node's clock is ahead of the clock of the node that answered this request, in milliseconds. The
-   * measurement includes network delay.
-   */
-  clockOffsetMs: number;
-  /**
-   * When the node last reported its status. It is not set for the node that answered this request, or if there
-   * has been no report yet.
-   */
-  heardAt: Date | undefined;
-  /** The highest version of the job-processing rules (the engine level) that the node supports. */
-  engineLevelMax: number;
-  /** True if the node is reachable, but is still starting or has not caught up with the leader. */
-  behind: boolean;
-}
-
-/** The status of the search index, a SQLite database that Corvo updates in the background. */
-export interface SearchIndexStatus {
-  /**
-   * The state of the search index: `ready`, `rebuilding`, `failed` or `off`. The server rebuilds a failed index
-   * automatically.
-   */
-  state: string;
-  /** True if writes return without waiting for the search index to be updated. */
-  async: boolean;
-  /** The number of log entries that have been sent to the search index. */
-  queued: number;
-  /** The number of log entries that the search index has processed. */
-  applied: number;
-  /** The number of log entries that the search index has yet to process. */
-  lag: number;
-  /** The number of changed jobs and queues that are waiting in memory to be indexed. */
-  queueDepth: number;
-}
-
-/** A record of a node becoming the leader. */
-export interface LeaderChange {
-  /** The name of the new leader. */
-  leaderId: string;
-  /** When the node became the leader. */
-  at: Date | undefined;
-  /** How long the cluster had no leader before the change, in milliseconds. */
-  gapMs: number;
-}
-
-/** The status of one shard. Each shard is a separate Raft group that stores some of the namespaces. */
-export interface ShardStatus {
-  /** The shard's number, starting at 0. */
-  shard: number;
-  /** This node's Raft role in the shard: `Leader`, `Follower`, `Candidate` or `Shutdown`. */
-  state: string;
-  /** The index of the last log entry that this node has applied. */
-  appliedIndex: number;
-  /** The index of the last log entry that this node knows to be committed. */
-  commitIndex: number;
-  /** The current Raft term, which increases with each leader election. */
-  term: number;
-  /** The number of write requests that are currently waiting to be applied. */
-  applyPendingNow: number;
-  /** The number of commands that this node has applied since it started. */
-  appliedTotal: number;
-  /** The number of unfinished jobs. */
-  liveJobs: number;
-  /** The memory used by jobs and other stored data, in bytes. */
-  stateBytes: number;
-  /** The name of the shard's leader. It is empty if no leader is known. */
-  leaderId: string;
-  /** The shard's load, measured in job events per second over about the last 10 seconds. */
-  eventsPerSecond: number;
-  /**
-   * The namespaces that the shard stores, sorted by name. The list is empty if your role may not list
-   * namespaces.
-   */
-  namespaces: string[];
-}
-
-/**
- * What uses the space in a node's data directory. All sizes are in bytes, and count the space that files really
- * take, as `du` does. The sizes of the log, the snapshots, the search index and the reserve can be 10 seconds
- * old.
- */
-export interface DiskUsage {
-  /** The large payloads, checkpoints and results of unfinished jobs. */
-  unfinishedBytes: number;
-  /** Finished jobs whose retention has not expired. */
-  finishedBytes: number;
-  /** Deleted and expired jobs whose space has not been reclaimed yet. */
-  reclaimableBytes: number;
-  /** The Raft log. */
-  logBytes: number;
-  /** The snapshots, which contain the unfinished jobs without their large values. */
-  snapshotBytes: number;
-  /** The search index. */
-  searchIndexBytes: number;
-  /** Space that is set aside, so that jobs can still finish when the disk is full. */
-  reservedBytes: number;
-}
-
-/** A worker process that is known to the server. */
-export interface WorkerInfo {
-  /** The worker's ID. */
-  id: string;
-  /** The name of the machine on which the worker runs. */
-  hostname: string;
-  /** The queues that the worker fetches from. */
-  queues: string[];
-  /** When the worker last made a request. */
-  lastHeartbeatAt: Date;
-  /**
-   * When the worker first fetched a job. If it has not fetched a job yet, this is the time of its first
-   * heartbeat.
-   */
-  startedAt: Date;
-  /** The number of jobs that are currently leased to the worker. */
-  active: number;
-  /** The name of the worker's SDK, if the worker has reported it in a heartbeat within the last hour. */
-  sdk: string;
-  /** The version of the worker's SDK, if the worker has reported it. */
-  sdkVersion: string;
-  /** How many jobs the worker can run concurrently, or 0 if the worker has not reported it. */
-  slots: number;
-  /** The operator command that is in effect for the worker: `quiet`, `stop`, or empty for none. */
-  order: "quiet" | "stop" | "";
-  /**
-   * The operator commands that the worker supports: `quiet`, `stop` or both. If the list is empty, a command
-   * only stops Corvo from giving the worker new jobs.
-   */
-  capabilities: string[];
-  /** The version of the worker's application, if the worker has reported it. */
-  version: string;
-  /** The IDs of up to 100 jobs that are currently leased to the worker. */
-  jobIds: string[];
 }
 
 /** A page of stored events. */
@@ -2347,6 +2377,40 @@ export interface PreviewRetryOptions extends CallOptions {
   force?: boolean;
 }
 
+/** The options of `client.waitingSteps`. */
+export interface ListWaitingStepsOptions extends CallOptions {
+  /** Lists only the steps of this queue. By default, you get those of all queues. */
+  queue?: string;
+  /** The maximum number of steps to return, from 1 to 1,000. The default is 100. */
+  limit?: number;
+}
+
+/** The options of `client.pauseQueue`. */
+export interface PauseQueueOptions extends ChangeOptions {
+  /**
+   * An explanation of why you are pausing the queue. It is recorded in the audit log, and its first 256 bytes
+   * appear as the reason in the `queue_paused` event. The maximum length is 4,096 characters.
+   */
+  note?: string;
+}
+
+/** The options of `client.clearQueue`. */
+export interface ClearQueueOptions extends ChangeOptions {
+  /**
+   * Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded
+   * steps.
+   */
+  includeWorkflows?: boolean;
+}
+
+/** The options of `client.setThrottle`. */
+export interface SetThrottleOptions extends ChangeOptions {
+  /** The maximum number of jobs that can start within one window. The largest allowed value is 1,000,000. */
+  rate: number;
+  /** The length of the rate limit's sliding window, in milliseconds. The longest allowed duration is 24 hours. */
+  windowMs: number;
+}
+
 /** The options of `client.retry`. */
 export interface RetryJobOptions extends ChangeOptions {
   /**
@@ -2426,40 +2490,6 @@ export interface RejectJobOptions extends ChangeOptions {
    * first of the job's `holds`.
    */
   holdId?: string;
-}
-
-/** The options of `client.waitingSteps`. */
-export interface ListWaitingStepsOptions extends CallOptions {
-  /** Lists only the steps of this queue. By default, you get those of all queues. */
-  queue?: string;
-  /** The maximum number of steps to return, from 1 to 1,000. The default is 100. */
-  limit?: number;
-}
-
-/** The options of `client.pauseQueue`. */
-export interface PauseQueueOptions extends ChangeOptions {
-  /**
-   * An explanation of why you are pausing the queue. It is recorded in the audit log, and its first 256 bytes
-   * appear as the reason in the `queue_paused` event. The maximum length is 4,096 characters.
-   */
-  note?: string;
-}
-
-/** The options of `client.clearQueue`. */
-export interface ClearQueueOptions extends ChangeOptions {
-  /**
-   * Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded
-   * steps.
-   */
-  includeWorkflows?: boolean;
-}
-
-/** The options of `client.setThrottle`. */
-export interface SetThrottleOptions extends ChangeOptions {
-  /** The maximum number of jobs that can start within one window. The largest allowed value is 1,000,000. */
-  rate: number;
-  /** The length of the rate limit's sliding window, in milliseconds. The longest allowed duration is 24 hours. */
-  windowMs: number;
 }
 
 /** The options of `client.events`. */

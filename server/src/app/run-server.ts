@@ -218,7 +218,7 @@ export async function startServer(
       ...services.map(({ bulkRunner }) => bulkRunner),
       ...observers.background,
       reclaimer,
-      ...shards.map(({ compactor }) => compactor),
+      ...shards.flatMap(({ compactor, repair }) => [compactor, repair]),
       ...shards.flatMap(({ view }) => view ?? []),
     ];
     const idle = (): Promise<void> => whenAllIdle(options.clock, background);

@@ -126,7 +126,7 @@ function ofDirectory({ code, path, syscall }: SystemError, dataDir: string): Sta
   return undefined;
 }
 
-const ofData = new Set(["DataDirectoryError", "LogDamaged", "ArchiveDamaged", "SnapshotDamaged", "RecoveryError"]);
+const ofData = new Set(["DataDirectoryError", "LogDamaged", "SnapshotDamaged", "RecoveryError"]);
 
 function ofContent(cause: Error, dataDir: string): StartFailure | undefined {
   const { name, message } = cause;

@@ -36,6 +36,7 @@ import type { RpcDeps } from "../rpc/deps.js";
 import { IndexWaits } from "../rpc/index-waits.js";
 import { openLimits } from "../rpc/open-limits.js";
 import { ReadTurns } from "../rpc/read-turns.js";
+import { archiveStatus } from "../shards/archive-health.js";
 import type { NodeDeps } from "../shards/deps.js";
 import { DiskUsageMeter } from "../shards/disk-usage.js";
 import { DependentCluster, FirstShardCopy } from "../shards/first-shard.js";
@@ -106,6 +107,7 @@ export async function wire(given: WiringOptions): Promise<Wiring> {
 
   const clientNames = limitNames(options.trustedProxies);
   const reports = membership?.reports ?? new NodeReports(options.dataDir, clock);
+  reports.archive = () => archiveStatus(shards);
   reports.snapshotMs = () => Math.max(...shards.map(({ snapshotter }) => snapshotter.latestMs));
   await keepLastBackupTime(reports, options.dataDir, clock.nowMs(), log);
   const guard = createGuard(first, options, log, {
@@ -147,7 +149,7 @@ export async function wire(given: WiringOptions): Promise<Wiring> {
     const workers = new WorkerRegistry(() => clock.nowMs());
     const workerCommands = new WorkerCommands(replica, workers);
     const leaseWatches = new LeaseWatches(replica.engine, clock);
-    const bulkRunner = new BulkRunner(replica, archive, clock, shard.log);
+    const bulkRunner = new BulkRunner(replica, replica.archive, clock, shard.log);
     const ofWorkers = { ...rpc, workers, workerCommands, clusterId: first.stores.identity.clusterId };
     const services = { ...ofWorkers, view, clientNames, events, bulkRunner, shard, shards, serverSettings };
     const clusterServices = { ...ofWorkers, ...node, view, shardLoads, commitTimes };

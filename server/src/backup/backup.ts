@@ -1,7 +1,7 @@
 // Streams a backup of all shards as one archive.
 import { randomUUID } from "node:crypto";
 import { failpoint, repeat } from "@corvo/protocol";
-import { NeededValueDamaged, Snapshotter } from "@corvo/replica";
+import { Snapshotter } from "@corvo/replica";
 import { endOfParts } from "@corvo/storage";
 import { rejected } from "@corvo/transport";
 import { type Caller, callerFacts, hasChosenTenant } from "../rpc/admin-caller.js";
@@ -58,11 +58,6 @@ export async function* backupArchive(context: BackupDeps, caller: Caller): Async
     const bytes = sizes.reduce((sum, size) => sum + size, 0);
     log.info("backup finished", { bytes, duration_ms: Math.round(clock.monotonicMs() - startMs) });
   } catch (cause) {
-    if (cause instanceof NeededValueDamaged) {
-      // The response has begun, so an HTTP client only sees that it is cut off.
-      log.error("cannot create a backup", { error: cause.message });
-      throw rejected("UNAVAILABLE", `Cannot create the backup. ${cause.message}`);
-    }
     if ((cause as Error).name !== "BackupImpossible") throw cause;
     throw rejected("DISK_FULL", (cause as Error).message);
   } finally {

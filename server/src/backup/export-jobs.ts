@@ -1,13 +1,15 @@
 // Exports the jobs and queues of a namespace as JSON.
+
 import { toJson } from "@bufbuild/protobuf";
 import type { ArchivePlace, JobRecord, QueueRecord, Reads } from "@corvo/engine";
-import { copiedOptionsToJson, jobStateNames } from "@corvo/engine";
+import { copiedOptionsToJson, jobStateNames, ValueUnreadable } from "@corvo/engine";
 import { ExportedWorkflowSchema } from "@corvo/gen/corvo/internal/v1/export_pb.js";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { ExportedLineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { decodeUtf8, formatJobId, jobIdSequences } from "@corvo/protocol";
+import { ArchiveDamaged, type DamagedRange } from "@corvo/storage";
 import { defaultNamespace, Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
 import { assertCaller, type Caller, callerFacts, chosenNamespace } from "../rpc/admin-caller.js";
@@ -30,7 +32,8 @@ const archived = new ArchivedJobReader();
  * first. It is not a consistent snapshot: a job that ends or runs again in the meantime occurs once, in one of its
  * states. One whose retention ends may be missing: a slow reader must not keep old files from being deleted. A job that
  * ends can add others (the next step of a chain, children, a callback) in rows that have been read. Then all jobs are read
- * again. If that goes on, `meta` has `"incomplete":true`.
+ * again. If that goes on, `meta` has `"incomplete":true`. It also has that if damaged jobs were left out, which the
+ * log names.
  */
 export async function* exportJobs(context: BackupDeps, asked: string, caller: Caller): AsyncGenerator<Uint8Array> {
   const namespace = asked || chosenNamespace(caller) || defaultNamespace;
@@ -54,8 +57,22 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
     const seen = new SequenceSet();
     const shard = context.shards[context.namespaces.shardOf(namespace) ?? 0];
     const reads = shard.replica.engine.reads(owner);
+    let hasDamage = false;
+    const logOmission = shard.archiveHealth.omissionLogger();
+    const onDamaged = (range: DamagedRange): void => {
+      hasDamage ||= !reads.wasDeleted(range.seq);
+      logOmission(range);
+    };
     const add = (job: JobRecord): void => {
-      const text = jobText(job, reads);
+      let text: string;
+      try {
+        text = jobText(job, reads);
+      } catch (error) {
+        const { cause } = error as Error;
+        if (!(cause instanceof ValueUnreadable && cause.cause instanceof ArchiveDamaged)) throw error;
+        hasDamage = true;
+        return context.log.warn("the export leaves out a damaged job", { job_id: cause.jobId, damage: cause.message });
+      }
       parts.push(first ? text : `,${text}`);
       first = false;
       bytes += text.length;
@@ -95,7 +112,7 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
       }
       const from = unread;
       unread = reads.archiveEnd;
-      for await (const { job, place } of archivedJobs(shard, from, reads, seen, pause)) {
+      for await (const { job, place } of archivedJobs(shard, from, reads, seen, pause, onDamaged)) {
         add(job);
         // After the first round, a job without relations was enqueued during the export: nothing is owed for it.
         if (!isBefore(place, end) && (round === 0 || hasRelations(job))) isComplete = false;
@@ -110,7 +127,7 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
       yield take();
       await pause();
     }
-    parts.push(`],"meta":{"format":1${isComplete ? "" : ',"incomplete":true'}}}\n`);
+    parts.push(`],"meta":{"format":1${isComplete && !hasDamage ? "" : ',"incomplete":true'}}}\n`);
     yield take();
   } finally {
     leave?.();
@@ -131,6 +148,7 @@ async function* archivedJobs(
   reads: Pick<Reads, "archiveEnd" | "readArchived" | "findLive">,
   seen: SequenceSet,
   pause: () => unknown,
+  onDamaged: (range: DamagedRange) => void,
 ): AsyncGenerator<{ job: JobRecord; place: ArchivePlace }> {
   let read = 0;
   let from = start;
@@ -138,7 +156,10 @@ async function* archivedJobs(
   do {
     const to = reads.archiveEnd;
     let missing: SequenceSet | undefined;
-    for await (const { bytes, place } of shard.archive.recordsBetween(from, to)) {
+    for await (const item of shard.reader.records(to, { from })) {
+      if ("skipTo" in item && item.lost?.isValue === false) onDamaged(item.lost);
+      if ("skipTo" in item || item.isValue) continue;
+      const { bytes, place } = item;
       if (++read % sliceJobs === 0) await pause();
       const { seq, createdMs } = archived.read(bytes, 0, bytes.length);
       if (seen.has(seq) || wanted?.has(seq) === false) continue;

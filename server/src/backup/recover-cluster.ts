@@ -7,7 +7,6 @@ import { type Engine, fenceFloorAt } from "@corvo/engine";
 import { systemClock } from "@corvo/protocol";
 import { type BackupContent, openReplica, type RestoredBackup, restoreBackup } from "@corvo/replica";
 import {
-  type ArchiveDamaged,
   type BackupStep,
   DataDirectoryError,
   type LogStore,
@@ -183,11 +182,7 @@ function contentOf({ identity, archive }: Storage, engine: Engine): BackupConten
     } finally {
       cut.release();
     }
-    // No job can be cancelled on a node that is being recovered, so the error is that of the damaged file.
-    const skipDamagedValue = (damage: ArchiveDamaged, end: number): boolean =>
-      engine.liveJobWithValueIn(damage.segment, damage.offset, end) === undefined;
-    for await (const record of archive.records(engine.archiveEnd, { skipDamagedValue }))
-      yield { type: "record", record };
+    for await (const record of archive.records(engine.archiveEnd)) yield { type: "record", record };
   }
   const meta = async () => ({
     format: 1 as const,

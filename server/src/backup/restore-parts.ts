@@ -102,6 +102,7 @@ export function together(parts: readonly RestoredBackup[]): RestoredBackup {
     contentDigest: parts.map(({ contentDigest }) => contentDigest).join("-"),
     liveJobs: sum(({ liveJobs }) => liveJobs),
     finishedJobs: sum(({ finishedJobs }) => finishedJobs),
+    damagedRecords: sum(({ damagedRecords }) => damagedRecords),
     queues: sum(({ queues }) => queues),
   };
 }

@@ -5,7 +5,7 @@ import type { Log } from "../util/log.js";
 export const damageRunbook = "docs/operations/troubleshooting.md#a-node-is-damaged";
 
 /** The names of the errors for files whose content is not what was written. */
-const ofFiles = new Set(["DataDirectoryError", "LogDamaged", "ArchiveDamaged", "SnapshotDamaged", "RecoveryError"]);
+const ofFiles = new Set(["DataDirectoryError", "LogDamaged", "SnapshotDamaged", "RecoveryError"]);
 /**
  * Matches errors for files that are in use or belong to a newer version or another node. The data is intact then, and
  * the flags or the version are wrong.

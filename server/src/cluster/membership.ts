@@ -26,7 +26,7 @@ import { freeBytesOf } from "../util/free-space.js";
 import type { Log } from "../util/log.js";
 import { detach } from "../util/uncaught.js";
 import { Addresses } from "./addresses.js";
-import { ArchiveCheck } from "./archive-check.js";
+import { serveArchiveRanges } from "./archive-ranges.js";
 import type { Cluster } from "./cluster.js";
 import { type ClusterFile, ClusterFileStore, clusterKeys } from "./cluster-file.js";
 import { CorruptionRecovery } from "./corruption-recovery.js";
@@ -71,7 +71,6 @@ export class Membership implements Cluster {
   private isLeaving = false;
   readonly kept: ClusterFileStore;
   readonly recovery: CorruptionRecovery;
-  private archiveCheck: ArchiveCheck | undefined;
   /** Damaged data from before this node joined again are deleted once. */
   private formerDeleted = false;
   private opened: OpenedReplica | undefined;
@@ -183,16 +182,7 @@ export class Membership implements Cluster {
     const fallSilent = (): void => {
       this.isLeaving = true;
     };
-    this.recovery = new CorruptionRecovery(
-      this,
-      this.kept,
-      () => factsOf(this.self),
-      log,
-      fallSilent,
-      this.reopen,
-      onFatal,
-      options.clock,
-    );
+    this.recovery = new CorruptionRecovery(this, this.kept, log, fallSilent, this.reopen, onFatal);
   }
 
   get file(): ClusterFile {
@@ -258,14 +248,13 @@ export class Membership implements Cluster {
     readmit(this.http, this.self.clusterId, this.known, ({ name }) =>
       this.log.info("accepted a damaged node back into the cluster; sending it a copy of the data", { node: name }),
     );
+    serveArchiveRanges(this.http, this.self, opened.repair);
     acceptChanges(this.http, this.known);
     this.follow();
     if (this.hasPeers || this.options.cluster.peerPortGiven) {
       this.listensOn = await this.peers.listen(joinHostPort(this.options.cluster.peerBind));
     }
     this.watch = new Watch(this.options.clock, raft, this.peers, this.options.cluster.timing.electionTimeoutMs);
-    if (this.hasPeers)
-      this.archiveCheck = new ArchiveCheck(archive, opened, this.recovery.archiveDamaged, this.options.clock);
     this.health = new LeaderHealth({
       clock: this.options.clock,
       peers: this.peers,
@@ -371,7 +360,6 @@ export class Membership implements Cluster {
 
   async close(): Promise<void> {
     this.recovery.close();
-    this.archiveCheck?.stop();
     this.watch?.stop();
     this.health?.stop();
     this.addresses.stop();

@@ -3,7 +3,7 @@
 import { statfs } from "node:fs/promises";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { PeerReport, PeerReportSchema } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
-import type { ClusterNodeSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import type { ArchiveStatus, ClusterNodeSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import type { Clock } from "@corvo/protocol";
 import { timestamp } from "../util/messages.js";
 import { RecentTimes } from "../util/recent-times.js";
@@ -23,6 +23,7 @@ type NodeFacts = Pick<
   | "snapshotAt"
   | "clockOffsetMs"
   | "heardAt"
+  | "archive"
 >;
 type OwnReport = Pick<
   MessageInitShape<typeof PeerReportSchema>,
@@ -32,6 +33,7 @@ type OwnReport = Pick<
   | "diskBytes"
   | "sentUs"
   | "echoes"
+  | "archive"
   | "snapshotAtMs"
   | "backupAtMs"
   | "syncP99Us"
@@ -75,6 +77,8 @@ export class NodeReports {
   onBackup = async (): Promise<void> => {};
   /** When this node wrote its last snapshot, in Unix milliseconds. */
   snapshotMs = () => 0;
+  /** What this node has found in the archives of its shards. */
+  archive = (): ArchiveStatus | undefined => undefined;
   /** Syncs of the logs of all shards of this node. */
   readonly syncTimes = new RecentTimes();
   private readonly nodes = new Map<number, Known>();
@@ -115,7 +119,7 @@ export class NodeReports {
 
   /** What this node tells the others. */
   own(appliedIndex: number, nowMs: number): OwnReport {
-    const { diskFreeBytes, diskBytes, syncP99Us } = this.ofSelf(appliedIndex, nowMs);
+    const { diskFreeBytes, diskBytes, syncP99Us, archive } = this.ofSelf(appliedIndex, nowMs);
     const sentUs = nowUs(this.clock);
     return {
       appliedIndex: BigInt(appliedIndex),
@@ -128,6 +132,7 @@ export class NodeReports {
         sentUs: report.sentUs,
         heldUs: sentUs - lastSeenUs,
       })),
+      archive,
       snapshotAtMs: BigInt(this.snapshotMs()),
       backupAtMs: BigInt(this.backupMs),
       syncP99Us: Number(syncP99Us),
@@ -161,6 +166,7 @@ export class NodeReports {
       syncP99Us: BigInt(report.syncP99Us),
       diskFreeBytes,
       diskBytes,
+      archive: report.archive,
       snapshotAt: timeOf(report.snapshotAtMs),
       clockOffsetMs,
       heardAt: timestamp(lastSeenMs),
@@ -175,7 +181,15 @@ export class NodeReports {
     const { freeBytes: diskFreeBytes, bytes: diskBytes } = this.disk;
     const snapshotAt = timeOf(BigInt(this.snapshotMs()));
     const syncP99Us = BigInt(Math.round(this.syncTimes.p99(this.clock.monotonicMs()) * 1000));
-    return { appliedIndex: BigInt(appliedIndex), entriesPerSecond, syncP99Us, diskFreeBytes, diskBytes, snapshotAt };
+    return {
+      appliedIndex: BigInt(appliedIndex),
+      entriesPerSecond,
+      syncP99Us,
+      diskFreeBytes,
+      diskBytes,
+      snapshotAt,
+      archive: this.archive(),
+    };
   }
 
   /** The latest measurement of the data disk, which is repeated every 10 s. Both numbers are 0 before the first one. */

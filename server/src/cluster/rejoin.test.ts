@@ -3,8 +3,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ManualClock } from "@corvo/protocol";
 import { expect, test, vi } from "vitest";
-import type { ClusterFileStore } from "./cluster-file.js";
-import { CorruptionRecovery } from "./corruption-recovery.js";
 import { readmit } from "./readmit.js";
 import { rejoinsTooOften, setAside } from "./rejoin.js";
 
@@ -23,29 +21,11 @@ test("damaged data are set aside, without what belongs to the node, the disk or 
   }
 });
 
-test("a member with damaged finished jobs does not ask the leader to replace it when it may not join again", async () => {
-  const asked: string[] = [];
-  const begin = (name: string, rejoinedMs: number[]) => {
-    const request = () => {
-      asked.push(name);
-      throw new Error("no connection");
-    };
-    const membership = { hasPeers: true, leads: false, leader: { peerAddress: "n1:9000" }, http: { request } };
-    const file = { content: { rejoinedMs }, change: async () => {} } as unknown as ClusterFileStore;
-    const log = { error: () => {} };
-    const none = () => {};
-    const given = [membership, file, () => ({ id: 2 }), log, none, none, none, clock] as unknown;
-    const recovery = new CorruptionRecovery(...(given as ConstructorParameters<typeof CorruptionRecovery>));
-    recovery.archiveDamaged(new Error("damaged"));
-    return recovery;
-  };
+test("a node does not rejoin a third time within an hour", () => {
   const now = clock.nowMs();
   expect([[now], [now, now], [now, now - 7_200_000]].map((rejoinedMs) => rejoinsTooOften({ rejoinedMs }, now))).toEqual(
     [false, true, false],
   );
-  const recoveries = [begin("third time", [now, now]), begin("second time", [now])];
-  await vi.waitFor(() => expect(asked).toEqual(["second time"]), { timeout: 60_000 });
-  for (const recovery of recoveries) recovery.close();
 });
 
 test("a node of another cluster does not decide about a damaged member", async () => {

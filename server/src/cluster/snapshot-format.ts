@@ -1,5 +1,5 @@
 // The wire format of a snapshot transfer between nodes: a header, the archive records that the follower lacks, the
-// chunks of the snapshot, and an end marker.
+// chunks of the snapshot, and an end marker. The response for a repair has only records and the end marker.
 import type { OfferedSnapshot, SnapshotTransfer } from "@corvo/replica";
 import type { ArchiveItem, ArchivePlace } from "@corvo/storage";
 
@@ -15,7 +15,7 @@ const part = {
   end: 4,
 } as const;
 
-const itemTypes = { job: 1, value: 2, skip: 3 } as const;
+const itemTypes = { job: 1, value: 2, skip: 3, lostJob: 4, lostValue: 5 } as const;
 
 const headBytes = 5;
 const itemHeadBytes = 17;
@@ -57,16 +57,38 @@ async function* partsOf({ meta, records, chunks }: SnapshotTransfer, frame: Uint
   const head: CopyHead = { index, term, conf: toHex(conf), history: history && toHex(history), frame: toHex(frame) };
   const text = Buffer.from(JSON.stringify(head));
   yield [start(part.head, text.length), text];
-  for await (const item of records) {
-    if ("skipTo" in item) yield [start(part.record, itemHeadBytes), itemHead(itemTypes.skip, item.skipTo, 0)];
-    else {
-      const { place, seq, bytes, isValue } = item;
-      const type = isValue ? itemTypes.value : itemTypes.job;
-      yield [start(part.record, itemHeadBytes + bytes.length), itemHead(type, place, seq), bytes];
-    }
-  }
+  for await (const item of records) yield itemPart(item);
   for await (const chunk of chunks) yield [start(part.chunk, chunk.length), chunk];
   yield [start(part.end, 0)];
+}
+
+/** Encodes the content of a range of the archive, for another node's repair. */
+export async function* encodeItems(batches: AsyncIterable<ArchiveItem[]>): AsyncGenerator<Buffer> {
+  for await (const items of batches) yield Buffer.concat(items.flatMap(itemPart));
+  yield start(part.end, 0);
+}
+
+/** Reads what `encodeItems` has written. Throws if it ends too early. */
+export async function decodeItems(stream: AsyncIterable<Uint8Array>): Promise<ArchiveItem[]> {
+  const items: ArchiveItem[] = [];
+  let isComplete = false;
+  for await (const { kind, body } of readParts(stream)) {
+    isComplete = kind === part.end;
+    if (kind === part.record) items.push(decodeItem(body));
+  }
+  if (!isComplete) throw new Error("it is not ready, or has closed the connection");
+  return items;
+}
+
+function itemPart(item: ArchiveItem): Uint8Array[] {
+  if ("skipTo" in item) {
+    const { skipTo, lost } = item;
+    const type = lost === undefined ? itemTypes.skip : lost.isValue ? itemTypes.lostValue : itemTypes.lostJob;
+    return [start(part.record, itemHeadBytes), itemHead(type, skipTo, lost?.seq ?? 0)];
+  }
+  const { place, seq, bytes, isValue } = item;
+  const type = isValue ? itemTypes.value : itemTypes.job;
+  return [start(part.record, itemHeadBytes + bytes.length), itemHead(type, place, seq), bytes];
 }
 
 function itemHead(type: number, { segment, offset }: ArchivePlace, seq: number): Buffer {
@@ -81,6 +103,8 @@ function itemHead(type: number, { segment, offset }: ArchivePlace, seq: number):
 function decodeItem(body: Buffer): ArchiveItem {
   const place = { segment: body.readUInt32LE(1), offset: body.readUInt32LE(5) };
   if (body[0] === itemTypes.skip) return { skipTo: place };
+  if (body[0] === itemTypes.lostJob || body[0] === itemTypes.lostValue)
+    return { skipTo: place, lost: { seq: body.readDoubleLE(9), isValue: body[0] === itemTypes.lostValue } };
   return {
     place,
     seq: body.readDoubleLE(9),

@@ -1,5 +1,6 @@
 import type { JobRecord, WebhookDeliveryRecord } from "@corvo/engine";
 import { namespaceIn, parseJobId } from "@corvo/protocol";
+import { JobDamaged } from "@corvo/replica";
 import { ArchiveDamaged } from "@corvo/storage";
 import type { Message } from "../features/webhooks/deliverer.js";
 import { plainQueue } from "../features/webhooks/sign.js";
@@ -46,6 +47,11 @@ function ignoreErased(cause: unknown): undefined {
   if (!(cause instanceof ArchiveDamaged)) throw cause;
 }
 
+/** A callback waits for the repair of its job's record, but not for a record without any intact copy. */
+function ignoreLost(cause: unknown): undefined {
+  if (!(cause instanceof JobDamaged && cause.lostAt !== undefined)) throw cause;
+}
+
 /** The trace of the producer goes on. */
 function traceHeaders(job: JobRecord): Record<string, string> {
   if (!isTraceparent(job.traceparent)) return {};
@@ -54,10 +60,10 @@ function traceHeaders(job: JobRecord): Record<string, string> {
 }
 
 /** The latest end of a job. A restore into several shards gives records other places. */
-async function endedJob({ replica, archive }: Pick<CodeqDeps, "replica" | "archive">, id: string) {
+async function endedJob({ replica }: Pick<CodeqDeps, "replica">, id: string) {
   const parsed = parseJobId(id);
   const seq = parsed && replica.engine.finishedSeq(parsed);
-  const found = seq === undefined ? undefined : await archive.find(seq);
+  const found = seq === undefined ? undefined : await replica.archive.find(seq).catch(ignoreLost);
   const job: JobRecord | undefined = found && replica.engine.readArchived(found.bytes, found.place);
   return job;
 }

@@ -1,8 +1,10 @@
 // Finds a job by its ID. Live jobs are in the engine's memory, and finished jobs are in the archive on disk.
 import type { JobRecord, ParsedId, Reads, ValueRange } from "@corvo/engine";
 import { parseJobId } from "@corvo/protocol";
-import { ArchiveDamaged, type ArchiveStore } from "@corvo/storage";
+import { JobDamaged } from "@corvo/replica";
+import type { ArchiveStore } from "@corvo/storage";
 import { type Call, type RpcError, rejected } from "@corvo/transport";
+import { toRpcError } from "../util/messages.js";
 import { type Caller, callerOf } from "./context.js";
 import type { RpcDeps } from "./deps.js";
 
@@ -69,7 +71,7 @@ export async function queryJob<T>(
     const seq = engine.finishedSeq(id);
     if (seq === undefined) return undefined;
     const index = engine.appliedIndex;
-    const found = await readFinished(deps, seq);
+    const found = await readFinished(deps, seq, text);
     const record = found && engine.readArchived(found.bytes, found.place);
     if (record) return record.id === text ? query.archived(engine, found.bytes, record) : undefined;
     if (engine.appliedIndex === index) return undefined;
@@ -78,23 +80,11 @@ export async function queryJob<T>(
 }
 
 /** Reads a finished job from the archive. If the record is damaged, it throws an RpcError that says what to do. */
-export async function readFinished({ archive, cluster }: RpcDeps, seq: number): ReturnType<ArchiveStore["find"]> {
+export async function readFinished({ replica }: RpcDeps, seq: number, id?: string): ReturnType<ArchiveStore["find"]> {
   try {
-    return await archive.find(seq);
+    return await replica.archive.find(seq);
   } catch (cause) {
-    if (!(cause instanceof ArchiveDamaged)) throw cause;
-    throw cluster?.hasPeers
-      ? rejected(
-          "UNAVAILABLE",
-          "This finished job's data is damaged on this node. Try again, or send the request to another node.",
-          {
-            retryAfterMs: 1000,
-          },
-        )
-      : rejected(
-          "UNAVAILABLE",
-          "This finished job's data is damaged. Run `corvo verify` on the data directory to find the damaged file.",
-        );
+    throw cause instanceof JobDamaged ? toRpcError(cause.toRefusal(id)) : cause;
   }
 }
 

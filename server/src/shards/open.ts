@@ -175,10 +175,9 @@ class ShardOpener {
   /** Opens the shard's files. No shard starts before the files of all shards are open. */
   async open({ cluster, clusterId, key }: ClusterIdentity): Promise<void> {
     const { shard, options, log, onFatal } = this.shardOptions;
-    const damaged = (cause: Error): void => this.membership?.recovery.archiveDamaged(cause);
     this.isSpaceShort = await dropViewIfShort(options, shard === 0 ? log : undefined);
     if (cluster?.known === undefined) await this.shardOptions.prepareDirectory?.(options, log);
-    const stores = await openStoresOfShard(options, { shard, clusterId }, log, onFatal, cluster?.known, damaged);
+    const stores = await openStoresOfShard(options, { shard, clusterId }, log, onFatal, cluster?.known);
     this.stores = stores;
     this.closers.add({ close: () => closeStores(stores) });
     if (cluster === undefined) return;

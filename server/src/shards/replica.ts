@@ -4,7 +4,6 @@ import { join } from "node:path";
 import { coreUrl } from "@corvo/raft";
 import { type OpenedReplica, openReplica } from "@corvo/replica";
 import type { Storage } from "@corvo/storage";
-import { damageRunbook } from "../cluster/damage.js";
 import type { Membership } from "../cluster/membership.js";
 import type { ServerOptions } from "../config/options.js";
 import { calendar } from "../cron/calendar.js";
@@ -12,6 +11,7 @@ import { freeBytesOf, recentFreeSpace } from "../util/free-space.js";
 import type { Log } from "../util/log.js";
 import { toRpcError } from "../util/messages.js";
 import { nodeRandom } from "../util/random.js";
+import { archiveRunbook } from "./archive-health.js";
 
 let compiledCore: Promise<WebAssembly.Module> | undefined;
 
@@ -65,13 +65,12 @@ export async function startReplica(
     logRoomBytes: () => stores.log.roomBytes,
     onFatal,
     toError: toRpcError,
-    onUndelivered(problem, damage) {
+    onUndelivered(problem) {
       log.error("a job was not sent to its worker, because its data cannot be read from the disk", {
         job_id: problem.jobId,
-        error: (damage ?? problem).message,
-        runbook: damageRunbook,
+        error: problem.message,
+        runbook: archiveRunbook,
       });
-      if (damage !== undefined) membership?.recovery.archiveDamaged(damage);
     },
     onDamagedSnapshot: (cause) =>
       log.warn("a snapshot is damaged; recovering from an older snapshot and the log", { error: cause.message }),

@@ -1,8 +1,9 @@
 // One running shard: a Raft log with its engine, archive and search index. It stores all data of the namespaces that
 // are assigned to it.
+
 import { repeat } from "@corvo/protocol";
 import type { RaftNode } from "@corvo/raft";
-import { type OpenedReplica, skipUnneededValues, writeBackup } from "@corvo/replica";
+import { type OpenedReplica, writeBackup } from "@corvo/replica";
 import type { LogCounters, Storage } from "@corvo/storage";
 import type { View } from "@corvo/view";
 import type { Membership } from "../cluster/membership.js";
@@ -10,6 +11,7 @@ import { CommandRelay } from "../cluster/relay.js";
 import type { ServerOptions } from "../config/options.js";
 import type { Log } from "../util/log.js";
 import { nodeRandom } from "../util/random.js";
+import { ArchiveHealth } from "./archive-health.js";
 
 const refillMs = 1000;
 
@@ -48,6 +50,9 @@ export class Shard {
   readonly snapshotter: OpenedReplica["snapshotter"];
   readonly compactor: OpenedReplica["compactor"];
   readonly archive: Storage["archive"];
+  readonly reader: OpenedReplica["reader"];
+  readonly repair: OpenedReplica["repair"];
+  readonly archiveHealth: ArchiveHealth;
   /** Executes commands also when another node leads. */
   readonly relay: CommandRelay;
   /** With several shards, it adds the number of the shard to each line. */
@@ -60,7 +65,7 @@ export class Shard {
 
   constructor(
     readonly stores: Storage,
-    { replica, raft, snapshotter, compactor }: OpenedReplica,
+    { replica, raft, snapshotter, compactor, repair, scrub, reader }: OpenedReplica,
     readonly view: View | undefined,
     readonly membership: Membership | undefined,
     { options, log }: { options: ServerOptions; log: Log },
@@ -70,6 +75,9 @@ export class Shard {
     this.snapshotter = snapshotter;
     this.compactor = compactor;
     this.archive = stores.archive;
+    this.reader = reader;
+    this.repair = repair;
+    this.archiveHealth = new ArchiveHealth({ replica, repair, scrub }, view, membership, log);
     this.relay = new CommandRelay(replica, membership);
     this.log = log;
     compactor.start({
@@ -126,14 +134,10 @@ export class Shard {
 
   /** Starts this shard's part of a backup. Unless a snapshot is being written, the backup has the state of this moment. */
   beginBackup(made: Parameters<typeof writeBackup>[1]): Backup {
-    const { snapshots, archive, identity } = this.stores;
-    const { replica, snapshotter } = this;
+    const { snapshots, identity } = this.stores;
+    const { replica, snapshotter, reader: archive } = this;
     const source = { engine: replica.engine, snapshotter, snapshots, archive, clusterId: identity.clusterId };
-    const onSkipped = ({ message }: Error): void =>
-      this.log.warn("the backup leaves out damaged data of a finished or deleted job", { damage: message });
-    // In a cluster the backup fails instead, because this node is repaired from the others.
-    const skipDamagedValue = replica.hasOthers ? undefined : skipUnneededValues(replica.engine, onSkipped);
-    const pieces = writeBackup({ ...source, random: nodeRandom, skipDamagedValue }, made);
+    const pieces = writeBackup({ ...source, random: nodeRandom, onDamaged: this.archiveHealth.omissionLogger() }, made);
     let first: ReturnType<typeof pieces.next> | undefined = pieces.next();
     first.catch(() => {}); // `next` reports it
     return {

@@ -17,9 +17,8 @@ export async function openStoresOfShard(
   log: Log,
   onFailure: (cause: Error) => void,
   clusterFile: ClusterFile | undefined,
-  onArchiveDamaged: (cause: Error) => void,
 ): Promise<Storage> {
-  const stores = await openFiles(options, identity, log, onFailure, clusterFile, onArchiveDamaged);
+  const stores = await openFiles(options, identity, log, onFailure, clusterFile);
   try {
     if (clusterFile === undefined) await assertAlone(stores, options.cluster);
     else assertSynced(stores.log.found, clusterFile, machineBootId());
@@ -47,7 +46,6 @@ async function openFiles(
   log: Log,
   onFailure: (cause: Error) => void,
   clusterFile?: ClusterFile,
-  onArchiveDamaged?: (cause: Error) => void,
 ): Promise<Storage> {
   const root = resolve(options.dataDir);
   const storage = await openStorage({
@@ -66,7 +64,6 @@ async function openFiles(
     after: (delayMs, run) => options.clock.after(delayMs, run, { unref: true }),
     inlineSyncMsMax: 1,
     onFailure,
-    onArchiveDamaged,
   });
   const { lastIndex, cut, lostEnd } = storage.found.log;
   if (lostEnd !== undefined)

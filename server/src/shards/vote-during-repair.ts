@@ -77,7 +77,7 @@ async function openVoter(
     });
     voter.close().catch(() => {});
   };
-  const stores = voter.add(await openStoresOfShard(options, { shard }, log, stop, known, () => {}));
+  const stores = voter.add(await openStoresOfShard(options, { shard }, log, stop, known));
   const membership = voter.add(await openMembership(known, stores, options, port, log, stop));
   const reopened = membership.mustReopen.then(() =>
     stop(new Error("the shard has to be reopened, because it received a snapshot from the leader")),

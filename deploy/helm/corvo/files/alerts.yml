@@ -45,11 +45,22 @@ groups:
           description: "The node needs a copy from the leader. Keep all other nodes running, and do not delete its data."
           runbook_url: docs/operations/troubleshooting.md#a-node-is-damaged
 
+      - alert: CorvoRecordsDamaged
+        expr: corvo_archive_damaged_records{job=~"corvo.*"} + corvo_archive_lost_records{job=~"corvo.*"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has damaged records of jobs that it cannot repair."
+          description: "Run corvo doctor, which says why and names the jobs that are lost. All other jobs are safe."
+          runbook_url: docs/operations/troubleshooting.md#records-in-the-archive-are-damaged
+
       - alert: CorvoNodeRepaired
-        expr: increase(corvo_cluster_repairs_total{job=~"corvo.*"}[1h]) > 0
+        expr: |
+          increase(corvo_cluster_repairs_total{job=~"corvo.*"}[1h]) > 0
+          or increase(corvo_archive_repaired_records_total{job=~"corvo.*"}[1h]) > 0
         labels: { severity: info }
         annotations:
-          summary: "{{ $labels.instance }} has replaced its damaged data with a copy from the leader."
+          summary: "{{ $labels.instance }} has repaired damaged data."
           description: "Check the disk and the memory of its machine."
           runbook_url: docs/operations/troubleshooting.md#a-node-has-repaired-itself
 

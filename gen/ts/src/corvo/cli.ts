@@ -154,6 +154,83 @@ export const methods = {
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
     {"name":"name","kind":"text","required":true,"help":["The name of the signals to delete."]},
   ]},
+  explainJob: {"routes":[{"verb":"GET","path":"/api/v1/jobs/{job_id}/explain","hasBody":false}],"isRead":true,"rowsField":"reasons","fields":[
+    {"name":"job_id","kind":"text","help":["The ID of the job."]},
+  ]},
+  listQueues: {"routes":[{"verb":"GET","path":"/api/v1/queues","hasBody":false}],"isRead":true,"fields":[
+    {"name":"trend","kind":"bool","help":["Includes the number of pending jobs for each of the last 30 minutes in the response."]},
+  ]},
+  getQueue: {"routes":[{"verb":"GET","path":"/api/v1/queues/{name}","hasBody":false}],"isRead":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+    {"name":"trend","kind":"bool","help":["Includes the number of pending jobs for each of the last 30 minutes in the response."]},
+  ]},
+  listWaitingSteps: {"routes":[{"verb":"GET","path":"/api/v1/jobs/waiting-steps","hasBody":false}],"isRead":true,"rowsField":"steps","fields":[
+    {"name":"queue","kind":"text","help":["Lists only the steps of this queue.","By default, you get those of all queues."]},
+    {"name":"limit","kind":"integer","min":0,"max":1000,"help":["The maximum number of steps to return, from 1 to 1,000.","The default is 100."]},
+  ]},
+  pauseQueue: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/pause","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+    {"name":"note","kind":"text","help":["An explanation of why you are pausing the queue.","It is recorded in the audit log, and its first 256 bytes appear as the reason in the queue_paused event."]},
+  ]},
+  resumeQueue: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/resume","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+  ]},
+  drainQueue: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/drain","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+  ]},
+  clearQueue: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/clear","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+    {"name":"include_workflows","kind":"bool","help":["Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps."]},
+  ]},
+  destroyQueue: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/{name}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+  ]},
+  setConcurrency: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/concurrency","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+    {"name":"max","kind":"integer","max":1000000,"help":["The maximum number of the queue's jobs that can run at once.","Pass 0 to remove the limit."]},
+  ]},
+  setDepthLimit: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/depth","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+    {"name":"max","kind":"integer","max":1000000000,"help":["The maximum number of pending, scheduled and retrying jobs in the queue.","Pass 0 to remove the limit."]},
+  ]},
+  setThrottle: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/throttle","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+    {"name":"rate","kind":"integer","min":1,"max":1000000,"help":["The maximum number of jobs that can start within one window."]},
+    {"name":"window_ms","kind":"milliseconds","min":1,"max":86400000,"help":["The length of the rate limit's sliding window."]},
+  ]},
+  removeThrottle: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/{name}/throttle","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+  ]},
+  getClusterStatus: {"routes":[{"verb":"GET","path":"/api/v1/cluster/status","hasBody":false}],"isRead":true,"rowsField":"nodes","fields":[
+  ]},
+  joinCluster: {"routes":[{"verb":"POST","path":"/api/v1/cluster/join","hasBody":true}],"fields":[
+    {"name":"node_id","kind":"text","required":true,"help":["The name of the joining node, as set by its --node-id flag."]},
+    {"name":"addr","kind":"text","required":true,"help":["The host:port at which the other nodes can reach the joining node's --raft-bind address."]},
+    {"name":"shard","kind":"integer","help":["This flag exists only for clients of Corvo 0.3.","A node always joins all shards."]},
+    {"name":"shard_count","kind":"integer","help":["The number of shards that the joining node is configured with.","The default is 1."]},
+    {"name":"member","kind":"integer","help":["The random Raft ID that the joining node chose for itself.","Omit it if you are adding a node by hand."]},
+    {"name":"client_url","kind":"text","help":["The URL at which clients reach the node, if known."]},
+    {"name":"version","kind":"text","help":["The version of Corvo that the node runs, if known."]},
+    {"name":"engine_level_max","kind":"integer","help":["The highest version of the job-processing rules (the engine level) that the node supports."]},
+    {"name":"probe_key","kind":"text","help":["A one-time key of 64 hexadecimal digits, with which the cluster verifies that it has reached the right node at {addr}."]},
+  ]},
+  removeNode: {"routes":[{"verb":"DELETE","path":"/api/v1/cluster/nodes/{name}","hasBody":false}],"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the node to remove."]},
+  ]},
+  transferLeadership: {"routes":[{"verb":"POST","path":"/api/v1/cluster/transfer","hasBody":true}],"fields":[
+    {"name":"node_id","kind":"text","help":["The name of the node that should become the leader.","By default, Corvo picks the voting node whose log is most up to date."]},
+  ]},
+  listWorkers: {"routes":[{"verb":"GET","path":"/api/v1/workers","hasBody":false}],"isRead":true,"fields":[
+  ]},
+  quietWorker: {"routes":[{"verb":"POST","path":"/api/v1/workers/{id}/quiet","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"id","kind":"text","required":true,"help":["The ID of the worker.","The request applies to every worker with this ID in your namespace, on any host."]},
+  ]},
+  stopWorker: {"routes":[{"verb":"POST","path":"/api/v1/workers/{id}/stop","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"id","kind":"text","required":true,"help":["The ID of the worker.","The request applies to every worker with this ID in your namespace, on any host."]},
+  ]},
+  resumeWorker: {"routes":[{"verb":"POST","path":"/api/v1/workers/{id}/resume","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"id","kind":"text","required":true,"help":["The ID of the worker.","The request applies to every worker with this ID in your namespace, on any host."]},
+  ]},
   purgeJobs: {"routes":[{"verb":"POST","path":"/api/v1/admin/purge","hasBody":true}],"hasDryRun":true,"fields":[
     {"name":"older_than","kind":"text","help":["Deletes the completed, dead and cancelled jobs that finished more than this long ago, for example 24h.","Use 0s to delete all finished jobs.","The age applies whatever a queue's own retention is.","By default, only jobs whose retention has expired are deleted."]},
   ]},
@@ -307,9 +384,6 @@ export const methods = {
   deleteJob: {"routes":[{"verb":"DELETE","path":"/api/v1/jobs/{job_id}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
   ]},
-  explainJob: {"routes":[{"verb":"GET","path":"/api/v1/jobs/{job_id}/explain","hasBody":false}],"isRead":true,"rowsField":"reasons","fields":[
-    {"name":"job_id","kind":"text","help":["The ID of the job."]},
-  ]},
   searchJobs: {"routes":[{"verb":"POST","path":"/api/v1/jobs/search","hasBody":true}],"isRead":true,"rowsField":"jobs","paging":{"cursorField":"cursor","nextField":"cursor","pageDefault":50,"pageMax":1000},"fields":[
     {"name":"queue","kind":"text","help":["Matches jobs in this queue."]},
     {"name":"state","kind":"text","repeated":true,"help":["Matches jobs in any of these states: pending, scheduled, active, retrying, held, completed, dead or cancelled.","Unknown states match no jobs."]},
@@ -456,80 +530,6 @@ export const methods = {
   ]},
   cancelBulkTask: {"routes":[{"verb":"POST","path":"/api/v1/bulk/{id}/cancel","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"id","kind":"text","required":true,"help":["The ID of the background task."]},
-  ]},
-  listQueues: {"routes":[{"verb":"GET","path":"/api/v1/queues","hasBody":false}],"isRead":true,"fields":[
-    {"name":"trend","kind":"bool","help":["Includes the number of pending jobs for each of the last 30 minutes in the response."]},
-  ]},
-  getQueue: {"routes":[{"verb":"GET","path":"/api/v1/queues/{name}","hasBody":false}],"isRead":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-    {"name":"trend","kind":"bool","help":["Includes the number of pending jobs for each of the last 30 minutes in the response."]},
-  ]},
-  listWaitingSteps: {"routes":[{"verb":"GET","path":"/api/v1/jobs/waiting-steps","hasBody":false}],"isRead":true,"rowsField":"steps","fields":[
-    {"name":"queue","kind":"text","help":["Lists only the steps of this queue.","By default, you get those of all queues."]},
-    {"name":"limit","kind":"integer","min":0,"max":1000,"help":["The maximum number of steps to return, from 1 to 1,000.","The default is 100."]},
-  ]},
-  pauseQueue: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/pause","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-    {"name":"note","kind":"text","help":["An explanation of why you are pausing the queue.","It is recorded in the audit log, and its first 256 bytes appear as the reason in the queue_paused event."]},
-  ]},
-  resumeQueue: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/resume","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-  ]},
-  drainQueue: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/drain","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-  ]},
-  clearQueue: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/clear","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-    {"name":"include_workflows","kind":"bool","help":["Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps."]},
-  ]},
-  destroyQueue: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/{name}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-  ]},
-  setConcurrency: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/concurrency","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-    {"name":"max","kind":"integer","max":1000000,"help":["The maximum number of the queue's jobs that can run at once.","Pass 0 to remove the limit."]},
-  ]},
-  setDepthLimit: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/depth","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-    {"name":"max","kind":"integer","max":1000000000,"help":["The maximum number of pending, scheduled and retrying jobs in the queue.","Pass 0 to remove the limit."]},
-  ]},
-  setThrottle: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/throttle","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-    {"name":"rate","kind":"integer","min":1,"max":1000000,"help":["The maximum number of jobs that can start within one window."]},
-    {"name":"window_ms","kind":"milliseconds","min":1,"max":86400000,"help":["The length of the rate limit's sliding window."]},
-  ]},
-  removeThrottle: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/{name}/throttle","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-  ]},
-  getClusterStatus: {"routes":[{"verb":"GET","path":"/api/v1/cluster/status","hasBody":false}],"isRead":true,"rowsField":"nodes","fields":[
-  ]},
-  joinCluster: {"routes":[{"verb":"POST","path":"/api/v1/cluster/join","hasBody":true}],"fields":[
-    {"name":"node_id","kind":"text","required":true,"help":["The name of the joining node, as set by its --node-id flag."]},
-    {"name":"addr","kind":"text","required":true,"help":["The host:port at which the other nodes can reach the joining node's --raft-bind address."]},
-    {"name":"shard","kind":"integer","help":["This flag exists only for clients of Corvo 0.3.","A node always joins all shards."]},
-    {"name":"shard_count","kind":"integer","help":["The number of shards that the joining node is configured with.","The default is 1."]},
-    {"name":"member","kind":"integer","help":["The random Raft ID that the joining node chose for itself.","Omit it if you are adding a node by hand."]},
-    {"name":"client_url","kind":"text","help":["The URL at which clients reach the node, if known."]},
-    {"name":"version","kind":"text","help":["The version of Corvo that the node runs, if known."]},
-    {"name":"engine_level_max","kind":"integer","help":["The highest version of the job-processing rules (the engine level) that the node supports."]},
-    {"name":"probe_key","kind":"text","help":["A one-time key of 64 hexadecimal digits, with which the cluster verifies that it has reached the right node at {addr}."]},
-  ]},
-  removeNode: {"routes":[{"verb":"DELETE","path":"/api/v1/cluster/nodes/{name}","hasBody":false}],"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the node to remove."]},
-  ]},
-  transferLeadership: {"routes":[{"verb":"POST","path":"/api/v1/cluster/transfer","hasBody":true}],"fields":[
-    {"name":"node_id","kind":"text","help":["The name of the node that should become the leader.","By default, Corvo picks the voting node whose log is most up to date."]},
-  ]},
-  listWorkers: {"routes":[{"verb":"GET","path":"/api/v1/workers","hasBody":false}],"isRead":true,"fields":[
-  ]},
-  quietWorker: {"routes":[{"verb":"POST","path":"/api/v1/workers/{id}/quiet","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"id","kind":"text","required":true,"help":["The ID of the worker.","The request applies to every worker with this ID in your namespace, on any host."]},
-  ]},
-  stopWorker: {"routes":[{"verb":"POST","path":"/api/v1/workers/{id}/stop","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"id","kind":"text","required":true,"help":["The ID of the worker.","The request applies to every worker with this ID in your namespace, on any host."]},
-  ]},
-  resumeWorker: {"routes":[{"verb":"POST","path":"/api/v1/workers/{id}/resume","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"id","kind":"text","required":true,"help":["The ID of the worker.","The request applies to every worker with this ID in your namespace, on any host."]},
   ]},
   advanceClock: {"routes":[{"verb":"POST","path":"/api/v1/dev/clock","hasBody":true}],"fields":[
     {"name":"duration_ms","kind":"milliseconds","min":0,"max":316224000000,"help":["How long to advance the clock, up to ten years.","The default, 0, only waits for workers to become idle."]},
@@ -769,6 +769,14 @@ export const methods = {
 
 export const declaredCommands = [
   {"method":"deleteSignals","command":"delete-signals <job> <name>","example":["job_18a3f7c2e41b9a000000000c41 paid"],"summary":"delete a job's unread signals of one name","note":["Signals that a step has already received stay in that step's record."],"success":["Unread signals deleted from {job_id}: {deleted}"],"resource":"jobs","groupSummary":"record and lists the steps of jobs, and sends signals to jobs"},
+  {"method":"pauseQueue","command":"pause <queue=name>","example":["emails.send","emails.send --note INC-4412"],"summary":"pause a queue, so that workers receive no jobs from it","note":["You can still enqueue jobs, and running jobs finish normally. Use corvo resume to start processing again."],"success":["Queue {name} paused"],"resource":"queues","groupSummary":"inspect, pauses, limits and deletes queues"},
+  {"method":"resumeQueue","command":"resume <queue=name>","example":["emails.send"],"summary":"resume a paused or drained queue","success":["Queue {name} resumed"],"resource":"queues","groupSummary":"inspect, pauses, limits and deletes queues"},
+  {"method":"setConcurrency","command":"concurrency <queue=name> <max>","example":["emails.send 10","emails.send none"],"summary":"limit how many of a queue's jobs run at once, across all workers","note":["Pass 0 or none to remove the limit. Jobs that are already running are not interrupted."],"success":["Queue {name}: at most {max} active jobs","Queue {name}: no limit on active jobs"],"resource":"queues","groupSummary":"inspect, pauses, limits and deletes queues"},
+  {"method":"setDepthLimit","command":"depth <queue=name> <max>","example":["emails.send 100000","emails.send none"],"summary":"set a queue's maximum size, above which new jobs are rejected","note":["The limit counts waiting jobs. Pass 0 or none to remove it. Jobs that are already in the queue are kept. Retries, and jobs that the server enqueues itself, are never rejected."],"success":["Queue {name}: at most {max} waiting jobs","Queue {name}: no limit on waiting jobs"],"resource":"queues","groupSummary":"inspect, pauses, limits and deletes queues"},
+  {"method":"transferLeadership","command":"cluster transfer [name=node_id]","example":["","node-2"],"summary":"make another node the leader, for example before maintenance","note":["If you do not name a node, the most up-to-date follower takes over. A leader also hands over automatically when it receives SIGTERM.","On a sharded server, this command transfers only the leadership of shard 0. The cluster balances the other shards' leaders automatically."],"success":["Node {leader_id} leads"],"name":"{leader_id}","resource":"cluster","groupSummary":"report on the cluster, adds and removes nodes, and lists and controls workers"},
+  {"method":"quietWorker","command":"worker quiet <id>","example":["w-1"],"summary":"stop giving new jobs to a worker, and let it finish its running jobs","note":["The worker gets no new jobs until you run corvo worker resume, the worker exits, or 7 days have passed. Restarting the server does not resume it.","If the worker's API key is limited to certain queues, this command stays in effect after the worker exits. Run corvo worker resume before you restart it."],"success":["Worker {id} is quiet and gets no new jobs"],"resource":"workers","groupSummary":"report on the cluster, adds and removes nodes, and lists and controls workers"},
+  {"method":"stopWorker","command":"worker stop <id>","example":["w-1"],"summary":"ask a worker to finish its running jobs and exit","note":["A worker that does not support this command keeps running, but it gets no new jobs.","If the worker's API key is limited to certain queues, this command stays in effect after the worker exits. Run corvo worker resume before you restart it."],"success":["Worker {id} was asked to stop"],"resource":"workers","groupSummary":"report on the cluster, adds and removes nodes, and lists and controls workers"},
+  {"method":"resumeWorker","command":"worker resume <id>","example":["w-1"],"summary":"let a worker fetch jobs again after corvo worker quiet","note":["If the worker has already exited, you must restart it yourself."],"success":["Worker {id} can fetch jobs again"],"resource":"workers","groupSummary":"report on the cluster, adds and removes nodes, and lists and controls workers"},
   {"method":"deleteApprovalPolicy","command":"approval-policy delete <id>","example":["apol_18a3f7c2e41b9a000000000c41"],"summary":"delete an approval policy","note":["Jobs that the policy has already held stay held until you approve or reject them."],"success":["approval policy deleted: {id}"],"resource":"approval-policies","groupSummary":"inspect and replays agent jobs, and manages approval policies"},
   {"method":"deleteRole","command":"roles delete <name>","example":["pauser"],"summary":"delete a custom role and remove it from all API keys","note":["The request succeeds even if the role does not exist."],"success":["Role {name} deleted"],"resource":"auth","groupSummary":"manage API keys, roles and single sign-on, and provides the audit log"},
   {"method":"getJob","command":"inspect <job...>","example":["job_18a3f7c2e41b9a000000000c41","job_18a3f7c2e41b9a000000000c41 -o json | jq .errors","- < ids.txt"],"summary":"show all details of a job, as JSON","resource":"jobs","groupSummary":"inspect and changes individual jobs"},
@@ -780,14 +788,6 @@ export const declaredCommands = [
   {"method":"listBatches","command":"batch list","example":["","--state running -o name"],"summary":"list batches, newest first","columns":"BATCH=id, state, total, pending, succeeded, failed, cancelled, deleted, CALLBACK=callback_queue, CREATED=created_at","empty":"No batches","rowKinds":{"id":"text","state":"text","total":"integer","pending":"integer","succeeded":"integer","failed":"integer","cancelled":"integer","deleted":"integer","callback_queue":"text","callback_payload":"json","callback_job_id":"text","created_at":"time","completed_at":"time"},"resource":"batches","groupSummary":"manage groups of related jobs"},
   {"method":"listBulkTasks","command":"operations","summary":"list the bulk operations from the last 24 hours","note":["To inspect or cancel one operation, use corvo op."],"columns":"OPERATION=id, action, status, DONE={processed}/{total}, CHANGED=affected, STARTED=created_at","empty":"No bulk operations","alias":["ops"],"rowKinds":{"id":"text","status":"text","action":"text","total":"integer","processed":"integer","affected":"integer","errors":"integer","error":"text","created_at":"time","updated_at":"time","finished_at":"time","skipped":"object","move_to_queue":"text","priority":"text","principal":"text","note":"text","spread_ms":"milliseconds","force":"bool"},"resource":"bulk","groupSummary":"apply one action, such as a retry or a deletion, to many jobs"},
   {"method":"listBulkItems","command":"op items <operation=id>","example":["bulk_m3w_1","bulk_m3w_1 --outcome wrong_state"],"summary":"list what a bulk operation did to each job","columns":"JOB=job_id, outcome","empty":"No jobs","rowKinds":{"job_id":"text","outcome":"text"},"resource":"bulk","groupSummary":"apply one action, such as a retry or a deletion, to many jobs"},
-  {"method":"pauseQueue","command":"pause <queue=name>","example":["emails.send","emails.send --note INC-4412"],"summary":"pause a queue, so that workers receive no jobs from it","note":["You can still enqueue jobs, and running jobs finish normally. Use corvo resume to start processing again."],"success":["Queue {name} paused"],"resource":"queues","groupSummary":"inspect, pauses, limits and deletes queues"},
-  {"method":"resumeQueue","command":"resume <queue=name>","example":["emails.send"],"summary":"resume a paused or drained queue","success":["Queue {name} resumed"],"resource":"queues","groupSummary":"inspect, pauses, limits and deletes queues"},
-  {"method":"setConcurrency","command":"concurrency <queue=name> <max>","example":["emails.send 10","emails.send none"],"summary":"limit how many of a queue's jobs run at once, across all workers","note":["Pass 0 or none to remove the limit. Jobs that are already running are not interrupted."],"success":["Queue {name}: at most {max} active jobs","Queue {name}: no limit on active jobs"],"resource":"queues","groupSummary":"inspect, pauses, limits and deletes queues"},
-  {"method":"setDepthLimit","command":"depth <queue=name> <max>","example":["emails.send 100000","emails.send none"],"summary":"set a queue's maximum size, above which new jobs are rejected","note":["The limit counts waiting jobs. Pass 0 or none to remove it. Jobs that are already in the queue are kept. Retries, and jobs that the server enqueues itself, are never rejected."],"success":["Queue {name}: at most {max} waiting jobs","Queue {name}: no limit on waiting jobs"],"resource":"queues","groupSummary":"inspect, pauses, limits and deletes queues"},
-  {"method":"transferLeadership","command":"cluster transfer [name=node_id]","example":["","node-2"],"summary":"make another node the leader, for example before maintenance","note":["If you do not name a node, the most up-to-date follower takes over. A leader also hands over automatically when it receives SIGTERM.","On a sharded server, this command transfers only the leadership of shard 0. The cluster balances the other shards' leaders automatically."],"success":["Node {leader_id} leads"],"name":"{leader_id}","resource":"cluster","groupSummary":"report on the cluster, adds and removes nodes, and lists and controls workers"},
-  {"method":"quietWorker","command":"worker quiet <id>","example":["w-1"],"summary":"stop giving new jobs to a worker, and let it finish its running jobs","note":["The worker gets no new jobs until you run corvo worker resume, the worker exits, or 7 days have passed. Restarting the server does not resume it.","If the worker's API key is limited to certain queues, this command stays in effect after the worker exits. Run corvo worker resume before you restart it."],"success":["Worker {id} is quiet and gets no new jobs"],"resource":"workers","groupSummary":"report on the cluster, adds and removes nodes, and lists and controls workers"},
-  {"method":"stopWorker","command":"worker stop <id>","example":["w-1"],"summary":"ask a worker to finish its running jobs and exit","note":["A worker that does not support this command keeps running, but it gets no new jobs.","If the worker's API key is limited to certain queues, this command stays in effect after the worker exits. Run corvo worker resume before you restart it."],"success":["Worker {id} was asked to stop"],"resource":"workers","groupSummary":"report on the cluster, adds and removes nodes, and lists and controls workers"},
-  {"method":"resumeWorker","command":"worker resume <id>","example":["w-1"],"summary":"let a worker fetch jobs again after corvo worker quiet","note":["If the worker has already exited, you must restart it yourself."],"success":["Worker {id} can fetch jobs again"],"resource":"workers","groupSummary":"report on the cluster, adds and removes nodes, and lists and controls workers"},
   {"method":"deleteLimit","command":"limit delete <name>","example":["tenant"],"summary":"delete a limit and the settings of its keys","note":["A limit cannot be deleted while unfinished jobs use it. List those jobs with corvo list --limit-name <name>."],"success":["Limit {name} deleted"],"resource":"limits","groupSummary":"manage limits, such as two jobs at a time per customer or ten calls per second per account"},
   {"method":"setErrorGroup","command":"error note <group=id> <text=note>","example":["v1:0123456789abcdef 'see INC-4412'"],"summary":"attach a note to an error group; an empty note deletes it","omit":"state","success":["Note saved for group {id}"],"resource":"errors","groupSummary":"provide statistics on queue activity, and groups similar errors"},
   {"method":"createNamespace","command":"namespaces create <name>","example":["globex","globex --shard 0"],"summary":"create a namespace","note":["A namespace stays in its shard permanently, even if you delete and recreate it. Corvo assigns a shard automatically when a namespace gets its first key or job. To choose the shard yourself, create the namespace before you use it."],"success":["Namespace {name} created in shard {shard}","Namespace {name} created"],"resource":"namespaces","groupSummary":"manage namespaces and their rate limits"},

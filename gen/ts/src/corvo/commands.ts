@@ -1,13 +1,13 @@
 import { WorkerService } from "./v1/worker_pb.js";
 import { StepService } from "./v1/step_pb.js";
+import { QueueService } from "./v1/queue_pb.js";
+import { ClusterService } from "./v1/cluster_pb.js";
 import { AgentService } from "./v1/agent_pb.js";
 import { AuthService } from "./v1/auth_pb.js";
 import { JobService } from "./v1/job_pb.js";
 import { BatchService } from "./v1/batch_pb.js";
 import { BudgetService } from "./v1/budget_pb.js";
 import { BulkService } from "./v1/bulk_pb.js";
-import { QueueService } from "./v1/queue_pb.js";
-import { ClusterService } from "./v1/cluster_pb.js";
 import { LimitService } from "./v1/limit_pb.js";
 import { StatsService } from "./v1/stats_pb.js";
 import { NamespaceService } from "./v1/namespace_pb.js";
@@ -138,6 +138,18 @@ export const commandTable = [
   { verb: Verb.WRITE_STEPS, method: StepService.method.writeSteps, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.SIGNAL, method: StepService.method.signalJob, addsJobs: false, mayNeedArchive: true },
   { verb: Verb.DELETE_SIGNALS, method: StepService.method.deleteSignals, addsJobs: false, mayNeedArchive: true },
+  { verb: Verb.PAUSE_QUEUE, method: QueueService.method.pauseQueue, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.RESUME_QUEUE, method: QueueService.method.resumeQueue, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.DRAIN_QUEUE, method: QueueService.method.drainQueue, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.CLEAR_QUEUE, method: QueueService.method.clearQueue, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.DESTROY_QUEUE, method: QueueService.method.destroyQueue, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.SET_CONCURRENCY, method: QueueService.method.setConcurrency, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.SET_DEPTH_LIMIT, method: QueueService.method.setDepthLimit, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.SET_THROTTLE, method: QueueService.method.setThrottle, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.REMOVE_THROTTLE, method: QueueService.method.removeThrottle, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.QUIET_WORKER, method: ClusterService.method.quietWorker, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.STOP_WORKER, method: ClusterService.method.stopWorker, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.RESUME_WORKER, method: ClusterService.method.resumeWorker, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.REPLAY, method: AgentService.method.replayJob, addsJobs: true, mayNeedArchive: true },
   { verb: Verb.SET_POLICY, method: AgentService.method.setApprovalPolicy, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.DELETE_POLICY, method: AgentService.method.deleteApprovalPolicy, addsJobs: false, mayNeedArchive: false },
@@ -161,18 +173,6 @@ export const commandTable = [
   { verb: Verb.SET_BUDGET, method: BudgetService.method.setBudget, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.DELETE_BUDGET, method: BudgetService.method.deleteBudget, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.BULK_CANCEL, method: BulkService.method.cancelBulkTask, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.PAUSE_QUEUE, method: QueueService.method.pauseQueue, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.RESUME_QUEUE, method: QueueService.method.resumeQueue, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.DRAIN_QUEUE, method: QueueService.method.drainQueue, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.CLEAR_QUEUE, method: QueueService.method.clearQueue, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.DESTROY_QUEUE, method: QueueService.method.destroyQueue, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.SET_CONCURRENCY, method: QueueService.method.setConcurrency, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.SET_DEPTH_LIMIT, method: QueueService.method.setDepthLimit, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.SET_THROTTLE, method: QueueService.method.setThrottle, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.REMOVE_THROTTLE, method: QueueService.method.removeThrottle, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.QUIET_WORKER, method: ClusterService.method.quietWorker, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.STOP_WORKER, method: ClusterService.method.stopWorker, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.RESUME_WORKER, method: ClusterService.method.resumeWorker, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.PUT_LIMIT, method: LimitService.method.putLimit, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.DELETE_LIMIT, method: LimitService.method.deleteLimit, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.SET_LIMIT_KEY, method: LimitService.method.setLimitKey, addsJobs: false, mayNeedArchive: false },

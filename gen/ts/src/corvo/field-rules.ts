@@ -151,6 +151,96 @@ export const DeleteSignalsRequestRules = /*@__PURE__*/ (() => ({
   requestId: { ...noRules, maxLength: 128 },
 }))();
 
+export const GetQueueRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 255, names: 2 },
+}))();
+
+export const ListWaitingStepsRequestRules = /*@__PURE__*/ (() => ({
+  queue: { ...noRules, maxLength: 255, names: 2 },
+  limit: { ...noRules, min: 0, max: 1000 },
+}))();
+
+export const PauseQueueRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 255, names: 2 },
+  requestId: { ...noRules, maxLength: 128 },
+  note: { ...noRules, maxLength: 4096, names: 1 },
+}))();
+
+export const ResumeQueueRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 255, names: 2 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const DrainQueueRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 255, names: 2 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const ClearQueueRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 255, names: 2 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const DestroyQueueRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 255, names: 2 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const SetConcurrencyRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 255, names: 2 },
+  max: { ...noRules, max: 1000000 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const SetDepthLimitRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 255, names: 2 },
+  max: { ...noRules, max: 1000000000 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const SetThrottleRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 255, names: 2 },
+  rate: { ...noRules, refusal: "rate and window_ms must be positive", min: 1, max: 1000000 },
+  windowMs: { ...noRules, refusal: "rate and window_ms must be positive", min: 1, max: 86400000 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const RemoveThrottleRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 255, names: 2 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const JoinClusterRequestRules = /*@__PURE__*/ (() => ({
+  nodeId: { ...noRules, required: true, pattern: "[A-Za-z0-9][A-Za-z0-9.-]{0,63}", refusal: "Invalid node_id %: use 1 to 64 letters, digits, dots or dashes, and start with a letter or digit.", names: 1 },
+  addr: { ...noRules, required: true, maxLength: 255 },
+  clientUrl: { ...noRules, maxLength: 255 },
+  version: { ...noRules, maxLength: 64 },
+  probeKey: { ...noRules, maxLength: 64 },
+}))();
+
+export const RemoveNodeRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 64, names: 1 },
+}))();
+
+export const TransferLeadershipRequestRules = /*@__PURE__*/ (() => ({
+  nodeId: { ...noRules, maxLength: 64, names: 1 },
+}))();
+
+export const QuietWorkerRequestRules = /*@__PURE__*/ (() => ({
+  id: { ...noRules, required: true, maxLength: 255, names: 1 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const StopWorkerRequestRules = /*@__PURE__*/ (() => ({
+  id: { ...noRules, required: true, maxLength: 255, names: 1 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const ResumeWorkerRequestRules = /*@__PURE__*/ (() => ({
+  id: { ...noRules, required: true, maxLength: 255, names: 1 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
 export const PurgeJobsRequestRules = /*@__PURE__*/ (() => ({
   olderThan: { ...noRules, maxLength: 64 },
 }))();
@@ -420,96 +510,6 @@ export const CancelBulkTaskRequestRules = /*@__PURE__*/ (() => ({
 
 export const WatchBulkTaskRequestRules = /*@__PURE__*/ (() => ({
   id: { ...noRules, names: 4 },
-}))();
-
-export const GetQueueRequestRules = /*@__PURE__*/ (() => ({
-  name: { ...noRules, required: true, maxLength: 255, names: 2 },
-}))();
-
-export const ListWaitingStepsRequestRules = /*@__PURE__*/ (() => ({
-  queue: { ...noRules, maxLength: 255, names: 2 },
-  limit: { ...noRules, min: 0, max: 1000 },
-}))();
-
-export const PauseQueueRequestRules = /*@__PURE__*/ (() => ({
-  name: { ...noRules, required: true, maxLength: 255, names: 2 },
-  requestId: { ...noRules, maxLength: 128 },
-  note: { ...noRules, maxLength: 4096, names: 1 },
-}))();
-
-export const ResumeQueueRequestRules = /*@__PURE__*/ (() => ({
-  name: { ...noRules, required: true, maxLength: 255, names: 2 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const DrainQueueRequestRules = /*@__PURE__*/ (() => ({
-  name: { ...noRules, required: true, maxLength: 255, names: 2 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const ClearQueueRequestRules = /*@__PURE__*/ (() => ({
-  name: { ...noRules, required: true, maxLength: 255, names: 2 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const DestroyQueueRequestRules = /*@__PURE__*/ (() => ({
-  name: { ...noRules, required: true, maxLength: 255, names: 2 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const SetConcurrencyRequestRules = /*@__PURE__*/ (() => ({
-  name: { ...noRules, required: true, maxLength: 255, names: 2 },
-  max: { ...noRules, max: 1000000 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const SetDepthLimitRequestRules = /*@__PURE__*/ (() => ({
-  name: { ...noRules, required: true, maxLength: 255, names: 2 },
-  max: { ...noRules, max: 1000000000 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const SetThrottleRequestRules = /*@__PURE__*/ (() => ({
-  name: { ...noRules, required: true, maxLength: 255, names: 2 },
-  rate: { ...noRules, refusal: "rate and window_ms must be positive", min: 1, max: 1000000 },
-  windowMs: { ...noRules, refusal: "rate and window_ms must be positive", min: 1, max: 86400000 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const RemoveThrottleRequestRules = /*@__PURE__*/ (() => ({
-  name: { ...noRules, required: true, maxLength: 255, names: 2 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const JoinClusterRequestRules = /*@__PURE__*/ (() => ({
-  nodeId: { ...noRules, required: true, pattern: "[A-Za-z0-9][A-Za-z0-9.-]{0,63}", refusal: "Invalid node_id %: use 1 to 64 letters, digits, dots or dashes, and start with a letter or digit.", names: 1 },
-  addr: { ...noRules, required: true, maxLength: 255 },
-  clientUrl: { ...noRules, maxLength: 255 },
-  version: { ...noRules, maxLength: 64 },
-  probeKey: { ...noRules, maxLength: 64 },
-}))();
-
-export const RemoveNodeRequestRules = /*@__PURE__*/ (() => ({
-  name: { ...noRules, required: true, maxLength: 64, names: 1 },
-}))();
-
-export const TransferLeadershipRequestRules = /*@__PURE__*/ (() => ({
-  nodeId: { ...noRules, maxLength: 64, names: 1 },
-}))();
-
-export const QuietWorkerRequestRules = /*@__PURE__*/ (() => ({
-  id: { ...noRules, required: true, maxLength: 255, names: 1 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const StopWorkerRequestRules = /*@__PURE__*/ (() => ({
-  id: { ...noRules, required: true, maxLength: 255, names: 1 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const ResumeWorkerRequestRules = /*@__PURE__*/ (() => ({
-  id: { ...noRules, required: true, maxLength: 255, names: 1 },
-  requestId: { ...noRules, maxLength: 128 },
 }))();
 
 export const AdvanceClockRequestRules = /*@__PURE__*/ (() => ({

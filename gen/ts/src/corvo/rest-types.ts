@@ -19,6 +19,27 @@ export interface Responses {
   previewRetry: PreviewRetryResponse;
   signalJob: SignalJobResponse;
   deleteSignals: DeleteSignalsResponse;
+  explainJob: ExplainJobResponse;
+  listQueues: Queue[];
+  getQueue: Queue;
+  listWaitingSteps: ListWaitingStepsResponse;
+  pauseQueue: PauseQueueResponse;
+  resumeQueue: ResumeQueueResponse;
+  drainQueue: DrainQueueResponse;
+  clearQueue: ClearQueueResponse;
+  destroyQueue: DestroyQueueResponse;
+  setConcurrency: SetConcurrencyResponse;
+  setDepthLimit: SetDepthLimitResponse;
+  setThrottle: SetThrottleResponse;
+  removeThrottle: RemoveThrottleResponse;
+  getClusterStatus: GetClusterStatusResponse;
+  joinCluster: JoinClusterResponse;
+  removeNode: RemoveNodeResponse;
+  transferLeadership: TransferLeadershipResponse;
+  listWorkers: Worker[];
+  quietWorker: QuietWorkerResponse;
+  stopWorker: StopWorkerResponse;
+  resumeWorker: ResumeWorkerResponse;
   purgeJobs: PurgeJobsResponse;
   listIterations: ListIterationsResponse;
   replayJob: ReplayJobResponse;
@@ -55,7 +76,6 @@ export interface Responses {
   requeueJob: RequeueJobResponse;
   changeJobPriority: ChangeJobPriorityResponse;
   deleteJob: DeleteJobResponse;
-  explainJob: ExplainJobResponse;
   searchJobs: SearchJobsResponse;
   countJobs: CountJobsResponse;
   searchFulltext: SearchFulltextResponse;
@@ -79,26 +99,6 @@ export interface Responses {
   listBulkTasks: BulkTask[];
   listBulkItems: ListBulkItemsResponse;
   cancelBulkTask: CancelBulkTaskResponse;
-  listQueues: Queue[];
-  getQueue: Queue;
-  listWaitingSteps: ListWaitingStepsResponse;
-  pauseQueue: PauseQueueResponse;
-  resumeQueue: ResumeQueueResponse;
-  drainQueue: DrainQueueResponse;
-  clearQueue: ClearQueueResponse;
-  destroyQueue: DestroyQueueResponse;
-  setConcurrency: SetConcurrencyResponse;
-  setDepthLimit: SetDepthLimitResponse;
-  setThrottle: SetThrottleResponse;
-  removeThrottle: RemoveThrottleResponse;
-  getClusterStatus: GetClusterStatusResponse;
-  joinCluster: JoinClusterResponse;
-  removeNode: RemoveNodeResponse;
-  transferLeadership: TransferLeadershipResponse;
-  listWorkers: Worker[];
-  quietWorker: QuietWorkerResponse;
-  stopWorker: StopWorkerResponse;
-  resumeWorker: ResumeWorkerResponse;
   advanceClock: AdvanceClockResponse;
   listEvents: ListEventsResponse;
   putLimit: Limit;
@@ -277,6 +277,182 @@ export interface SignalJobResponse {
 
 export interface DeleteSignalsResponse {
   deleted: number;
+}
+
+export interface ExplainJobResponse {
+  job_id: string;
+  queue: string;
+  state: string;
+  summary: string;
+  reasons: ExplainReason[];
+  place?: number;
+  pending?: number;
+  rate_per_second?: number;
+  estimated_start_at?: string;
+  root_cause?: RootCause;
+  log_index?: number;
+}
+
+export interface Queue {
+  name: string;
+  paused: boolean;
+  max_concurrency?: number;
+  rate_limit?: number;
+  rate_window_ms?: number;
+  created_at: string;
+  pending: number;
+  active: number;
+  held: number;
+  completed: number;
+  dead: number;
+  scheduled: number;
+  retrying: number;
+  cancelled: number;
+  enqueued: number;
+  failed: number;
+  oldest_pending_at?: string;
+  max_depth?: number;
+  in_per_second?: number;
+  out_per_second?: number;
+  workers?: number;
+  why?: ExplainReason;
+  trend?: number[];
+  max_group_depth?: number;
+  ageing_ms?: number;
+  retention?: Retention;
+  text_index?: boolean;
+  unfinished_bytes?: number;
+  finished_bytes?: number;
+  suspended?: number;
+  delayed?: number;
+}
+
+export interface ListWaitingStepsResponse {
+  steps: WaitingStep[];
+  suspended: number;
+  omitted?: number;
+  log_index?: number;
+}
+
+export interface PauseQueueResponse {
+  status: string;
+}
+
+export interface ResumeQueueResponse {
+  status: string;
+}
+
+export interface DrainQueueResponse {
+  status: string;
+}
+
+export interface ClearQueueResponse {
+  status: string;
+  kept?: number;
+}
+
+export interface DestroyQueueResponse {
+  status: string;
+}
+
+export interface SetConcurrencyResponse {
+  status: string;
+}
+
+export interface SetDepthLimitResponse {
+  status: string;
+}
+
+export interface SetThrottleResponse {
+  status: string;
+}
+
+export interface RemoveThrottleResponse {
+  status: string;
+}
+
+export interface GetClusterStatusResponse {
+  mode: string;
+  state: string;
+  status: string;
+  leader_id: string;
+  leader_addr: string;
+  node_id: string;
+  applied_index: string;
+  commit_index: string;
+  term: number;
+  raft_nosync: boolean;
+  raft_store: string;
+  lifecycle_events: boolean;
+  snapshot_threshold: number;
+  apply_max_pending: number;
+  apply_pending_now: number;
+  applied_total: number;
+  overload_total: number;
+  state_hash: string;
+  snapshot: SnapshotInfo;
+  nodes: ClusterNode[];
+  live_jobs: number;
+  state_bytes: number;
+  sqlite_mirror: SqliteMirror;
+  leader_changes?: LeaderChange[];
+  shards?: number;
+  groups?: ShardStatus[];
+  leader_since?: string;
+  commit_p99_us?: number;
+  backup_at?: string;
+  engine_level?: number;
+  disk_usage?: DiskUsage;
+  default_retention?: Retention;
+}
+
+export interface JoinClusterResponse {
+  status: string;
+  added: boolean;
+  node_id: string;
+  addr: string;
+  cluster_id?: string;
+  founders?: number[];
+  cluster_key?: string;
+  peer_addresses?: string[];
+}
+
+export interface RemoveNodeResponse {
+  status: string;
+  node_id: string;
+}
+
+export interface TransferLeadershipResponse {
+  status: string;
+  leader_id: string;
+}
+
+export interface Worker {
+  id: string;
+  hostname: string;
+  queues: string;
+  last_heartbeat: string;
+  started_at: string;
+  active: number;
+  sdk?: string;
+  sdk_version?: string;
+  slots?: number;
+  order?: string;
+  capabilities?: string[];
+  version?: string;
+  job_ids?: string[];
+}
+
+export interface QuietWorkerResponse {
+  status: string;
+}
+
+export interface StopWorkerResponse {
+  status: string;
+}
+
+export interface ResumeWorkerResponse {
+  status: string;
 }
 
 export interface PurgeJobsResponse {
@@ -527,20 +703,6 @@ export interface DeleteJobResponse {
   status: string;
 }
 
-export interface ExplainJobResponse {
-  job_id: string;
-  queue: string;
-  state: string;
-  summary: string;
-  reasons: ExplainReason[];
-  place?: number;
-  pending?: number;
-  rate_per_second?: number;
-  estimated_start_at?: string;
-  root_cause?: RootCause;
-  log_index?: number;
-}
-
 export interface SearchJobsResponse {
   jobs: JobSummary[];
   total: number;
@@ -718,168 +880,6 @@ export interface ListBulkItemsResponse {
 }
 
 export interface CancelBulkTaskResponse {
-  status: string;
-}
-
-export interface Queue {
-  name: string;
-  paused: boolean;
-  max_concurrency?: number;
-  rate_limit?: number;
-  rate_window_ms?: number;
-  created_at: string;
-  pending: number;
-  active: number;
-  held: number;
-  completed: number;
-  dead: number;
-  scheduled: number;
-  retrying: number;
-  cancelled: number;
-  enqueued: number;
-  failed: number;
-  oldest_pending_at?: string;
-  max_depth?: number;
-  in_per_second?: number;
-  out_per_second?: number;
-  workers?: number;
-  why?: ExplainReason;
-  trend?: number[];
-  max_group_depth?: number;
-  ageing_ms?: number;
-  retention?: Retention;
-  text_index?: boolean;
-  unfinished_bytes?: number;
-  finished_bytes?: number;
-  suspended?: number;
-  delayed?: number;
-}
-
-export interface ListWaitingStepsResponse {
-  steps: WaitingStep[];
-  suspended: number;
-  omitted?: number;
-  log_index?: number;
-}
-
-export interface PauseQueueResponse {
-  status: string;
-}
-
-export interface ResumeQueueResponse {
-  status: string;
-}
-
-export interface DrainQueueResponse {
-  status: string;
-}
-
-export interface ClearQueueResponse {
-  status: string;
-  kept?: number;
-}
-
-export interface DestroyQueueResponse {
-  status: string;
-}
-
-export interface SetConcurrencyResponse {
-  status: string;
-}
-
-export interface SetDepthLimitResponse {
-  status: string;
-}
-
-export interface SetThrottleResponse {
-  status: string;
-}
-
-export interface RemoveThrottleResponse {
-  status: string;
-}
-
-export interface GetClusterStatusResponse {
-  mode: string;
-  state: string;
-  status: string;
-  leader_id: string;
-  leader_addr: string;
-  node_id: string;
-  applied_index: string;
-  commit_index: string;
-  term: number;
-  raft_nosync: boolean;
-  raft_store: string;
-  lifecycle_events: boolean;
-  snapshot_threshold: number;
-  apply_max_pending: number;
-  apply_pending_now: number;
-  applied_total: number;
-  overload_total: number;
-  state_hash: string;
-  snapshot: SnapshotInfo;
-  nodes: ClusterNode[];
-  live_jobs: number;
-  state_bytes: number;
-  sqlite_mirror: SqliteMirror;
-  leader_changes?: LeaderChange[];
-  shards?: number;
-  groups?: ShardStatus[];
-  leader_since?: string;
-  commit_p99_us?: number;
-  backup_at?: string;
-  engine_level?: number;
-  disk_usage?: DiskUsage;
-  default_retention?: Retention;
-}
-
-export interface JoinClusterResponse {
-  status: string;
-  added: boolean;
-  node_id: string;
-  addr: string;
-  cluster_id?: string;
-  founders?: number[];
-  cluster_key?: string;
-  peer_addresses?: string[];
-}
-
-export interface RemoveNodeResponse {
-  status: string;
-  node_id: string;
-}
-
-export interface TransferLeadershipResponse {
-  status: string;
-  leader_id: string;
-}
-
-export interface Worker {
-  id: string;
-  hostname: string;
-  queues: string;
-  last_heartbeat: string;
-  started_at: string;
-  active: number;
-  sdk?: string;
-  sdk_version?: string;
-  slots?: number;
-  order?: string;
-  capabilities?: string[];
-  version?: string;
-  job_ids?: string[];
-}
-
-export interface QuietWorkerResponse {
-  status: string;
-}
-
-export interface StopWorkerResponse {
-  status: string;
-}
-
-export interface ResumeWorkerResponse {
   status: string;
 }
 
@@ -1296,6 +1296,117 @@ export interface PreviewedStep {
   new_key?: boolean;
 }
 
+export interface ExplainReason {
+  code?: string;
+  message: string;
+  until?: string;
+  job_ids?: string[];
+  workers?: string[];
+  name?: string;
+  limit?: number;
+  current?: number;
+  actor?: string;
+  at?: string;
+  detail?: string;
+  remedy?: string;
+  key?: string;
+}
+
+export interface RootCause {
+  job_id: string;
+  queue: string;
+  reason?: ExplainReason;
+  via_job_ids?: string[];
+}
+
+export interface Retention {
+  completed_ms?: number;
+  dead_ms?: number;
+  cancelled_ms?: number;
+  max_bytes?: number;
+}
+
+export interface WaitingStep {
+  queue: string;
+  step: string;
+  waiting_for: string;
+  jobs: number;
+  longest_wait_ms: number;
+  median_wait_ms: number;
+}
+
+export interface SnapshotInfo {
+  count: number;
+  latest_index?: number;
+  latest_term?: number;
+  latest_size?: number;
+}
+
+export interface ClusterNode {
+  id: string;
+  address: string;
+  voter: boolean;
+  role?: string;
+  self?: boolean;
+  client_url?: string;
+  version?: string;
+  reachable: boolean;
+  lag?: number;
+  applied_index?: number;
+  entries_per_second?: number;
+  round_trip_us?: number;
+  sync_p99_us?: number;
+  disk_free_bytes?: number;
+  disk_bytes?: number;
+  snapshot_at?: string;
+  clock_offset_ms?: number;
+  heard_at?: string;
+  engine_level_max?: number;
+  behind?: boolean;
+  archive?: ArchiveStatus;
+}
+
+export interface SqliteMirror {
+  state: string;
+  async: boolean;
+  queued: number;
+  applied: number;
+  dropped: number;
+  lag: number;
+  queue_depth: number;
+}
+
+export interface LeaderChange {
+  leader_id: string;
+  at: string;
+  gap_ms: number;
+}
+
+export interface ShardStatus {
+  shard: number;
+  state: string;
+  applied_index: string;
+  commit_index: string;
+  term: number;
+  apply_pending_now: number;
+  applied_total: number;
+  live_jobs: number;
+  state_bytes: number;
+  leader_id: string;
+  events_per_second: number;
+  namespaces: string[];
+}
+
+export interface DiskUsage {
+  unfinished_bytes: number;
+  finished_bytes: number;
+  reclaimable_bytes: number;
+  log_bytes: number;
+  snapshot_bytes: number;
+  search_index_bytes: number;
+  reserved_bytes: number;
+}
+
 export interface Iteration {
   id: number;
   job_id: string;
@@ -1373,29 +1484,6 @@ export interface Hold {
   policy?: string;
   amount_usd?: number;
   created_at?: string;
-}
-
-export interface ExplainReason {
-  code?: string;
-  message: string;
-  until?: string;
-  job_ids?: string[];
-  workers?: string[];
-  name?: string;
-  limit?: number;
-  current?: number;
-  actor?: string;
-  at?: string;
-  detail?: string;
-  remedy?: string;
-  key?: string;
-}
-
-export interface RootCause {
-  job_id: string;
-  queue: string;
-  reason?: ExplainReason;
-  via_job_ids?: string[];
 }
 
 export interface JobSummary {
@@ -1495,93 +1583,6 @@ export interface BulkGroup {
 export interface BulkItemOutcome {
   job_id: string;
   outcome: string;
-}
-
-export interface Retention {
-  completed_ms?: number;
-  dead_ms?: number;
-  cancelled_ms?: number;
-  max_bytes?: number;
-}
-
-export interface WaitingStep {
-  queue: string;
-  step: string;
-  waiting_for: string;
-  jobs: number;
-  longest_wait_ms: number;
-  median_wait_ms: number;
-}
-
-export interface SnapshotInfo {
-  count: number;
-  latest_index?: number;
-  latest_term?: number;
-  latest_size?: number;
-}
-
-export interface ClusterNode {
-  id: string;
-  address: string;
-  voter: boolean;
-  role?: string;
-  self?: boolean;
-  client_url?: string;
-  version?: string;
-  reachable: boolean;
-  lag?: number;
-  applied_index?: number;
-  entries_per_second?: number;
-  round_trip_us?: number;
-  sync_p99_us?: number;
-  disk_free_bytes?: number;
-  disk_bytes?: number;
-  snapshot_at?: string;
-  clock_offset_ms?: number;
-  heard_at?: string;
-  engine_level_max?: number;
-  behind?: boolean;
-}
-
-export interface SqliteMirror {
-  state: string;
-  async: boolean;
-  queued: number;
-  applied: number;
-  dropped: number;
-  lag: number;
-  queue_depth: number;
-}
-
-export interface LeaderChange {
-  leader_id: string;
-  at: string;
-  gap_ms: number;
-}
-
-export interface ShardStatus {
-  shard: number;
-  state: string;
-  applied_index: string;
-  commit_index: string;
-  term: number;
-  apply_pending_now: number;
-  applied_total: number;
-  live_jobs: number;
-  state_bytes: number;
-  leader_id: string;
-  events_per_second: number;
-  namespaces: string[];
-}
-
-export interface DiskUsage {
-  unfinished_bytes: number;
-  finished_bytes: number;
-  reclaimable_bytes: number;
-  log_bytes: number;
-  snapshot_bytes: number;
-  search_index_bytes: number;
-  reserved_bytes: number;
 }
 
 export interface SubscribeEvent {
@@ -1793,6 +1794,15 @@ export interface UsageReport {
   model?: string;
   provider?: string;
   cost_usd?: number;
+}
+
+export interface ArchiveStatus {
+  damaged_records?: number;
+  lost_records?: number;
+  lost_job_ids?: string[];
+  repaired_records?: number;
+  checked_at?: string;
+  problem?: string;
 }
 
 export interface AuditMetadata {

@@ -1,17 +1,17 @@
 import type { DescService } from "@bufbuild/protobuf";
 import { WorkerService } from "./v1/worker_pb.js";
 import { StepService } from "./v1/step_pb.js";
+import { ExplainService } from "./v1/explain_pb.js";
+import { QueueService } from "./v1/queue_pb.js";
+import { ClusterService } from "./v1/cluster_pb.js";
 import { AdminService } from "./v1/admin_pb.js";
 import { AgentService } from "./v1/agent_pb.js";
 import { AuthService } from "./v1/auth_pb.js";
 import { JobService } from "./v1/job_pb.js";
-import { ExplainService } from "./v1/explain_pb.js";
 import { SearchService } from "./v1/search_pb.js";
 import { BatchService } from "./v1/batch_pb.js";
 import { BudgetService } from "./v1/budget_pb.js";
 import { BulkService } from "./v1/bulk_pb.js";
-import { QueueService } from "./v1/queue_pb.js";
-import { ClusterService } from "./v1/cluster_pb.js";
 import { DevService } from "./v1/dev_pb.js";
 import { EventService } from "./v1/event_pb.js";
 import { LimitService } from "./v1/limit_pb.js";
@@ -31,17 +31,17 @@ import { WebhookService } from "./v1/webhook_pb.js";
 export const services: readonly DescService[] = [
   WorkerService,
   StepService,
+  ExplainService,
+  QueueService,
+  ClusterService,
   AdminService,
   AgentService,
   AuthService,
   JobService,
-  ExplainService,
   SearchService,
   BatchService,
   BudgetService,
   BulkService,
-  QueueService,
-  ClusterService,
   DevService,
   EventService,
   LimitService,

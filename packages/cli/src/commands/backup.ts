@@ -1,5 +1,6 @@
 // `corvo backup` saves a server's data to a file, and `corvo restore` loads it into a server or a data directory.
 
+import type { GetClusterStatusResponse } from "@corvo/gen/corvo/rest-types.js";
 import { type CommandSpec, type Flags, flagValue } from "../core/command.js";
 import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
@@ -43,9 +44,10 @@ export const backup: CommandSpec = {
     const response = await session.client.stream(`/api/v1/admin/backup?format=${format}`);
     if (path === "-") {
       for await (const part of response as AsyncIterable<Buffer>) session.io.stdout(part);
-      return;
+      return warnAboutDamage(session);
     }
     const bytes = await saveDownload(session, path, response as AsyncIterable<Buffer>);
+    await warnAboutDamage(session);
     if (session.object({ path, format, bytes })) return;
     if (session.output === "name") session.line(path);
     else session.success(`Backup written: ${path} (${bytes} bytes)`);
@@ -53,6 +55,23 @@ export const backup: CommandSpec = {
       session.hint(`check it: corvo verify ${path}   ·   restore it: corvo restore ${path} --data-dir DIR`);
   },
 };
+
+/** Says which damaged records the backup lacks. The response had already begun when the server found them. */
+async function warnAboutDamage(session: Session): Promise<void> {
+  // The key may not be allowed to read the status, and the backup itself has succeeded.
+  const response = await session.client.get("/api/v1/cluster/status").catch(() => undefined);
+  const status = response?.body as GetClusterStatusResponse | undefined;
+  const {
+    damaged_records = 0,
+    lost_records = 0,
+    lost_job_ids = [],
+  } = status?.nodes?.find(({ self }) => self)?.archive ?? {};
+  if (damaged_records + lost_records === 0) return;
+  const jobs = lost_job_ids.length > 0 ? ` (${lost_job_ids.join(", ")})` : "";
+  session.note(
+    `warning: the backup lacks ${plural(damaged_records + lost_records, "damaged record")}${jobs}. Keep your earlier backups, and run corvo doctor.`,
+  );
+}
 
 /** True for a namespace that does not stand for the whole server. */
 function isTenant(namespace: string): boolean {

@@ -204,6 +204,10 @@ const recover: CommandSpec = {
     const { recoverCluster } = await session.io.load.backups();
     try {
       const found = await recoverCluster(dataDir, { examine });
+      if (found.damagedRecords > 0)
+        session.note(
+          `warning: this node has ${plural(found.damagedRecords, "damaged record")}. If another node has the same term and index, recover that one instead.`,
+        );
       if (session.object(found)) return;
       const { term, index, liveJobs, finishedJobs, queues, previous } = found;
       session.line(

@@ -50,6 +50,10 @@ async function verifyBackup(session: Session, path: string): Promise<void> {
   try {
     const found = await examineBackupFile(path);
     const { meta, ...rest } = found;
+    if (found.damagedRecords > 0)
+      session.note(
+        `warning: the backup lacks ${plural(found.damagedRecords, "record")} that the server's disk had damaged`,
+      );
     if (session.object({ path, intact: true, ...meta, ...rest })) return;
     if (session.output === "name") return;
     session.line(

@@ -4,6 +4,7 @@
 import type { ClusterNode, GetClusterStatusResponse, ShardStatus } from "@corvo/gen/corvo/rest-types.js";
 import { Failure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
+import { archiveChecks } from "./archive-checks.js";
 import { diskAdvice, type Finding, fail, freeSpace, ok, warn } from "./finding.js";
 
 /** The response of `/healthz`. */
@@ -15,7 +16,7 @@ interface Health {
 export async function clusterChecks(session: Session, status: GetClusterStatusResponse): Promise<Finding[]> {
   const { nodes = [], groups = [] } = status;
   const ofNodes = await Promise.all(nodes.map(async (node) => nodeChecks(node, await healthOf(session, node, status))));
-  const findings = [leadership(status), ...ofNodes.flat()];
+  const findings = [leadership(status), ...ofNodes.flat(), ...nodes.flatMap(archiveChecks)];
   if (groups.length > 0 && status.leader_id) findings.push(shards(groups));
   if (status.raft_nosync)
     findings.push(

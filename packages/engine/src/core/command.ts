@@ -107,6 +107,14 @@ export class Command {
   get body(): Uint8Array {
     return this.buf.subarray(this.start, this.end);
   }
+  /** Whether the leader could not read what the command needs from the archive. */
+  get isDamaged(): boolean {
+    return this.isLookedUp && Boolean(wrapped.damaged);
+  }
+  /** Whether no other node could either. */
+  get isLost(): boolean {
+    return this.isDamaged && Boolean(wrapped.lost);
+  }
   /** Whether the leader found the job in the archive. */
   get hasRecord(): boolean {
     return this.isLookedUp && this.recordEnd > this.recordStart;

@@ -34,6 +34,7 @@ import type { Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 import { referencesOfJob } from "../core/values.js";
 import { cancellingFlag, mayAskToCancel, requestCancellation } from "./cancellation.js";
+import { damagedJobRefusal, deleteLostJob } from "./damaged-jobs.js";
 import { expiryOf, priorityName, priorityOf } from "./enqueue.js";
 import { addTombstone, announceEnd, freeJob } from "./finish.js";
 import {
@@ -80,6 +81,7 @@ export function findTargetJob(s: State, c: Command): TargetJob | Refusal {
   const row = findJob(s, c.buf, jobIdStart, jobIdEnd);
   // The job may have been retried since the leader found it in the archive. The attached record is then ignored.
   if (row >= 0) return { id, row, state: s.jobs.state(row) };
+  if (row !== notFound && c.isDamaged) return damagedJobRefusal(s, c, id);
   const state = row === notFound ? 0 : archivedState(s, c);
   return state < 0 ? staleLookup : { id, row, state };
 }
@@ -280,7 +282,11 @@ function changePriority(s: State, c: Command): Refusal | undefined {
 /** Deletes a job in any state. */
 function deleteJob(s: State, c: Command): Refusal | undefined {
   const job = findTargetJob(s, c);
-  if (isRefusal(job)) return job;
+  if (isRefusal(job)) {
+    const refusal = job.reason === "DATA_LOST" ? deleteLostJob(s, c) : job;
+    if (refusal === undefined && s.needsResponse) respondWithStatus(s.out, "deleted");
+    return refusal;
+  }
   const { row, state } = job;
   if (state === 0) return jobNotFound(job);
   if (row < 0) {

@@ -11,16 +11,7 @@ import { checkInvariants, examine } from "../core/invariants.js";
 import { hasOthers, memoryRefusal } from "../core/memory.js";
 import type { ValueRange } from "../core/read-values.js";
 import type { SlotsOf } from "../core/reasons.js";
-import {
-  canAccess,
-  findJob,
-  findQueueNamed,
-  findSeq40,
-  isVisible,
-  liveJobRow,
-  notLive,
-  recordState,
-} from "../core/resolve.js";
+import { canAccess, findJob, findQueueNamed, findSeq40, isVisible, liveJobRow, notLive } from "../core/resolve.js";
 import type { State, UndeliveredJob } from "../core/state.js";
 import type { ArchivePlace } from "../core/tables/archive.js";
 import { encodeUtf8, textOf } from "../core/tables/bytes.js";
@@ -41,6 +32,7 @@ import {
 } from "../core/tenant.js";
 import { hasValueAt, referencesOfJob, referencesOfRecord } from "../core/values.js";
 import type { ViewFeed } from "../core/view-feed.js";
+import { hasNewerRecord, isWrittenOff, possibleCohorts } from "./damaged-jobs.js";
 import { type Explanation, explain } from "./explain.js";
 import { textBytes } from "./fetch.js";
 import { holdsOf } from "./holds.js";
@@ -422,12 +414,25 @@ export class JobReads {
         for (const reference of referencesOfJob(s, row)) yield { seq: s.jobs.seq(row), reference };
   }
 
-  /** Returns the ID of an unfinished job that has a value between two offsets of a segment. It looks at every job. */
-  liveJobWithValueIn(segment: number, from: number, to: number): string | undefined {
-    for (const { seq, reference } of this.liveValues())
-      if (reference.segment === segment && reference.offset >= from && reference.offset < to)
-        return formatJobId(this.state.jobs.createdMs(liveJobRow(this.state, seq)), seq);
-    return undefined;
+  /** Returns the ID of the job with this sequence number, or undefined if it has no row in memory. */
+  idOfUnfinished(seq: number): string | undefined {
+    const row = liveJobRow(this.state, seq);
+    return row === -1 ? undefined : formatJobId(this.state.jobs.createdMs(row), seq);
+  }
+
+  /** Reports whether a job was deleted. That is remembered for the server's retention period. */
+  wasDeleted(seq: number): boolean {
+    return this.state.deleted.has(seq);
+  }
+
+  /** Like `ownsArchived` for a record that cannot be read. It looks at every queue, and ignores the tenant. */
+  mayOwnArchived(seq: number, place: ArchivePlace): boolean {
+    return !this.wasDeleted(seq) && possibleCohorts(this.state, seq, place).length > 0;
+  }
+
+  /** Reports whether a job has finished again since it got its record at this place. */
+  hasNewerRecord(seq: number, place: ArchivePlace): boolean {
+    return hasNewerRecord(this.state, seq, place);
   }
 
   /** Reports whether the job with this sequence number has a row in memory. */
@@ -445,10 +450,19 @@ export class JobReads {
     found: { place: ArchivePlace; bytes: Uint8Array } | undefined,
   ): boolean {
     if (this.isUnfinished(seq)) return this.isValueOfLiveJob(seq, value);
-    const { segment = 0, offset = 0 } = found?.place ?? {};
-    if (recordState(this.state, seq, undefined, 0, segment, offset) === -1) return true;
-    if (found === undefined || !this.ownsArchived(found.bytes, found.place)) return false;
+    if (this.hasNewerRecord(seq, found?.place ?? { segment: 0, offset: 0 })) return true;
+    if (found === undefined || !this.isRecordInUse(found.bytes, found.place)) return false;
     return this.valuesOfRecord(found.bytes).some((one) => one.segment === value.segment && one.offset === value.offset);
+  }
+
+  /** Reports whether a job's record counts towards `liveBytesOfSegment`, and so must not become a gap. */
+  isRecordInUse(bytes: Uint8Array, place: ArchivePlace): boolean {
+    return this.ownsArchived(bytes, place) || this.isWrittenOff(bytes, place);
+  }
+
+  /** Reports whether a record is that of a job which was deleted while no node could read it. */
+  isWrittenOff(bytes: Uint8Array, place: ArchivePlace): boolean {
+    return isWrittenOff(this.state, bytes, place);
   }
 
   /** Returns the values to which an archive record refers, whether or not the record is current. */

@@ -4,7 +4,7 @@ import type { Engine } from "@corvo/engine";
 import { isRefusal, type Refusal } from "@corvo/protocol";
 import { SimulatedLinks, type SnapshotWanted } from "@corvo/raft";
 import type { Calendar, Levels } from "@corvo/replica";
-import type { ArchivePlace, SimulatedDisk } from "@corvo/storage";
+import type { ArchiveItem, ArchivePlace, ArchiveRange, SimulatedDisk } from "@corvo/storage";
 import { startMs } from "../program-runner.js";
 import { World } from "../world.js";
 import { type Bug, diskOf } from "./bugs.js";
@@ -31,6 +31,8 @@ export interface ClusterOptions {
   bug?: Bug;
   /** Starts the compactor on every node, with this time limit. */
   eraseWithinMs?: number;
+  /** Starts the scrub and the repair of the archive on every node. */
+  repairsArchive?: boolean;
 }
 
 /** The same seed always gives the same run. */
@@ -156,6 +158,19 @@ export class Cluster {
       await to.start();
     }
     if (from.process === sender) sender.opened.raft.reportSnapshot(wanted.to, taken === true);
+  }
+
+  /** Gets a part of another machine's archive for a repair, as the server does over HTTP/2. */
+  async fetchRange(from: Machine, node: number, range: ArchiveRange): Promise<ArchiveItem[]> {
+    await this.world.sleep(1);
+    const to = this.machines.find(({ id }) => id === node);
+    const isReachable = to !== undefined && !to.isPaused && !this.links.isBlocked(from.name, to.name);
+    const batches = isReachable ? to.process?.opened.repair.serve(range) : undefined;
+    if (batches === undefined) throw new Error(`node ${node} does not respond`);
+    const items: ArchiveItem[] = [];
+    for await (const batch of batches) items.push(...batch);
+    await this.world.sleep(1);
+    return items;
   }
 
   /** Records that a process has exited by itself, which is an error unless a fault caused it. */

@@ -14,7 +14,7 @@ import {
   type OpenedReplica,
   openReplica,
 } from "@corvo/replica";
-import type { LogStore, SimulatedDisk, Storage } from "@corvo/storage";
+import { ArchiveDamaged, type LogStore, type SimulatedDisk, type Storage } from "@corvo/storage";
 import { SimulatedNode } from "../node.js";
 import { archiveSegmentBytesMax } from "../subject.js";
 import { logOf, raftOf, storageOf } from "./bugs.js";
@@ -89,6 +89,12 @@ export class Machine {
   }
   get engine() {
     return this.process?.opened.replica.engine;
+  }
+
+  /** Whether the process has checked its whole archive, and has repaired all damage that it knows of. */
+  get hasIntactArchive(): boolean {
+    const opened = this.process?.opened;
+    return opened !== undefined && opened.scrub.checkedMs > 0 && opened.repair.damage.size === 0;
   }
 
   /** The last index of the machine's log, also after its process has exited. */
@@ -194,6 +200,15 @@ export class Machine {
     const { replica, raft } = opened;
     const { eraseWithinMs } = options;
     if (eraseWithinMs !== undefined) opened.compactor.start({ eraseWithinMs, onError: end });
+    if (options.repairsArchive) {
+      opened.repair.start({ fetch: (node, range) => this.cluster.fetchRange(this, node, range) });
+      opened.scrub.start(end);
+    } else {
+      // No fault damages the archive in such a run, so any damage is a bug.
+      storage.archive.onDamaged = ({ segment, offset }) => end(new ArchiveDamaged(segment, offset, "it is unreadable"));
+      for (const segment of storage.archive.unindexedSegments())
+        throw new ArchiveDamaged(segment, 0, "records are missing");
+    }
     const nodes = new ClusterNodes({
       replica,
       raft: raftOf(options.bug, raft),

@@ -140,7 +140,7 @@ describe("archive segments", () => {
     const { disk, keeper } = await filled(1, 60, 3000);
     const random = seededRandom(11);
     const latest = new Map(keeper.written.map((written) => [written.seq, written]));
-    const seen = { refusedAtOpen: 0, refused: 0, right: 0 };
+    const seen = { hidden: 0, refused: 0, right: 0 };
     for (const path of disk.files().filter((name) => name.endsWith(".seg"))) {
       const size = disk.contentOf(path).length;
       for (let sample = 0; sample < 40; sample++) {
@@ -151,20 +151,16 @@ describe("archive segments", () => {
           random() % 8,
         );
         const store = await open(broken);
-        try {
-          await store.rewindTo(keeper.end);
-        } catch (error) {
-          expect(error).toBeInstanceOf(ArchiveDamaged);
-          seen.refusedAtOpen++;
-          continue;
-        }
+        await store.rewindTo(keeper.end);
+        let unreadable = 0;
         for (const { place, seq, bytes } of latest.values()) {
           const found = await store.find(seq).catch((error) => {
             expect(error).toBeInstanceOf(ArchiveDamaged);
             return "damaged" as const;
           });
-          if (found === "damaged") {
-            seen.refused++;
+          if (found === "damaged" || (found === undefined && store.unindexedSegments().includes(place.segment))) {
+            seen[found === "damaged" ? "refused" : "hidden"]++;
+            expect(++unreadable).toBe(1);
             continue;
           }
           expect(found?.place).toEqual(place);
@@ -175,7 +171,7 @@ describe("archive segments", () => {
         await store.close();
       }
     }
-    expect(seen.refusedAtOpen).toBeGreaterThan(0);
+    expect(seen.hidden).toBeGreaterThan(0);
     expect(seen.refused).toBeGreaterThan(0);
     expect(seen.right).toBeGreaterThan(1000);
   });
@@ -201,27 +197,27 @@ describe("archive segments", () => {
       const store = await open(broken);
       await store.rewindTo(keeper.end);
       await keeper.check(store);
+      // Without the footer's header, nothing proves that no records have followed.
+      const isComplete = kept >= recordsEnd + archiveRecordOverheadBytes;
+      expect(store.unindexedSegments()).toEqual(isComplete ? [] : [1]);
       await store.close();
-      expect(Buffer.from(broken.contentOf(path)).equals(disk.contentOf(path))).toBe(true);
+      expect(Buffer.from(broken.contentOf(path)).equals(disk.contentOf(path))).toBe(isComplete);
     }
   });
 
-  it("refuse to open without what the snapshot relies on", async () => {
+  it("refuse to open if the last file is missing or belongs to another cluster", async () => {
     const { disk, keeper } = await filled(1, 40, 3000);
     const path = `snapshots/archive/${String(keeper.end.segment).padStart(10, "0")}.seg`;
     const missing = disk.clone();
     await missing.remove(path);
     await expect((await open(missing)).rewindTo(keeper.end)).rejects.toThrow(/segment is missing/);
-    const short = disk.clone();
-    await (await short.open(path, "write")).truncate(segmentHeaderBytes + keeper.end.offset - 1);
-    await expect((await open(short)).rewindTo(keeper.end)).rejects.toThrow(ArchiveDamaged);
     const foreign = disk.clone();
     const store = await ArchiveSegments.open({
       disk: foreign,
       identity: { ...sampleIdentity, clusterId: "ab".repeat(16) },
       reserveBytes: 0,
     });
-    await expect(store.rewindTo(keeper.end)).rejects.toThrow(ArchiveDamaged);
+    await expect(store.rewindTo(keeper.end)).rejects.toThrow("belongs to another file");
   });
 
   it("stop for good after a failed write or sync", async () => {

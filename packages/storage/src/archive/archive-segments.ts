@@ -1,35 +1,42 @@
 // Implements `ArchiveStore`. It coordinates the other files in this folder.
 
-import { type Disk, type DiskFile, isNoSpace, type ReadableFile } from "../disk/disk.js";
+import { type Disk, type DiskFile, isNoSpace } from "../disk/disk.js";
 import type { FailpointHook } from "../disk/failpoints.js";
 import { DiskFull, type DiskPressure, type SpaceReserve } from "../disk/space.js";
 import type { StorageIdentity } from "../format/identity.js";
-import { encodeSegmentHeader, recordHeaderBytes, segmentHeaderBytes } from "../format/segment.js";
+import { encodeSegmentHeader, headerProblem, kinds, recordHeaderBytes, segmentHeaderBytes } from "../format/segment.js";
 import {
   ArchiveDamaged,
   type ArchivedRecord,
-  type ArchiveExport,
-  type ArchiveItem,
   type ArchiveLocation,
+  type ArchivePatch,
   type ArchivePlace,
+  type ArchiveRange,
   type ArchiveStore,
   archiveRecordOverheadBytes,
   archiveSegmentBytesMax,
-  type ExportOptions,
+  type CheckedItem,
+  type DamagedRange,
   type KeepRecords,
+  type LostRecord,
+  type RepairableArchive,
   restOfSegment,
+  type SegmentDamage,
+  unknownSeq,
+  type VisitDamage,
   type VisitRecord,
 } from "./archive-store.js";
-import { compactEnd, writeCompacted } from "./compaction.js";
+import { appendItems, type Batches, onlyKept, SegmentCopy } from "./compaction.js";
 import { emptyTombstones, readDropped, saveDropped, tombstonePath } from "./dropped.js";
 import { ArchiveFileReader, mismatchOf } from "./file-reader.js";
 import { ArchiveFiles } from "./files.js";
-import { writeFooter } from "./footer.js";
+import { isFooterIntact, writeFooter } from "./footer.js";
 import { ArchiveLookup } from "./lookup.js";
-import { readItems } from "./records.js";
-import { openFinished, rebuildFooter, removeSegments, reopenTail } from "./recovery.js";
-import { archiveDirectory, archiveSegmentIdentity, archiveSegmentSeed } from "./scan.js";
-import { type Segment, SegmentSet, segmentMissing } from "./segment-set.js";
+import { applyPatches, damageAmong, mergeRanges, rangeAt } from "./patches.js";
+import { readItems, readSegment, reporting } from "./records.js";
+import { openFinished, removeSegments, reopenTail } from "./recovery.js";
+import { archiveDirectory, archiveSegmentIdentity, archiveSegmentSeed, scanArchiveSegment } from "./scan.js";
+import { isUnindexed, type Segment, SegmentSet } from "./segment-set.js";
 import { Semaphore } from "./semaphore.js";
 import { ArchiveTail } from "./tail.js";
 
@@ -45,8 +52,6 @@ export interface ArchiveSegmentsOptions {
   failpoint?: FailpointHook;
   /** Called once, when the archive stops permanently. */
   onFailure?: (error: Error) => void;
-  /** Called when a reader finds damage. */
-  onDamaged?: (error: ArchiveDamaged) => void;
 }
 
 /** Above this many bytes in buffers, `backPressure` asks callers to wait. */
@@ -55,14 +60,15 @@ const backlogBytesMax = 16 * 1024 * 1024;
 /**
  * Stores finished jobs and values in segment files. `append` only copies into a buffer. Everything else happens in the
  * thread pool, one step after the other: writing, finishing a segment with its footer, syncing and dropping. After a
- * failed step, the archive stops for good. A compaction runs beside the steps, and needs one only to replace the file.
+ * failed step, the archive stops for good. Compactions and repairs need a step only to replace the file.
  *
  * A full disk does not count as a failure. When the reserve is used up too, records stay in their buffers, where `find`
  * and `read` see them, until `refill` finds room or they are erased. Nothing can be lost meanwhile: `sync`
  * rejects with `DiskFull`, so no snapshot completes and the log keeps the entries from which replay writes the records
  * again.
  */
-export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserve {
+export class ArchiveSegments implements RepairableArchive, SpaceReserve {
+  onDamaged: RepairableArchive["onDamaged"];
   readonly location: ArchiveLocation;
   readonly #files: ArchiveFiles;
   readonly #segments: SegmentSet;
@@ -74,6 +80,9 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
   #holds = 0;
   readonly #waitingForHolds: (() => void)[] = [];
   readonly #compactions = new Semaphore(1);
+  /** The damage that the latest check of each segment has found. */
+  readonly #knownDamage = new Map<number, ArchiveRange[]>();
+  #repairing: Promise<unknown> | undefined;
   #steps: Promise<void> = Promise.resolve();
   #failure: Error | undefined;
   /** Whether records wait in memory because the disk is full. */
@@ -87,7 +96,7 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
     const { disk, identity, directory = archiveDirectory, reserveBytes = archiveSegmentBytesMax } = options;
     this.location = { directory, clusterId: identity.clusterId, shard: identity.shard };
     this.#files = new ArchiveFiles(disk, this.location, reserveBytes);
-    this.#segments = new SegmentSet(this.#files, (segment) => this.#rebuild(segment));
+    this.#segments = new SegmentSet(this.#files, (place) => this.onDamaged?.(place));
     this.#lookup = new ArchiveLookup(this.#segments);
     this.#reader = new ArchiveFileReader(disk, this.location);
   }
@@ -149,7 +158,7 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
     return this.#step(async () => void (await this.#files.reserve.release()));
   }
 
-  async rewindTo(end: ArchivePlace): Promise<void> {
+  async rewindTo(end: ArchivePlace, hasPeers = false): Promise<void> {
     if (this.#rewound)
       throw new Error("internal error: the store of finished jobs was rolled back twice during startup");
     const files = this.#files;
@@ -159,16 +168,17 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
     dropped.removeFrom(end.segment);
     segments.dropped = dropped;
     if (dropped.isUnsaved) await emptyTombstones(files.disk, this.location);
+    for (const number of dropped.othersBetween(1, end.segment - 1))
+      segments.finished.set(number, await openFinished(files, segments, number));
     // Move the mark back first, because records that are truncated and written again are not durable until the next
     // sync.
     if (await files.disk.exists(`${files.directory}/synced`))
       await files.markSynced(hasTail ? end : { segment: end.segment, offset: 0 });
     const isKept = (number: number) =>
       number < end.segment ? !dropped.has(number) : number === end.segment && hasTail;
-    for (const number of await removeSegments(files, isKept))
-      if (number < end.segment) segments.finished.set(number, await openFinished(files, segments.cache, number));
+    await removeSegments(files, isKept);
     this.#openNumber = Math.max(1, end.segment);
-    segments.tail = hasTail ? await reopenTail(files, end) : undefined;
+    segments.tail = hasTail ? await reopenTail(files, end, hasPeers) : undefined;
     this.#synced = { ...end };
     this.#rewound = true;
     if (segments.tail !== undefined) segments.tails.set(end.segment, segments.tail);
@@ -191,7 +201,7 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
     this.options.failpoint?.("archive.append");
   }
 
-  skipTo(place: ArchivePlace): void {
+  skipTo(place: ArchivePlace, lost?: LostRecord): void {
     const { segment, offset } = place;
     this.#assertReady();
     const segments = this.#segments;
@@ -207,7 +217,8 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
     }
     if (offset === (segments.tail?.end ?? 0)) return;
     const tail = segments.tail ?? this.#begin();
-    tail.skipTo(offset);
+    tail.skipTo(offset, lost);
+    if (lost !== undefined) segments.indexChanged();
     if (offset === restOfSegment) this.#finishTail();
     else this.#flushFull(tail);
   }
@@ -256,27 +267,34 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
     return found;
   }
 
-  findEach(seqs: readonly number[], visit: VisitRecord): Promise<void> {
+  findEach(seqs: readonly number[], visit: VisitRecord, onDamaged?: VisitDamage): Promise<void> {
     this.#assertReady();
-    return this.#lookup.findEach(seqs, visit).catch(this.#reportDamage);
+    return this.#lookup.findEach(seqs, visit, (seq, damage) => {
+      this.onDamaged?.(damage);
+      if (onDamaged === undefined) throw damage;
+      onDamaged(seq, damage);
+    });
   }
 
   async read(place: ArchivePlace): Promise<Uint8Array> {
     this.#assertReady();
-    const record = await this.#lookup.read(place).catch(this.#reportDamage);
+    const record = await this.#lookup.read(place);
     if (record === undefined) throw new ArchiveDamaged(place.segment, place.offset, "the record was erased");
-    return record.bytes;
+    return record instanceof ArchiveDamaged ? this.#reportDamage(record) : record.bytes;
   }
 
-  async *recordsBetween(from: ArchivePlace, to: ArchivePlace, { values = false } = {}): AsyncIterable<ArchivedRecord> {
+  async *recordsBetween(
+    from: ArchivePlace,
+    to: ArchivePlace,
+    { values = false, onDamaged }: Parameters<ArchiveStore["recordsBetween"]>[2] = {},
+  ): AsyncIterable<ArchivedRecord> {
     const end = this.#end;
     await this.written();
-    try {
-      for await (const items of readItems(this.#segments, from, isBefore(end, to) ? end : to, { values }))
-        for (const item of items) if (!("skipTo" in item)) yield item;
-    } catch (cause) {
-      this.#reportDamage(cause);
-    }
+    for await (const items of readItems(this.#segments, from, isBefore(end, to) ? end : to, values))
+      for (const item of items) {
+        if ("place" in item) yield item;
+        else if (item.lost !== undefined && (values || !item.lost.isValue)) onDamaged?.(item.lost);
+      }
   }
 
   async sync(): Promise<void> {
@@ -292,11 +310,6 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
     });
   }
 
-  recordsIn(number: number): number {
-    const segment = this.#segments.get(number);
-    return segment?.footer?.records ?? segment?.index?.count ?? 0;
-  }
-
   hold(): () => void {
     let isHeld = true;
     this.#holds++;
@@ -306,32 +319,136 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
     };
   }
 
-  async *records(end: ArchivePlace, options: ExportOptions = {}): AsyncIterable<ArchiveItem> {
-    const { from = { segment: 1, offset: 0 }, skipDamagedValue } = options;
+  async *records(end: ArchivePlace, { from = { segment: 1, offset: 0 } } = {}): AsyncIterable<CheckedItem> {
     const own = this.#end;
     // The engine can seal a segment before anything is appended to the next one.
     const last = { ...end };
     const to = last.offset === 0 && last.segment > own.segment ? own : last;
     await this.written();
     let reached = from;
-    try {
-      for await (const items of readItems(this.#segments, from, to, { values: true, skipDamagedValue }))
-        for (const item of items) {
-          reached = "skipTo" in item ? item.skipTo : item.place;
-          yield item;
-        }
-    } catch (cause) {
-      this.#reportDamage(cause);
-    }
+    for await (const items of readItems(this.#segments, from, to, true))
+      for (const item of items) {
+        reached = "skipTo" in item ? item.skipTo : item.place;
+        yield item;
+      }
     // The last segment may be dropped or still empty.
     if (reached.segment < last.segment || (reached === from && isBefore(from, last))) yield { skipTo: last };
   }
 
   /** Reports a reader's error if it is damage, and rethrows it. */
   readonly #reportDamage = (cause: unknown): never => {
-    if (cause instanceof ArchiveDamaged) this.options.onDamaged?.(cause);
+    if (cause instanceof ArchiveDamaged) this.onDamaged?.(cause);
     throw cause;
   };
+
+  readRange(range: ArchiveRange): AsyncIterable<CheckedItem[]> {
+    return reporting(this.#segments, this.#readWhileOpen(range));
+  }
+
+  async *#readWhileOpen(range: ArchiveRange): AsyncIterable<CheckedItem[]> {
+    this.#assertOpen();
+    for await (const items of readSegment(this.#segments, range)) {
+      yield items;
+      this.#assertOpen();
+    }
+  }
+
+  unindexedSegments(): readonly number[] {
+    return this.#segments.unindexed();
+  }
+
+  async check(number: number, pace?: (bytes: number) => Promise<void>): Promise<SegmentDamage> {
+    const segments = this.#segments;
+    const ranges: DamagedRange[] = [];
+    if (segments.get(number) === undefined) return { ranges, hasDamagedMetadata: false };
+    segments.cache.forget(this.#files.path(number)); // An open file would hide that it has been deleted or replaced.
+    const end = segments.tail?.number === number ? segments.tail.end : restOfSegment;
+    for await (const items of this.#readWhileOpen({ segment: number, offset: 0, end })) {
+      for (const range of damageAmong(items)) ranges.push(range);
+      await pace?.(items.reduce((sum, item) => sum + recordHeaderBytes + ("place" in item ? item.bytes.length : 0), 0));
+    }
+    if (ranges.length > 0) this.#knownDamage.set(number, mergeRanges(ranges));
+    else this.#knownDamage.delete(number);
+    const isIntact = await segments.use(number, async (segment, file) => {
+      const { footer, seed } = segment;
+      const tail = segments.tails.get(number);
+      if (tail?.hasHeader === false) return true;
+      // The index lacks jobs that were unreadable when it was built, but are readable now.
+      if (isUnindexed(segment) && !ranges.some(({ seq, isValue }) => seq === unknownSeq && !isValue)) return false;
+      if (headerProblem(await file.read(0, segmentHeaderBytes), archiveSegmentIdentity(this.location, number)))
+        return false;
+      return tail !== undefined || (footer !== undefined && isFooterIntact(file, footer, seed));
+    });
+    return { ranges, hasDamagedMetadata: isIntact === false };
+  }
+
+  /** Reads a segment in order to rewrite it. Throws at damage that no check has found, which may be one failed read. */
+  async *#readPatched(
+    segment: number,
+    offset = 0,
+    end = restOfSegment,
+    patches: readonly ArchivePatch[] = [],
+  ): Batches {
+    for await (const items of this.#readWhileOpen({ segment, offset, end }))
+      yield items.flatMap((item) => {
+        if ("place" in item || item.lost === undefined) return item;
+        const known = rangeAt(this.#knownDamage.get(segment) ?? [], item.lost.offset);
+        if (known !== undefined && known.end >= item.lost.end) return applyPatches(item.lost, patches);
+        return this.#reportDamage(new ArchiveDamaged(segment, known?.end ?? item.lost.offset, item.lost.what));
+      });
+  }
+
+  async repair(number: number, patches: readonly ArchivePatch[]): Promise<void> {
+    this.#assertOpen();
+    const segment = this.#segments.get(number);
+    const tail = this.#segments.tails.get(number);
+    if (segment === undefined) return;
+    const repairing = this.#withCopy(number, "repair.tmp", async (copy) => {
+      await copy.append(this.#readPatched(number, 0, tail?.end, patches));
+      if (tail !== undefined) return this.#replaceTail(tail, copy);
+      const repaired = await copy.finish();
+      await this.#commit(segment, () => this.#replace(repaired, copy));
+    });
+    this.#repairing = repairing.catch(() => {});
+    await repairing.catch((cause) => Promise.reject(isNoSpace(cause) ? new DiskFull() : cause));
+  }
+
+  /** Adds the newest records to the copy of a segment that is still being written, and continues in that copy. */
+  async #replaceTail(old: ArchiveTail, copy: SegmentCopy): Promise<void> {
+    const files = this.#files;
+    const segments = this.#segments;
+    const { number } = old;
+    const { tail } = copy;
+    let failure: unknown;
+    await this.#step(async () => {
+      try {
+        if (segments.tails.get(number) !== old) throw replacedMeanwhile(number);
+        await copy.append(this.#readPatched(number, tail.end, old.end));
+        await copy.file.sync();
+      } catch (cause) {
+        failure = cause; // Nothing has changed yet, so the archive keeps working.
+        return;
+      }
+      await segments.change(number, async () => {
+        await files.withReserve(() => files.disk.rename(copy.file.path, files.path(number)));
+        tail.file = await files.disk.open(files.path(number), "write");
+        // Nothing is written during a step, so the records that have arrived since it began are all in buffers.
+        while (tail.end < old.end) {
+          const { kind, index, body } = old.peek(tail.end)!;
+          tail.put(index, body, kind === kinds.value);
+        }
+        segments.tails.set(number, tail);
+        if (segments.tail === old) segments.tail = tail;
+        else segments.finished.set(number, segmentOf(tail));
+        this.#reader.closeSegment(number);
+      });
+      if (old.file !== undefined) files.addUnsynced(old.file); // This makes `abandon` close it.
+      await files.abandon(number);
+      await files.syncDirectory();
+      await this.#catchUp(); // The writes that were queued for the old tail do nothing.
+    });
+    if (failure !== undefined) throw failure;
+  }
 
   async dropSegments(numbers: readonly number[]): Promise<void> {
     while (this.#isHeld) await this.#holdsReleased();
@@ -366,6 +483,7 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
     finished.delete(number);
     tails.delete(number);
     dropped.add(number);
+    this.#knownDamage.delete(number);
     this.#reader.closeSegment(number);
     await files.abandon(number);
   }
@@ -378,62 +496,60 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
       if (number === this.#openNumber) this.#finishTail();
       await this.#step(async () => {}); // Wait for the segment's footer.
       const segment = this.#segments.finished.get(number);
-      if (segment === undefined && (number >= this.#openNumber || this.#segments.dropped.has(number))) return;
-      if (segment === undefined) return this.#reportDamage(segmentMissing(number));
+      if (segment === undefined) return;
       await run(segment).catch((cause) => {
-        if (!this.#segments.dropped.has(number)) this.#reportDamage(isNoSpace(cause) ? new DiskFull() : cause);
+        if (!this.#segments.dropped.has(number)) throw isNoSpace(cause) ? new DiskFull() : cause;
       });
     });
   }
 
-  /** Runs the step in which a compaction takes effect, unless its segment has been dropped in the meantime. */
+  /** Runs the step in which a compaction takes effect. */
   async #commitCompaction(segment: Segment, commit: () => Promise<void>): Promise<void> {
     // A backup that has started in the meantime can need records that `keep` has given up since.
     while (this.#isHeld) await this.#holdsReleased();
+    await this.#commit(segment, commit);
+  }
+
+  /** Runs a step that replaces a finished segment. Throws if something else has replaced or dropped it first. */
+  async #commit(segment: Segment, commit: () => Promise<void>): Promise<void> {
     this.#assertOpen();
+    let isCurrent = false;
     await this.#step(async () => {
-      if (this.#segments.finished.get(segment.number) === segment) await commit();
+      isCurrent = this.#segments.finished.get(segment.number) === segment;
+      if (isCurrent) await commit();
     });
+    if (!isCurrent) throw replacedMeanwhile(segment.number);
   }
 
   compact(number: number, keep: KeepRecords): Promise<void> {
     return this.#runCompaction(number, async (segment) => {
-      if (segment.footer === undefined) throw new DiskFull();
-      const { disk } = this.#files;
-      const temporary = `${this.#files.path(number)}.tmp`;
-      try {
-        const compacted = await this.#writeCompacted(segment, temporary, keep);
-        await this.#commitCompaction(segment, () => this.#replace(segment, compacted, temporary));
-      } finally {
-        if (await disk.exists(temporary)) await disk.remove(temporary);
-      }
+      if (this.#segments.tails.has(number)) throw new DiskFull();
+      await this.#withCopy(number, "tmp", async (copy) => {
+        await copy.append(onlyKept(this.#readPatched(number), keep));
+        const compacted = await copy.finish();
+        await this.#commitCompaction(segment, () => this.#replace(compacted, copy));
+      });
     });
   }
 
-  async #writeCompacted(segment: Segment, path: string, keep: KeepRecords): Promise<Segment> {
+  /** Creates a temporary file for a segment, and deletes it afterwards unless `run` has renamed it. */
+  async #withCopy(number: number, extension: string, run: (copy: SegmentCopy) => Promise<void>): Promise<void> {
     const { disk } = this.#files;
-    const source = await disk.open(this.#files.path(segment.number), "read");
+    const file = await disk.open(`${this.#files.path(number)}.${extension}`, "create");
     try {
-      const target = await disk.open(path, "create");
-      try {
-        return await writeCompacted(this.location, segment, { source, target }, (records) => {
-          this.#assertOpen();
-          return keep(records);
-        });
-      } finally {
-        await target.close();
-      }
+      await run(new SegmentCopy(this.location, number, file));
     } finally {
-      await source.close();
+      await file.close();
+      if (await disk.exists(file.path)) await disk.remove(file.path);
     }
   }
 
-  async #replace(segment: Segment, compacted: Segment, temporary: string): Promise<void> {
+  async #replace(segment: Segment, { file }: SegmentCopy): Promise<void> {
     const { number } = segment;
     const files = this.#files;
     await this.#segments.change(number, async () => {
-      await files.withReserve(() => files.disk.rename(temporary, files.path(number)));
-      this.#segments.finished.set(number, compacted);
+      await files.withReserve(() => files.disk.rename(file.path, files.path(number)));
+      this.#segments.finished.set(number, segment);
       this.#reader.closeSegment(number);
     });
     await files.abandon(number);
@@ -445,13 +561,13 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
       const synced = this.#synced;
       if (!isBefore(synced, { segment: number, offset: segment.end })) return;
       const start = synced.segment === number ? synced.offset : 0;
-      const use = async <T>(read: (file: ReadableFile) => Promise<T>): Promise<T> =>
-        (await this.#segments.use(number, (_, file) => read(file))) ?? Promise.reject(segmentMissing(number));
-      const source: ReadableFile = {
-        read: (position, length) => use((file) => file.read(position, length)),
-        size: () => use((file) => file.size()),
-      };
-      const compacted = await compactEnd(segment, source, start, keep);
+      const kept = await this.#segments.use(number, ({ seed }, file) =>
+        scanArchiveSegment(file, seed, { limit: start }),
+      );
+      // A repair can have left a gap across the synced place, whose header must not be rewritten.
+      if (kept === undefined || kept.cutGap !== undefined) return;
+      const compacted = new ArchiveTail(number, segment.seed, kept);
+      await appendItems(compacted, onlyKept(this.#readPatched(number, start), keep));
       if (compacted.gaps.erasedBytes <= this.erasedBytes(number)) return;
       await this.#commitCompaction(segment, async () => {
         // After another sync, the log may no longer have the records that would be cut off.
@@ -482,6 +598,7 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
     this.#closed = true;
     for (const resume of this.#waitingForHolds.splice(0)) resume();
     this.#flushAll();
+    if (this.#repairing !== undefined) await this.#repairing;
     await this.#compactions.run(() => this.#steps);
     try {
       if (this.#failure !== undefined) throw this.#failure;
@@ -608,21 +725,6 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
     return tail.flush(all, (buffers, offset) => this.#files.write(file, buffers, segmentHeaderBytes + offset));
   }
 
-  /**
-   * Rebuilds a footer while the archive is in use. If the records are damaged, only the caller fails, not the archive.
-   */
-  async #rebuild(segment: Segment): Promise<void> {
-    let damaged: ArchiveDamaged | undefined;
-    await this.#step(async () => {
-      if (this.#segments.finished.get(segment.number) !== segment) return; // It was compacted or dropped.
-      await rebuildFooter(this.#files, this.#segments.cache, segment).catch((error) => {
-        if (!(error instanceof ArchiveDamaged)) throw error;
-        damaged = error;
-      });
-    });
-    if (damaged !== undefined) throw damaged;
-  }
-
   #assertReady(): void {
     if (!this.#rewound) throw new Error("rewindTo must be called before the archive is used");
     if (this.#failure !== undefined) throw this.#failure;
@@ -651,6 +753,10 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
 }
 
 const alreadyClosed = "the store of finished jobs has already been closed";
+
+function replacedMeanwhile(number: number): ArchiveDamaged {
+  return new ArchiveDamaged(number, 0, "the segment has changed while it was being rewritten");
+}
 
 function isBefore(a: ArchivePlace, b: ArchivePlace): boolean {
   return a.segment < b.segment || (a.segment === b.segment && a.offset < b.offset);

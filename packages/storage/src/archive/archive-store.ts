@@ -3,7 +3,8 @@
 // turns the records that nothing uses any more into gaps.
 //
 // A record inside a gap or a dropped segment is "erased". That is no error, and the archive always has checksummed
-// proof of it. Any other record that cannot be read is "damaged".
+// proof of it. Any other record that cannot be read is "damaged". It stays damaged in every copy and through every
+// compaction, until a repair replaces it.
 
 /** A position in the archive. It is part of the engine's state and the same on every replica. */
 export interface ArchivePlace {
@@ -20,10 +21,11 @@ export interface ArchivePlace {
 export interface ArchiveStore {
   /**
    * Deletes all records after `end`, which is the place in the restored snapshot, or the start of the first segment if
-   * there is no snapshot. Replay writes them again. Call this once after opening, before any other method. Throws
-   * `ArchiveDamaged` if finished jobs in the segment of `end` are missing or damaged.
+   * there is no snapshot. Replay writes them again. Call this once after opening, before any other method. Damage does
+   * not keep the archive from opening. If the whole file of `end` is missing, it throws `DataDirectoryError`, unless
+   * `hasPeers` says that other nodes have a copy.
    */
-  rewindTo(end: ArchivePlace): Promise<void>;
+  rewindTo(end: ArchivePlace, hasPeers?: boolean): Promise<void>;
   /**
    * Copies a record into a buffer, from which the thread pool writes it soon after. `seq` is the creation sequence of
    * the finished job, or of the job that owns the value. If `place` lies beyond the end of the archive, everything in
@@ -31,8 +33,11 @@ export interface ArchiveStore {
    * previous one gets a footer with the sorted IDs of its finished jobs.
    */
   append(place: ArchivePlace, seq: number, bytes: Uint8Array, isValue?: boolean): void;
-  /** Moves the end of the archive forward. Skipped segments count as dropped, and skipped offsets become a gap. */
-  skipTo(place: ArchivePlace): void;
+  /**
+   * Moves the end of the archive forward. Skipped segments count as dropped. Skipped offsets become a gap, or with `lost`
+   * a damaged range.
+   */
+  skipTo(place: ArchivePlace, lost?: LostRecord): void;
   /**
    * Returns a promise while too many appended bytes wait in memory, and otherwise undefined. Wait for it before you
    * append more. It never rejects, and it does not wait for space on a full disk.
@@ -55,30 +60,35 @@ export interface ArchiveStore {
   warm(values: readonly { place: ArchivePlace; length: number }[]): Promise<void>;
   /**
    * Returns the latest record of a finished job that has not been erased, or undefined if it has none. Throws
-   * `ArchiveDamaged` if damage makes it impossible to tell.
+   * `ArchiveDamaged` if that record is damaged. See also `unindexedSegments`.
    */
   find(seq: number): Promise<{ place: ArchivePlace; bytes: Uint8Array } | undefined>;
   /**
    * Visits the latest record of each job, in any order, until `visit` returns false. Jobs without a record are skipped.
    * Neighbouring records are read together, about a megabyte at a time, so only what `visit` keeps takes memory.
+   * Damaged records go to `onDamaged`. Without it, the first one is thrown.
    */
-  findEach(seqs: readonly number[], visit: VisitRecord): Promise<void>;
+  findEach(seqs: readonly number[], visit: VisitRecord, onDamaged?: VisitDamage): Promise<void>;
   /** Returns the finished job at this place. Throws `ArchiveDamaged` if it is damaged or was erased. */
   read(place: ArchivePlace): Promise<Uint8Array>;
   /**
    * Reads the finished jobs between two places in order, a megabyte at a time, and with `values` also the values. Erased
-   * records are left out. Throws `ArchiveDamaged`, but not for a damaged value that was not asked for.
+   * records are left out, and so are damaged ones, which go to `onDamaged`.
    */
-  recordsBetween(from: ArchivePlace, to: ArchivePlace, options?: { values?: boolean }): AsyncIterable<ArchivedRecord>;
+  recordsBetween(
+    from: ArchivePlace,
+    to: ArchivePlace,
+    options?: { values?: boolean; onDamaged?: (range: DamagedRange) => void },
+  ): AsyncIterable<ArchivedRecord>;
   /** Makes all appended records durable. Rejects with `DiskFull` while some of them wait for room. */
   sync(): Promise<void>;
   /** Deletes any whole segments. The open segment can be among them if nothing will be appended to it. */
   dropSegments(segments: readonly number[]): Promise<void>;
   /**
    * Erases the records of a segment for which `keep` returns false, and frees their space. `keep` receives the records
-   * in order, about a megabyte at a time. The bytes of values are not checked. Nothing may be appended to the segment
-   * afterwards. If this rejects with `DiskFull`, `ArchiveDamaged` or an error from `keep`, the segment is unchanged and
-   * the archive keeps working.
+   * in order, about a megabyte at a time. Nothing may be appended to the segment afterwards. The bytes of a damaged range
+   * are erased too, but only if `check` has found it before, so that one failed read destroys nothing. If this rejects
+   * with `DiskFull`, `ArchiveDamaged` or an error from `keep`, the segment is unchanged and the archive keeps working.
    */
   compact(segment: number, keep: KeepRecords): Promise<void>;
   /**
@@ -114,6 +124,9 @@ export interface ArchivedRecord {
 /** Returns false if it wants no more records. */
 export type VisitRecord = (record: ArchivedRecord) => unknown;
 
+/** Receives the sequence of a job whose record is damaged. */
+export type VisitDamage = (seq: number, damage: ArchiveDamaged) => void;
+
 /** Decides for each record whether it is still in use. */
 export type KeepRecords = (records: ArchivedRecord[]) => Promise<boolean[]>;
 
@@ -124,10 +137,45 @@ export interface ArchiveLocation {
   shard: number;
 }
 
-/** An erased part of the archive, which reaches from the end of the previous item to this place. */
-export interface ArchiveSkip {
+/** A part of the archive without records, which reaches from the end of the previous item to this place. */
+export interface ArchiveSkip<Lost = LostRecord> {
   skipTo: ArchivePlace;
+  /** It is set if the part is damaged. Otherwise it was erased. */
+  lost?: Lost;
 }
+
+/** What is known about the first record of a damaged range. */
+export interface LostRecord {
+  /** The sequence of the finished job or of the value's owner, or `unknownSeq`. */
+  seq: number;
+  /** Whether the range contains no finished job. Otherwise it has one, or any number if `seq` is unknown. */
+  isValue: boolean;
+}
+
+/** No job has this sequence. A segment's index lists it for each damaged range whose jobs are unknown. */
+export const unknownSeq = 0;
+
+/** A part of a segment that starts and ends between two records. `end` is an offset, or `restOfSegment`. */
+export interface ArchiveRange extends ArchivePlace {
+  end: number;
+}
+
+export interface DamagedRange extends ArchiveRange, LostRecord {
+  /** Describes the damage for operators. */
+  what: string;
+  /** Whether the file has only a marker here, and none of the damaged bytes. */
+  isBlank: boolean;
+}
+
+/** Replaces damaged bytes with an intact record or, if there is none, with a gap. */
+export interface ArchivePatch {
+  offset: number;
+  end: number;
+  record?: ArchivedRecord;
+}
+
+/** An `ArchiveItem` as the archive has read it. */
+export type CheckedItem = ArchivedRecord | ArchiveSkip<DamagedRange>;
 
 /** What a copy of the archive consists of. `copyInto` appends the items to another archive. */
 export type ArchiveItem = ArchivedRecord | ArchiveSkip;
@@ -135,27 +183,41 @@ export type ArchiveItem = ArchivedRecord | ArchiveSkip;
 /** The offset for `skipTo` that erases the rest of a segment whose size is not known any more. */
 export const restOfSegment = 0xffff_ffff;
 
-export interface ExportOptions {
-  /** Where to start. The default is the start of the archive. */
-  from?: ArchivePlace;
-  /**
-   * Called for damage that concerns only values, and reaches up to the offset `end`. If it returns true, the copy gets
-   * a gap there. Otherwise the damage is thrown.
-   */
-  skipDamagedValue?: (damage: ArchiveDamaged, end: number) => boolean;
-}
-
-/** Reads the whole archive, for backups, snapshot transfers and the scrub. */
+/** Reads the whole archive, for backups and snapshot transfers. */
 export interface ArchiveExport {
   /**
-   * Returns and checks every record and gap before `end`, oldest first, and leaves out dropped segments. Throws
-   * `ArchiveDamaged`. Without `hold`, records can be erased before they are reached.
+   * Returns every record, gap and damaged range between `from` (by default the start) and `end`, oldest first, and leaves
+   * out dropped segments. Without `hold`, records can be erased before they are reached.
    */
-  records(end: ArchivePlace, options?: ExportOptions): AsyncIterable<ArchiveItem>;
-  /** Returns the number of finished jobs in a segment, or 0 if its file is missing. */
-  recordsIn(segment: number): number;
+  records(end: ArchivePlace, options?: { from?: ArchivePlace }): AsyncIterable<CheckedItem>;
   /** Keeps all records until the returned function is called. `dropSegments` and `compact` wait until then. */
   hold(): () => void;
+}
+
+/** What is wrong with a segment. */
+export interface SegmentDamage {
+  /** The ranges whose records cannot be read, in ascending order. */
+  ranges: DamagedRange[];
+  /** Whether the file's header or footer is damaged. `repair` rebuilds both without any patch. */
+  hasDamagedMetadata: boolean;
+}
+
+/** Finds and repairs damage. */
+export interface RepairableArchive extends ArchiveStore, ArchiveExport {
+  /** Called whenever a reader other than `check` meets damage. */
+  onDamaged: ((place: ArchivePlace) => void) | undefined;
+  /** Reads and verifies a whole segment. It awaits `pace` after about every megabyte. */
+  check(segment: number, pace?: (bytes: number) => Promise<void>): Promise<SegmentDamage>;
+  /** Yields what a range contains, about a megabyte at a time. It also works on a full disk. */
+  readRange(range: ArchiveRange): AsyncIterable<CheckedItem[]>;
+  /**
+   * Replaces a segment's file with a copy in which ascending `patches` fill the ranges that `check` has found. Intact
+   * records and gaps never change, and a crash leaves the old or the new file. It works on the open segment too, and
+   * does not wait for `hold`. It rejects like `compact`. Calls must not overlap.
+   */
+  repair(segment: number, patches: readonly ArchivePatch[]): Promise<void>;
+  /** Returns the segments in which damage hides unknown jobs. While there are any, `find` can miss a job. */
+  unindexedSegments(): readonly number[];
 }
 
 /** The size of a record beyond its content. It belongs to the engine level, so it never changes within one. */

@@ -6,7 +6,7 @@ import type { ArchiveItem, ArchiveStore } from "./archive-store.js";
 export async function copyInto(archive: ArchiveStore, items: AsyncIterable<ArchiveItem>): Promise<void> {
   let unsyncedBytes = 0;
   for await (const item of items) {
-    if ("skipTo" in item) archive.skipTo(item.skipTo);
+    if ("skipTo" in item) archive.skipTo(item.skipTo, item.lost);
     else {
       archive.append(item.place, item.seq, item.bytes, item.isValue);
       unsyncedBytes += item.bytes.length;

@@ -4,11 +4,12 @@
 // of a full disk. So a segment is first renamed to a tombstone, `NUMBER.dropped`, which is removed once the list
 // contains its number.
 
-import { type Disk, errorCode, readWholeFile, writeWholeFile } from "../disk/disk.js";
+import { type Disk, errorCode, writeWholeFile } from "../disk/disk.js";
 import { checksum } from "../format/checksum.js";
 import { viewOf } from "../format/segment-reader.js";
 import type { ArchiveLocation } from "./archive-store.js";
 import { markSeed } from "./marks.js";
+import { salvageWholeFile } from "./salvaged-file.js";
 import { archiveSegmentName } from "./scan.js";
 
 /** A set of segment numbers. */
@@ -97,7 +98,7 @@ export async function readDropped(
   disk: Disk,
   location: ArchiveLocation,
 ): Promise<{ dropped: DroppedSegments; isDamaged: boolean }> {
-  const bytes = await readWholeFile(disk, listPath(location));
+  const bytes = await salvageWholeFile(disk, listPath(location));
   const decoded = bytes === undefined ? new DroppedSegments() : DroppedSegments.decode(bytes, location);
   const dropped = decoded ?? new DroppedSegments();
   dropped.isUnsaved = decoded === undefined;
@@ -149,7 +150,7 @@ function readSmallFileSync(disk: Disk, path: string, length?: number): Uint8Arra
       file.closeSync();
     }
   } catch (error) {
-    if (errorCode(error) === "ENOENT") return undefined;
+    if (errorCode(error) === "ENOENT" || errorCode(error) === "EIO") return undefined;
     throw error;
   }
 }

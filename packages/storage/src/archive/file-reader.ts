@@ -6,7 +6,7 @@ import { getRecordHeader, kinds, recordHeaderBytes, segmentHeaderBytes } from ".
 import { recordIn, viewOf } from "../format/segment-reader.js";
 import { ArchiveDamaged, type ArchiveLocation, type ArchivePlace } from "./archive-store.js";
 import { isDroppedSync } from "./dropped.js";
-import { erasedUntil } from "./entries.js";
+import { erasedUntil, readError } from "./entries.js";
 import { decodeFooter, decodeGaps, footerEndBytes, gapsRange } from "./footer.js";
 import type { Gaps } from "./gaps.js";
 import { archiveSegmentName, archiveSegmentSeed } from "./scan.js";
@@ -70,7 +70,7 @@ export class ArchiveFileReader {
     } catch (cause) {
       const code = errorCode(cause);
       if (code !== "ENOENT" && code !== "EIO") throw cause;
-      problem = code === "ENOENT" ? "the segment is missing" : "the disk cannot read the record (EIO)";
+      problem = code === "ENOENT" ? "the segment is missing" : readError;
     }
     this.closeSegment(segment); // An operator may replace the file with an intact copy.
     if (isDroppedSync(this.disk, this.location, segment)) return undefined;

@@ -4,7 +4,7 @@
 import type { DiskFile, ReadableFile } from "../disk/disk.js";
 import { checksum } from "../format/checksum.js";
 import { getU64, kinds, putRecordHeader, putU64, recordHeaderBytes, segmentHeaderBytes } from "../format/segment.js";
-import { viewOf } from "../format/segment-reader.js";
+import { readRecordAt, viewOf } from "../format/segment-reader.js";
 import { Gaps } from "./gaps.js";
 import { lastAtMost } from "./memory-index.js";
 import type { SegmentContent } from "./scan.js";
@@ -113,10 +113,25 @@ export async function writeFooter(file: DiskFile, content: SegmentContent, seed:
   return footer;
 }
 
+/**
+ * Replaces whatever follows the records with a new footer. The old footer's header stays until the end, because it proves
+ * after a crash that no record is missing.
+ */
+export async function replaceFooter(file: DiskFile, content: SegmentContent, seed: number): Promise<ArchiveFooter> {
+  await file.truncate(Math.min(await file.size(), segmentHeaderBytes + content.end + recordHeaderBytes));
+  return writeFooter(file, content, seed);
+}
+
 /** Reads the footer. Returns undefined if the file does not end with an intact one. */
-export async function readFooter(file: DiskFile, seed: number): Promise<ArchiveFooter | undefined> {
+export async function readFooter(file: ReadableFile, seed: number): Promise<ArchiveFooter | undefined> {
   const size = await file.size();
   return decodeFooter(await file.read(Math.max(0, size - footerEndBytes), footerEndBytes), size, seed);
+}
+
+/** Reads the whole footer, and reports whether the file still ends with it. */
+export async function isFooterIntact(file: ReadableFile, { place }: ArchiveFooter, seed: number): Promise<boolean> {
+  if ((await readFooter(file, seed))?.place !== place) return false;
+  return typeof (await readRecordAt(file, place, seed, (await file.size()) - place, kinds.footer)) !== "string";
 }
 
 /** Decodes the last `footerEndBytes` of a file of this size. Returns undefined if they do not end an intact footer. */

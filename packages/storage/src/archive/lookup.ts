@@ -2,7 +2,7 @@
 
 import { kinds, recordHeaderBytes, segmentHeaderBytes } from "../format/segment.js";
 import { readRecordAt, recordIn, viewOf } from "../format/segment-reader.js";
-import { ArchiveDamaged, type ArchivedRecord, type ArchivePlace, type VisitRecord } from "./archive-store.js";
+import { ArchiveDamaged, type ArchivePlace, type VisitDamage, type VisitRecord } from "./archive-store.js";
 import { blockOf, type FooterBlock, findInBlock, readBlock, readFirstSeqs } from "./footer.js";
 import type { Segment, SegmentSet } from "./segment-set.js";
 import { Semaphore } from "./semaphore.js";
@@ -27,6 +27,8 @@ interface Range {
 
 type Wanted = Range & { seq: number };
 type StoredJob = { seq: number; bytes: Uint8Array };
+/** It is undefined if the record was erased. */
+type ReadResult = StoredJob | ArchiveDamaged | undefined;
 
 /** Finds records by the sequence of their job: in buffers, through indexes in memory, and through footers in files. */
 export class ArchiveLookup {
@@ -37,7 +39,13 @@ export class ArchiveLookup {
   constructor(private readonly segments: SegmentSet) {}
 
   /** See `ArchiveStore.findEach`. */
-  async findEach(seqs: readonly number[], visit: VisitRecord): Promise<void> {
+  async findEach(seqs: readonly number[], visit: VisitRecord, onDamaged: VisitDamage): Promise<void> {
+    const deliver = ({ seq, place }: Wanted, record: StoredJob | ArchiveDamaged): unknown => {
+      if (record instanceof ArchiveDamaged) return void onDamaged(seq, record);
+      if (record.seq === seq) return visit({ seq, place, bytes: record.bytes, isValue: false });
+      const what = `the file is corrupt: job number ${seq} was expected here, but job number ${record.seq} was found`;
+      return void onDamaged(seq, new ArchiveDamaged(place.segment, place.offset, what));
+    };
     const sorted = Float64Array.from(new Set(seqs)).sort();
     for (let from = 0; from < sorted.length; from += seqsPerStepMax) {
       const inFiles: Wanted[] = [];
@@ -45,12 +53,12 @@ export class ArchiveLookup {
         const wanted = { seq, place, length: readHintBytes };
         const buffered = this.inBuffer(place);
         if (buffered === undefined) inFiles.push(wanted);
-        else if (visit(checked(wanted, buffered)) === false) return;
+        else if (deliver(wanted, buffered) === false) return;
       }
       for (const group of groupNeighbours(inFiles)) {
         const records = await this.reads.run(() => this.readGroup(group.map(({ place }) => place)));
         for (const [i, record] of records.entries())
-          if (record !== undefined && visit(checked(group[i], record)) === false) return;
+          if (record !== undefined && deliver(group[i], record) === false) return;
       }
     }
   }
@@ -65,8 +73,8 @@ export class ArchiveLookup {
     return record?.seq === seq ? { place, bytes: record.bytes } : undefined;
   }
 
-  /** Returns the finished job at this place, or undefined if it was erased. */
-  async read(place: ArchivePlace): Promise<StoredJob | undefined> {
+  /** Reads the finished job at this place. */
+  async read(place: ArchivePlace): Promise<ReadResult> {
     const buffered = this.inBuffer(place);
     if (buffered !== undefined) return buffered;
     const { segment, offset } = place;
@@ -76,7 +84,7 @@ export class ArchiveLookup {
     if (typeof record !== "string") return record && { seq: record.index, bytes: record.body };
     if ((await this.segments.endOfGapAt(segment, offset)) !== undefined || this.segments.dropped.has(segment))
       return undefined;
-    throw new ArchiveDamaged(segment, offset, record);
+    return new ArchiveDamaged(segment, offset, record);
   }
 
   /** See `ArchiveStore.warm`. */
@@ -132,32 +140,23 @@ export class ArchiveLookup {
     return places;
   }
 
-  /** Reads the footer block that would contain a sequence. Resolves to undefined if there is none. */
+  /** Reads the footer block that would contain a sequence. Resolves to undefined if there is none or it is damaged. */
   private async block(number: number, seq: number): Promise<{ segment: Segment; block: FooterBlock } | undefined> {
-    for (let isRebuilt = false; ; isRebuilt = true) {
-      const found = await this.segments.use(number, async (segment, file) => {
-        const { footer, seed } = segment;
-        if (footer === undefined || !within(segment, seq)) return undefined;
-        const firsts = (segment.firstSeqs ??= await readFirstSeqs(file, footer, seed));
-        return { segment, block: firsts && (await readBlock(file, footer, firsts, blockOf(firsts, seq), seed)) };
-      });
-      if (found === undefined) return undefined;
-      const { segment, block } = found;
-      if (block !== undefined) return { segment, block };
-      // The footer is damaged, so it is rebuilt from the records. If these are damaged too, only this request fails,
-      // not the archive.
-      if (isRebuilt)
-        throw new ArchiveDamaged(
-          number,
-          segment.end,
-          "the file's index of jobs is still unreadable after it was rebuilt; check the disk",
-        );
-      await this.segments.rebuild(segment);
-    }
+    const found = await this.segments.use(number, async (segment, file) => {
+      const { footer, seed } = segment;
+      if (footer === undefined || !within(segment, seq)) return undefined;
+      const firsts = (segment.firstSeqs ??= await readFirstSeqs(file, footer, seed));
+      return { segment, block: firsts && (await readBlock(file, footer, firsts, blockOf(firsts, seq), seed)) };
+    });
+    if (found === undefined) return undefined;
+    const { segment, block } = found;
+    if (block !== undefined) return { segment, block };
+    await this.segments.rebuild(segment);
+    return undefined;
   }
 
   /** Reads records of one segment, with ascending offsets, in one read. Erased records are undefined. */
-  private async readGroup(places: readonly ArchivePlace[]): Promise<(StoredJob | undefined)[]> {
+  private async readGroup(places: readonly ArchivePlace[]): Promise<ReadResult[]> {
     const { segment, offset } = places[0];
     if (places.length === 1) return [await this.read(places[0])];
     const length = places[places.length - 1].offset - offset + readHintBytes;
@@ -167,7 +166,7 @@ export class ArchiveLookup {
     }));
     if (read === undefined) return [];
     const view = viewOf(read.bytes);
-    const found = new Array<StoredJob | undefined>(places.length);
+    const found = new Array<ReadResult>(places.length);
     // A record that is damaged or too long for this read is read again by itself, which also gives the exact error.
     const alone: Promise<void>[] = [];
     for (const [i, place] of places.entries()) {
@@ -195,15 +194,6 @@ function* groupNeighbours<T extends Range>(ranges: T[]): Generator<T[]> {
     }
     yield ranges.slice(from, to);
   }
-}
-
-function checked({ seq, place }: Wanted, record: StoredJob): ArchivedRecord {
-  if (record.seq === seq) return { seq, place, bytes: record.bytes, isValue: false };
-  throw new ArchiveDamaged(
-    place.segment,
-    place.offset,
-    `the file is corrupt: job number ${seq} was expected here, but job number ${record.seq} was found`,
-  );
 }
 
 /** Reports whether the segment's range of sequences includes this job. */

@@ -1,11 +1,12 @@
 // The file `synced` tells real damage in the archive from what a crash can leave behind. Everything before its place is
 // durable, so damage there is an error. After it, a power cut may have left anything, and replay writes it again.
 
-import { type Disk, readWholeFile, writeWholeFile } from "../disk/disk.js";
+import { type Disk, writeWholeFile } from "../disk/disk.js";
 import { DiskFull } from "../disk/space.js";
 import { checksum } from "../format/checksum.js";
 import { getU64, putU64 } from "../format/segment.js";
 import type { ArchiveLocation, ArchivePlace } from "./archive-store.js";
+import { salvageWholeFile } from "./salvaged-file.js";
 
 /** A mark consists of a u64 segment, a u64 offset and a u32 CRC. */
 const markBytes = 20;
@@ -29,7 +30,7 @@ export async function readSyncedMark(
   disk: Disk,
   location: ArchiveLocation,
 ): Promise<ArchivePlace | string | undefined> {
-  const bytes = await readWholeFile(disk, `${location.directory}/synced`);
+  const bytes = await salvageWholeFile(disk, `${location.directory}/synced`);
   if (bytes === undefined) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (bytes.length !== markBytes || view.getUint32(16, true) !== checksum(bytes.subarray(0, 16), markSeed(location)))

@@ -17,6 +17,7 @@ import { ArchiveSegments, type ArchiveSegmentsOptions } from "./archive-segments
 import { ArchiveDamaged, type ArchivedRecord, type ArchiveItem, type ArchivePlace } from "./archive-store.js";
 import { copyInto } from "./copy.js";
 import { ArchiveFileReader } from "./file-reader.js";
+import { mergeRanges, patchesFrom } from "./patches.js";
 import { archiveSegmentName } from "./scan.js";
 
 const start = { segment: 1, offset: 0 };
@@ -369,17 +370,17 @@ describe("damage in the archive", () => {
       const broken = disk.clone();
       await damage(broken);
       expect(inFiles(new ArchiveFileReader(broken, store.location), value), what).toBe("damaged");
-      const reported: Error[] = [];
-      const again = await open(broken, keeper.end, { onDamaged: (error) => reported.push(error) });
+      const reported: ArchivePlace[] = [];
+      const again = await open(broken, keeper.end);
+      again.onDamaged = (place) => reported.push(place);
       expect([inStore(again, value), reported.length], what).toEqual(["damaged", 1]);
-      await again.compact(1, keepIf(everyThird)).catch((cause) => expect(cause).toBeInstanceOf(ArchiveDamaged));
+      await expect(again.compact(1, keepIf(everyThird))).rejects.toThrow(ArchiveDamaged);
+      await again.check(1);
+      await again.compact(1, keepIf(everyThird));
       expect(inStore(again, value), what).toBe("damaged");
       const copy = await open(await emptyDisk(), start);
-      const copied = await copyInto(copy, again.records(keeper.end)).then(
-        () => inStore(copy, value),
-        (cause) => (cause instanceof ArchiveDamaged ? "damaged" : cause),
-      );
-      expect(copied, what).toBe("damaged");
+      await copyInto(copy, again.records(keeper.end));
+      expect(inStore(copy, value), what).toBe("damaged");
       await again.dropSegments([1]);
       expect([inStore(again, value), again.segments()[0]], what).toEqual(["erased", 3]);
     }
@@ -402,13 +403,13 @@ describe("damage in the archive", () => {
           label,
         ).toEqual(states);
         expect(await collect(again.recordsBetween(start, keeper.end)), label).toHaveLength(30);
-        await expect(collect(again.records(keeper.end)), label).rejects.toThrow(ArchiveDamaged);
         const copy = await open(await emptyDisk(), start);
-        await copyInto(copy, again.records(keeper.end, { skipDamagedValue: (damage) => damage.offset === offset }));
+        await copyInto(copy, again.records(keeper.end));
         expect(
-          values.map((one) => inStore(copy, one).replace("erased", "damaged")),
+          values.map((one) => inStore(copy, one)),
           label,
         ).toEqual(states);
+        await again.check(segment);
         await again.compact(
           segment,
           keepIf(({ isValue }) => isValue),
@@ -426,8 +427,114 @@ describe("damage in the archive", () => {
     await store.close();
     const intact = disk.contentOf(pathOf(1));
     disk.flipBit(pathOf(1), intact.length - 70, 0);
-    await keeper.check(await open(disk, keeper.end));
+    const again = await open(disk, keeper.end);
+    await keeper.check(again);
+    expect(await again.check(1)).toEqual({ ranges: [], hasDamagedMetadata: true });
+    await again.repair(1, []);
     expect(Buffer.compare(disk.contentOf(pathOf(1)), intact)).toBe(0);
+  });
+});
+
+describe("repairing the archive", () => {
+  const intact = { ranges: [], hasDamagedMetadata: false };
+
+  async function repairFrom(peer: ArchiveSegments, store: ArchiveSegments, segment: number): Promise<void> {
+    const patches = [];
+    for (const range of mergeRanges((await store.check(segment)).ranges))
+      patches.push(...patchesFrom(range, (await collect(peer.readRange(range))).flat()));
+    await store.repair(segment, patches);
+  }
+
+  const damages: Record<string, (disk: SimulatedDisk, path: string, at: number) => unknown> = {
+    "a flipped bit": (disk, path, at) => disk.flipBit(path, at, 3),
+    zeros: (disk, path, at) =>
+      disk.overwrite(
+        path,
+        at,
+        disk
+          .contentOf(path)
+          .slice(at, at + 9000)
+          .fill(0),
+      ),
+    "a bad sector": (disk, path, at) => disk.breakSector(path, at),
+    "a truncated file": async (disk, path, at) => (await disk.open(path, "write")).truncate(at),
+    "a missing file": (disk, path) => disk.remove(path),
+  };
+
+  it.each(Object.keys(damages))("restores every record after %s, while running and after a start", async (what) => {
+    const { store: peer, disk: original, keeper } = await filled();
+    const random = seededRandom(7);
+    for (let round = 0; round < 16; round++) {
+      const disk = original.clone();
+      const segment = round % 2 === 0 ? 2 : keeper.end.segment;
+      const damage = () => damages[what](disk, pathOf(segment), random() % disk.contentOf(pathOf(segment)).length);
+      if (round % 4 < 2) await damage();
+      const store = await ArchiveSegments.open({ disk, identity: sampleIdentity, reserveBytes: 0 });
+      await store.rewindTo(keeper.end, true);
+      if (round % 4 >= 2) await damage();
+      // Half of the rounds first replace the damage with markers, as a compaction or a copy does.
+      if (round % 8 >= 4) await store.check(segment).then(() => store.repair(segment, []));
+      await repairFrom(peer, store, segment);
+      expect([await store.check(segment), store.unindexedSegments()], `round ${round}`).toEqual([intact, []]);
+      disk.crash({ keep: "none" });
+      const again = await open(disk, keeper.end);
+      expect(summarize(await collect(again.recordsBetween(start, keeper.end, { values: true })))).toEqual(
+        summarize(keeper.written),
+      );
+      for (const { seq } of keeper.written) expect(await again.find(seq)).toBeDefined();
+    }
+  });
+
+  it("loses no other record when the power goes at any write, and keeps the records that arrive meanwhile", async () => {
+    const { store: peer, disk: original, keeper } = await filled();
+    for (const record of [keeper.written[0], keeper.written.at(-1)!])
+      for (let cut = 1, isDone = false; !isDone; cut++) {
+        const { segment, offset } = record.place;
+        const disk = original.clone();
+        disk.flipBit(pathOf(segment), segmentHeaderBytes + offset + 5, 0);
+        const store = await open(disk, keeper.end);
+        const next = new PlaceKeeper(1_000_000, keeper.end);
+        next.written.push(...keeper.written);
+        const failing = disk.changes + cut;
+        disk.fault = ({ change, kind }) => {
+          if (change < failing) next.append(store, 100 + next.written.length, new Uint8Array(40).fill(change));
+          return change === failing && kind !== "read" ? { error: "POWER" } : undefined;
+        };
+        await repairFrom(peer, store, segment).then(
+          () => (isDone = true),
+          (cause) => expect(cause).toMatchObject({ code: "POWER" }),
+        );
+        disk.fault = undefined;
+        if (isDone) await store.sync();
+        disk.crash();
+        const expected = isDone ? next : keeper;
+        const again = await open(disk, expected.end);
+        expect((await again.check(segment)).ranges.filter((range) => isDone || range.offset !== offset)).toEqual([]);
+        await repairFrom(peer, again, segment);
+        await expected.check(again);
+      }
+  });
+
+  it("names the jobs in a bad sector, and a copy and its restart still know them", async () => {
+    const disk = await emptyDisk();
+    const store = await open(disk, start);
+    const keeper = new PlaceKeeper(50_000);
+    for (let seq = 1; seq <= 60; seq++) keeper.append(store, seq, new Uint8Array(1000).fill(seq));
+    await store.sync();
+    disk.breakSector(pathOf(1), segmentHeaderBytes + 4096);
+    const copy = await emptyDisk();
+    await copyInto(await open(copy, start), store.records(keeper.end));
+    for (const one of [store, await open(copy, keeper.end)]) {
+      expect((await one.check(1)).ranges.map(({ seq }) => seq)).toEqual([5, 6, 7, 8]);
+      await expect(one.find(6)).rejects.toThrow(ArchiveDamaged);
+      expect(await one.find(9)).toBeDefined();
+    }
+  });
+
+  it("makes a compaction start again if a repair has replaced its segment", async () => {
+    const { store } = await filled();
+    const compacting = store.compact(1, (records) => store.repair(1, []).then(() => records.map(everyThird)));
+    await expect(compacting).rejects.toThrow("has changed");
   });
 });
 

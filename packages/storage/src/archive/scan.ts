@@ -3,16 +3,7 @@
 import type { ReadableFile } from "../disk/disk.js";
 import { encodeSegmentHeader, kinds, type SegmentIdentity, seedOf, segmentHeaderBytes } from "../format/segment.js";
 import type { ArchiveLocation } from "./archive-store.js";
-import {
-  bodyDamaged,
-  chainBroken,
-  erasedUntil,
-  hasIntactBody,
-  looksLikeValues,
-  type RecordEntry,
-  readEntries,
-  type UnreadableEntry,
-} from "./entries.js";
+import { chainAfter, type DamagedEntry, erasedUntil, type RecordEntry, readEntries } from "./entries.js";
 import { Gaps } from "./gaps.js";
 import { ArchiveIndex } from "./memory-index.js";
 
@@ -34,19 +25,11 @@ export interface SegmentContent {
   chain: number;
 }
 
-export interface ScanDamage {
-  /** The number of intact records in the segment before the damaged record. */
-  record: number;
-  offset: number;
-  what: string;
-  /** The job that owns a damaged value, if the record's header is intact. */
-  seq?: number;
-}
-
 export interface ArchiveScan extends SegmentContent {
-  /** Why the finished jobs cannot all be read. The other fields are incomplete then. */
-  damage?: ScanDamage;
-  damagedValues: ScanDamage[];
+  /** The damaged entries, each with the number of records before it. `index` and `values` include them. */
+  damaged: (DamagedEntry & { record: number })[];
+  /** Whether the scan has reached its limit or the footer. Otherwise the file may have lost records after `end`. */
+  isComplete: boolean;
   /** The gap in which the limit lies. `gaps` and `end` stop at the limit. */
   cutGap?: RecordEntry;
 }
@@ -81,49 +64,31 @@ export async function scanArchiveSegment(
     values: 0,
     end: 0,
     chain: seed,
-    damagedValues: [],
+    damaged: [],
+    isComplete: limit !== undefined,
   };
   const stop = limit ?? (await file.size()) - segmentHeaderBytes;
-  const damageAt = (offset: number, what: string): ScanDamage => ({
-    record: scan.index.count + scan.values,
-    offset,
-    what,
-  });
-  const unreadable: [UnreadableEntry, ScanDamage][] = [];
-  let isChained = true;
-  reading: while (scan.end < stop)
-    for (const entry of await readEntries(file, seed, scan.end, stop, checksValues)) {
-      if (entry.type === "unreadable") {
-        // A power cut can leave any part of an unsynced footer, but no intact record after it.
-        if (limit === undefined && entry.end === stop) break reading;
-        unreadable.push([entry, damageAt(entry.offset, entry.what)]);
-        if (entry.kind === kinds.value) scan.values++;
-        scan.end = entry.end;
-        isChained = false;
-        continue;
-      }
-      const { type, offset, header } = entry;
-      if (isChained && header.chain !== scan.chain) scan.damage = damageAt(offset, chainBroken);
-      else if (type === "job" && !hasIntactBody(entry, seed)) scan.damage = damageAt(offset, bodyDamaged);
-      else if (type === "footer" && limit !== undefined) scan.damage = damageAt(offset, "records are missing");
-      if (scan.damage !== undefined || type === "footer") break reading;
+  let chain: number | undefined = seed;
+  while (scan.end < stop)
+    for (const entry of await readEntries(file, seed, { from: scan.end, limit: stop, chain, values: checksValues })) {
+      const { offset, header } = entry;
+      if (limit === undefined && header?.kind === kinds.footer) return { ...scan, isComplete: true };
+      // A power cut can leave any part of an unsynced footer, but no intact record after it.
+      if (limit === undefined && header === undefined && entry.end === stop) return scan;
       scan.end = entry.end;
-      scan.chain = header.sum;
-      isChained = true;
-      if (type === "job") scan.index.add(header.index, offset);
-      else if (type === "value") {
-        if (checksValues && !hasIntactBody(entry, seed))
-          scan.damagedValues.push({ ...damageAt(offset, bodyDamaged), seq: header.index });
-        scan.values++;
-      } else if (limit !== undefined && erasedUntil(entry) > limit && entry.end !== limit) {
+      scan.chain = header?.sum ?? scan.chain;
+      chain = chainAfter(entry);
+      if (entry.type === "damaged") {
+        scan.damaged.push({ ...entry, record: scan.index.count + scan.values });
+        if (entry.isValue) scan.values++;
+        else scan.index.add(entry.seq, offset);
+      } else if (entry.type === "job") scan.index.add(entry.header.index, offset);
+      else if (entry.type === "value") scan.values++;
+      else if (limit !== undefined && erasedUntil(entry) > limit && entry.end !== limit) {
         scan.cutGap = entry;
         scan.gaps.add(offset, limit);
         scan.end = limit;
       } else scan.gaps.add(offset, erasedUntil(entry));
     }
-  for (const [entry, damage] of unreadable) {
-    if (!looksLikeValues(entry, scan.values > 0)) return { ...scan, damage };
-    scan.damagedValues.push(damage);
-  }
   return scan;
 }

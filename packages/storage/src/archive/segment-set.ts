@@ -2,13 +2,15 @@
 // file, and a drop can remove it, while they read.
 
 import { errorCode, type ReadableFile } from "../disk/disk.js";
-import { ArchiveDamaged } from "./archive-store.js";
+import { ArchiveDamaged, type ArchivePlace, unknownSeq } from "./archive-store.js";
 import { DroppedSegments } from "./dropped.js";
 import { FileCache } from "./file-cache.js";
 import type { ArchiveFiles } from "./files.js";
 import { type ArchiveFooter, decodeGaps, gapsRange } from "./footer.js";
 import type { Gaps } from "./gaps.js";
 import type { ArchiveIndex } from "./memory-index.js";
+import { emptyFile, SalvagedFile } from "./salvaged-file.js";
+import { scanArchiveSegment } from "./scan.js";
 import type { ArchiveTail } from "./tail.js";
 
 /** What the archive knows about a segment. An `ArchiveTail` is one that has no footer yet. */
@@ -19,12 +21,14 @@ export interface Segment {
   end: number;
   /** The number of values. */
   values: number;
-  /** The footer, once it has been written. Until then, `index` and `gaps` exist. */
+  /** The footer, once it has been written. Until then, and if it is damaged, `index` and `gaps` exist. */
   footer?: ArchiveFooter | undefined;
   index?: ArchiveIndex | undefined;
   /** These two parts of the footer are loaded when they are first needed. */
   gaps?: Gaps | undefined;
   firstSeqs?: Float64Array | undefined;
+  /** Whether the file is truncated or missing, so that an unknown number of records after `end` are damaged. */
+  isTruncated?: boolean;
 }
 
 /** The most files that stay open for reads in the thread pool. */
@@ -40,12 +44,13 @@ export class SegmentSet {
   readonly cache: FileCache;
   /** Changes whenever a file is replaced or removed. */
   generation = 0;
+  readonly #rebuilding = new WeakMap<Segment, Promise<void>>();
+  #unindexed: number[] | undefined;
   #changing: Promise<unknown> | undefined;
 
   constructor(
     private readonly files: ArchiveFiles,
-    /** Rebuilds a damaged footer from the records. Throws `ArchiveDamaged` if these are damaged too. */
-    readonly rebuild: (segment: Segment) => Promise<void>,
+    readonly reportDamage: (place: ArchivePlace) => void,
   ) {
     this.cache = new FileCache(files.disk, openFilesMax);
   }
@@ -56,7 +61,7 @@ export class SegmentSet {
 
   /**
    * Runs a read on a segment's file, and runs it again if the file has changed in the meantime. Resolves to undefined if
-   * the segment was dropped, and throws `ArchiveDamaged` if it is lost. The read also sees the records in buffers.
+   * the segment was dropped. The read also sees the records in buffers. It never fails because of damage.
    */
   async use<T>(number: number, read: (segment: Segment, file: ReadableFile) => Promise<T>): Promise<T | undefined> {
     for (;;) {
@@ -69,12 +74,51 @@ export class SegmentSet {
         const tail = this.tails.get(number);
         const result = await (tail?.hasHeader === false
           ? read(segment, tail.asFile())
-          : this.cache.use(this.files.path(number), (file) => read(segment, tail?.asFile(file) ?? file)));
+          : this.useFile(number, (file) => read(segment, tail?.asFile(file) ?? file)));
         if (generation === this.generation) return result;
       } catch (cause) {
-        if (generation === this.generation) throw errorCode(cause) === "ENOENT" ? segmentMissing(number) : cause;
+        if (generation === this.generation) throw cause;
       }
     }
+  }
+
+  /** See `RepairableArchive.unindexedSegments`. */
+  unindexed(): readonly number[] {
+    this.#unindexed ??= [...this.finished.values(), ...(this.tail ? [this.tail] : [])]
+      .filter(isUnindexed)
+      .map(({ number }) => number);
+    return this.#unindexed;
+  }
+
+  /** Call this when a segment's index has been replaced or has got a damaged range. */
+  indexChanged(): void {
+    this.#unindexed = undefined;
+  }
+
+  /** Runs a read on what is left of a segment's file. */
+  useFile<T>(number: number, read: (file: SalvagedFile) => Promise<T>): Promise<T> {
+    return this.cache
+      .use(this.files.path(number), (file) => read(new SalvagedFile(file)))
+      .catch((cause) => {
+        if (errorCode(cause) !== "ENOENT" && errorCode(cause) !== "EIO") throw cause;
+        return read(new SalvagedFile(emptyFile));
+      });
+  }
+
+  /** Replaces a segment whose footer is damaged with one whose index is in memory, until a repair writes a new file. */
+  rebuild(segment: Segment): Promise<void> {
+    const rebuilding = this.#rebuilding.get(segment) ?? this.#rebuild(segment);
+    this.#rebuilding.set(segment, rebuilding);
+    return rebuilding.finally(() => this.#rebuilding.delete(segment));
+  }
+
+  async #rebuild(segment: Segment): Promise<void> {
+    const { number, seed, end } = segment;
+    const scan = await this.use(number, (_, file) => scanArchiveSegment(file, seed, { limit: end }));
+    if (scan === undefined || this.finished.get(number) !== segment) return; // It was compacted or dropped.
+    this.finished.set(number, { number, seed, end, values: scan.values, index: scan.index, gaps: scan.gaps });
+    this.indexChanged();
+    this.reportDamage({ segment: number, offset: end });
   }
 
   /** Replaces or removes a segment's file while no read starts. Calls must not overlap. */
@@ -83,6 +127,7 @@ export class SegmentSet {
     this.cache.forget(this.files.path(number));
     const changed = run().finally(() => {
       this.generation++;
+      this.indexChanged();
       this.#changing = undefined;
     });
     this.#changing = changed.catch(() => {}); // The caller gets the error.
@@ -105,6 +150,11 @@ export class SegmentSet {
   }
 }
 
-export function segmentMissing(number: number): ArchiveDamaged {
+/** Reports whether damage hides jobs that the segment's index does not list. */
+export function isUnindexed({ isTruncated = false, index, footer }: Segment): boolean {
+  return isTruncated || (footer?.records ? footer : index)?.minSeq === unknownSeq;
+}
+
+function segmentMissing(number: number): ArchiveDamaged {
   return new ArchiveDamaged(number, 0, "the segment is missing");
 }

@@ -4,7 +4,7 @@ import type { DiskFile, ReadableFile } from "../disk/disk.js";
 import { checksum } from "../format/checksum.js";
 import { getRecordHeader, kinds, putRecordHeader, recordHeaderBytes, segmentHeaderBytes } from "../format/segment.js";
 import { viewOf } from "../format/segment-reader.js";
-import { archiveSegmentBytesMax, restOfSegment } from "./archive-store.js";
+import { archiveSegmentBytesMax, type LostRecord, restOfSegment } from "./archive-store.js";
 import { endlessGapIndex, Gaps, holeBytesOf, recordEndOfGap } from "./gaps.js";
 import { ArchiveIndex } from "./memory-index.js";
 import type { SegmentContent } from "./scan.js";
@@ -55,7 +55,8 @@ export class ArchiveTail implements SegmentContent {
   }
 
   /** Copies a record into the current buffer. Returns true if a buffer has become full and should be written. */
-  put(seq: number, bytes: Uint8Array, isValue: boolean, bodySum = checksum(bytes, this.seed)): boolean {
+  put(seq: number, bytes: Uint8Array, isValue: boolean): boolean {
+    const bodySum = checksum(bytes, this.seed);
     const length = recordHeaderBytes + bytes.length;
     if (this.end + length > archiveSegmentBytesMax)
       throw new Error(`internal error: a record of ${length} bytes does not fit into its file at offset ${this.end}`);
@@ -70,13 +71,19 @@ export class ArchiveTail implements SegmentContent {
     return true;
   }
 
-  /** Adds a gap from the current end up to this offset, which can be `restOfSegment`. */
-  skipTo(offset: number): void {
+  /** Adds a gap, or with `lost` a damaged range, from the current end up to an offset or `restOfSegment`. */
+  skipTo(offset: number, lost?: LostRecord): void {
     const start = this.end;
     const end = recordEndOfGap(start, offset);
     const length = end - start - recordHeaderBytes;
     if (length < 0 || (offset !== restOfSegment && end > archiveSegmentBytesMax))
       throw new Error(`internal error: archive segment ${this.number} cannot have a gap from ${start} to ${offset}`);
+    if (lost !== undefined) {
+      this.#putHeader(recordHeaderBytes, lost.isValue ? kinds.lostValue : kinds.lostJob, lost.seq, 0, offset);
+      if (lost.isValue) this.values++;
+      else this.index.add(lost.seq, start);
+      return this.leaveUnwritten(end);
+    }
     // A gap that frees no block is written as zeros, so that it does not split one write into two.
     const zeros = holeBytesOf(start, offset) === 0 ? length : 0;
     const index = offset === restOfSegment ? endlessGapIndex : 0;
@@ -87,8 +94,8 @@ export class ArchiveTail implements SegmentContent {
     else this.end = end;
   }
 
-  /** Moves the end to this offset without writing the bytes before it. Outside a gap, they read as damage. */
-  leaveUnwritten(offset: number): void {
+  /** Moves the end to this offset without writing the bytes before it. */
+  private leaveUnwritten(offset: number): void {
     const slab = this.#current;
     if (slab !== undefined) {
       // Many short runs of records must not take a whole buffer each.

@@ -84,6 +84,11 @@ export class SimulatedDisk implements Disk {
     }
   }
 
+  /** Makes every read of the 4 KiB around an offset fail with EIO, until the file is replaced or truncated before them. */
+  breakSector(path: string, offset: number): void {
+    this.#file(path).badSectors.push(offset - (offset % 4096));
+  }
+
   /** Flips one bit of the stored content. */
   flipBit(path: string, offset: number, bit: number): void {
     this.#file(path).flip(offset, bit);
@@ -270,6 +275,8 @@ export class SimulatedDisk implements Disk {
     const total = (buffers: readonly Uint8Array[]): number => buffers.reduce((sum, buffer) => sum + buffer.length, 0);
     const read = (position: number, length: number, into?: Uint8Array): Uint8Array => {
       const bytes = content.read(position, length);
+      if (content.badSectors.some((start) => start < position + bytes.length && position < start + 4096))
+        throw failure("EIO", path);
       into?.set(bytes);
       return into?.subarray(0, bytes.length) ?? bytes;
     };
@@ -328,6 +335,7 @@ export class SimulatedDisk implements Disk {
         await this.#before("truncate", path, size, 0);
         alive();
         content.truncate(size);
+        content.badSectors = content.badSectors.filter((start) => start < size);
       },
       close: async () => closeSync(),
     };
@@ -354,6 +362,8 @@ const blocksTouched = (from: number, to: number): number[] =>
 
 /** The bytes of one simulated file: the current content, and the durable content of each sector. */
 export class SimulatedContent {
+  /** The positions of the blocks of 4 KiB that cannot be read. */
+  badSectors: number[] = [];
   size = 0;
   #bytes = new Uint8Array(sectorBytes);
   #durableSize = 0;

@@ -56,6 +56,13 @@ export const kinds = {
   value: 18,
   /** Erased records in the archive. Its body is never written or read (see `archive/gaps.ts`). */
   gap: 19,
+  /**
+   * Stands for a damaged range of the archive whose bytes were not copied. It is only a header. Its index is the
+   * `seq` of `LostRecord`, and the offset at which the range ends takes the place of the body's CRC.
+   */
+  lostJob: 20,
+  /** Like `lostJob`, for a range without finished jobs. */
+  lostValue: 21,
   /** The metadata of a snapshot that this node has written. */
   snapshotMeta: 32,
   /** A chunk of a snapshot. Its index is the chunk's number, counted from 0. */

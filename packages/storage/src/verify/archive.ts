@@ -1,24 +1,26 @@
 // Checks the archive for `corvo verify`. Only the part that was synced has to be intact.
 
+import { type LostRecord, unknownSeq } from "../archive/archive-store.js";
 import { readDropped } from "../archive/dropped.js";
 import { type ArchiveFooter, readFooter } from "../archive/footer.js";
 import { readSyncedMark } from "../archive/marks.js";
+import { SalvagedFile } from "../archive/salvaged-file.js";
 import {
   type ArchiveScan,
   archiveDirectory,
   archiveSegmentIdentity,
   archiveSegmentName,
-  type ScanDamage,
   scanArchiveSegment,
 } from "../archive/scan.js";
-import type { Disk, DiskFile } from "../disk/disk.js";
+import type { Disk, ReadableFile } from "../disk/disk.js";
 import type { DirectoryIdentity } from "../format/identity.js";
 import { encodeSegmentHeader, headerProblem, kinds, seedOf, segmentHeaderBytes } from "../format/segment.js";
 import { readRecordAt } from "../format/segment-reader.js";
 import type { Repairer } from "./repair.js";
 import { type VerifyProblem, type VerifyReport, withRepair } from "./report.js";
 
-const copyOrRestore = "copy the same file from another node of the cluster, or restore a backup";
+const startServer =
+  "start the server. A node of a cluster gets the damaged records from the other nodes. A single node keeps all other jobs, and `corvo doctor` names those that are lost";
 
 /** How far the archive is durable, or undefined if none of it is. */
 type SyncedMark = { segment: number; offset: number } | undefined;
@@ -34,7 +36,7 @@ export async function checkArchive(
   for (const name of names) {
     const file = await disk.open(`${archiveDirectory}/${name}`, "read");
     try {
-      await checkSegment(file, name, identity, synced, report, repairer);
+      await checkSegment(new SalvagedFile(file), name, identity, synced, report, repairer);
     } finally {
       await file.close();
     }
@@ -80,13 +82,13 @@ async function checkMarks(
       offset: 0,
       what: "the segment is missing",
       lost: "the finished jobs in this segment, and the large payloads, checkpoints and results that it contained",
-      next: copyOrRestore,
+      next: startServer,
     });
   return synced;
 }
 
 async function checkSegment(
-  file: DiskFile,
+  file: ReadableFile,
   name: string,
   identity: DirectoryIdentity,
   synced: SyncedMark,
@@ -104,64 +106,57 @@ async function checkSegment(
   const footerOffset = finished && footer !== undefined ? footer.place - segmentHeaderBytes : undefined;
   const limit = number === synced?.segment ? synced.offset : footerOffset;
   const scan = await scanArchiveSegment(file, seed, { limit, checksValues: true });
-  const records = scan.damage?.record ?? scan.index.count + scan.values;
+  const records = scan.index.count + scan.values;
   report.files.push({ path, kind: "archive", bytes: await file.size(), records });
   if (!finished && limit === undefined) return;
-  const inFile = ({ record, offset, what }: ScanDamage) => ({
-    path,
-    record,
-    offset: segmentHeaderBytes + offset,
-    what,
-  });
-  for (const damage of scan.damagedValues)
-    report.problems.push({
-      ...inFile(damage),
-      lost:
-        damage.seq === undefined
-          ? "the large payloads, checkpoints, results and finished jobs from here up to the next intact record"
-          : `a large payload, checkpoint or result of job number ${damage.seq}, unless that job has been deleted`,
-      next: "start the server. A node of a cluster copies the data from the other nodes. A single node marks an unfinished job as dead when it needs the damaged data; to get that data back, restore a backup",
-    });
-  const before = `the finished jobs in the first ${records} records of the file are still readable`;
   if (header !== undefined) {
-    const lost = `it is unknown which jobs are lost; ${before}`;
-    report.problems.push({ path, offset: 0, what: header, lost, next: copyOrRestore });
+    const lost = "nothing, unless the file belongs to another cluster: the header can be rebuilt";
+    report.problems.push({ path, offset: 0, what: header, lost, next: startServer });
   }
-  if (scan.damage !== undefined) {
-    const lost = `the finished jobs from this record on; ${before}`;
-    report.problems.push({ ...inFile(scan.damage), lost, next: copyOrRestore });
-    return;
-  }
+  for (const { record, offset, what, ...content } of scan.damaged)
+    report.problems.push({
+      path,
+      record,
+      offset: segmentHeaderBytes + offset,
+      what,
+      lost: describeLoss(content),
+      next: startServer,
+    });
+  // The footer knows which jobs the damaged records belonged to, so it must stay.
+  if (scan.damaged.length > 0) return;
   if (!finished) return; // Its footer is written when the engine starts the next segment.
   const what =
     footer === undefined ? "the footer is missing or truncated" : await footerProblem(file, footer, scan, seed);
   if (what === undefined) return;
-  const lost = "nothing: the footer can be rebuilt from the records";
+  const lost = scan.isComplete ? "nothing: the footer can be rebuilt from the records" : "any records that followed";
   const problem: VerifyProblem = {
     path,
     record: records,
     offset: segmentHeaderBytes + scan.end,
     what,
     lost,
-    next: withRepair,
+    next: scan.isComplete ? withRepair : startServer,
   };
   report.problems.push(problem);
-  await repairer?.footer(problem, scan, seed);
+  // A new footer would hide from the server that records may be missing.
+  if (scan.isComplete) await repairer?.footer(problem, scan, seed);
+}
+
+function describeLoss({ seq, isValue }: LostRecord): string {
+  if (seq === unknownSeq)
+    return "the large payloads, checkpoints, results and finished jobs from here up to the next intact record";
+  return `${isValue ? "a large payload, checkpoint or result" : "the record"} of job number ${seq}, unless that job has been deleted`;
 }
 
 /** Describes what is wrong with the footer that the end of the segment points to, if anything. */
 async function footerProblem(
-  file: DiskFile,
+  file: ReadableFile,
   footer: ArchiveFooter,
   scan: ArchiveScan,
   seed: number,
 ): Promise<string | undefined> {
   const record = await readRecordAt(file, footer.place, seed, (await file.size()) - footer.place, kinds.footer);
   if (typeof record === "string") return record.replace("the record", "the footer");
-  // The last link of the chain is unknown if the last record is unreadable.
-  const isChained = record.chain === scan.chain || scan.damagedValues.length > 0;
-  const fits = isChained && record.index === footer.records;
-  // A footer that lists more jobs than were found still knows that they existed, so it must stay.
-  if (fits && scan.damagedValues.length > 0) return undefined;
+  const fits = record.chain === scan.chain && record.index === footer.records;
   return fits && footer.records === scan.index.count ? undefined : "the footer does not match the records";
 }

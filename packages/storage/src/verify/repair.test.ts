@@ -156,10 +156,8 @@ describe("verify", () => {
         record: 0,
         offset: 4096,
         what: expect.stringContaining("checksum"),
-        lost: expect.stringContaining(
-          "the finished jobs from this record on; the finished jobs in the first 0 records of the file are still readable",
-        ),
-        next: expect.stringContaining("another node of the cluster"),
+        lost: expect.stringContaining("the record of job number 1,"),
+        next: expect.stringContaining("start the server"),
       },
     ]);
   });

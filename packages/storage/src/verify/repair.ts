@@ -1,10 +1,9 @@
 // The repairs of `corvo verify --repair`. None of them can lose acknowledged data.
 
-import { writeFooter } from "../archive/footer.js";
+import { replaceFooter } from "../archive/footer.js";
 import type { ArchiveScan } from "../archive/scan.js";
 import { type Disk, writeWholeFile } from "../disk/disk.js";
 import { type DirectoryIdentity, encodeIdentity } from "../format/identity.js";
-import { segmentHeaderBytes } from "../format/segment.js";
 import { type FoundSlots, HardStateFile, type LogEnd } from "../log/hard-state.js";
 import { eraseTornWrite } from "../log/segment-log-open.js";
 import type { LogScan } from "../log/segment-log-scan.js";
@@ -34,8 +33,7 @@ export class Repairer {
   async footer(problem: VerifyProblem, scan: ArchiveScan, seed: number): Promise<void> {
     const file = await this.disk.open(problem.path, "write");
     try {
-      await file.truncate(segmentHeaderBytes + scan.end);
-      await writeFooter(file, scan, seed);
+      await replaceFooter(file, scan, seed);
       await file.sync();
     } finally {
       await file.close();

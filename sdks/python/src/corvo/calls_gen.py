@@ -24,10 +24,10 @@ from .types_gen import (
     StepKind,
     StepState,
     WaitCode,
+    WaitKind,
     JobState,
     SequenceMode,
     HoldKind,
-    WaitKind,
     LimitKeyState,
     Overlap,
     CatchUp,
@@ -40,6 +40,23 @@ from .types_gen import (
     ServerInfo,
     PreviewRetryResult,
     PreviewedStep,
+    Explanation,
+    WaitReason,
+    RootCause,
+    QueueInfo,
+    Retention,
+    WaitingSteps,
+    WaitingStep,
+    ClearResult,
+    ClusterStatus,
+    SnapshotInfo,
+    NodeInfo,
+    ArchiveStatus,
+    SearchIndexStatus,
+    LeaderChange,
+    ShardStatus,
+    DiskUsage,
+    WorkerInfo,
     IterationInfo,
     PolicyInfo,
     AuthStatus,
@@ -53,9 +70,6 @@ from .types_gen import (
     AuditPage,
     AuditEntry,
     AuditMetadata,
-    Explanation,
-    WaitReason,
-    RootCause,
     JobFilter,
     JobCounts,
     JobCount,
@@ -78,19 +92,6 @@ from .types_gen import (
     BulkGroup,
     BulkTask,
     BulkItemOutcome,
-    QueueInfo,
-    Retention,
-    WaitingSteps,
-    WaitingStep,
-    ClearResult,
-    ClusterStatus,
-    SnapshotInfo,
-    NodeInfo,
-    SearchIndexStatus,
-    LeaderChange,
-    ShardStatus,
-    DiskUsage,
-    WorkerInfo,
     EventPage,
     Event,
     LimitInfo,
@@ -125,6 +126,23 @@ from .types_gen import (
     decode_server_info,
     decode_preview_retry_result,
     decode_previewed_step,
+    decode_explanation,
+    decode_wait_reason,
+    decode_root_cause,
+    decode_queue_info,
+    decode_retention,
+    decode_waiting_steps,
+    decode_waiting_step,
+    decode_clear_result,
+    decode_cluster_status,
+    decode_snapshot_info,
+    decode_node_info,
+    decode_archive_status,
+    decode_search_index_status,
+    decode_leader_change,
+    decode_shard_status,
+    decode_disk_usage,
+    decode_worker_info,
     decode_iteration_info,
     decode_policy_info,
     decode_auth_status,
@@ -139,9 +157,6 @@ from .types_gen import (
     decode_audit_page,
     decode_audit_entry,
     decode_audit_metadata,
-    decode_explanation,
-    decode_wait_reason,
-    decode_root_cause,
     encode_job_filter,
     decode_job_counts,
     decode_job_count,
@@ -164,19 +179,6 @@ from .types_gen import (
     decode_bulk_group,
     decode_bulk_task,
     decode_bulk_item_outcome,
-    decode_queue_info,
-    decode_retention,
-    decode_waiting_steps,
-    decode_waiting_step,
-    decode_clear_result,
-    decode_cluster_status,
-    decode_snapshot_info,
-    decode_node_info,
-    decode_search_index_status,
-    decode_leader_change,
-    decode_shard_status,
-    decode_disk_usage,
-    decode_worker_info,
     decode_event_page,
     decode_event,
     decode_limit_info,
@@ -1581,202 +1583,6 @@ class ClientBase(Calls):
         result: int = response.deleted
         return result
 
-    async def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None, request_id: str | None = None) -> str | None:
-        """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
-        back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The
-        request fails with `WRONG_STATE` if the job is pending or has a hold other than a question, and with
-        `ALREADY_EXISTS` if another job now holds its unique key. A job that was rejected, or that finished while
-        it was waiting for a decision, is held again. A job's calls continue their child jobs. Retrying a child
-        that is not detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can
-        still use its outcome. If the job has steps, `preview_retry` tells you which of them will run again.
-
-        Args:
-            job_id: The ID of the job.
-            from_step: Runs a finished job again from this step, by removing the step's record and the
-                records of all steps that followed it. Their functions get new idempotency keys as with
-                `from_start`. The job is held if the retry keeps work that the removed steps may have undone. By
-                default, a job continues after its completed steps, and a job with steps that has completed or
-                compensated for a failure is rejected with `WRONG_STATE`.
-            from_start: Runs a finished job again from the beginning, by removing all of its steps. A
-                function gets a new idempotency key if it has completed, or if the handler went on with further
-                steps after its failure or cancellation.
-            keep_steps: Keeps the records of all steps that you do not name. With `from_step`, only that step
-                runs again, and not those that followed it. Without it, the job continues after its recorded
-                steps even if it has completed or compensated. If the named step is a call that has not
-                completed, it continues its child instead of starting a new one. You need the permission
-                `jobs:approve`, because the records that are kept can contradict the new result.
-            force: Lets `from_start` or `from_step` repeat work although a step that may have been meant to
-                undo it has not completed. By default such a retry is rejected, so that a charge whose refund has
-                failed is not made a second time. Set this field only if those steps undo nothing, or if their
-                work has been done in another way.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-
-        Returns:
-            Why the job is held after the retry. It then runs only when that hold has ended, for example
-            through `approve`. The field is empty if the job is not held.
-        """
-        request = job_pb2.RetryJobRequest(
-            job_id=job_id,
-            from_step=None if from_step is None else convert.not_empty("from_step", from_step),
-            from_start=from_start,
-            keep_steps=keep_steps,
-            force=force,
-        )
-        response = await self._change(request, job_pb2.RetryJobResponse, request_id)
-        result: str | None = response.hold_reason or None
-        return result
-
-    async def cancel(self, job_id: str, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
-        """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
-        failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at
-        the latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo
-        them, unless you set `force`. Without `force`, the step functions that it is running are not interrupted.
-        You can ask that of a job with any hold, but its handler runs only when the hold has ended.
-
-        Args:
-            job_id: The ID of the job.
-            note: An explanation of why you are making the change. It is recorded in the audit log, and its
-                first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
-            force: Stops a job with steps and its children at once. By default its handler receives the
-                cancellation first, so that it can undo its steps.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-
-        Returns:
-            `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without
-            steps is cancelled immediately all the same. A job with steps finishes once its handler has
-            undone them.
-        """
-        request = job_pb2.CancelJobRequest(
-            job_id=job_id,
-            note=note,
-            force=force,
-        )
-        response = await self._change(request, job_pb2.CancelJobResponse, request_id)
-        result: CancelStatus = convert.word(response.status)
-        return result
-
-    async def hold(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> None:
-        """Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
-        already has a hold that only a decision can end and that outlasts a retry, such as another operator's or
-        a policy's.
-
-        Args:
-            job_id: The ID of the job.
-            note: An explanation of why you are making the change. It is recorded in the audit log, and its
-                first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-        """
-        request = job_pb2.HoldJobRequest(
-            job_id=job_id,
-            note=note,
-        )
-        await self._change(request, job_pb2.HoldJobResponse, request_id)
-
-    async def approve(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
-        """Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds
-        left.
-
-        Args:
-            job_id: The ID of the job.
-            note: An explanation of why you are making the change. It is recorded in the audit log, and its
-                first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
-            hold_id: The ID of the hold or question that you are deciding on. The request fails with
-                `STALE_HOLD` if the job no longer has that hold. You must set this field to answer a question or
-                to approve a reservation. Without it, the request applies to the first of the job's `holds`.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-        """
-        request = job_pb2.ApproveJobRequest(
-            job_id=job_id,
-            note=note,
-            hold_id=None if hold_id is None else convert.not_empty("hold_id", hold_id),
-        )
-        await self._change(request, job_pb2.ApproveJobResponse, request_id)
-
-    async def reject(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
-        """Rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
-        revise it instead.
-
-        Args:
-            job_id: The ID of the job.
-            note: Why you are rejecting the job. Corvo stores the note on the job. The maximum length is
-                4,096 characters.
-            hold_id: The ID of the hold or question that you are deciding on. The request fails with
-                `STALE_HOLD` if the job no longer has that hold. You must set this field to answer a question.
-                Without it, the request applies to the first of the job's `holds`.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-        """
-        request = job_pb2.RejectJobRequest(
-            job_id=job_id,
-            note=note,
-            hold_id=None if hold_id is None else convert.not_empty("hold_id", hold_id),
-        )
-        await self._change(request, job_pb2.RejectJobResponse, request_id)
-
-    async def move(self, job_id: str, queue: str, *, request_id: str | None = None) -> None:
-        """Moves a job to the back of another queue, without changing its state.
-
-        Args:
-            job_id: The ID of the job.
-            queue: The queue to move the job to. Corvo creates the queue if it does not exist.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-        """
-        request = job_pb2.MoveJobRequest(
-            job_id=job_id,
-            queue=convert.queue_name(queue),
-        )
-        await self._change(request, job_pb2.MoveJobResponse, request_id)
-
-    async def requeue(self, job_id: str, *, request_id: str | None = None) -> None:
-        """Runs a dead job once more without resetting its attempts, so the job is dead again if it fails. The
-        request fails if another job now holds the job's unique key.
-
-        Args:
-            job_id: The ID of the job.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-        """
-        request = job_pb2.RequeueJobRequest(
-            job_id=job_id,
-        )
-        await self._change(request, job_pb2.RequeueJobResponse, request_id)
-
-    async def set_priority(self, job_id: str, priority: Priority, *, request_id: str | None = None) -> None:
-        """Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority
-        level.
-
-        Args:
-            job_id: The ID of the job.
-            priority: A job's priority. From highest to lowest, the priorities are `critical`, `high`,
-                `normal`, and `3` to `9`.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-        """
-        request = job_pb2.ChangeJobPriorityRequest(
-            job_id=job_id,
-            priority=convert.one_of("priority", priority, ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]),
-        )
-        await self._change(request, job_pb2.ChangeJobPriorityResponse, request_id)
-
-    async def delete(self, job_id: str, *, request_id: str | None = None) -> None:
-        """Permanently deletes a job in any state. Its data is erased from the server's files within the time of
-        `--erase-within`, which is one hour by default.
-
-        Args:
-            job_id: The ID of the job.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-        """
-        request = job_pb2.DeleteJobRequest(
-            job_id=job_id,
-        )
-        await self._change(request, job_pb2.DeleteJobResponse, request_id)
-
     async def explain(self, job_id: str) -> Explanation:
         """Returns every reason why a job is not running, along with its position in the queue and its estimated
         start time. If the job is running or has finished, the response says so.
@@ -2048,6 +1854,202 @@ class ClientBase(Calls):
             id=worker_id,
         )
         await self._change(request, cluster_pb2.ResumeWorkerResponse, request_id)
+
+    async def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None, request_id: str | None = None) -> str | None:
+        """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
+        back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The
+        request fails with `WRONG_STATE` if the job is pending or has a hold other than a question, and with
+        `ALREADY_EXISTS` if another job now holds its unique key. A job that was rejected, or that finished while
+        it was waiting for a decision, is held again. A job's calls continue their child jobs. Retrying a child
+        that is not detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can
+        still use its outcome. If the job has steps, `preview_retry` tells you which of them will run again.
+
+        Args:
+            job_id: The ID of the job.
+            from_step: Runs a finished job again from this step, by removing the step's record and the
+                records of all steps that followed it. Their functions get new idempotency keys as with
+                `from_start`. The job is held if the retry keeps work that the removed steps may have undone. By
+                default, a job continues after its completed steps, and a job with steps that has completed or
+                compensated for a failure is rejected with `WRONG_STATE`.
+            from_start: Runs a finished job again from the beginning, by removing all of its steps. A
+                function gets a new idempotency key if it has completed, or if the handler went on with further
+                steps after its failure or cancellation.
+            keep_steps: Keeps the records of all steps that you do not name. With `from_step`, only that step
+                runs again, and not those that followed it. Without it, the job continues after its recorded
+                steps even if it has completed or compensated. If the named step is a call that has not
+                completed, it continues its child instead of starting a new one. You need the permission
+                `jobs:approve`, because the records that are kept can contradict the new result.
+            force: Lets `from_start` or `from_step` repeat work although a step that may have been meant to
+                undo it has not completed. By default such a retry is rejected, so that a charge whose refund has
+                failed is not made a second time. Set this field only if those steps undo nothing, or if their
+                work has been done in another way.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+
+        Returns:
+            Why the job is held after the retry. It then runs only when that hold has ended, for example
+            through `approve`. The field is empty if the job is not held.
+        """
+        request = job_pb2.RetryJobRequest(
+            job_id=job_id,
+            from_step=None if from_step is None else convert.not_empty("from_step", from_step),
+            from_start=from_start,
+            keep_steps=keep_steps,
+            force=force,
+        )
+        response = await self._change(request, job_pb2.RetryJobResponse, request_id)
+        result: str | None = response.hold_reason or None
+        return result
+
+    async def cancel(self, job_id: str, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
+        """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
+        failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at
+        the latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo
+        them, unless you set `force`. Without `force`, the step functions that it is running are not interrupted.
+        You can ask that of a job with any hold, but its handler runs only when the hold has ended.
+
+        Args:
+            job_id: The ID of the job.
+            note: An explanation of why you are making the change. It is recorded in the audit log, and its
+                first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
+            force: Stops a job with steps and its children at once. By default its handler receives the
+                cancellation first, so that it can undo its steps.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+
+        Returns:
+            `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without
+            steps is cancelled immediately all the same. A job with steps finishes once its handler has
+            undone them.
+        """
+        request = job_pb2.CancelJobRequest(
+            job_id=job_id,
+            note=note,
+            force=force,
+        )
+        response = await self._change(request, job_pb2.CancelJobResponse, request_id)
+        result: CancelStatus = convert.word(response.status)
+        return result
+
+    async def hold(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> None:
+        """Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
+        already has a hold that only a decision can end and that outlasts a retry, such as another operator's or
+        a policy's.
+
+        Args:
+            job_id: The ID of the job.
+            note: An explanation of why you are making the change. It is recorded in the audit log, and its
+                first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        request = job_pb2.HoldJobRequest(
+            job_id=job_id,
+            note=note,
+        )
+        await self._change(request, job_pb2.HoldJobResponse, request_id)
+
+    async def approve(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
+        """Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds
+        left.
+
+        Args:
+            job_id: The ID of the job.
+            note: An explanation of why you are making the change. It is recorded in the audit log, and its
+                first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
+            hold_id: The ID of the hold or question that you are deciding on. The request fails with
+                `STALE_HOLD` if the job no longer has that hold. You must set this field to answer a question or
+                to approve a reservation. Without it, the request applies to the first of the job's `holds`.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        request = job_pb2.ApproveJobRequest(
+            job_id=job_id,
+            note=note,
+            hold_id=None if hold_id is None else convert.not_empty("hold_id", hold_id),
+        )
+        await self._change(request, job_pb2.ApproveJobResponse, request_id)
+
+    async def reject(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
+        """Rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
+        revise it instead.
+
+        Args:
+            job_id: The ID of the job.
+            note: Why you are rejecting the job. Corvo stores the note on the job. The maximum length is
+                4,096 characters.
+            hold_id: The ID of the hold or question that you are deciding on. The request fails with
+                `STALE_HOLD` if the job no longer has that hold. You must set this field to answer a question.
+                Without it, the request applies to the first of the job's `holds`.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        request = job_pb2.RejectJobRequest(
+            job_id=job_id,
+            note=note,
+            hold_id=None if hold_id is None else convert.not_empty("hold_id", hold_id),
+        )
+        await self._change(request, job_pb2.RejectJobResponse, request_id)
+
+    async def move(self, job_id: str, queue: str, *, request_id: str | None = None) -> None:
+        """Moves a job to the back of another queue, without changing its state.
+
+        Args:
+            job_id: The ID of the job.
+            queue: The queue to move the job to. Corvo creates the queue if it does not exist.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        request = job_pb2.MoveJobRequest(
+            job_id=job_id,
+            queue=convert.queue_name(queue),
+        )
+        await self._change(request, job_pb2.MoveJobResponse, request_id)
+
+    async def requeue(self, job_id: str, *, request_id: str | None = None) -> None:
+        """Runs a dead job once more without resetting its attempts, so the job is dead again if it fails. The
+        request fails if another job now holds the job's unique key.
+
+        Args:
+            job_id: The ID of the job.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        request = job_pb2.RequeueJobRequest(
+            job_id=job_id,
+        )
+        await self._change(request, job_pb2.RequeueJobResponse, request_id)
+
+    async def set_priority(self, job_id: str, priority: Priority, *, request_id: str | None = None) -> None:
+        """Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority
+        level.
+
+        Args:
+            job_id: The ID of the job.
+            priority: A job's priority. From highest to lowest, the priorities are `critical`, `high`,
+                `normal`, and `3` to `9`.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        request = job_pb2.ChangeJobPriorityRequest(
+            job_id=job_id,
+            priority=convert.one_of("priority", priority, ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]),
+        )
+        await self._change(request, job_pb2.ChangeJobPriorityResponse, request_id)
+
+    async def delete(self, job_id: str, *, request_id: str | None = None) -> None:
+        """Permanently deletes a job in any state. Its data is erased from the server's files within the time of
+        `--erase-within`, which is one hour by default.
+
+        Args:
+            job_id: The ID of the job.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        request = job_pb2.DeleteJobRequest(
+            job_id=job_id,
+        )
+        await self._change(request, job_pb2.DeleteJobResponse, request_id)
 
     async def events(self, *, after: int | None = None, limit: int | None = None, queues: Sequence[str] | None = None, job_ids: Sequence[str] | None = None, types: Sequence[str] | None = None) -> EventPage:
         """Returns a page of stored events, oldest first.
@@ -3233,158 +3235,6 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.delete_signals(job_id, name, request_id=request_id))
 
-    def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None, request_id: str | None = None) -> str | None:
-        """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
-        back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The
-        request fails with `WRONG_STATE` if the job is pending or has a hold other than a question, and with
-        `ALREADY_EXISTS` if another job now holds its unique key. A job that was rejected, or that finished while
-        it was waiting for a decision, is held again. A job's calls continue their child jobs. Retrying a child
-        that is not detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can
-        still use its outcome. If the job has steps, `preview_retry` tells you which of them will run again.
-
-        Args:
-            job_id: The ID of the job.
-            from_step: Runs a finished job again from this step, by removing the step's record and the
-                records of all steps that followed it. Their functions get new idempotency keys as with
-                `from_start`. The job is held if the retry keeps work that the removed steps may have undone. By
-                default, a job continues after its completed steps, and a job with steps that has completed or
-                compensated for a failure is rejected with `WRONG_STATE`.
-            from_start: Runs a finished job again from the beginning, by removing all of its steps. A
-                function gets a new idempotency key if it has completed, or if the handler went on with further
-                steps after its failure or cancellation.
-            keep_steps: Keeps the records of all steps that you do not name. With `from_step`, only that step
-                runs again, and not those that followed it. Without it, the job continues after its recorded
-                steps even if it has completed or compensated. If the named step is a call that has not
-                completed, it continues its child instead of starting a new one. You need the permission
-                `jobs:approve`, because the records that are kept can contradict the new result.
-            force: Lets `from_start` or `from_step` repeat work although a step that may have been meant to
-                undo it has not completed. By default such a retry is rejected, so that a charge whose refund has
-                failed is not made a second time. Set this field only if those steps undo nothing, or if their
-                work has been done in another way.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-
-        Returns:
-            Why the job is held after the retry. It then runs only when that hold has ended, for example
-            through `approve`. The field is empty if the job is not held.
-        """
-        return run(self._calls.retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps, force=force, request_id=request_id))
-
-    def cancel(self, job_id: str, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
-        """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
-        failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at
-        the latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo
-        them, unless you set `force`. Without `force`, the step functions that it is running are not interrupted.
-        You can ask that of a job with any hold, but its handler runs only when the hold has ended.
-
-        Args:
-            job_id: The ID of the job.
-            note: An explanation of why you are making the change. It is recorded in the audit log, and its
-                first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
-            force: Stops a job with steps and its children at once. By default its handler receives the
-                cancellation first, so that it can undo its steps.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-
-        Returns:
-            `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without
-            steps is cancelled immediately all the same. A job with steps finishes once its handler has
-            undone them.
-        """
-        return run(self._calls.cancel(job_id, note=note, force=force, request_id=request_id))
-
-    def hold(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> None:
-        """Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
-        already has a hold that only a decision can end and that outlasts a retry, such as another operator's or
-        a policy's.
-
-        Args:
-            job_id: The ID of the job.
-            note: An explanation of why you are making the change. It is recorded in the audit log, and its
-                first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-        """
-        return run(self._calls.hold(job_id, note=note, request_id=request_id))
-
-    def approve(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
-        """Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds
-        left.
-
-        Args:
-            job_id: The ID of the job.
-            note: An explanation of why you are making the change. It is recorded in the audit log, and its
-                first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
-            hold_id: The ID of the hold or question that you are deciding on. The request fails with
-                `STALE_HOLD` if the job no longer has that hold. You must set this field to answer a question or
-                to approve a reservation. Without it, the request applies to the first of the job's `holds`.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-        """
-        return run(self._calls.approve(job_id, note=note, hold_id=hold_id, request_id=request_id))
-
-    def reject(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
-        """Rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
-        revise it instead.
-
-        Args:
-            job_id: The ID of the job.
-            note: Why you are rejecting the job. Corvo stores the note on the job. The maximum length is
-                4,096 characters.
-            hold_id: The ID of the hold or question that you are deciding on. The request fails with
-                `STALE_HOLD` if the job no longer has that hold. You must set this field to answer a question.
-                Without it, the request applies to the first of the job's `holds`.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-        """
-        return run(self._calls.reject(job_id, note=note, hold_id=hold_id, request_id=request_id))
-
-    def move(self, job_id: str, queue: str, *, request_id: str | None = None) -> None:
-        """Moves a job to the back of another queue, without changing its state.
-
-        Args:
-            job_id: The ID of the job.
-            queue: The queue to move the job to. Corvo creates the queue if it does not exist.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-        """
-        return run(self._calls.move(job_id, queue, request_id=request_id))
-
-    def requeue(self, job_id: str, *, request_id: str | None = None) -> None:
-        """Runs a dead job once more without resetting its attempts, so the job is dead again if it fails. The
-        request fails if another job now holds the job's unique key.
-
-        Args:
-            job_id: The ID of the job.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-        """
-        return run(self._calls.requeue(job_id, request_id=request_id))
-
-    def set_priority(self, job_id: str, priority: Priority, *, request_id: str | None = None) -> None:
-        """Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority
-        level.
-
-        Args:
-            job_id: The ID of the job.
-            priority: A job's priority. From highest to lowest, the priorities are `critical`, `high`,
-                `normal`, and `3` to `9`.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-        """
-        return run(self._calls.set_priority(job_id, priority, request_id=request_id))
-
-    def delete(self, job_id: str, *, request_id: str | None = None) -> None:
-        """Permanently deletes a job in any state. Its data is erased from the server's files within the time of
-        `--erase-within`, which is one hour by default.
-
-        Args:
-            job_id: The ID of the job.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-        """
-        return run(self._calls.delete(job_id, request_id=request_id))
-
     def explain(self, job_id: str) -> Explanation:
         """Returns every reason why a job is not running, along with its position in the queue and its estimated
         start time. If the job is running or has finished, the response says so.
@@ -3584,6 +3434,158 @@ class SyncClientBase(SyncCalls):
                 within an hour.
         """
         return run(self._calls.resume_worker(worker_id, request_id=request_id))
+
+    def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None, request_id: str | None = None) -> str | None:
+        """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
+        back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The
+        request fails with `WRONG_STATE` if the job is pending or has a hold other than a question, and with
+        `ALREADY_EXISTS` if another job now holds its unique key. A job that was rejected, or that finished while
+        it was waiting for a decision, is held again. A job's calls continue their child jobs. Retrying a child
+        that is not detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can
+        still use its outcome. If the job has steps, `preview_retry` tells you which of them will run again.
+
+        Args:
+            job_id: The ID of the job.
+            from_step: Runs a finished job again from this step, by removing the step's record and the
+                records of all steps that followed it. Their functions get new idempotency keys as with
+                `from_start`. The job is held if the retry keeps work that the removed steps may have undone. By
+                default, a job continues after its completed steps, and a job with steps that has completed or
+                compensated for a failure is rejected with `WRONG_STATE`.
+            from_start: Runs a finished job again from the beginning, by removing all of its steps. A
+                function gets a new idempotency key if it has completed, or if the handler went on with further
+                steps after its failure or cancellation.
+            keep_steps: Keeps the records of all steps that you do not name. With `from_step`, only that step
+                runs again, and not those that followed it. Without it, the job continues after its recorded
+                steps even if it has completed or compensated. If the named step is a call that has not
+                completed, it continues its child instead of starting a new one. You need the permission
+                `jobs:approve`, because the records that are kept can contradict the new result.
+            force: Lets `from_start` or `from_step` repeat work although a step that may have been meant to
+                undo it has not completed. By default such a retry is rejected, so that a charge whose refund has
+                failed is not made a second time. Set this field only if those steps undo nothing, or if their
+                work has been done in another way.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+
+        Returns:
+            Why the job is held after the retry. It then runs only when that hold has ended, for example
+            through `approve`. The field is empty if the job is not held.
+        """
+        return run(self._calls.retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps, force=force, request_id=request_id))
+
+    def cancel(self, job_id: str, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
+        """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
+        failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at
+        the latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo
+        them, unless you set `force`. Without `force`, the step functions that it is running are not interrupted.
+        You can ask that of a job with any hold, but its handler runs only when the hold has ended.
+
+        Args:
+            job_id: The ID of the job.
+            note: An explanation of why you are making the change. It is recorded in the audit log, and its
+                first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
+            force: Stops a job with steps and its children at once. By default its handler receives the
+                cancellation first, so that it can undo its steps.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+
+        Returns:
+            `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without
+            steps is cancelled immediately all the same. A job with steps finishes once its handler has
+            undone them.
+        """
+        return run(self._calls.cancel(job_id, note=note, force=force, request_id=request_id))
+
+    def hold(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> None:
+        """Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
+        already has a hold that only a decision can end and that outlasts a retry, such as another operator's or
+        a policy's.
+
+        Args:
+            job_id: The ID of the job.
+            note: An explanation of why you are making the change. It is recorded in the audit log, and its
+                first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        return run(self._calls.hold(job_id, note=note, request_id=request_id))
+
+    def approve(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
+        """Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds
+        left.
+
+        Args:
+            job_id: The ID of the job.
+            note: An explanation of why you are making the change. It is recorded in the audit log, and its
+                first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
+            hold_id: The ID of the hold or question that you are deciding on. The request fails with
+                `STALE_HOLD` if the job no longer has that hold. You must set this field to answer a question or
+                to approve a reservation. Without it, the request applies to the first of the job's `holds`.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        return run(self._calls.approve(job_id, note=note, hold_id=hold_id, request_id=request_id))
+
+    def reject(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
+        """Rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
+        revise it instead.
+
+        Args:
+            job_id: The ID of the job.
+            note: Why you are rejecting the job. Corvo stores the note on the job. The maximum length is
+                4,096 characters.
+            hold_id: The ID of the hold or question that you are deciding on. The request fails with
+                `STALE_HOLD` if the job no longer has that hold. You must set this field to answer a question.
+                Without it, the request applies to the first of the job's `holds`.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        return run(self._calls.reject(job_id, note=note, hold_id=hold_id, request_id=request_id))
+
+    def move(self, job_id: str, queue: str, *, request_id: str | None = None) -> None:
+        """Moves a job to the back of another queue, without changing its state.
+
+        Args:
+            job_id: The ID of the job.
+            queue: The queue to move the job to. Corvo creates the queue if it does not exist.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        return run(self._calls.move(job_id, queue, request_id=request_id))
+
+    def requeue(self, job_id: str, *, request_id: str | None = None) -> None:
+        """Runs a dead job once more without resetting its attempts, so the job is dead again if it fails. The
+        request fails if another job now holds the job's unique key.
+
+        Args:
+            job_id: The ID of the job.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        return run(self._calls.requeue(job_id, request_id=request_id))
+
+    def set_priority(self, job_id: str, priority: Priority, *, request_id: str | None = None) -> None:
+        """Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority
+        level.
+
+        Args:
+            job_id: The ID of the job.
+            priority: A job's priority. From highest to lowest, the priorities are `critical`, `high`,
+                `normal`, and `3` to `9`.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        return run(self._calls.set_priority(job_id, priority, request_id=request_id))
+
+    def delete(self, job_id: str, *, request_id: str | None = None) -> None:
+        """Permanently deletes a job in any state. Its data is erased from the server's files within the time of
+        `--erase-within`, which is one hour by default.
+
+        Args:
+            job_id: The ID of the job.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        return run(self._calls.delete(job_id, request_id=request_id))
 
     def events(self, *, after: int | None = None, limit: int | None = None, queues: Sequence[str] | None = None, job_ids: Sequence[str] | None = None, types: Sequence[str] | None = None) -> EventPage:
         """Returns a page of stored events, oldest first.

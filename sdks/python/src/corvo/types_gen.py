@@ -23,10 +23,10 @@ __all__ = [
     "StepKind",
     "StepState",
     "WaitCode",
+    "WaitKind",
     "JobState",
     "SequenceMode",
     "HoldKind",
-    "WaitKind",
     "LimitKeyState",
     "Overlap",
     "CatchUp",
@@ -39,6 +39,23 @@ __all__ = [
     "ServerInfo",
     "PreviewRetryResult",
     "PreviewedStep",
+    "Explanation",
+    "WaitReason",
+    "RootCause",
+    "QueueInfo",
+    "Retention",
+    "WaitingSteps",
+    "WaitingStep",
+    "ClearResult",
+    "ClusterStatus",
+    "SnapshotInfo",
+    "NodeInfo",
+    "ArchiveStatus",
+    "SearchIndexStatus",
+    "LeaderChange",
+    "ShardStatus",
+    "DiskUsage",
+    "WorkerInfo",
     "IterationInfo",
     "PolicyInfo",
     "AuthStatus",
@@ -52,9 +69,6 @@ __all__ = [
     "AuditPage",
     "AuditEntry",
     "AuditMetadata",
-    "Explanation",
-    "WaitReason",
-    "RootCause",
     "JobFilter",
     "JobCounts",
     "JobCount",
@@ -77,19 +91,6 @@ __all__ = [
     "BulkGroup",
     "BulkTask",
     "BulkItemOutcome",
-    "QueueInfo",
-    "Retention",
-    "WaitingSteps",
-    "WaitingStep",
-    "ClearResult",
-    "ClusterStatus",
-    "SnapshotInfo",
-    "NodeInfo",
-    "SearchIndexStatus",
-    "LeaderChange",
-    "ShardStatus",
-    "DiskUsage",
-    "WorkerInfo",
     "EventPage",
     "Event",
     "LimitInfo",
@@ -131,6 +132,8 @@ StepState = Literal["open", "completed", "failed", "cancelled"]
 """The state of a step."""
 WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "throttled", "scheduled", "retry_backoff", "held", "running", "lease_waits_for_worker", "finished", "no_worker", "waits_for_jobs", "dependency_failed", "budget_spent", "held_by_policy", "guardrail", "expires", "no_leader", "held_back", "workers_busy", "limit", "sequence", "waits_for_step", "deadlock", "signal_taken", "cancelling"]
 """A reason why a job is not running. Each value describes the fields of `ExplainReason` that give the details."""
+WaitKind = Literal["signal", "sleep", "question", "child", "race"]
+"""What a suspended job is waiting for at one step."""
 JobState = Literal["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"]
 """The state of a job."""
 SequenceMode = Literal["append", "replace", "collect", "cancel"]
@@ -139,8 +142,6 @@ with the same mode. Otherwise the new job is appended.
 """
 HoldKind = Literal["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition"]
 """What has put a job on hold."""
-WaitKind = Literal["signal", "sleep", "question", "child", "race"]
-"""What a suspended job is waiting for at one step."""
 LimitKeyState = Literal["open", "full", "rate_limited", "paused"]
 """Whether a key of a limit lets jobs start."""
 Overlap = Literal["skip", "allow", "buffer_one", "cancel_previous"]
@@ -252,6 +253,833 @@ def decode_previewed_step(message: step_pb2.PreviewedStep) -> PreviewedStep:
         kind=convert.enum_word(step_pb2.StepKind, "STEP_KIND_", message.kind),
         state=convert.enum_word(step_pb2.StepState, "STEP_STATE_", message.state),
         new_key=message.new_key,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class Explanation:
+    """Why a job is not running, and when it is likely to start.
+
+    Attributes:
+        job_id: The ID of the job.
+        queue: The queue that the job belongs to.
+        state: The job's state: `pending`, `scheduled`, `active`, `retrying`, `held`, `completed`, `dead` or
+            `cancelled`.
+        summary: A human-readable explanation of the most important reason.
+        reasons: All reasons why the job is not running. The reasons that you can act on come first.
+        place: The job's position in its queue, where 1 means that it is next. It is None if the job is not
+            pending.
+        pending: The number of pending jobs in the job's queue.
+        rate_per_second: How many jobs per second have been starting in the job's queue, over about the last
+            minute. It is 0 if none started or if there is not enough data yet.
+        estimated_start_at: When the job should start if the queue keeps its current pace and nothing else
+            blocks the job. It is not set if no estimate is possible.
+        root_cause: Where the waiting ends, if the job waits for a child, a dependency or an earlier job of
+            its sequence. Of several such jobs, it names one that needs someone to act. It is not set in a
+            deadlock, or if you cannot access that job's queue.
+    """
+
+    job_id: str
+    queue: str
+    state: JobState
+    summary: str
+    reasons: list[WaitReason]
+    place: int | None
+    pending: int
+    rate_per_second: float
+    estimated_start_at: datetime | None
+    root_cause: RootCause | None
+
+    def __str__(self) -> str:
+        return f"job {self.job_id} of {self.queue!r} is {self.state}: {self.summary}"
+
+
+def decode_explanation(message: explain_pb2.ExplainJobResponse) -> Explanation:
+    return Explanation(
+        job_id=message.job_id,
+        queue=message.queue,
+        state=convert.word(message.state),
+        summary=message.summary,
+        reasons=[decode_wait_reason(item) for item in message.reasons],
+        place=message.place or None,
+        pending=message.pending,
+        rate_per_second=message.rate_per_second,
+        estimated_start_at=message.estimated_start_at.ToDatetime(UTC) if message.HasField("estimated_start_at") else None,
+        root_cause=decode_root_cause(message.root_cause) if message.HasField("root_cause") else None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class WaitReason:
+    """One reason why a job is not running. Which fields are set depends on `code`.
+
+    Attributes:
+        code: The kind of reason.
+        message: A human-readable explanation.
+        until: When the reason will stop applying without any intervention, if that time is known.
+        job_ids: The IDs of up to 10 other jobs that are involved.
+        workers: The IDs of up to 10 workers that are involved.
+        name: The name of the budget, policy or state that is involved.
+        limit: The limit that is involved, such as a queue's concurrency limit.
+        current: The current value that is being compared with `limit`.
+        actor: The name of the user or API key that caused the situation, for example by pausing the queue.
+        at: When the situation began, for example when the queue was paused.
+        detail: Further details, such as the last error or why the job was held.
+        remedy: A CLI command that would unblock the job, if there is one.
+        key: The key of the limit or sequence, the group, or the signal that is involved.
+    """
+
+    code: WaitCode
+    message: str
+    until: datetime | None
+    job_ids: list[str]
+    workers: list[str]
+    name: str | None
+    limit: int
+    current: int
+    actor: str | None
+    at: datetime | None
+    detail: str | None
+    remedy: str | None
+    key: str | None
+
+
+def decode_wait_reason(message: explain_pb2.ExplainReason) -> WaitReason:
+    return WaitReason(
+        code=convert.enum_word(explain_pb2.ExplainReasonCode, "EXPLAIN_REASON_CODE_", message.code),
+        message=message.message,
+        until=message.until.ToDatetime(UTC) if message.HasField("until") else None,
+        job_ids=[item for item in message.job_ids],
+        workers=[item for item in message.workers],
+        name=message.name or None,
+        limit=message.limit,
+        current=message.current,
+        actor=message.actor or None,
+        at=message.at.ToDatetime(UTC) if message.HasField("at") else None,
+        detail=message.detail or None,
+        remedy=message.remedy or None,
+        key=message.key or None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class RootCause:
+    """The job at the end of a chain of waits, and why that job has not finished.
+
+    Attributes:
+        job_id: The ID of that job.
+        queue: The queue that it belongs to.
+        reason: Its most important reason, with a remedy if there is one.
+        via_job_ids: The IDs of the first 10 jobs between the explained job and that job, each of which waits
+            for the next.
+    """
+
+    job_id: str
+    queue: str
+    reason: WaitReason | None
+    via_job_ids: list[str]
+
+
+def decode_root_cause(message: explain_pb2.RootCause) -> RootCause:
+    return RootCause(
+        job_id=message.job_id,
+        queue=message.queue,
+        reason=decode_wait_reason(message.reason) if message.HasField("reason") else None,
+        via_job_ids=[item for item in message.via_job_ids],
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class QueueInfo:
+    """A queue with its settings and job counts.
+
+    Attributes:
+        name: The name of the queue.
+        paused: True if the queue is paused, so that workers receive no jobs from it.
+        max_concurrency: The queue's concurrency limit, which is the most jobs that can run at once. It is
+            None if there is no limit.
+        rate_limit: The queue's rate limit, which is the most jobs that can start within `rate_window`. It is
+            None if there is no limit.
+        rate_window: The length of the rate limit's sliding window in seconds.
+        created_at: When the queue was first used.
+        pending: The number of jobs that are waiting for a worker.
+        active: The number of jobs that are running.
+        held: The number of jobs that are held for approval.
+        completed: The number of completed jobs that are still stored.
+        dead: The number of dead jobs that are still stored.
+        scheduled: The number of jobs in the state `scheduled`. They are either `delayed`, or suspended until
+            a step finishes.
+        retrying: The number of jobs that are waiting to be retried.
+        cancelled: The number of cancelled jobs that are still stored.
+        enqueued: The total number of stored jobs in all states.
+        failed: The number of failed attempts since the queue was created.
+        oldest_pending_at: When the job at the front of the queue was enqueued. It is not set if there are no
+            pending jobs.
+        max_depth: The queue's maximum size, counted as its pending, scheduled and retrying jobs. It is None
+            if there is no limit.
+        in_per_second: The number of jobs enqueued per second, over about the last 10 seconds.
+        out_per_second: The number of attempts started per second, over about the last 10 seconds.
+        workers: The number of workers that are waiting for the queue's jobs or have fetched from it within
+            the last minute.
+        why: Why the job at the front of the queue is not starting. It is not set if nothing is blocking the
+            queue.
+        max_group_depth: The maximum number of unfinished jobs in each group. It is 0 if there is no limit.
+        ageing: The waiting time in seconds that makes up for one level of priority. It is 0 if ageing is
+            off.
+        retention: The queue's own retention settings. It is not set if the server's defaults apply.
+        text_index: True if the words in the queue's payloads are indexed for search.
+        unfinished_bytes: The disk space that the large values of unfinished jobs use on each node, in bytes.
+        finished_bytes: The disk space that finished jobs use on each node, in bytes.
+        suspended: The number of jobs that are suspended until a step finishes. Each of them also counts as
+            `scheduled` or `held`.
+        delayed: The number of `scheduled` jobs that are waiting for their scheduled time, and are not
+            suspended.
+    """
+
+    name: str
+    paused: bool
+    max_concurrency: int | None
+    rate_limit: int | None
+    rate_window: float | None
+    created_at: datetime | None
+    pending: int
+    active: int
+    held: int
+    completed: int
+    dead: int
+    scheduled: int
+    retrying: int
+    cancelled: int
+    enqueued: int
+    failed: int
+    oldest_pending_at: datetime | None
+    max_depth: int | None
+    in_per_second: float
+    out_per_second: float
+    workers: int
+    why: WaitReason | None
+    max_group_depth: int
+    ageing: float
+    retention: Retention | None
+    text_index: bool
+    unfinished_bytes: int
+    finished_bytes: int
+    suspended: int
+    delayed: int
+
+
+def decode_queue_info(message: queue_pb2.Queue) -> QueueInfo:
+    return QueueInfo(
+        name=message.name,
+        paused=message.paused,
+        max_concurrency=message.max_concurrency or None,
+        rate_limit=message.rate_limit or None,
+        rate_window=message.rate_window_ms / 1000 or None,
+        created_at=message.created_at.ToDatetime(UTC) if message.HasField("created_at") else None,
+        pending=message.pending,
+        active=message.active,
+        held=message.held,
+        completed=message.completed,
+        dead=message.dead,
+        scheduled=message.scheduled,
+        retrying=message.retrying,
+        cancelled=message.cancelled,
+        enqueued=message.enqueued,
+        failed=message.failed,
+        oldest_pending_at=message.oldest_pending_at.ToDatetime(UTC) if message.HasField("oldest_pending_at") else None,
+        max_depth=message.max_depth or None,
+        in_per_second=message.in_per_second,
+        out_per_second=message.out_per_second,
+        workers=message.workers,
+        why=decode_wait_reason(message.why) if message.HasField("why") else None,
+        max_group_depth=message.max_group_depth,
+        ageing=message.ageing_ms / 1000,
+        retention=decode_retention(message.retention) if message.HasField("retention") else None,
+        text_index=message.text_index,
+        unfinished_bytes=message.unfinished_bytes,
+        finished_bytes=message.finished_bytes,
+        suspended=message.suspended,
+        delayed=message.delayed,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class Retention:
+    """How long finished jobs are kept. The server's default applies to each duration that is not set.
+
+    Attributes:
+        completed: How long completed jobs are kept in seconds.
+        dead: How long dead jobs are kept in seconds.
+        cancelled: How long cancelled jobs are kept in seconds.
+        max_bytes: The most disk space that finished jobs may use, in bytes. It is None if there is no limit.
+    """
+
+    completed: float | None
+    dead: float | None
+    cancelled: float | None
+    max_bytes: int | None
+
+
+def decode_retention(message: queue_pb2.Retention) -> Retention:
+    return Retention(
+        completed=message.completed_ms / 1000 if message.HasField("completed_ms") else None,
+        dead=message.dead_ms / 1000 if message.HasField("dead_ms") else None,
+        cancelled=message.cancelled_ms / 1000 if message.HasField("cancelled_ms") else None,
+        max_bytes=message.max_bytes or None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class WaitingSteps:
+    """The steps at which suspended jobs are waiting.
+
+    Attributes:
+        steps: The steps, starting with the one that has the most jobs.
+        suspended: The number of suspended jobs. Each job counts once, even if its steps are not listed.
+        omitted: The number of steps that were left out because of `limit`.
+    """
+
+    steps: list[WaitingStep]
+    suspended: int
+    omitted: int
+
+
+def decode_waiting_steps(message: queue_pb2.ListWaitingStepsResponse) -> WaitingSteps:
+    return WaitingSteps(
+        steps=[decode_waiting_step(item) for item in message.steps],
+        suspended=message.suspended,
+        omitted=message.omitted,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class WaitingStep:
+    """The jobs of one queue that are waiting at the same step.
+
+    Attributes:
+        queue: The name of the queue.
+        step: The step's pattern, which is its name with `*` in place of numbers, IDs and everything after a
+            slash. For example, `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search
+            for these jobs. If a queue has more than 1,000 patterns, the rest are combined in entries whose
+            `step` is empty.
+        waiting_for: What the step is waiting for.
+        jobs: The number of jobs that are waiting at the step.
+        longest_wait: The longest time that one of these jobs has waited since its step started in seconds.
+        median_wait: The median time that these jobs have waited so far in seconds.
+    """
+
+    queue: str
+    step: str
+    waiting_for: WaitKind
+    jobs: int
+    longest_wait: float
+    median_wait: float
+
+
+def decode_waiting_step(message: queue_pb2.WaitingStep) -> WaitingStep:
+    return WaitingStep(
+        queue=message.queue,
+        step=message.step,
+        waiting_for=convert.enum_word(queue_pb2.WaitKind, "WAIT_KIND_", message.waiting_for),
+        jobs=message.jobs,
+        longest_wait=message.longest_wait_ms / 1000,
+        median_wait=message.median_wait_ms / 1000,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class ClearResult:
+    """The result of `clear_queue`.
+
+    Attributes:
+        kept: The number of pending and scheduled jobs that were kept because they belong to workflows that
+            have started.
+    """
+
+    kept: int
+
+
+def decode_clear_result(message: queue_pb2.ClearQueueResponse) -> ClearResult:
+    return ClearResult(
+        kept=message.kept,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterStatus:
+    """The health of a cluster, as one of its nodes sees it.
+
+    Attributes:
+        mode: `cluster` if the server has one shard, or `multi-raft` if it has several.
+        state: This node's Raft role: `Leader`, `Follower`, `Candidate` or `Shutdown`.
+        status: The overall health, which is normally `healthy`. `degraded` means that everything works but a
+            node is not responding. `read_only` means that new jobs are rejected because disk or memory is full.
+            `no_leader` means that the cluster has no leader. `copying` means that this node is copying data from
+            the leader, and `starting` means that it is not ready yet.
+        leader_id: The name of the leader. It is None if no leader is known.
+        leader_addr: The leader's Raft address. It is empty for a standalone server.
+        node_id: The name of the node that answered this request.
+        applied_index: The index of the last log entry that this node has applied.
+        commit_index: The index of the last log entry that this node knows to be committed.
+        term: The current Raft term, which increases with each leader election.
+        durable: False if the server was started with `--durable=false`, so that it responds before data is
+            on disk.
+        raft_store: The storage engine for the Raft log: `segments` or `level`.
+        lifecycle_events: True if the server records job events.
+        snapshot_threshold: The minimum number of log entries between two snapshots.
+        apply_max_pending: The maximum number of write requests that can wait to be applied. Beyond this
+            limit, the server rejects requests as overloaded.
+        apply_pending_now: The number of write requests that are currently waiting to be applied.
+        applied_total: The number of commands that this node has applied since it started.
+        overload_total: The number of requests that this node has rejected because too many writes were
+            waiting.
+        state_hash: A hash of all changes to the data, in hexadecimal. Healthy nodes have the same hash at
+            the same `applied_index`.
+        snapshot: Details of this node's snapshots.
+        nodes: The nodes in the cluster.
+        live_jobs: The number of unfinished jobs.
+        state_bytes: The memory used by jobs and other stored data, in bytes.
+        search_index: The status of this node's search index.
+        leader_changes: The last 20 leader changes that this node has seen since it started, newest first.
+        shards: The number of shards.
+        groups: The status of each shard. It is returned only if there are several shards and you have access
+            to all queues in the `default` namespace. In that case, the top-level leader, term and state hash
+            describe shard 0, and the top-level counters are totals for all shards.
+        leader_since: When this node first saw the current leader take over. It is not set if there is no
+            leader.
+        commit_p99: The 99th percentile of the time to commit and apply a log entry on this node in seconds.
+            It covers the last 30 to 60 seconds, is accurate to about 10%, and is 0 if there were no writes.
+        backup_at: When the most recent backup of any node was completed. It is not set if no backup is
+            known.
+        engine_level: The version of the job-processing rules that the cluster currently uses. During an
+            upgrade, the level rises 10 minutes after every node supports a higher level, and it never falls.
+            With several shards, this is the lowest level of any shard.
+        disk_usage: What uses the space in this node's data directory, for all shards together. It is
+            returned only if you have access to all queues in the `default` namespace.
+        default_retention: This node's retention flags. The durations apply to queues that do not set their
+            own, and `max_bytes` limits the finished jobs of all queues together.
+    """
+
+    mode: str
+    state: Literal["Leader", "Follower", "Candidate", "Shutdown"]
+    status: Literal["healthy", "degraded", "read_only", "no_leader", "copying", "starting"]
+    leader_id: str | None
+    leader_addr: str
+    node_id: str
+    applied_index: int
+    commit_index: int
+    term: int
+    durable: bool
+    raft_store: str
+    lifecycle_events: bool
+    snapshot_threshold: int
+    apply_max_pending: int
+    apply_pending_now: int
+    applied_total: int
+    overload_total: int
+    state_hash: str
+    snapshot: SnapshotInfo
+    nodes: list[NodeInfo]
+    live_jobs: int
+    state_bytes: int
+    search_index: SearchIndexStatus
+    leader_changes: list[LeaderChange]
+    shards: int
+    groups: list[ShardStatus]
+    leader_since: datetime | None
+    commit_p99: float
+    backup_at: datetime | None
+    engine_level: int
+    disk_usage: DiskUsage | None
+    default_retention: Retention | None
+
+
+def decode_cluster_status(message: cluster_pb2.GetClusterStatusResponse) -> ClusterStatus:
+    return ClusterStatus(
+        mode=message.mode,
+        state=convert.word(message.state),
+        status=convert.word(message.status),
+        leader_id=message.leader_id or None,
+        leader_addr=message.leader_addr,
+        node_id=message.node_id,
+        applied_index=int(message.applied_index or 0),
+        commit_index=int(message.commit_index or 0),
+        term=message.term,
+        durable=not message.raft_nosync,
+        raft_store=message.raft_store,
+        lifecycle_events=message.lifecycle_events,
+        snapshot_threshold=message.snapshot_threshold,
+        apply_max_pending=message.apply_max_pending,
+        apply_pending_now=message.apply_pending_now,
+        applied_total=message.applied_total,
+        overload_total=message.overload_total,
+        state_hash=message.state_hash,
+        snapshot=decode_snapshot_info(message.snapshot),
+        nodes=[decode_node_info(item) for item in message.nodes],
+        live_jobs=message.live_jobs,
+        state_bytes=message.state_bytes,
+        search_index=decode_search_index_status(message.sqlite_mirror),
+        leader_changes=[decode_leader_change(item) for item in message.leader_changes],
+        shards=message.shards or 1,
+        groups=[decode_shard_status(item) for item in message.groups],
+        leader_since=message.leader_since.ToDatetime(UTC) if message.HasField("leader_since") else None,
+        commit_p99=message.commit_p99_us / 1000000,
+        backup_at=message.backup_at.ToDatetime(UTC) if message.HasField("backup_at") else None,
+        engine_level=message.engine_level,
+        disk_usage=decode_disk_usage(message.disk_usage) if message.HasField("disk_usage") else None,
+        default_retention=decode_retention(message.default_retention) if message.HasField("default_retention") else None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class SnapshotInfo:
+    """Details of the snapshots on a node's disk.
+
+    Attributes:
+        count: The number of snapshots on disk.
+        latest_index: The log index of the latest snapshot, or 0 if there is no snapshot.
+        latest_term: The Raft term of the latest snapshot.
+        latest_size: The size of the latest snapshot in bytes.
+    """
+
+    count: int
+    latest_index: int
+    latest_term: int
+    latest_size: int
+
+
+def decode_snapshot_info(message: cluster_pb2.SnapshotInfo) -> SnapshotInfo:
+    return SnapshotInfo(
+        count=message.count,
+        latest_index=message.latest_index,
+        latest_term=message.latest_term,
+        latest_size=message.latest_size,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class NodeInfo:
+    """One node in the cluster.
+
+    Attributes:
+        id: The node's name.
+        address: The address at which other nodes reach this node.
+        voter: True if the node votes in leader elections and counts towards a majority.
+        role: The node's Raft role: `Leader`, `Follower` or `Candidate`. It is `Rejoining` while the node
+            replaces damaged or lost data with a copy from the cluster, and empty if the node is not responding.
+        self: True for the node that answered this request.
+        url: The URL at which clients reach the node, if known.
+        version: The version of Corvo that the node runs, if known.
+        reachable: True if the node has been heard from within the last 2 seconds.
+        lag: How many log entries the node is behind the leader. Only the leader reports this number, and
+            other nodes report 0.
+        applied_index: The index of the last log entry that the node has applied. Nodes report it every
+            second.
+        entries_per_second: How many log entries the node has applied per second, over about the last 10
+            seconds.
+        round_trip: The network round-trip time to the node in seconds, taken as the shortest of the last 8
+            measurements. It is 0 if unknown, and for the node that answered this request.
+        sync_p99: The 99th percentile of the time that the node needed to sync its log to disk in seconds. It
+            covers the last 30 to 60 seconds, and is 0 if unknown or if there were no writes.
+        disk_free_bytes: The free space on the disk that holds the node's data directory, in bytes. It is
+            None if unknown.
+        disk_bytes: The total size of the disk that holds the node's data directory, in bytes. It is 0 if
+            unknown.
+        snapshot_at: When the node last wrote a snapshot. It is not set if the node has written none since it
+            started.
+        clock_offset: How far the node's clock is ahead of the clock of the node that answered this request
+            in seconds. The measurement includes network delay.
+        heard_at: When the node last reported its status. It is not set for the node that answered this
+            request, or if there has been no report yet.
+        engine_level_max: The highest version of the job-processing rules (the engine level) that the node
+            supports.
+        behind: True if the node is reachable, but is still starting or has not caught up with the leader.
+        archive: What the node has found in its archive, which holds finished jobs and large payloads. Only
+            admins of the whole server see it.
+    """
+
+    id: str
+    address: str
+    voter: bool
+    role: Literal["Leader", "Follower", "Candidate", "Rejoining"] | None
+    self: bool
+    url: str | None
+    version: str | None
+    reachable: bool
+    lag: int
+    applied_index: int
+    entries_per_second: float
+    round_trip: float
+    sync_p99: float
+    disk_free_bytes: int | None
+    disk_bytes: int
+    snapshot_at: datetime | None
+    clock_offset: float
+    heard_at: datetime | None
+    engine_level_max: int
+    behind: bool
+    archive: ArchiveStatus | None
+
+
+def decode_node_info(message: cluster_pb2.ClusterNode) -> NodeInfo:
+    return NodeInfo(
+        id=message.id,
+        address=message.address,
+        voter=message.voter,
+        role=convert.word(message.role) or None,
+        self=message.self,
+        url=message.client_url or None,
+        version=message.version or None,
+        reachable=message.reachable,
+        lag=message.lag,
+        applied_index=message.applied_index,
+        entries_per_second=message.entries_per_second,
+        round_trip=message.round_trip_us / 1000000,
+        sync_p99=message.sync_p99_us / 1000000,
+        disk_free_bytes=message.disk_free_bytes or None,
+        disk_bytes=message.disk_bytes,
+        snapshot_at=message.snapshot_at.ToDatetime(UTC) if message.HasField("snapshot_at") else None,
+        clock_offset=message.clock_offset_ms / 1000,
+        heard_at=message.heard_at.ToDatetime(UTC) if message.HasField("heard_at") else None,
+        engine_level_max=message.engine_level_max,
+        behind=message.behind,
+        archive=decode_archive_status(message.archive) if message.HasField("archive") else None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class ArchiveStatus:
+    """The result of a node's background check of its archive. Neighbouring records that cannot be told apart count
+    as one.
+
+    Attributes:
+        damaged_records: The damaged records that the node has not repaired yet, for example because another
+            node is down.
+        lost_records: The damaged records of which no node has an intact copy.
+        lost_job_ids: Up to 20 of the jobs that the lost records belong to. If a job's creation time is
+            unknown, its ID has zeros in that place. You can use such an ID to delete the job.
+        repaired_records: The records that the node has repaired since it started.
+        checked_at: When the node last finished reading its whole archive. It is absent until the first check
+            after a start has ended.
+        problem: Why a repair or the latest check has not succeeded.
+    """
+
+    damaged_records: int
+    lost_records: int
+    lost_job_ids: list[str]
+    repaired_records: int
+    checked_at: datetime | None
+    problem: str | None
+
+
+def decode_archive_status(message: cluster_pb2.ArchiveStatus) -> ArchiveStatus:
+    return ArchiveStatus(
+        damaged_records=message.damaged_records,
+        lost_records=message.lost_records,
+        lost_job_ids=[item for item in message.lost_job_ids],
+        repaired_records=message.repaired_records,
+        checked_at=message.checked_at.ToDatetime(UTC) if message.HasField("checked_at") else None,
+        problem=message.problem or None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class SearchIndexStatus:
+    """The status of the search index, a SQLite database that Corvo updates in the background.
+
+    Attributes:
+        state: The state of the search index: `ready`, `rebuilding`, `failed` or `off`. The server rebuilds a
+            failed index automatically.
+        async_: True if writes return without waiting for the search index to be updated.
+        queued: The number of log entries that have been sent to the search index.
+        applied: The number of log entries that the search index has processed.
+        lag: The number of log entries that the search index has yet to process.
+        queue_depth: The number of changed jobs and queues that are waiting in memory to be indexed.
+    """
+
+    state: str
+    async_: bool
+    queued: int
+    applied: int
+    lag: int
+    queue_depth: int
+
+
+def decode_search_index_status(message: cluster_pb2.SqliteMirror) -> SearchIndexStatus:
+    return SearchIndexStatus(
+        state=message.state,
+        async_=getattr(message, "async"),
+        queued=message.queued,
+        applied=message.applied,
+        lag=message.lag,
+        queue_depth=message.queue_depth,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class LeaderChange:
+    """A record of a node becoming the leader.
+
+    Attributes:
+        leader_id: The name of the new leader.
+        at: When the node became the leader.
+        gap: How long the cluster had no leader before the change in seconds.
+    """
+
+    leader_id: str
+    at: datetime | None
+    gap: float
+
+
+def decode_leader_change(message: cluster_pb2.LeaderChange) -> LeaderChange:
+    return LeaderChange(
+        leader_id=message.leader_id,
+        at=message.at.ToDatetime(UTC) if message.HasField("at") else None,
+        gap=message.gap_ms / 1000,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class ShardStatus:
+    """The status of one shard. Each shard is a separate Raft group that stores some of the namespaces.
+
+    Attributes:
+        shard: The shard's number, starting at 0.
+        state: This node's Raft role in the shard: `Leader`, `Follower`, `Candidate` or `Shutdown`.
+        applied_index: The index of the last log entry that this node has applied.
+        commit_index: The index of the last log entry that this node knows to be committed.
+        term: The current Raft term, which increases with each leader election.
+        apply_pending_now: The number of write requests that are currently waiting to be applied.
+        applied_total: The number of commands that this node has applied since it started.
+        live_jobs: The number of unfinished jobs.
+        state_bytes: The memory used by jobs and other stored data, in bytes.
+        leader_id: The name of the shard's leader. It is empty if no leader is known.
+        events_per_second: The shard's load, measured in job events per second over about the last 10
+            seconds.
+        namespaces: The namespaces that the shard stores, sorted by name. The list is empty if your role may
+            not list namespaces.
+    """
+
+    shard: int
+    state: str
+    applied_index: int
+    commit_index: int
+    term: int
+    apply_pending_now: int
+    applied_total: int
+    live_jobs: int
+    state_bytes: int
+    leader_id: str
+    events_per_second: float
+    namespaces: list[str]
+
+
+def decode_shard_status(message: cluster_pb2.ShardStatus) -> ShardStatus:
+    return ShardStatus(
+        shard=message.shard,
+        state=message.state,
+        applied_index=int(message.applied_index or 0),
+        commit_index=int(message.commit_index or 0),
+        term=message.term,
+        apply_pending_now=message.apply_pending_now,
+        applied_total=message.applied_total,
+        live_jobs=message.live_jobs,
+        state_bytes=message.state_bytes,
+        leader_id=message.leader_id,
+        events_per_second=message.events_per_second,
+        namespaces=[item for item in message.namespaces],
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class DiskUsage:
+    """What uses the space in a node's data directory. All sizes are in bytes, and count the space that files really
+    take, as `du` does. The sizes of the log, the snapshots, the search index and the reserve can be 10 seconds
+    old.
+
+    Attributes:
+        unfinished_bytes: The large payloads, checkpoints and results of unfinished jobs.
+        finished_bytes: Finished jobs whose retention has not expired.
+        reclaimable_bytes: Deleted and expired jobs whose space has not been reclaimed yet.
+        log_bytes: The Raft log.
+        snapshot_bytes: The snapshots, which contain the unfinished jobs without their large values.
+        search_index_bytes: The search index.
+        reserved_bytes: Space that is set aside, so that jobs can still finish when the disk is full.
+    """
+
+    unfinished_bytes: int
+    finished_bytes: int
+    reclaimable_bytes: int
+    log_bytes: int
+    snapshot_bytes: int
+    search_index_bytes: int
+    reserved_bytes: int
+
+
+def decode_disk_usage(message: cluster_pb2.DiskUsage) -> DiskUsage:
+    return DiskUsage(
+        unfinished_bytes=message.unfinished_bytes,
+        finished_bytes=message.finished_bytes,
+        reclaimable_bytes=message.reclaimable_bytes,
+        log_bytes=message.log_bytes,
+        snapshot_bytes=message.snapshot_bytes,
+        search_index_bytes=message.search_index_bytes,
+        reserved_bytes=message.reserved_bytes,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class WorkerInfo:
+    """A worker process that is known to the server.
+
+    Attributes:
+        id: The worker's ID.
+        hostname: The name of the machine on which the worker runs.
+        queues: The queues that the worker fetches from.
+        last_heartbeat_at: When the worker last made a request.
+        started_at: When the worker first fetched a job. If it has not fetched a job yet, this is the time of
+            its first heartbeat.
+        active: The number of jobs that are currently leased to the worker.
+        sdk: The name of the worker's SDK, if the worker has reported it in a heartbeat within the last hour.
+        sdk_version: The version of the worker's SDK, if the worker has reported it.
+        slots: How many jobs the worker can run concurrently, or None if the worker has not reported it.
+        order: The operator command that is in effect for the worker: `quiet`, `stop`, or empty for none.
+        capabilities: The operator commands that the worker supports: `quiet`, `stop` or both. If the list is
+            empty, a command only stops Corvo from giving the worker new jobs.
+        version: The version of the worker's application, if the worker has reported it.
+        job_ids: The IDs of up to 100 jobs that are currently leased to the worker.
+    """
+
+    id: str
+    hostname: str
+    queues: list[str]
+    last_heartbeat_at: datetime
+    started_at: datetime
+    active: int
+    sdk: str | None
+    sdk_version: str | None
+    slots: int | None
+    order: Literal["quiet", "stop"] | None
+    capabilities: list[str]
+    version: str | None
+    job_ids: list[str]
+
+
+def decode_worker_info(message: cluster_pb2.Worker) -> WorkerInfo:
+    return WorkerInfo(
+        id=message.id,
+        hostname=message.hostname,
+        queues=convert.parsed(message.queues, []),
+        last_heartbeat_at=datetime.fromisoformat(message.last_heartbeat),
+        started_at=datetime.fromisoformat(message.started_at),
+        active=message.active,
+        sdk=message.sdk or None,
+        sdk_version=message.sdk_version or None,
+        slots=message.slots or None,
+        order=convert.word(message.order) or None,
+        capabilities=[item for item in message.capabilities],
+        version=message.version or None,
+        job_ids=[item for item in message.job_ids],
     )
 
 
@@ -746,139 +1574,6 @@ def decode_audit_metadata(message: auth_pb2.AuditMetadata) -> AuditMetadata:
     return AuditMetadata(
         duration=message.duration_ms / 1000,
         query=message.query,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class Explanation:
-    """Why a job is not running, and when it is likely to start.
-
-    Attributes:
-        job_id: The ID of the job.
-        queue: The queue that the job belongs to.
-        state: The job's state: `pending`, `scheduled`, `active`, `retrying`, `held`, `completed`, `dead` or
-            `cancelled`.
-        summary: A human-readable explanation of the most important reason.
-        reasons: All reasons why the job is not running. The reasons that you can act on come first.
-        place: The job's position in its queue, where 1 means that it is next. It is None if the job is not
-            pending.
-        pending: The number of pending jobs in the job's queue.
-        rate_per_second: How many jobs per second have been starting in the job's queue, over about the last
-            minute. It is 0 if none started or if there is not enough data yet.
-        estimated_start_at: When the job should start if the queue keeps its current pace and nothing else
-            blocks the job. It is not set if no estimate is possible.
-        root_cause: Where the waiting ends, if the job waits for a child, a dependency or an earlier job of
-            its sequence. Of several such jobs, it names one that needs someone to act. It is not set in a
-            deadlock, or if you cannot access that job's queue.
-    """
-
-    job_id: str
-    queue: str
-    state: JobState
-    summary: str
-    reasons: list[WaitReason]
-    place: int | None
-    pending: int
-    rate_per_second: float
-    estimated_start_at: datetime | None
-    root_cause: RootCause | None
-
-    def __str__(self) -> str:
-        return f"job {self.job_id} of {self.queue!r} is {self.state}: {self.summary}"
-
-
-def decode_explanation(message: explain_pb2.ExplainJobResponse) -> Explanation:
-    return Explanation(
-        job_id=message.job_id,
-        queue=message.queue,
-        state=convert.word(message.state),
-        summary=message.summary,
-        reasons=[decode_wait_reason(item) for item in message.reasons],
-        place=message.place or None,
-        pending=message.pending,
-        rate_per_second=message.rate_per_second,
-        estimated_start_at=message.estimated_start_at.ToDatetime(UTC) if message.HasField("estimated_start_at") else None,
-        root_cause=decode_root_cause(message.root_cause) if message.HasField("root_cause") else None,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class WaitReason:
-    """One reason why a job is not running. Which fields are set depends on `code`.
-
-    Attributes:
-        code: The kind of reason.
-        message: A human-readable explanation.
-        until: When the reason will stop applying without any intervention, if that time is known.
-        job_ids: The IDs of up to 10 other jobs that are involved.
-        workers: The IDs of up to 10 workers that are involved.
-        name: The name of the budget, policy or state that is involved.
-        limit: The limit that is involved, such as a queue's concurrency limit.
-        current: The current value that is being compared with `limit`.
-        actor: The name of the user or API key that caused the situation, for example by pausing the queue.
-        at: When the situation began, for example when the queue was paused.
-        detail: Further details, such as the last error or why the job was held.
-        remedy: A CLI command that would unblock the job, if there is one.
-        key: The key of the limit or sequence, the group, or the signal that is involved.
-    """
-
-    code: WaitCode
-    message: str
-    until: datetime | None
-    job_ids: list[str]
-    workers: list[str]
-    name: str | None
-    limit: int
-    current: int
-    actor: str | None
-    at: datetime | None
-    detail: str | None
-    remedy: str | None
-    key: str | None
-
-
-def decode_wait_reason(message: explain_pb2.ExplainReason) -> WaitReason:
-    return WaitReason(
-        code=convert.enum_word(explain_pb2.ExplainReasonCode, "EXPLAIN_REASON_CODE_", message.code),
-        message=message.message,
-        until=message.until.ToDatetime(UTC) if message.HasField("until") else None,
-        job_ids=[item for item in message.job_ids],
-        workers=[item for item in message.workers],
-        name=message.name or None,
-        limit=message.limit,
-        current=message.current,
-        actor=message.actor or None,
-        at=message.at.ToDatetime(UTC) if message.HasField("at") else None,
-        detail=message.detail or None,
-        remedy=message.remedy or None,
-        key=message.key or None,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class RootCause:
-    """The job at the end of a chain of waits, and why that job has not finished.
-
-    Attributes:
-        job_id: The ID of that job.
-        queue: The queue that it belongs to.
-        reason: Its most important reason, with a remedy if there is one.
-        via_job_ids: The IDs of the first 10 jobs between the explained job and that job, each of which waits
-            for the next.
-    """
-
-    job_id: str
-    queue: str
-    reason: WaitReason | None
-    via_job_ids: list[str]
-
-
-def decode_root_cause(message: explain_pb2.RootCause) -> RootCause:
-    return RootCause(
-        job_id=message.job_id,
-        queue=message.queue,
-        reason=decode_wait_reason(message.reason) if message.HasField("reason") else None,
-        via_job_ids=[item for item in message.via_job_ids],
     )
 
 
@@ -1870,660 +2565,6 @@ def decode_bulk_item_outcome(message: bulk_pb2.BulkItemOutcome) -> BulkItemOutco
     return BulkItemOutcome(
         job_id=message.job_id,
         outcome=message.outcome,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class QueueInfo:
-    """A queue with its settings and job counts.
-
-    Attributes:
-        name: The name of the queue.
-        paused: True if the queue is paused, so that workers receive no jobs from it.
-        max_concurrency: The queue's concurrency limit, which is the most jobs that can run at once. It is
-            None if there is no limit.
-        rate_limit: The queue's rate limit, which is the most jobs that can start within `rate_window`. It is
-            None if there is no limit.
-        rate_window: The length of the rate limit's sliding window in seconds.
-        created_at: When the queue was first used.
-        pending: The number of jobs that are waiting for a worker.
-        active: The number of jobs that are running.
-        held: The number of jobs that are held for approval.
-        completed: The number of completed jobs that are still stored.
-        dead: The number of dead jobs that are still stored.
-        scheduled: The number of jobs in the state `scheduled`. They are either `delayed`, or suspended until
-            a step finishes.
-        retrying: The number of jobs that are waiting to be retried.
-        cancelled: The number of cancelled jobs that are still stored.
-        enqueued: The total number of stored jobs in all states.
-        failed: The number of failed attempts since the queue was created.
-        oldest_pending_at: When the job at the front of the queue was enqueued. It is not set if there are no
-            pending jobs.
-        max_depth: The queue's maximum size, counted as its pending, scheduled and retrying jobs. It is None
-            if there is no limit.
-        in_per_second: The number of jobs enqueued per second, over about the last 10 seconds.
-        out_per_second: The number of attempts started per second, over about the last 10 seconds.
-        workers: The number of workers that are waiting for the queue's jobs or have fetched from it within
-            the last minute.
-        why: Why the job at the front of the queue is not starting. It is not set if nothing is blocking the
-            queue.
-        max_group_depth: The maximum number of unfinished jobs in each group. It is 0 if there is no limit.
-        ageing: The waiting time in seconds that makes up for one level of priority. It is 0 if ageing is
-            off.
-        retention: The queue's own retention settings. It is not set if the server's defaults apply.
-        text_index: True if the words in the queue's payloads are indexed for search.
-        unfinished_bytes: The disk space that the large values of unfinished jobs use on each node, in bytes.
-        finished_bytes: The disk space that finished jobs use on each node, in bytes.
-        suspended: The number of jobs that are suspended until a step finishes. Each of them also counts as
-            `scheduled` or `held`.
-        delayed: The number of `scheduled` jobs that are waiting for their scheduled time, and are not
-            suspended.
-    """
-
-    name: str
-    paused: bool
-    max_concurrency: int | None
-    rate_limit: int | None
-    rate_window: float | None
-    created_at: datetime | None
-    pending: int
-    active: int
-    held: int
-    completed: int
-    dead: int
-    scheduled: int
-    retrying: int
-    cancelled: int
-    enqueued: int
-    failed: int
-    oldest_pending_at: datetime | None
-    max_depth: int | None
-    in_per_second: float
-    out_per_second: float
-    workers: int
-    why: WaitReason | None
-    max_group_depth: int
-    ageing: float
-    retention: Retention | None
-    text_index: bool
-    unfinished_bytes: int
-    finished_bytes: int
-    suspended: int
-    delayed: int
-
-
-def decode_queue_info(message: queue_pb2.Queue) -> QueueInfo:
-    return QueueInfo(
-        name=message.name,
-        paused=message.paused,
-        max_concurrency=message.max_concurrency or None,
-        rate_limit=message.rate_limit or None,
-        rate_window=message.rate_window_ms / 1000 or None,
-        created_at=message.created_at.ToDatetime(UTC) if message.HasField("created_at") else None,
-        pending=message.pending,
-        active=message.active,
-        held=message.held,
-        completed=message.completed,
-        dead=message.dead,
-        scheduled=message.scheduled,
-        retrying=message.retrying,
-        cancelled=message.cancelled,
-        enqueued=message.enqueued,
-        failed=message.failed,
-        oldest_pending_at=message.oldest_pending_at.ToDatetime(UTC) if message.HasField("oldest_pending_at") else None,
-        max_depth=message.max_depth or None,
-        in_per_second=message.in_per_second,
-        out_per_second=message.out_per_second,
-        workers=message.workers,
-        why=decode_wait_reason(message.why) if message.HasField("why") else None,
-        max_group_depth=message.max_group_depth,
-        ageing=message.ageing_ms / 1000,
-        retention=decode_retention(message.retention) if message.HasField("retention") else None,
-        text_index=message.text_index,
-        unfinished_bytes=message.unfinished_bytes,
-        finished_bytes=message.finished_bytes,
-        suspended=message.suspended,
-        delayed=message.delayed,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class Retention:
-    """How long finished jobs are kept. The server's default applies to each duration that is not set.
-
-    Attributes:
-        completed: How long completed jobs are kept in seconds.
-        dead: How long dead jobs are kept in seconds.
-        cancelled: How long cancelled jobs are kept in seconds.
-        max_bytes: The most disk space that finished jobs may use, in bytes. It is None if there is no limit.
-    """
-
-    completed: float | None
-    dead: float | None
-    cancelled: float | None
-    max_bytes: int | None
-
-
-def decode_retention(message: queue_pb2.Retention) -> Retention:
-    return Retention(
-        completed=message.completed_ms / 1000 if message.HasField("completed_ms") else None,
-        dead=message.dead_ms / 1000 if message.HasField("dead_ms") else None,
-        cancelled=message.cancelled_ms / 1000 if message.HasField("cancelled_ms") else None,
-        max_bytes=message.max_bytes or None,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class WaitingSteps:
-    """The steps at which suspended jobs are waiting.
-
-    Attributes:
-        steps: The steps, starting with the one that has the most jobs.
-        suspended: The number of suspended jobs. Each job counts once, even if its steps are not listed.
-        omitted: The number of steps that were left out because of `limit`.
-    """
-
-    steps: list[WaitingStep]
-    suspended: int
-    omitted: int
-
-
-def decode_waiting_steps(message: queue_pb2.ListWaitingStepsResponse) -> WaitingSteps:
-    return WaitingSteps(
-        steps=[decode_waiting_step(item) for item in message.steps],
-        suspended=message.suspended,
-        omitted=message.omitted,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class WaitingStep:
-    """The jobs of one queue that are waiting at the same step.
-
-    Attributes:
-        queue: The name of the queue.
-        step: The step's pattern, which is its name with `*` in place of numbers, IDs and everything after a
-            slash. For example, `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search
-            for these jobs. If a queue has more than 1,000 patterns, the rest are combined in entries whose
-            `step` is empty.
-        waiting_for: What the step is waiting for.
-        jobs: The number of jobs that are waiting at the step.
-        longest_wait: The longest time that one of these jobs has waited since its step started in seconds.
-        median_wait: The median time that these jobs have waited so far in seconds.
-    """
-
-    queue: str
-    step: str
-    waiting_for: WaitKind
-    jobs: int
-    longest_wait: float
-    median_wait: float
-
-
-def decode_waiting_step(message: queue_pb2.WaitingStep) -> WaitingStep:
-    return WaitingStep(
-        queue=message.queue,
-        step=message.step,
-        waiting_for=convert.enum_word(queue_pb2.WaitKind, "WAIT_KIND_", message.waiting_for),
-        jobs=message.jobs,
-        longest_wait=message.longest_wait_ms / 1000,
-        median_wait=message.median_wait_ms / 1000,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class ClearResult:
-    """The result of `clear_queue`.
-
-    Attributes:
-        kept: The number of pending and scheduled jobs that were kept because they belong to workflows that
-            have started.
-    """
-
-    kept: int
-
-
-def decode_clear_result(message: queue_pb2.ClearQueueResponse) -> ClearResult:
-    return ClearResult(
-        kept=message.kept,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class ClusterStatus:
-    """The health of a cluster, as one of its nodes sees it.
-
-    Attributes:
-        mode: `cluster` if the server has one shard, or `multi-raft` if it has several.
-        state: This node's Raft role: `Leader`, `Follower`, `Candidate` or `Shutdown`.
-        status: The overall health, which is normally `healthy`. `degraded` means that everything works but a
-            node is not responding. `read_only` means that new jobs are rejected because disk or memory is full.
-            `no_leader` means that the cluster has no leader. `copying` means that this node is copying data from
-            the leader, and `starting` means that it is not ready yet.
-        leader_id: The name of the leader. It is None if no leader is known.
-        leader_addr: The leader's Raft address. It is empty for a standalone server.
-        node_id: The name of the node that answered this request.
-        applied_index: The index of the last log entry that this node has applied.
-        commit_index: The index of the last log entry that this node knows to be committed.
-        term: The current Raft term, which increases with each leader election.
-        durable: False if the server was started with `--durable=false`, so that it responds before data is
-            on disk.
-        raft_store: The storage engine for the Raft log: `segments` or `level`.
-        lifecycle_events: True if the server records job events.
-        snapshot_threshold: The minimum number of log entries between two snapshots.
-        apply_max_pending: The maximum number of write requests that can wait to be applied. Beyond this
-            limit, the server rejects requests as overloaded.
-        apply_pending_now: The number of write requests that are currently waiting to be applied.
-        applied_total: The number of commands that this node has applied since it started.
-        overload_total: The number of requests that this node has rejected because too many writes were
-            waiting.
-        state_hash: A hash of all changes to the data, in hexadecimal. Healthy nodes have the same hash at
-            the same `applied_index`.
-        snapshot: Details of this node's snapshots.
-        nodes: The nodes in the cluster.
-        live_jobs: The number of unfinished jobs.
-        state_bytes: The memory used by jobs and other stored data, in bytes.
-        search_index: The status of this node's search index.
-        leader_changes: The last 20 leader changes that this node has seen since it started, newest first.
-        shards: The number of shards.
-        groups: The status of each shard. It is returned only if there are several shards and you have access
-            to all queues in the `default` namespace. In that case, the top-level leader, term and state hash
-            describe shard 0, and the top-level counters are totals for all shards.
-        leader_since: When this node first saw the current leader take over. It is not set if there is no
-            leader.
-        commit_p99: The 99th percentile of the time to commit and apply a log entry on this node in seconds.
-            It covers the last 30 to 60 seconds, is accurate to about 10%, and is 0 if there were no writes.
-        backup_at: When the most recent backup of any node was completed. It is not set if no backup is
-            known.
-        engine_level: The version of the job-processing rules that the cluster currently uses. During an
-            upgrade, the level rises 10 minutes after every node supports a higher level, and it never falls.
-            With several shards, this is the lowest level of any shard.
-        disk_usage: What uses the space in this node's data directory, for all shards together. It is
-            returned only if you have access to all queues in the `default` namespace.
-        default_retention: This node's retention flags. The durations apply to queues that do not set their
-            own, and `max_bytes` limits the finished jobs of all queues together.
-    """
-
-    mode: str
-    state: Literal["Leader", "Follower", "Candidate", "Shutdown"]
-    status: Literal["healthy", "degraded", "read_only", "no_leader", "copying", "starting"]
-    leader_id: str | None
-    leader_addr: str
-    node_id: str
-    applied_index: int
-    commit_index: int
-    term: int
-    durable: bool
-    raft_store: str
-    lifecycle_events: bool
-    snapshot_threshold: int
-    apply_max_pending: int
-    apply_pending_now: int
-    applied_total: int
-    overload_total: int
-    state_hash: str
-    snapshot: SnapshotInfo
-    nodes: list[NodeInfo]
-    live_jobs: int
-    state_bytes: int
-    search_index: SearchIndexStatus
-    leader_changes: list[LeaderChange]
-    shards: int
-    groups: list[ShardStatus]
-    leader_since: datetime | None
-    commit_p99: float
-    backup_at: datetime | None
-    engine_level: int
-    disk_usage: DiskUsage | None
-    default_retention: Retention | None
-
-
-def decode_cluster_status(message: cluster_pb2.GetClusterStatusResponse) -> ClusterStatus:
-    return ClusterStatus(
-        mode=message.mode,
-        state=convert.word(message.state),
-        status=convert.word(message.status),
-        leader_id=message.leader_id or None,
-        leader_addr=message.leader_addr,
-        node_id=message.node_id,
-        applied_index=int(message.applied_index or 0),
-        commit_index=int(message.commit_index or 0),
-        term=message.term,
-        durable=not message.raft_nosync,
-        raft_store=message.raft_store,
-        lifecycle_events=message.lifecycle_events,
-        snapshot_threshold=message.snapshot_threshold,
-        apply_max_pending=message.apply_max_pending,
-        apply_pending_now=message.apply_pending_now,
-        applied_total=message.applied_total,
-        overload_total=message.overload_total,
-        state_hash=message.state_hash,
-        snapshot=decode_snapshot_info(message.snapshot),
-        nodes=[decode_node_info(item) for item in message.nodes],
-        live_jobs=message.live_jobs,
-        state_bytes=message.state_bytes,
-        search_index=decode_search_index_status(message.sqlite_mirror),
-        leader_changes=[decode_leader_change(item) for item in message.leader_changes],
-        shards=message.shards or 1,
-        groups=[decode_shard_status(item) for item in message.groups],
-        leader_since=message.leader_since.ToDatetime(UTC) if message.HasField("leader_since") else None,
-        commit_p99=message.commit_p99_us / 1000000,
-        backup_at=message.backup_at.ToDatetime(UTC) if message.HasField("backup_at") else None,
-        engine_level=message.engine_level,
-        disk_usage=decode_disk_usage(message.disk_usage) if message.HasField("disk_usage") else None,
-        default_retention=decode_retention(message.default_retention) if message.HasField("default_retention") else None,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class SnapshotInfo:
-    """Details of the snapshots on a node's disk.
-
-    Attributes:
-        count: The number of snapshots on disk.
-        latest_index: The log index of the latest snapshot, or 0 if there is no snapshot.
-        latest_term: The Raft term of the latest snapshot.
-        latest_size: The size of the latest snapshot in bytes.
-    """
-
-    count: int
-    latest_index: int
-    latest_term: int
-    latest_size: int
-
-
-def decode_snapshot_info(message: cluster_pb2.SnapshotInfo) -> SnapshotInfo:
-    return SnapshotInfo(
-        count=message.count,
-        latest_index=message.latest_index,
-        latest_term=message.latest_term,
-        latest_size=message.latest_size,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class NodeInfo:
-    """One node in the cluster.
-
-    Attributes:
-        id: The node's name.
-        address: The address at which other nodes reach this node.
-        voter: True if the node votes in leader elections and counts towards a majority.
-        role: The node's Raft role: `Leader`, `Follower` or `Candidate`. It is `Rejoining` while the node
-            replaces damaged or lost data with a copy from the cluster, and empty if the node is not responding.
-        self: True for the node that answered this request.
-        url: The URL at which clients reach the node, if known.
-        version: The version of Corvo that the node runs, if known.
-        reachable: True if the node has been heard from within the last 2 seconds.
-        lag: How many log entries the node is behind the leader. Only the leader reports this number, and
-            other nodes report 0.
-        applied_index: The index of the last log entry that the node has applied. Nodes report it every
-            second.
-        entries_per_second: How many log entries the node has applied per second, over about the last 10
-            seconds.
-        round_trip: The network round-trip time to the node in seconds, taken as the shortest of the last 8
-            measurements. It is 0 if unknown, and for the node that answered this request.
-        sync_p99: The 99th percentile of the time that the node needed to sync its log to disk in seconds. It
-            covers the last 30 to 60 seconds, and is 0 if unknown or if there were no writes.
-        disk_free_bytes: The free space on the disk that holds the node's data directory, in bytes. It is
-            None if unknown.
-        disk_bytes: The total size of the disk that holds the node's data directory, in bytes. It is 0 if
-            unknown.
-        snapshot_at: When the node last wrote a snapshot. It is not set if the node has written none since it
-            started.
-        clock_offset: How far the node's clock is ahead of the clock of the node that answered this request
-            in seconds. The measurement includes network delay.
-        heard_at: When the node last reported its status. It is not set for the node that answered this
-            request, or if there has been no report yet.
-        engine_level_max: The highest version of the job-processing rules (the engine level) that the node
-            supports.
-        behind: True if the node is reachable, but is still starting or has not caught up with the leader.
-    """
-
-    id: str
-    address: str
-    voter: bool
-    role: Literal["Leader", "Follower", "Candidate", "Rejoining"] | None
-    self: bool
-    url: str | None
-    version: str | None
-    reachable: bool
-    lag: int
-    applied_index: int
-    entries_per_second: float
-    round_trip: float
-    sync_p99: float
-    disk_free_bytes: int | None
-    disk_bytes: int
-    snapshot_at: datetime | None
-    clock_offset: float
-    heard_at: datetime | None
-    engine_level_max: int
-    behind: bool
-
-
-def decode_node_info(message: cluster_pb2.ClusterNode) -> NodeInfo:
-    return NodeInfo(
-        id=message.id,
-        address=message.address,
-        voter=message.voter,
-        role=convert.word(message.role) or None,
-        self=message.self,
-        url=message.client_url or None,
-        version=message.version or None,
-        reachable=message.reachable,
-        lag=message.lag,
-        applied_index=message.applied_index,
-        entries_per_second=message.entries_per_second,
-        round_trip=message.round_trip_us / 1000000,
-        sync_p99=message.sync_p99_us / 1000000,
-        disk_free_bytes=message.disk_free_bytes or None,
-        disk_bytes=message.disk_bytes,
-        snapshot_at=message.snapshot_at.ToDatetime(UTC) if message.HasField("snapshot_at") else None,
-        clock_offset=message.clock_offset_ms / 1000,
-        heard_at=message.heard_at.ToDatetime(UTC) if message.HasField("heard_at") else None,
-        engine_level_max=message.engine_level_max,
-        behind=message.behind,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class SearchIndexStatus:
-    """The status of the search index, a SQLite database that Corvo updates in the background.
-
-    Attributes:
-        state: The state of the search index: `ready`, `rebuilding`, `failed` or `off`. The server rebuilds a
-            failed index automatically.
-        async_: True if writes return without waiting for the search index to be updated.
-        queued: The number of log entries that have been sent to the search index.
-        applied: The number of log entries that the search index has processed.
-        lag: The number of log entries that the search index has yet to process.
-        queue_depth: The number of changed jobs and queues that are waiting in memory to be indexed.
-    """
-
-    state: str
-    async_: bool
-    queued: int
-    applied: int
-    lag: int
-    queue_depth: int
-
-
-def decode_search_index_status(message: cluster_pb2.SqliteMirror) -> SearchIndexStatus:
-    return SearchIndexStatus(
-        state=message.state,
-        async_=getattr(message, "async"),
-        queued=message.queued,
-        applied=message.applied,
-        lag=message.lag,
-        queue_depth=message.queue_depth,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class LeaderChange:
-    """A record of a node becoming the leader.
-
-    Attributes:
-        leader_id: The name of the new leader.
-        at: When the node became the leader.
-        gap: How long the cluster had no leader before the change in seconds.
-    """
-
-    leader_id: str
-    at: datetime | None
-    gap: float
-
-
-def decode_leader_change(message: cluster_pb2.LeaderChange) -> LeaderChange:
-    return LeaderChange(
-        leader_id=message.leader_id,
-        at=message.at.ToDatetime(UTC) if message.HasField("at") else None,
-        gap=message.gap_ms / 1000,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class ShardStatus:
-    """The status of one shard. Each shard is a separate Raft group that stores some of the namespaces.
-
-    Attributes:
-        shard: The shard's number, starting at 0.
-        state: This node's Raft role in the shard: `Leader`, `Follower`, `Candidate` or `Shutdown`.
-        applied_index: The index of the last log entry that this node has applied.
-        commit_index: The index of the last log entry that this node knows to be committed.
-        term: The current Raft term, which increases with each leader election.
-        apply_pending_now: The number of write requests that are currently waiting to be applied.
-        applied_total: The number of commands that this node has applied since it started.
-        live_jobs: The number of unfinished jobs.
-        state_bytes: The memory used by jobs and other stored data, in bytes.
-        leader_id: The name of the shard's leader. It is empty if no leader is known.
-        events_per_second: The shard's load, measured in job events per second over about the last 10
-            seconds.
-        namespaces: The namespaces that the shard stores, sorted by name. The list is empty if your role may
-            not list namespaces.
-    """
-
-    shard: int
-    state: str
-    applied_index: int
-    commit_index: int
-    term: int
-    apply_pending_now: int
-    applied_total: int
-    live_jobs: int
-    state_bytes: int
-    leader_id: str
-    events_per_second: float
-    namespaces: list[str]
-
-
-def decode_shard_status(message: cluster_pb2.ShardStatus) -> ShardStatus:
-    return ShardStatus(
-        shard=message.shard,
-        state=message.state,
-        applied_index=int(message.applied_index or 0),
-        commit_index=int(message.commit_index or 0),
-        term=message.term,
-        apply_pending_now=message.apply_pending_now,
-        applied_total=message.applied_total,
-        live_jobs=message.live_jobs,
-        state_bytes=message.state_bytes,
-        leader_id=message.leader_id,
-        events_per_second=message.events_per_second,
-        namespaces=[item for item in message.namespaces],
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class DiskUsage:
-    """What uses the space in a node's data directory. All sizes are in bytes, and count the space that files really
-    take, as `du` does. The sizes of the log, the snapshots, the search index and the reserve can be 10 seconds
-    old.
-
-    Attributes:
-        unfinished_bytes: The large payloads, checkpoints and results of unfinished jobs.
-        finished_bytes: Finished jobs whose retention has not expired.
-        reclaimable_bytes: Deleted and expired jobs whose space has not been reclaimed yet.
-        log_bytes: The Raft log.
-        snapshot_bytes: The snapshots, which contain the unfinished jobs without their large values.
-        search_index_bytes: The search index.
-        reserved_bytes: Space that is set aside, so that jobs can still finish when the disk is full.
-    """
-
-    unfinished_bytes: int
-    finished_bytes: int
-    reclaimable_bytes: int
-    log_bytes: int
-    snapshot_bytes: int
-    search_index_bytes: int
-    reserved_bytes: int
-
-
-def decode_disk_usage(message: cluster_pb2.DiskUsage) -> DiskUsage:
-    return DiskUsage(
-        unfinished_bytes=message.unfinished_bytes,
-        finished_bytes=message.finished_bytes,
-        reclaimable_bytes=message.reclaimable_bytes,
-        log_bytes=message.log_bytes,
-        snapshot_bytes=message.snapshot_bytes,
-        search_index_bytes=message.search_index_bytes,
-        reserved_bytes=message.reserved_bytes,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class WorkerInfo:
-    """A worker process that is known to the server.
-
-    Attributes:
-        id: The worker's ID.
-        hostname: The name of the machine on which the worker runs.
-        queues: The queues that the worker fetches from.
-        last_heartbeat_at: When the worker last made a request.
-        started_at: When the worker first fetched a job. If it has not fetched a job yet, this is the time of
-            its first heartbeat.
-        active: The number of jobs that are currently leased to the worker.
-        sdk: The name of the worker's SDK, if the worker has reported it in a heartbeat within the last hour.
-        sdk_version: The version of the worker's SDK, if the worker has reported it.
-        slots: How many jobs the worker can run concurrently, or None if the worker has not reported it.
-        order: The operator command that is in effect for the worker: `quiet`, `stop`, or empty for none.
-        capabilities: The operator commands that the worker supports: `quiet`, `stop` or both. If the list is
-            empty, a command only stops Corvo from giving the worker new jobs.
-        version: The version of the worker's application, if the worker has reported it.
-        job_ids: The IDs of up to 100 jobs that are currently leased to the worker.
-    """
-
-    id: str
-    hostname: str
-    queues: list[str]
-    last_heartbeat_at: datetime
-    started_at: datetime
-    active: int
-    sdk: str | None
-    sdk_version: str | None
-    slots: int | None
-    order: Literal["quiet", "stop"] | None
-    capabilities: list[str]
-    version: str | None
-    job_ids: list[str]
-
-
-def decode_worker_info(message: cluster_pb2.Worker) -> WorkerInfo:
-    return WorkerInfo(
-        id=message.id,
-        hostname=message.hostname,
-        queues=convert.parsed(message.queues, []),
-        last_heartbeat_at=datetime.fromisoformat(message.last_heartbeat),
-        started_at=datetime.fromisoformat(message.started_at),
-        active=message.active,
-        sdk=message.sdk or None,
-        sdk_version=message.sdk_version or None,
-        slots=message.slots or None,
-        order=convert.word(message.order) or None,
-        capabilities=[item for item in message.capabilities],
-        version=message.version or None,
-        job_ids=[item for item in message.job_ids],
     )
 
 

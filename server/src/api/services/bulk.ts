@@ -160,9 +160,10 @@ async function runNow(
       task: 0,
       block: 0,
       note: request.note,
+      log: deps.log,
       caller: { ...callerOf(call), client: clientOfCall(call) },
     };
-    for (const outcome of (await runChunk(log, deps.archive, work)).values()) count(outcome);
+    for (const outcome of (await runChunk(log, deps.replica.archive, work)).values()) count(outcome);
   }
   const affected = counts.get(Outcome.done) ?? 0;
   counts.delete(Outcome.done);

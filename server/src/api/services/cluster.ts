@@ -120,7 +120,7 @@ export function clusterStatus(
       latestTerm: BigInt(snapshot?.term ?? 0),
       latestSize: BigInt(snapshot?.bytes ?? 0),
     },
-    nodes,
+    nodes: who === undefined || who.ownsServerSettings ? nodes : nodes.map((node) => ({ ...node, archive: undefined })),
     engineLevel: Math.min(...shards.map((shard) => shard.replica.engine.level)),
     leaderChanges: leaderChanges(deps),
     leaderSince: leaderSince(deps),

@@ -1,7 +1,7 @@
 import type { BulkTaskRecord, Reads } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { bulkBlockJobs, parseJobId } from "@corvo/protocol";
-import type { ArchiveStore } from "@corvo/storage";
+import type { FinishedJobs } from "@corvo/replica";
 import { type Call, Turn } from "@corvo/transport";
 import { whileWanted } from "../../rpc/long-requests.js";
 import { sortSteps } from "./sort-steps.js";
@@ -37,7 +37,7 @@ const archived = new ArchivedJobReader();
 export async function chosenByIds(
   call: Call,
   reads: Reads,
-  archive: ArchiveStore,
+  archive: FinishedJobs,
   ids: readonly string[],
 ): Promise<Chosen> {
   const { asked, named } = await whileWanted(call, readIds(reads, ids));
@@ -75,7 +75,7 @@ function inOrder(named: readonly Named[]): boolean {
 }
 
 /** Removes IDs whose time is not that of their job. */
-async function ofJobs(reads: Reads, archive: ArchiveStore, named: readonly Named[]): Promise<Named[]> {
+async function ofJobs(reads: Reads, archive: FinishedJobs, named: readonly Named[]): Promise<Named[]> {
   const found: Named[] = [];
   const turn = new Turn();
   for (let from = 0; from < named.length; from += bulkBlockJobs) {
@@ -88,6 +88,7 @@ async function ofJobs(reads: Reads, archive: ArchiveStore, named: readonly Named
       ({ seq, place, bytes }) => {
         if (reads.ownsArchived(bytes, place)) createdMs.set(seq, createdMsOf(bytes));
       },
+      () => {}, // The time of a damaged job cannot be confirmed, so its ID counts as unknown.
     );
     const real = new Set(finished.filter((id) => createdMs.get(id.seq) === id.createdMs));
     found.push(...some.filter((id) => live.has(id) || real.has(id)));

@@ -3,8 +3,8 @@ import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { BulkChunkCommandReader, encodeBulkChunkDone } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
 import { RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { parseJobId, Verb } from "@corvo/protocol";
-import type { Replica } from "@corvo/replica";
-import type { ArchiveStore, VisitRecord } from "@corvo/storage";
+import type { FinishedJobs, Replica } from "@corvo/replica";
+import type { VisitRecord } from "@corvo/storage";
 import { expect, test } from "vitest";
 import { type BulkWork, Outcome, runChunk } from "./chunks.js";
 
@@ -12,7 +12,7 @@ function workOn(jobs: number, verb: Verb): BulkWork {
   const places = Array.from({ length: jobs }, (_, at) => at);
   const seqs = places.map((at) => at + 1);
   const caller = { flags: 0, namespace: "", principal: "" };
-  return { verb, more: "", seqs, times: seqs, places, task: 0, block: 0, note: "", caller };
+  return { verb, more: "", seqs, times: seqs, places, task: 0, block: 0, note: "", log: console, caller };
 }
 
 test.each([
@@ -26,7 +26,7 @@ test.each([
     return w.copy();
   };
   const replica = { call, engine: { needsArchive: () => undefined } } as unknown as Replica;
-  const outcomes = await runChunk(replica, {} as ArchiveStore, workOn(20, Verb.CANCEL));
+  const outcomes = await runChunk(replica, {} as FinishedJobs, workOn(20, Verb.CANCEL));
   expect([...outcomes.values()]).toEqual(Array(20).fill(outcome));
 });
 

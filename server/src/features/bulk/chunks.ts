@@ -2,11 +2,11 @@ import type { BulkTaskRecord } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { BulkChunkDoneReader, encodeBulkChunkCommand } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
 import { encodeFinishedJobCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import { bulkRequestBody, commandFlags, isRefusal, mayNeedArchive, Verb } from "@corvo/protocol";
-import type { Replica } from "@corvo/replica";
-import { type FinishedJob, finishedFacts } from "@corvo/replica";
-import type { ArchiveStore } from "@corvo/storage";
+import { bulkRequestBody, commandFlags, formatJobId, isRefusal, mayNeedArchive, Verb } from "@corvo/protocol";
+import type { FinishedJobs, Replica } from "@corvo/replica";
+import { type FinishedJob, finishedFacts, type JobDamaged } from "@corvo/replica";
 import type { Caller } from "../../rpc/context.js";
+import type { Log } from "../../util/log.js";
 import { toRpcError } from "../../util/messages.js";
 
 /** Size of one command, which contains the records of finished jobs. */
@@ -41,6 +41,7 @@ export interface BulkWork {
   states?: Uint8Array;
   since?: BulkTaskRecord["since"];
   note: string;
+  log: Pick<Log, "warn">;
   /** For whom it runs. The engine runs a task for the caller who started it. */
   caller: Caller & { client?: string };
 }
@@ -51,7 +52,7 @@ export interface BulkWork {
  */
 export async function runChunk(
   replica: ChunkLog,
-  archive: ArchiveStore,
+  archive: FinishedJobs,
   work: BulkWork,
   prepared?: Promise<Item[]>,
 ): Promise<Map<number, number>> {
@@ -68,6 +69,10 @@ export async function runChunk(
       const results = await send(replica, work, part);
       part.forEach((item, i) => {
         if (results[i] !== Outcome.again) outcomes.set(item.at, results[i] ?? Outcome.waiting);
+        if (item.isDamaged && results[i] === Outcome.refused)
+          work.log.warn("a bulk operation has skipped a job, because its record or that of a dependency is damaged", {
+            job_id: formatJobId(work.times[item.at], work.seqs[item.at]),
+          });
       });
       from = to;
     }
@@ -83,12 +88,14 @@ export interface Item {
   at: number;
   flags: number;
   body: Uint8Array;
+  /** Whether the record of the job or of one of its dependencies is damaged. */
+  isDamaged?: boolean;
 }
 
 /** The request for each job. For finished jobs, with their archive records: if these are large, only some jobs get one. */
 export async function itemsOf(
   replica: ChunkLog,
-  archive: ArchiveStore,
+  archive: FinishedJobs,
   work: BulkWork,
   places: readonly number[] = work.places,
 ): Promise<Item[]> {
@@ -97,15 +104,27 @@ export async function itemsOf(
     return { at, body, seq: mayNeedArchive(work.verb) ? replica.engine.needsArchive(body) : undefined };
   });
   const finished = requests.flatMap(({ seq }) => seq ?? []);
-  const { records, isAll } = await someRecords(replica, archive, work.verb, finished);
+  const damaged = new Map<number, JobDamaged>();
+  const onDamaged = (job: JobDamaged): void => void damaged.set(job.seq, job);
+  const { records, isAll } = await someRecords(replica, archive, work.verb, finished, onDamaged);
   const needed = [...new Set([...records.values()].flatMap(({ dependencies }) => dependencies))];
-  const facts = new Map((needed.length === 0 ? [] : await finishedFacts(archive, needed)).map((one) => [one.seq, one]));
+  const facts = new Map(
+    (needed.length === 0 ? [] : await finishedFacts(archive, needed, undefined, onDamaged)).map((one) => [
+      one.seq,
+      one,
+    ]),
+  );
   const w = new Writer(4096);
   return requests.flatMap(({ at, body, seq }) => {
     if (seq === undefined) return { at, flags: 0, body };
     const { bytes, place, dependencies } = records.get(seq) ?? {};
     if (bytes === undefined && !isAll) return [];
     w.reset();
+    if (damaged.has(seq) || dependencies?.some((other) => damaged.has(other))) {
+      const lostAt = damaged.get(seq)?.lostAt;
+      encodeFinishedJobCommand(w, { request: body, damaged: true, lost: lostAt !== undefined, ...lostAt });
+      return { at, flags: commandFlags.finishedJob, body: w.copy(), isDamaged: true };
+    }
     encodeFinishedJobCommand(w, {
       request: body,
       archivedJob: bytes,
@@ -123,19 +142,24 @@ type Records = Map<number, FinishedJob & { dependencies: readonly number[] }>;
 /** Reads records until they have `readBytesMax`. `isAll`: the other jobs have none. */
 async function someRecords(
   { engine }: ChunkLog,
-  archive: ArchiveStore,
+  archive: FinishedJobs,
   verb: Verb,
   seqs: readonly number[],
+  onDamaged: (job: JobDamaged) => void,
 ): Promise<{ records: Records; isAll: boolean }> {
   const records: Records = new Map();
   let size = 0;
   if (seqs.length > 0)
-    await archive.findEach(seqs, ({ seq, place, bytes }) => {
-      const dependencies = engine.runsAgain(verb) ? engine.dependenciesOfRecord(bytes) : [];
-      records.set(seq, { place, bytes, dependencies });
-      size += bytes.length + dependencies.length * dependencyBytes;
-      return size < readBytesMax;
-    });
+    await archive.findEach(
+      seqs,
+      ({ seq, place, bytes }) => {
+        const dependencies = engine.runsAgain(verb) ? engine.dependenciesOfRecord(bytes) : [];
+        records.set(seq, { place, bytes, dependencies });
+        size += bytes.length + dependencies.length * dependencyBytes;
+        return size < readBytesMax;
+      },
+      onDamaged,
+    );
   return { records, isAll: size < readBytesMax };
 }
 

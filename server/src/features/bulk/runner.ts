@@ -8,7 +8,7 @@ import {
   readBulkBlock,
   sleep,
 } from "@corvo/protocol";
-import type { ArchiveStore } from "@corvo/storage";
+import type { FinishedJobs } from "@corvo/replica";
 import type { Log } from "../../util/log.js";
 import { type BulkWork, type ChunkLog, type Item, itemsOf, runChunk } from "./chunks.js";
 
@@ -36,7 +36,7 @@ export class BulkRunner {
 
   constructor(
     private readonly replica: ChunkLog,
-    private readonly archive: ArchiveStore,
+    private readonly archive: FinishedJobs,
     private readonly clock: Clock,
     private readonly log: Log,
   ) {}
@@ -144,6 +144,7 @@ export class BulkRunner {
       states,
       since: task.since,
       note: task.note,
+      log: this.log,
       caller: { flags: commandFlags.allNamespaces, namespace: "", principal: task.principal },
     };
   }

@@ -39,10 +39,7 @@ export function clusterMetrics(registry: Registry, membership: Membership, deps:
   // A node that has diverged serves only this gauge, with the value 1.
   gauge(divergedGauge.name, divergedGauge.help, () => 0);
   gauge(damagedGauge.name, damagedGauge.help, () =>
-    Number(
-      rows().some(({ self, role }) => self && role === "Rejoining") ||
-        membership.inAllShards.some(({ recovery }) => recovery.isDamaged),
-    ),
+    Number(rows().some(({ self, role }) => self && role === "Rejoining")),
   );
   counter("corvo_cluster_elections_total", "Leader changes that this node has seen.", () => elections.count);
   gauge(

@@ -3,8 +3,10 @@ import type { Replica } from "@corvo/replica";
 import { syncMsBuckets } from "@corvo/storage";
 import { Counter, Gauge, Registry } from "prom-client";
 import type { OpenLimits } from "../../rpc/open-limits.js";
+import { archiveStatus } from "../../shards/archive-health.js";
 import type { NodeDeps } from "../../shards/deps.js";
 import { type ShardFacts, sumOver } from "../../shards/shard.js";
+import { archiveMetrics } from "./archive-metrics.js";
 import { Distribution, register } from "./distribution.js";
 import { NodeMetrics } from "./node-metrics.js";
 import { type MeasuredShard, queueMetrics } from "./queue-metrics.js";
@@ -118,6 +120,7 @@ export class Metrics {
     );
 
     this.node = new NodeMetrics(this.registry, replicas, source.options.dataDir, clock);
+    archiveMetrics(this.registry, () => archiveStatus(source.shards), clock);
     this.httpSeries();
     gauge(
       "corvo_http_requests_in_flight",

@@ -1170,7 +1170,11 @@ type FinishedJobCommand struct {
 	Others []*FinishedJobFact `protobuf:"bytes,5,rep,name=others,proto3" json:"others,omitempty"`
 	// The values that the request copies from its job, which need not have finished. Only ReplayJob and
 	// ContinueCallCommand have them.
-	Values        []*AttachedValue `protobuf:"bytes,6,rep,name=values,proto3" json:"values,omitempty"`
+	Values []*AttachedValue `protobuf:"bytes,6,rep,name=values,proto3" json:"values,omitempty"`
+	// Whether the leader could not read the job's record, or something else that the request needs from the archive.
+	Damaged bool `protobuf:"varint,7,opt,name=damaged,proto3" json:"damaged,omitempty"`
+	// Whether, in addition, no other node has an intact copy. `segment` and `offset` then say where the record was.
+	Lost          bool `protobuf:"varint,8,opt,name=lost,proto3" json:"lost,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1245,6 +1249,20 @@ func (x *FinishedJobCommand) GetValues() []*AttachedValue {
 		return x.Values
 	}
 	return nil
+}
+
+func (x *FinishedJobCommand) GetDamaged() bool {
+	if x != nil {
+		return x.Damaged
+	}
+	return false
+}
+
+func (x *FinishedJobCommand) GetLost() bool {
+	if x != nil {
+		return x.Lost
+	}
+	return false
 }
 
 // A large payload or checkpoint that the leader has read from the archive.
@@ -1469,14 +1487,16 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\n" +
 	"past_total\x18\x05 \x01(\rR\tpastTotal\x12#\n" +
 	"\buntil_ms\x18\x06 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\auntilMs\x12!\n" +
-	"\anext_ms\x18\a \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x06nextMs\"\x81\x02\n" +
+	"\anext_ms\x18\a \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x06nextMs\"\xaf\x02\n" +
 	"\x12FinishedJobCommand\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\fR\arequest\x12!\n" +
 	"\farchived_job\x18\x02 \x01(\fR\varchivedJob\x12\x18\n" +
 	"\asegment\x18\x03 \x01(\rR\asegment\x12\x16\n" +
 	"\x06offset\x18\x04 \x01(\rR\x06offset\x12:\n" +
 	"\x06others\x18\x05 \x03(\v2\".corvo.internal.v1.FinishedJobFactR\x06others\x128\n" +
-	"\x06values\x18\x06 \x03(\v2 .corvo.internal.v1.AttachedValueR\x06values:\x06\x9a\xb5\x18\x02\b\x01\"O\n" +
+	"\x06values\x18\x06 \x03(\v2 .corvo.internal.v1.AttachedValueR\x06values\x12\x18\n" +
+	"\adamaged\x18\a \x01(\bR\adamaged\x12\x12\n" +
+	"\x04lost\x18\b \x01(\bR\x04lost:\x06\x9a\xb5\x18\x02\b\x01\"O\n" +
 	"\rAttachedValue\x12\x1c\n" +
 	"\treference\x18\x01 \x01(\fR\treference\x12\x18\n" +
 	"\acontent\x18\x02 \x01(\fR\acontent:\x06\x9a\xb5\x18\x02\b\x01\"\xb2\x01\n" +

@@ -11,6 +11,7 @@ package internalv1
 
 import (
 	_ "corvo.dev/corvo/gen/go/corvo/options/v1"
+	v1 "corvo.dev/corvo/gen/go/corvo/v1"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
@@ -550,7 +551,9 @@ type PeerReport struct {
 	// True: it has given leadership up for its health within the last 5 minutes.
 	Resigned bool `protobuf:"varint,17,opt,name=resigned,proto3" json:"resigned,omitempty"`
 	// True if it does not serve clients yet, has not caught up since its start, or lacks what the leader had 5 s ago.
-	Behind        bool `protobuf:"varint,18,opt,name=behind,proto3" json:"behind,omitempty"`
+	Behind bool `protobuf:"varint,18,opt,name=behind,proto3" json:"behind,omitempty"`
+	// See ClusterNode.archive.
+	Archive       *v1.ArchiveStatus `protobuf:"bytes,19,opt,name=archive,proto3" json:"archive,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -704,6 +707,13 @@ func (x *PeerReport) GetBehind() bool {
 	return false
 }
 
+func (x *PeerReport) GetArchive() *v1.ArchiveStatus {
+	if x != nil {
+		return x.Archive
+	}
+	return nil
+}
+
 // A report that has arrived.
 type PeerEcho struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -827,7 +837,7 @@ var File_corvo_internal_v1_peer_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x1ccorvo/internal/v1/peer.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xb1\x04\n" +
+	"\x1ccorvo/internal/v1/peer.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/cluster.proto\"\xb1\x04\n" +
 	"\tPeerHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12/\n" +
 	"\x04lane\x18\x02 \x01(\x0e2\x1b.corvo.internal.v1.PeerLaneR\x04lane\x12\x1d\n" +
@@ -864,7 +874,7 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\x0eREASON_REMOVED\x10\x04\x12\x14\n" +
 	"\x10REASON_DUPLICATE\x10\x05\x12\x12\n" +
 	"\x0eREASON_TOO_OLD\x10\x06\x12\x13\n" +
-	"\x0fREASON_STOPPING\x10\a\"\xe0\x05\n" +
+	"\x0fREASON_STOPPING\x10\a\"\x93\x06\n" +
 	"\n" +
 	"PeerReport\x12*\n" +
 	"\fwall_time_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\n" +
@@ -887,7 +897,8 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"backupAtMs\x12(\n" +
 	"\vsync_p99_us\x18\x10 \x01(\rB\b\x8a\xb5\x18\x042\x02usR\tsyncP99Us\x12\x1a\n" +
 	"\bresigned\x18\x11 \x01(\bR\bresigned\x12\x16\n" +
-	"\x06behind\x18\x12 \x01(\bR\x06behind\"h\n" +
+	"\x06behind\x18\x12 \x01(\bR\x06behind\x121\n" +
+	"\aarchive\x18\x13 \x01(\v2\x17.corvo.v1.ArchiveStatusR\aarchive\"h\n" +
 	"\bPeerEcho\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\x04R\x06member\x12!\n" +
 	"\asent_us\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02usR\x06sentUs\x12!\n" +
@@ -930,6 +941,7 @@ var file_corvo_internal_v1_peer_proto_goTypes = []any{
 	(*PeerReport)(nil),       // 6: corvo.internal.v1.PeerReport
 	(*PeerEcho)(nil),         // 7: corvo.internal.v1.PeerEcho
 	(*PeerStateHash)(nil),    // 8: corvo.internal.v1.PeerStateHash
+	(*v1.ArchiveStatus)(nil), // 9: corvo.v1.ArchiveStatus
 }
 var file_corvo_internal_v1_peer_proto_depIdxs = []int32{
 	1, // 0: corvo.internal.v1.PeerHello.lane:type_name -> corvo.internal.v1.PeerLane
@@ -938,11 +950,12 @@ var file_corvo_internal_v1_peer_proto_depIdxs = []int32{
 	8, // 3: corvo.internal.v1.PeerReport.state_hashes:type_name -> corvo.internal.v1.PeerStateHash
 	4, // 4: corvo.internal.v1.PeerReport.acknowledged:type_name -> corvo.internal.v1.PeerAcknowledged
 	7, // 5: corvo.internal.v1.PeerReport.echoes:type_name -> corvo.internal.v1.PeerEcho
-	6, // [6:6] is the sub-list for method output_type
-	6, // [6:6] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	9, // 6: corvo.internal.v1.PeerReport.archive:type_name -> corvo.v1.ArchiveStatus
+	7, // [7:7] is the sub-list for method output_type
+	7, // [7:7] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_peer_proto_init() }

@@ -223,13 +223,17 @@ class FinishedJobCommand(_message.Message):
     OFFSET_FIELD_NUMBER: _ClassVar[int]
     OTHERS_FIELD_NUMBER: _ClassVar[int]
     VALUES_FIELD_NUMBER: _ClassVar[int]
+    DAMAGED_FIELD_NUMBER: _ClassVar[int]
+    LOST_FIELD_NUMBER: _ClassVar[int]
     request: bytes
     archived_job: bytes
     segment: int
     offset: int
     others: _containers.RepeatedCompositeFieldContainer[FinishedJobFact]
     values: _containers.RepeatedCompositeFieldContainer[AttachedValue]
-    def __init__(self, request: _Optional[bytes] = ..., archived_job: _Optional[bytes] = ..., segment: _Optional[int] = ..., offset: _Optional[int] = ..., others: _Optional[_Iterable[_Union[FinishedJobFact, _Mapping]]] = ..., values: _Optional[_Iterable[_Union[AttachedValue, _Mapping]]] = ...) -> None: ...
+    damaged: bool
+    lost: bool
+    def __init__(self, request: _Optional[bytes] = ..., archived_job: _Optional[bytes] = ..., segment: _Optional[int] = ..., offset: _Optional[int] = ..., others: _Optional[_Iterable[_Union[FinishedJobFact, _Mapping]]] = ..., values: _Optional[_Iterable[_Union[AttachedValue, _Mapping]]] = ..., damaged: _Optional[bool] = ..., lost: _Optional[bool] = ...) -> None: ...
 
 class AttachedValue(_message.Message):
     __slots__ = ()

@@ -23,9 +23,10 @@ _sym_db = _symbol_database.Default()
 
 
 from corvo.options.v1 import options_pb2 as corvo_dot_options_dot_v1_dot_options__pb2
+from corvo.v1 import cluster_pb2 as corvo_dot_v1_dot_cluster__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1c\x63orvo/internal/v1/peer.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\xb1\x04\n\tPeerHello\x12\x1a\n\x08protocol\x18\x01 \x01(\rR\x08protocol\x12/\n\x04lane\x18\x02 \x01(\x0e\x32\x1b.corvo.internal.v1.PeerLaneR\x04lane\x12\x1d\n\ncluster_id\x18\x03 \x01(\tR\tclusterId\x12\x14\n\x05shard\x18\x04 \x01(\rR\x05shard\x12\x1f\n\x0bshard_count\x18\x05 \x01(\rR\nshardCount\x12\x16\n\x06sender\x18\x06 \x01(\x04R\x06sender\x12\x1a\n\x08receiver\x18\x07 \x01(\x04R\x08receiver\x12\x17\n\x07\x62oot_id\x18\x08 \x01(\x0cR\x06\x62ootId\x12\x12\n\x04name\x18\t \x01(\tR\x04name\x12!\n\x0cpeer_address\x18\n \x01(\tR\x0bpeerAddress\x12\x1d\n\nclient_url\x18\x0b \x01(\tR\tclientUrl\x12\x18\n\x07version\x18\x0c \x01(\tR\x07version\x12!\n\x0c\x65ngine_level\x18\r \x01(\rR\x0b\x65ngineLevel\x12(\n\x10\x65ngine_level_max\x18\x0e \x01(\rR\x0e\x65ngineLevelMax\x12G\n\x0c\x61\x63knowledged\x18\x0f \x01(\x0b\x32#.corvo.internal.v1.PeerAcknowledgedR\x0c\x61\x63knowledged\x12.\n\x13\x65lection_timeout_ms\x18\x17 \x01(\rR\x11\x65lectionTimeoutMs\"T\n\x10PeerAcknowledged\x12\x12\n\x04term\x18\x01 \x01(\x04R\x04term\x12\x14\n\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n\x06member\x18\x03 \x01(\x04R\x06member\"\xa6\x02\n\x0bPeerGoodbye\x12=\n\x06reason\x18\x01 \x01(\x0e\x32%.corvo.internal.v1.PeerGoodbye.ReasonR\x06reason\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message\"\xbd\x01\n\x06Reason\x12\x16\n\x12REASON_UNSPECIFIED\x10\x00\x12\x18\n\x14REASON_WRONG_CLUSTER\x10\x01\x12\x17\n\x13REASON_WRONG_SHARDS\x10\x02\x12\x15\n\x11REASON_NOT_MEMBER\x10\x03\x12\x12\n\x0eREASON_REMOVED\x10\x04\x12\x14\n\x10REASON_DUPLICATE\x10\x05\x12\x12\n\x0eREASON_TOO_OLD\x10\x06\x12\x13\n\x0fREASON_STOPPING\x10\x07\"\xe0\x05\n\nPeerReport\x12*\n\x0cwall_time_ms\x18\x01 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\nwallTimeMs\x12#\n\rapplied_index\x18\x02 \x01(\x04R\x0c\x61ppliedIndex\x12\x43\n\x0cstate_hashes\x18\x03 \x03(\x0b\x32 .corvo.internal.v1.PeerStateHashR\x0bstateHashes\x12!\n\x0c\x65ngine_level\x18\x04 \x01(\rR\x0b\x65ngineLevel\x12(\n\x10\x65ngine_level_max\x18\x05 \x01(\rR\x0e\x65ngineLevelMax\x12\x1b\n\tdisk_full\x18\x06 \x01(\x08R\x08\x64iskFull\x12\x30\n\x0fslowest_sync_us\x18\x07 \x01(\rB\x08\x8a\xb5\x18\x04\x32\x02usR\rslowestSyncUs\x12G\n\x0c\x61\x63knowledged\x18\x08 \x03(\x0b\x32#.corvo.internal.v1.PeerAcknowledgedR\x0c\x61\x63knowledged\x12&\n\x0f\x64isk_free_bytes\x18\n \x01(\x04R\rdiskFreeBytes\x12\x1d\n\ndisk_bytes\x18\x0b \x01(\x04R\tdiskBytes\x12!\n\x07sent_us\x18\x0c \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02usR\x06sentUs\x12\x33\n\x06\x65\x63hoes\x18\r \x03(\x0b\x32\x1b.corvo.internal.v1.PeerEchoR\x06\x65\x63hoes\x12.\n\x0esnapshot_at_ms\x18\x0e \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x0csnapshotAtMs\x12*\n\x0c\x62\x61\x63kup_at_ms\x18\x0f \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\nbackupAtMs\x12(\n\x0bsync_p99_us\x18\x10 \x01(\rB\x08\x8a\xb5\x18\x04\x32\x02usR\tsyncP99Us\x12\x1a\n\x08resigned\x18\x11 \x01(\x08R\x08resigned\x12\x16\n\x06\x62\x65hind\x18\x12 \x01(\x08R\x06\x62\x65hind\"h\n\x08PeerEcho\x12\x16\n\x06member\x18\x01 \x01(\x04R\x06member\x12!\n\x07sent_us\x18\x02 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02usR\x06sentUs\x12!\n\x07held_us\x18\x03 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02usR\x06heldUs\"9\n\rPeerStateHash\x12\x14\n\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n\x04hash\x18\x02 \x01(\x06R\x04hash*\x81\x01\n\tPeerFrame\x12\x1a\n\x16PEER_FRAME_UNSPECIFIED\x10\x00\x12\x14\n\x10PEER_FRAME_HELLO\x10\x01\x12\x16\n\x12PEER_FRAME_GOODBYE\x10\x02\x12\x13\n\x0fPEER_FRAME_RAFT\x10\x03\x12\x15\n\x11PEER_FRAME_REPORT\x10\x04*O\n\x08PeerLane\x12\x19\n\x15PEER_LANE_UNSPECIFIED\x10\x00\x12\x15\n\x11PEER_LANE_CONTROL\x10\x01\x12\x11\n\rPEER_LANE_LOG\x10\x02\x42\x35Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1c\x63orvo/internal/v1/peer.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\x1a\x16\x63orvo/v1/cluster.proto\"\xb1\x04\n\tPeerHello\x12\x1a\n\x08protocol\x18\x01 \x01(\rR\x08protocol\x12/\n\x04lane\x18\x02 \x01(\x0e\x32\x1b.corvo.internal.v1.PeerLaneR\x04lane\x12\x1d\n\ncluster_id\x18\x03 \x01(\tR\tclusterId\x12\x14\n\x05shard\x18\x04 \x01(\rR\x05shard\x12\x1f\n\x0bshard_count\x18\x05 \x01(\rR\nshardCount\x12\x16\n\x06sender\x18\x06 \x01(\x04R\x06sender\x12\x1a\n\x08receiver\x18\x07 \x01(\x04R\x08receiver\x12\x17\n\x07\x62oot_id\x18\x08 \x01(\x0cR\x06\x62ootId\x12\x12\n\x04name\x18\t \x01(\tR\x04name\x12!\n\x0cpeer_address\x18\n \x01(\tR\x0bpeerAddress\x12\x1d\n\nclient_url\x18\x0b \x01(\tR\tclientUrl\x12\x18\n\x07version\x18\x0c \x01(\tR\x07version\x12!\n\x0c\x65ngine_level\x18\r \x01(\rR\x0b\x65ngineLevel\x12(\n\x10\x65ngine_level_max\x18\x0e \x01(\rR\x0e\x65ngineLevelMax\x12G\n\x0c\x61\x63knowledged\x18\x0f \x01(\x0b\x32#.corvo.internal.v1.PeerAcknowledgedR\x0c\x61\x63knowledged\x12.\n\x13\x65lection_timeout_ms\x18\x17 \x01(\rR\x11\x65lectionTimeoutMs\"T\n\x10PeerAcknowledged\x12\x12\n\x04term\x18\x01 \x01(\x04R\x04term\x12\x14\n\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n\x06member\x18\x03 \x01(\x04R\x06member\"\xa6\x02\n\x0bPeerGoodbye\x12=\n\x06reason\x18\x01 \x01(\x0e\x32%.corvo.internal.v1.PeerGoodbye.ReasonR\x06reason\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message\"\xbd\x01\n\x06Reason\x12\x16\n\x12REASON_UNSPECIFIED\x10\x00\x12\x18\n\x14REASON_WRONG_CLUSTER\x10\x01\x12\x17\n\x13REASON_WRONG_SHARDS\x10\x02\x12\x15\n\x11REASON_NOT_MEMBER\x10\x03\x12\x12\n\x0eREASON_REMOVED\x10\x04\x12\x14\n\x10REASON_DUPLICATE\x10\x05\x12\x12\n\x0eREASON_TOO_OLD\x10\x06\x12\x13\n\x0fREASON_STOPPING\x10\x07\"\x93\x06\n\nPeerReport\x12*\n\x0cwall_time_ms\x18\x01 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\nwallTimeMs\x12#\n\rapplied_index\x18\x02 \x01(\x04R\x0c\x61ppliedIndex\x12\x43\n\x0cstate_hashes\x18\x03 \x03(\x0b\x32 .corvo.internal.v1.PeerStateHashR\x0bstateHashes\x12!\n\x0c\x65ngine_level\x18\x04 \x01(\rR\x0b\x65ngineLevel\x12(\n\x10\x65ngine_level_max\x18\x05 \x01(\rR\x0e\x65ngineLevelMax\x12\x1b\n\tdisk_full\x18\x06 \x01(\x08R\x08\x64iskFull\x12\x30\n\x0fslowest_sync_us\x18\x07 \x01(\rB\x08\x8a\xb5\x18\x04\x32\x02usR\rslowestSyncUs\x12G\n\x0c\x61\x63knowledged\x18\x08 \x03(\x0b\x32#.corvo.internal.v1.PeerAcknowledgedR\x0c\x61\x63knowledged\x12&\n\x0f\x64isk_free_bytes\x18\n \x01(\x04R\rdiskFreeBytes\x12\x1d\n\ndisk_bytes\x18\x0b \x01(\x04R\tdiskBytes\x12!\n\x07sent_us\x18\x0c \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02usR\x06sentUs\x12\x33\n\x06\x65\x63hoes\x18\r \x03(\x0b\x32\x1b.corvo.internal.v1.PeerEchoR\x06\x65\x63hoes\x12.\n\x0esnapshot_at_ms\x18\x0e \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x0csnapshotAtMs\x12*\n\x0c\x62\x61\x63kup_at_ms\x18\x0f \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\nbackupAtMs\x12(\n\x0bsync_p99_us\x18\x10 \x01(\rB\x08\x8a\xb5\x18\x04\x32\x02usR\tsyncP99Us\x12\x1a\n\x08resigned\x18\x11 \x01(\x08R\x08resigned\x12\x16\n\x06\x62\x65hind\x18\x12 \x01(\x08R\x06\x62\x65hind\x12\x31\n\x07\x61rchive\x18\x13 \x01(\x0b\x32\x17.corvo.v1.ArchiveStatusR\x07\x61rchive\"h\n\x08PeerEcho\x12\x16\n\x06member\x18\x01 \x01(\x04R\x06member\x12!\n\x07sent_us\x18\x02 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02usR\x06sentUs\x12!\n\x07held_us\x18\x03 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02usR\x06heldUs\"9\n\rPeerStateHash\x12\x14\n\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n\x04hash\x18\x02 \x01(\x06R\x04hash*\x81\x01\n\tPeerFrame\x12\x1a\n\x16PEER_FRAME_UNSPECIFIED\x10\x00\x12\x14\n\x10PEER_FRAME_HELLO\x10\x01\x12\x16\n\x12PEER_FRAME_GOODBYE\x10\x02\x12\x13\n\x0fPEER_FRAME_RAFT\x10\x03\x12\x15\n\x11PEER_FRAME_REPORT\x10\x04*O\n\x08PeerLane\x12\x19\n\x15PEER_LANE_UNSPECIFIED\x10\x00\x12\x15\n\x11PEER_LANE_CONTROL\x10\x01\x12\x11\n\rPEER_LANE_LOG\x10\x02\x42\x35Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -49,22 +50,22 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_PEERECHO'].fields_by_name['sent_us']._serialized_options = b'\212\265\030\0042\002us'
   _globals['_PEERECHO'].fields_by_name['held_us']._loaded_options = None
   _globals['_PEERECHO'].fields_by_name['held_us']._serialized_options = b'\212\265\030\0042\002us'
-  _globals['_PEERFRAME']._serialized_start=1935
-  _globals['_PEERFRAME']._serialized_end=2064
-  _globals['_PEERLANE']._serialized_start=2066
-  _globals['_PEERLANE']._serialized_end=2145
-  _globals['_PEERHELLO']._serialized_start=84
-  _globals['_PEERHELLO']._serialized_end=645
-  _globals['_PEERACKNOWLEDGED']._serialized_start=647
-  _globals['_PEERACKNOWLEDGED']._serialized_end=731
-  _globals['_PEERGOODBYE']._serialized_start=734
-  _globals['_PEERGOODBYE']._serialized_end=1028
-  _globals['_PEERGOODBYE_REASON']._serialized_start=839
-  _globals['_PEERGOODBYE_REASON']._serialized_end=1028
-  _globals['_PEERREPORT']._serialized_start=1031
-  _globals['_PEERREPORT']._serialized_end=1767
-  _globals['_PEERECHO']._serialized_start=1769
-  _globals['_PEERECHO']._serialized_end=1873
-  _globals['_PEERSTATEHASH']._serialized_start=1875
-  _globals['_PEERSTATEHASH']._serialized_end=1932
+  _globals['_PEERFRAME']._serialized_start=2010
+  _globals['_PEERFRAME']._serialized_end=2139
+  _globals['_PEERLANE']._serialized_start=2141
+  _globals['_PEERLANE']._serialized_end=2220
+  _globals['_PEERHELLO']._serialized_start=108
+  _globals['_PEERHELLO']._serialized_end=669
+  _globals['_PEERACKNOWLEDGED']._serialized_start=671
+  _globals['_PEERACKNOWLEDGED']._serialized_end=755
+  _globals['_PEERGOODBYE']._serialized_start=758
+  _globals['_PEERGOODBYE']._serialized_end=1052
+  _globals['_PEERGOODBYE_REASON']._serialized_start=863
+  _globals['_PEERGOODBYE_REASON']._serialized_end=1052
+  _globals['_PEERREPORT']._serialized_start=1055
+  _globals['_PEERREPORT']._serialized_end=1842
+  _globals['_PEERECHO']._serialized_start=1844
+  _globals['_PEERECHO']._serialized_end=1948
+  _globals['_PEERSTATEHASH']._serialized_start=1950
+  _globals['_PEERSTATEHASH']._serialized_end=2007
 # @@protoc_insertion_point(module_scope)

@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/cluster.proto.
  */
 export const file_corvo_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChZjb3J2by92MS9jbHVzdGVyLnByb3RvEghjb3J2by52MSItChdHZXRDbHVzdGVyU3RhdHVzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIuYIChhHZXRDbHVzdGVyU3RhdHVzUmVzcG9uc2USFAoEbW9kZRgBIAEoCUIGirUYAhgBEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESFgoGc3RhdHVzGAMgASgJQgaKtRgCGAESGQoJbGVhZGVyX2lkGAQgASgJQgaKtRgCGAESGwoLbGVhZGVyX2FkZHIYBSABKAlCBoq1GAIYARIXCgdub2RlX2lkGAYgASgJQgaKtRgCGAESHQoNYXBwbGllZF9pbmRleBgHIAEoCUIGirUYAhgBEhwKDGNvbW1pdF9pbmRleBgIIAEoCUIGirUYAhgBEhQKBHRlcm0YCSABKARCBoq1GAIYARIbCgtyYWZ0X25vc3luYxgKIAEoCEIGirUYAhgBEhoKCnJhZnRfc3RvcmUYCyABKAlCBoq1GAIYARIgChBsaWZlY3ljbGVfZXZlbnRzGAwgASgIQgaKtRgCGAESIgoSc25hcHNob3RfdGhyZXNob2xkGA0gASgFQgaKtRgCGAESIQoRYXBwbHlfbWF4X3BlbmRpbmcYDiABKAVCBoq1GAIYARIhChFhcHBseV9wZW5kaW5nX25vdxgPIAEoBUIGirUYAhgBEh0KDWFwcGxpZWRfdG90YWwYECABKANCBoq1GAIYARIeCg5vdmVybG9hZF90b3RhbBgRIAEoA0IGirUYAhgBEhoKCnN0YXRlX2hhc2gYEiABKAlCBoq1GAIYARIwCghzbmFwc2hvdBgTIAEoCzIWLmNvcnZvLnYxLlNuYXBzaG90SW5mb0IGirUYAhgBEiwKBW5vZGVzGBQgAygLMhUuY29ydm8udjEuQ2x1c3Rlck5vZGVCBoq1GAIYARIZCglsaXZlX2pvYnMYFSABKANCBoq1GAIYARIbCgtzdGF0ZV9ieXRlcxgWIAEoA0IGirUYAhgBEjUKDXNxbGl0ZV9taXJyb3IYFyABKAsyFi5jb3J2by52MS5TcWxpdGVNaXJyb3JCBoq1GAIYARIuCg5sZWFkZXJfY2hhbmdlcxgYIAMoCzIWLmNvcnZvLnYxLkxlYWRlckNoYW5nZRIOCgZzaGFyZHMYGSABKAUSJQoGZ3JvdXBzGBogAygLMhUuY29ydm8udjEuU2hhcmRTdGF0dXMSMAoMbGVhZGVyX3NpbmNlGBsgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIfCg1jb21taXRfcDk5X3VzGBwgASgDQgiKtRgEMgJ1cxItCgliYWNrdXBfYXQYHSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhQKDGVuZ2luZV9sZXZlbBgeIAEoDRInCgpkaXNrX3VzYWdlGB8gASgLMhMuY29ydm8udjEuRGlza1VzYWdlEi4KEWRlZmF1bHRfcmV0ZW50aW9uGCAgASgLMhMuY29ydm8udjEuUmV0ZW50aW9uEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASLiAgoLU2hhcmRTdGF0dXMSFQoFc2hhcmQYASABKAVCBoq1GAIYARIVCgVzdGF0ZRgCIAEoCUIGirUYAhgBEh0KDWFwcGxpZWRfaW5kZXgYAyABKAlCBoq1GAIYARIcCgxjb21taXRfaW5kZXgYBCABKAlCBoq1GAIYARIUCgR0ZXJtGAUgASgEQgaKtRgCGAESIQoRYXBwbHlfcGVuZGluZ19ub3cYBiABKAVCBoq1GAIYARIdCg1hcHBsaWVkX3RvdGFsGAcgASgDQgaKtRgCGAESGQoJbGl2ZV9qb2JzGAggASgDQgaKtRgCGAESGwoLc3RhdGVfYnl0ZXMYCSABKANCBoq1GAIYARIZCglsZWFkZXJfaWQYCiABKAlCBoq1GAIYARIhChFldmVudHNfcGVyX3NlY29uZBgLIAEoAUIGirUYAhgBEhoKCm5hbWVzcGFjZXMYDCADKAlCBoq1GAIYASJ1CgxMZWFkZXJDaGFuZ2USGQoJbGVhZGVyX2lkGAEgASgJQgaKtRgCGAESLgoCYXQYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQgaKtRgCGAESGgoGZ2FwX21zGAMgASgDQgqKtRgGGAEyAm1zIu8BCglEaXNrVXNhZ2USIAoQdW5maW5pc2hlZF9ieXRlcxgBIAEoA0IGirUYAhgBEh4KDmZpbmlzaGVkX2J5dGVzGAIgASgDQgaKtRgCGAESIQoRcmVjbGFpbWFibGVfYnl0ZXMYAyABKANCBoq1GAIYARIZCglsb2dfYnl0ZXMYBCABKANCBoq1GAIYARIeCg5zbmFwc2hvdF9ieXRlcxgFIAEoA0IGirUYAhgBEiIKEnNlYXJjaF9pbmRleF9ieXRlcxgGIAEoA0IGirUYAhgBEh4KDnJlc2VydmVkX2J5dGVzGAcgASgDQgaKtRgCGAEiZQoMU25hcHNob3RJbmZvEhUKBWNvdW50GAEgASgFQgaKtRgCGAESFAoMbGF0ZXN0X2luZGV4GAIgASgEEhMKC2xhdGVzdF90ZXJtGAMgASgEEhMKC2xhdGVzdF9zaXplGAQgASgEIrgBCgxTcWxpdGVNaXJyb3ISFQoFc3RhdGUYASABKAlCBoq1GAIYARIVCgVhc3luYxgCIAEoCEIGirUYAhgBEhYKBnF1ZXVlZBgDIAEoA0IGirUYAhgBEhcKB2FwcGxpZWQYBCABKANCBoq1GAIYARIXCgdkcm9wcGVkGAUgASgDQgaKtRgCGAESEwoDbGFnGAYgASgDQgaKtRgCGAESGwoLcXVldWVfZGVwdGgYByABKANCBoq1GAIYASKGBAoLQ2x1c3Rlck5vZGUSEgoCaWQYASABKAlCBoq1GAIYARIXCgdhZGRyZXNzGAIgASgJQgaKtRgCGAESFQoFdm90ZXIYAyABKAhCBoq1GAIYARIMCgRyb2xlGAQgASgJEgwKBHNlbGYYBSABKAgSEgoKY2xpZW50X3VybBgGIAEoCRIPCgd2ZXJzaW9uGAcgASgJEhkKCXJlYWNoYWJsZRgIIAEoCEIGirUYAhgBEgsKA2xhZxgJIAEoBBIVCg1hcHBsaWVkX2luZGV4GAogASgEEhoKEmVudHJpZXNfcGVyX3NlY29uZBgLIAEoARIfCg1yb3VuZF90cmlwX3VzGAwgASgDQgiKtRgEMgJ1cxIdCgtzeW5jX3A5OV91cxgNIAEoA0IIirUYBDICdXMSFwoPZGlza19mcmVlX2J5dGVzGA4gASgEEhIKCmRpc2tfYnl0ZXMYDyABKAQSLwoLc25hcHNob3RfYXQYECABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiEKD2Nsb2NrX29mZnNldF9tcxgRIAEoA0IIirUYBDICbXMSLAoIaGVhcmRfYXQYEiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhgKEGVuZ2luZV9sZXZlbF9tYXgYEyABKA0SDgoGYmVoaW5kGBQgASgIIu8CChJKb2luQ2x1c3RlclJlcXVlc3QSoAEKB25vZGVfaWQYASABKAlCjgGKtRiJAUABWAGSAR5bQS1aYS16MC05XVtBLVphLXowLTkuLV17MCw2M32qAWFJbnZhbGlkIG5vZGVfaWQgJTogdXNlIDEgdG8gNjQgbGV0dGVycywgZGlnaXRzLCBkb3RzIG9yIGRhc2hlcywgYW5kIHN0YXJ0IHdpdGggYSBsZXR0ZXIgb3IgZGlnaXQuEhcKBGFkZHIYAiABKAlCCYq1GAVYAWD/ARINCgVzaGFyZBgDIAEoBRITCgtzaGFyZF9jb3VudBgEIAEoBRIOCgZtZW1iZXIYBSABKAQSGwoKY2xpZW50X3VybBgGIAEoCUIHirUYA2D/ARIXCgd2ZXJzaW9uGAcgASgJQgaKtRgCYEASGAoQZW5naW5lX2xldmVsX21heBgIIAEoDRIZCglwcm9iZV9rZXkYCSABKAlCBoq1GAJgQCLGAQoTSm9pbkNsdXN0ZXJSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIVCgVhZGRlZBgCIAEoCEIGirUYAhgBEhcKB25vZGVfaWQYAyABKAlCBoq1GAIYARIUCgRhZGRyGAQgASgJQgaKtRgCGAESEgoKY2x1c3Rlcl9pZBgFIAEoCRIQCghmb3VuZGVycxgGIAMoBBITCgtjbHVzdGVyX2tleRgHIAEoCRIWCg5wZWVyX2FkZHJlc3NlcxgIIAMoCSItChFSZW1vdmVOb2RlUmVxdWVzdBIYCgRuYW1lGAEgASgJQgqKtRgGQAFYAWBAIkUKElJlbW92ZU5vZGVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIXCgdub2RlX2lkGAIgASgJQgaKtRgCGAEiNgoZVHJhbnNmZXJMZWFkZXJzaGlwUmVxdWVzdBIZCgdub2RlX2lkGAEgASgJQgiKtRgEQAFgQCJPChpUcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIZCglsZWFkZXJfaWQYAiABKAlCBoq1GAIYASIoChJMaXN0V29ya2Vyc1JlcXVlc3QSEgoJbWluX2luZGV4GL8BIAEoBCJcChNMaXN0V29ya2Vyc1Jlc3BvbnNlEikKB3dvcmtlcnMYASADKAsyEC5jb3J2by52MS5Xb3JrZXJCBoq1GAIYARIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEingIKBldvcmtlchISCgJpZBgBIAEoCUIGirUYAhgBEhoKCGhvc3RuYW1lGAIgASgJQgiKtRgEGAFACRIYCgZxdWV1ZXMYAyABKAlCCIq1GAQYAUAFEh4KDmxhc3RfaGVhcnRiZWF0GAQgASgJQgaKtRgCGAESGgoKc3RhcnRlZF9hdBgFIAEoCUIGirUYAhgBEhYKBmFjdGl2ZRgGIAEoA0IGirUYAhgBEgsKA3NkaxgHIAEoCRITCgtzZGtfdmVyc2lvbhgIIAEoCRINCgVzbG90cxgJIAEoBRINCgVvcmRlchgKIAEoCRIUCgxjYXBhYmlsaXRpZXMYCyADKAkSDwoHdmVyc2lvbhgMIAEoCRIPCgdqb2JfaWRzGA0gAygJImoKElF1aWV0V29ya2VyUmVxdWVzdBIXCgJpZBgBIAEoCUILirUYB0ABWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIi0KE1F1aWV0V29ya2VyUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiYQoRU3RvcFdvcmtlclJlcXVlc3QSFwoCaWQYASABKAlCC4q1GAdAAVgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiLAoSU3RvcFdvcmtlclJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBImMKE1Jlc3VtZVdvcmtlclJlcXVlc3QSFwoCaWQYASABKAlCC4q1GAdAAVgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiLgoUUmVzdW1lV29ya2VyUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEyqwkKDkNsdXN0ZXJTZXJ2aWNlEpMBChBHZXRDbHVzdGVyU3RhdHVzEiEuY29ydm8udjEuR2V0Q2x1c3RlclN0YXR1c1JlcXVlc3QaIi5jb3J2by52MS5HZXRDbHVzdGVyU3RhdHVzUmVzcG9uc2UiOJACAaK1GBMKB2NsdXN0ZXISBHJlYWQYAyABgtPkkwIYEhYvYXBpL3YxL2NsdXN0ZXIvc3RhdHVzEpUBCgtKb2luQ2x1c3RlchIcLmNvcnZvLnYxLkpvaW5DbHVzdGVyUmVxdWVzdBodLmNvcnZvLnYxLkpvaW5DbHVzdGVyUmVzcG9uc2UiSZK1GA4yCkpPSU5fRVJST1JoAaK1GBQKB2NsdXN0ZXISBXdyaXRlGAcgBYLT5JMCGToBKiIUL2FwaS92MS9jbHVzdGVyL2pvaW4ShQEKClJlbW92ZU5vZGUSGy5jb3J2by52MS5SZW1vdmVOb2RlUmVxdWVzdBocLmNvcnZvLnYxLlJlbW92ZU5vZGVSZXNwb25zZSI8orUYFAoHY2x1c3RlchIFd3JpdGUYByAFgtPkkwIeKhwvYXBpL3YxL2NsdXN0ZXIvbm9kZXMve25hbWV9EqIBChJUcmFuc2ZlckxlYWRlcnNoaXASIy5jb3J2by52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0GiQuY29ydm8udjEuVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2UiQZK1GAJAAaK1GBQKB2NsdXN0ZXISBXdyaXRlGAcgBYLT5JMCHToBKiIYL2FwaS92MS9jbHVzdGVyL3RyYW5zZmVyEoYBCgtMaXN0V29ya2VycxIcLmNvcnZvLnYxLkxpc3RXb3JrZXJzUmVxdWVzdBodLmNvcnZvLnYxLkxpc3RXb3JrZXJzUmVzcG9uc2UiOpACAaK1GBMKB3dvcmtlcnMSBHJlYWQYAyAEgtPkkwIaYgd3b3JrZXJzEg8vYXBpL3YxL3dvcmtlcnMSjwEKC1F1aWV0V29ya2VyEhwuY29ydm8udjEuUXVpZXRXb3JrZXJSZXF1ZXN0Gh0uY29ydm8udjEuUXVpZXRXb3JrZXJSZXNwb25zZSJDorUYFAoHd29ya2VycxIFd3JpdGUYBiAEqrUYAgg9gtPkkwIfOgEqIhovYXBpL3YxL3dvcmtlcnMve2lkfS9xdWlldBKLAQoKU3RvcFdvcmtlchIbLmNvcnZvLnYxLlN0b3BXb3JrZXJSZXF1ZXN0GhwuY29ydm8udjEuU3RvcFdvcmtlclJlc3BvbnNlIkKitRgUCgd3b3JrZXJzEgV3cml0ZRgGIASqtRgCCD6C0+STAh46ASoiGS9hcGkvdjEvd29ya2Vycy97aWR9L3N0b3ASlAEKDFJlc3VtZVdvcmtlchIdLmNvcnZvLnYxLlJlc3VtZVdvcmtlclJlcXVlc3QaHi5jb3J2by52MS5SZXN1bWVXb3JrZXJSZXNwb25zZSJForUYFQoHd29ya2VycxIGcmVzdW1lGAYgBKq1GAIIP4LT5JMCIDoBKiIbL2FwaS92MS93b3JrZXJzL3tpZH0vcmVzdW1lQilaJ2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vdjE7Y29ydm92MWIGcHJvdG8z", [file_corvo_options_v1_options, file_corvo_v1_queue, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChZjb3J2by92MS9jbHVzdGVyLnByb3RvEghjb3J2by52MSItChdHZXRDbHVzdGVyU3RhdHVzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIuYIChhHZXRDbHVzdGVyU3RhdHVzUmVzcG9uc2USFAoEbW9kZRgBIAEoCUIGirUYAhgBEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESFgoGc3RhdHVzGAMgASgJQgaKtRgCGAESGQoJbGVhZGVyX2lkGAQgASgJQgaKtRgCGAESGwoLbGVhZGVyX2FkZHIYBSABKAlCBoq1GAIYARIXCgdub2RlX2lkGAYgASgJQgaKtRgCGAESHQoNYXBwbGllZF9pbmRleBgHIAEoCUIGirUYAhgBEhwKDGNvbW1pdF9pbmRleBgIIAEoCUIGirUYAhgBEhQKBHRlcm0YCSABKARCBoq1GAIYARIbCgtyYWZ0X25vc3luYxgKIAEoCEIGirUYAhgBEhoKCnJhZnRfc3RvcmUYCyABKAlCBoq1GAIYARIgChBsaWZlY3ljbGVfZXZlbnRzGAwgASgIQgaKtRgCGAESIgoSc25hcHNob3RfdGhyZXNob2xkGA0gASgFQgaKtRgCGAESIQoRYXBwbHlfbWF4X3BlbmRpbmcYDiABKAVCBoq1GAIYARIhChFhcHBseV9wZW5kaW5nX25vdxgPIAEoBUIGirUYAhgBEh0KDWFwcGxpZWRfdG90YWwYECABKANCBoq1GAIYARIeCg5vdmVybG9hZF90b3RhbBgRIAEoA0IGirUYAhgBEhoKCnN0YXRlX2hhc2gYEiABKAlCBoq1GAIYARIwCghzbmFwc2hvdBgTIAEoCzIWLmNvcnZvLnYxLlNuYXBzaG90SW5mb0IGirUYAhgBEiwKBW5vZGVzGBQgAygLMhUuY29ydm8udjEuQ2x1c3Rlck5vZGVCBoq1GAIYARIZCglsaXZlX2pvYnMYFSABKANCBoq1GAIYARIbCgtzdGF0ZV9ieXRlcxgWIAEoA0IGirUYAhgBEjUKDXNxbGl0ZV9taXJyb3IYFyABKAsyFi5jb3J2by52MS5TcWxpdGVNaXJyb3JCBoq1GAIYARIuCg5sZWFkZXJfY2hhbmdlcxgYIAMoCzIWLmNvcnZvLnYxLkxlYWRlckNoYW5nZRIOCgZzaGFyZHMYGSABKAUSJQoGZ3JvdXBzGBogAygLMhUuY29ydm8udjEuU2hhcmRTdGF0dXMSMAoMbGVhZGVyX3NpbmNlGBsgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIfCg1jb21taXRfcDk5X3VzGBwgASgDQgiKtRgEMgJ1cxItCgliYWNrdXBfYXQYHSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhQKDGVuZ2luZV9sZXZlbBgeIAEoDRInCgpkaXNrX3VzYWdlGB8gASgLMhMuY29ydm8udjEuRGlza1VzYWdlEi4KEWRlZmF1bHRfcmV0ZW50aW9uGCAgASgLMhMuY29ydm8udjEuUmV0ZW50aW9uEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASLiAgoLU2hhcmRTdGF0dXMSFQoFc2hhcmQYASABKAVCBoq1GAIYARIVCgVzdGF0ZRgCIAEoCUIGirUYAhgBEh0KDWFwcGxpZWRfaW5kZXgYAyABKAlCBoq1GAIYARIcCgxjb21taXRfaW5kZXgYBCABKAlCBoq1GAIYARIUCgR0ZXJtGAUgASgEQgaKtRgCGAESIQoRYXBwbHlfcGVuZGluZ19ub3cYBiABKAVCBoq1GAIYARIdCg1hcHBsaWVkX3RvdGFsGAcgASgDQgaKtRgCGAESGQoJbGl2ZV9qb2JzGAggASgDQgaKtRgCGAESGwoLc3RhdGVfYnl0ZXMYCSABKANCBoq1GAIYARIZCglsZWFkZXJfaWQYCiABKAlCBoq1GAIYARIhChFldmVudHNfcGVyX3NlY29uZBgLIAEoAUIGirUYAhgBEhoKCm5hbWVzcGFjZXMYDCADKAlCBoq1GAIYASJ1CgxMZWFkZXJDaGFuZ2USGQoJbGVhZGVyX2lkGAEgASgJQgaKtRgCGAESLgoCYXQYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQgaKtRgCGAESGgoGZ2FwX21zGAMgASgDQgqKtRgGGAEyAm1zIu8BCglEaXNrVXNhZ2USIAoQdW5maW5pc2hlZF9ieXRlcxgBIAEoA0IGirUYAhgBEh4KDmZpbmlzaGVkX2J5dGVzGAIgASgDQgaKtRgCGAESIQoRcmVjbGFpbWFibGVfYnl0ZXMYAyABKANCBoq1GAIYARIZCglsb2dfYnl0ZXMYBCABKANCBoq1GAIYARIeCg5zbmFwc2hvdF9ieXRlcxgFIAEoA0IGirUYAhgBEiIKEnNlYXJjaF9pbmRleF9ieXRlcxgGIAEoA0IGirUYAhgBEh4KDnJlc2VydmVkX2J5dGVzGAcgASgDQgaKtRgCGAEiZQoMU25hcHNob3RJbmZvEhUKBWNvdW50GAEgASgFQgaKtRgCGAESFAoMbGF0ZXN0X2luZGV4GAIgASgEEhMKC2xhdGVzdF90ZXJtGAMgASgEEhMKC2xhdGVzdF9zaXplGAQgASgEIrgBCgxTcWxpdGVNaXJyb3ISFQoFc3RhdGUYASABKAlCBoq1GAIYARIVCgVhc3luYxgCIAEoCEIGirUYAhgBEhYKBnF1ZXVlZBgDIAEoA0IGirUYAhgBEhcKB2FwcGxpZWQYBCABKANCBoq1GAIYARIXCgdkcm9wcGVkGAUgASgDQgaKtRgCGAESEwoDbGFnGAYgASgDQgaKtRgCGAESGwoLcXVldWVfZGVwdGgYByABKANCBoq1GAIYASKwBAoLQ2x1c3Rlck5vZGUSEgoCaWQYASABKAlCBoq1GAIYARIXCgdhZGRyZXNzGAIgASgJQgaKtRgCGAESFQoFdm90ZXIYAyABKAhCBoq1GAIYARIMCgRyb2xlGAQgASgJEgwKBHNlbGYYBSABKAgSEgoKY2xpZW50X3VybBgGIAEoCRIPCgd2ZXJzaW9uGAcgASgJEhkKCXJlYWNoYWJsZRgIIAEoCEIGirUYAhgBEgsKA2xhZxgJIAEoBBIVCg1hcHBsaWVkX2luZGV4GAogASgEEhoKEmVudHJpZXNfcGVyX3NlY29uZBgLIAEoARIfCg1yb3VuZF90cmlwX3VzGAwgASgDQgiKtRgEMgJ1cxIdCgtzeW5jX3A5OV91cxgNIAEoA0IIirUYBDICdXMSFwoPZGlza19mcmVlX2J5dGVzGA4gASgEEhIKCmRpc2tfYnl0ZXMYDyABKAQSLwoLc25hcHNob3RfYXQYECABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiEKD2Nsb2NrX29mZnNldF9tcxgRIAEoA0IIirUYBDICbXMSLAoIaGVhcmRfYXQYEiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhgKEGVuZ2luZV9sZXZlbF9tYXgYEyABKA0SDgoGYmVoaW5kGBQgASgIEigKB2FyY2hpdmUYFSABKAsyFy5jb3J2by52MS5BcmNoaXZlU3RhdHVzIq8BCg1BcmNoaXZlU3RhdHVzEhcKD2RhbWFnZWRfcmVjb3JkcxgBIAEoDRIUCgxsb3N0X3JlY29yZHMYAiABKA0SFAoMbG9zdF9qb2JfaWRzGAMgAygJEhgKEHJlcGFpcmVkX3JlY29yZHMYBCABKA0SLgoKY2hlY2tlZF9hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHcHJvYmxlbRgGIAEoCSLvAgoSSm9pbkNsdXN0ZXJSZXF1ZXN0EqABCgdub2RlX2lkGAEgASgJQo4BirUYiQFAAVgBkgEeW0EtWmEtejAtOV1bQS1aYS16MC05Li1dezAsNjN9qgFhSW52YWxpZCBub2RlX2lkICU6IHVzZSAxIHRvIDY0IGxldHRlcnMsIGRpZ2l0cywgZG90cyBvciBkYXNoZXMsIGFuZCBzdGFydCB3aXRoIGEgbGV0dGVyIG9yIGRpZ2l0LhIXCgRhZGRyGAIgASgJQgmKtRgFWAFg/wESDQoFc2hhcmQYAyABKAUSEwoLc2hhcmRfY291bnQYBCABKAUSDgoGbWVtYmVyGAUgASgEEhsKCmNsaWVudF91cmwYBiABKAlCB4q1GANg/wESFwoHdmVyc2lvbhgHIAEoCUIGirUYAmBAEhgKEGVuZ2luZV9sZXZlbF9tYXgYCCABKA0SGQoJcHJvYmVfa2V5GAkgASgJQgaKtRgCYEAixgEKE0pvaW5DbHVzdGVyUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESFQoFYWRkZWQYAiABKAhCBoq1GAIYARIXCgdub2RlX2lkGAMgASgJQgaKtRgCGAESFAoEYWRkchgEIAEoCUIGirUYAhgBEhIKCmNsdXN0ZXJfaWQYBSABKAkSEAoIZm91bmRlcnMYBiADKAQSEwoLY2x1c3Rlcl9rZXkYByABKAkSFgoOcGVlcl9hZGRyZXNzZXMYCCADKAkiLQoRUmVtb3ZlTm9kZVJlcXVlc3QSGAoEbmFtZRgBIAEoCUIKirUYBkABWAFgQCJFChJSZW1vdmVOb2RlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESFwoHbm9kZV9pZBgCIAEoCUIGirUYAhgBIjYKGVRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QSGQoHbm9kZV9pZBgBIAEoCUIIirUYBEABYEAiTwoaVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESGQoJbGVhZGVyX2lkGAIgASgJQgaKtRgCGAEiKAoSTGlzdFdvcmtlcnNSZXF1ZXN0EhIKCW1pbl9pbmRleBi/ASABKAQiXAoTTGlzdFdvcmtlcnNSZXNwb25zZRIpCgd3b3JrZXJzGAEgAygLMhAuY29ydm8udjEuV29ya2VyQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIp4CCgZXb3JrZXISEgoCaWQYASABKAlCBoq1GAIYARIaCghob3N0bmFtZRgCIAEoCUIIirUYBBgBQAkSGAoGcXVldWVzGAMgASgJQgiKtRgEGAFABRIeCg5sYXN0X2hlYXJ0YmVhdBgEIAEoCUIGirUYAhgBEhoKCnN0YXJ0ZWRfYXQYBSABKAlCBoq1GAIYARIWCgZhY3RpdmUYBiABKANCBoq1GAIYARILCgNzZGsYByABKAkSEwoLc2RrX3ZlcnNpb24YCCABKAkSDQoFc2xvdHMYCSABKAUSDQoFb3JkZXIYCiABKAkSFAoMY2FwYWJpbGl0aWVzGAsgAygJEg8KB3ZlcnNpb24YDCABKAkSDwoHam9iX2lkcxgNIAMoCSJqChJRdWlldFdvcmtlclJlcXVlc3QSFwoCaWQYASABKAlCC4q1GAdAAVgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASItChNRdWlldFdvcmtlclJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBImEKEVN0b3BXb3JrZXJSZXF1ZXN0EhcKAmlkGAEgASgJQguKtRgHQAFYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIiwKElN0b3BXb3JrZXJSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJjChNSZXN1bWVXb3JrZXJSZXF1ZXN0EhcKAmlkGAEgASgJQguKtRgHQAFYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIi4KFFJlc3VtZVdvcmtlclJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBMqsJCg5DbHVzdGVyU2VydmljZRKTAQoQR2V0Q2x1c3RlclN0YXR1cxIhLmNvcnZvLnYxLkdldENsdXN0ZXJTdGF0dXNSZXF1ZXN0GiIuY29ydm8udjEuR2V0Q2x1c3RlclN0YXR1c1Jlc3BvbnNlIjiQAgGitRgTCgdjbHVzdGVyEgRyZWFkGAMgAYLT5JMCGBIWL2FwaS92MS9jbHVzdGVyL3N0YXR1cxKVAQoLSm9pbkNsdXN0ZXISHC5jb3J2by52MS5Kb2luQ2x1c3RlclJlcXVlc3QaHS5jb3J2by52MS5Kb2luQ2x1c3RlclJlc3BvbnNlIkmStRgOMgpKT0lOX0VSUk9SaAGitRgUCgdjbHVzdGVyEgV3cml0ZRgHIAWC0+STAhk6ASoiFC9hcGkvdjEvY2x1c3Rlci9qb2luEoUBCgpSZW1vdmVOb2RlEhsuY29ydm8udjEuUmVtb3ZlTm9kZVJlcXVlc3QaHC5jb3J2by52MS5SZW1vdmVOb2RlUmVzcG9uc2UiPKK1GBQKB2NsdXN0ZXISBXdyaXRlGAcgBYLT5JMCHiocL2FwaS92MS9jbHVzdGVyL25vZGVzL3tuYW1lfRKiAQoSVHJhbnNmZXJMZWFkZXJzaGlwEiMuY29ydm8udjEuVHJhbnNmZXJMZWFkZXJzaGlwUmVxdWVzdBokLmNvcnZvLnYxLlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlIkGStRgCQAGitRgUCgdjbHVzdGVyEgV3cml0ZRgHIAWC0+STAh06ASoiGC9hcGkvdjEvY2x1c3Rlci90cmFuc2ZlchKGAQoLTGlzdFdvcmtlcnMSHC5jb3J2by52MS5MaXN0V29ya2Vyc1JlcXVlc3QaHS5jb3J2by52MS5MaXN0V29ya2Vyc1Jlc3BvbnNlIjqQAgGitRgTCgd3b3JrZXJzEgRyZWFkGAMgBILT5JMCGmIHd29ya2VycxIPL2FwaS92MS93b3JrZXJzEo8BCgtRdWlldFdvcmtlchIcLmNvcnZvLnYxLlF1aWV0V29ya2VyUmVxdWVzdBodLmNvcnZvLnYxLlF1aWV0V29ya2VyUmVzcG9uc2UiQ6K1GBQKB3dvcmtlcnMSBXdyaXRlGAYgBKq1GAIIPYLT5JMCHzoBKiIaL2FwaS92MS93b3JrZXJzL3tpZH0vcXVpZXQSiwEKClN0b3BXb3JrZXISGy5jb3J2by52MS5TdG9wV29ya2VyUmVxdWVzdBocLmNvcnZvLnYxLlN0b3BXb3JrZXJSZXNwb25zZSJCorUYFAoHd29ya2VycxIFd3JpdGUYBiAEqrUYAgg+gtPkkwIeOgEqIhkvYXBpL3YxL3dvcmtlcnMve2lkfS9zdG9wEpQBCgxSZXN1bWVXb3JrZXISHS5jb3J2by52MS5SZXN1bWVXb3JrZXJSZXF1ZXN0Gh4uY29ydm8udjEuUmVzdW1lV29ya2VyUmVzcG9uc2UiRaK1GBUKB3dvcmtlcnMSBnJlc3VtZRgGIASqtRgCCD+C0+STAiA6ASoiGy9hcGkvdjEvd29ya2Vycy97aWR9L3Jlc3VtZUIpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_queue, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * The parameters of `GetClusterStatus`.
@@ -751,6 +751,14 @@ export type ClusterNode = Message<"corvo.v1.ClusterNode"> & {
    * @generated from field: bool behind = 20;
    */
   behind: boolean;
+
+  /**
+   * What the node has found in its archive, which holds finished jobs and large payloads. Only admins of the whole server
+   * see it.
+   *
+   * @generated from field: corvo.v1.ArchiveStatus archive = 21;
+   */
+  archive?: ArchiveStatus | undefined;
 };
 
 /**
@@ -759,6 +767,63 @@ export type ClusterNode = Message<"corvo.v1.ClusterNode"> & {
  */
 export const ClusterNodeSchema: GenMessage<ClusterNode> = /*@__PURE__*/
   messageDesc(file_corvo_v1_cluster, 7);
+
+/**
+ * The result of a node's background check of its archive. Neighbouring records that cannot be told apart count as one.
+ *
+ * @generated from message corvo.v1.ArchiveStatus
+ */
+export type ArchiveStatus = Message<"corvo.v1.ArchiveStatus"> & {
+  /**
+   * The damaged records that the node has not repaired yet, for example because another node is down.
+   *
+   * @generated from field: uint32 damaged_records = 1;
+   */
+  damagedRecords: number;
+
+  /**
+   * The damaged records of which no node has an intact copy.
+   *
+   * @generated from field: uint32 lost_records = 2;
+   */
+  lostRecords: number;
+
+  /**
+   * Up to 20 of the jobs that the lost records belong to. If a job's creation time is unknown, its ID has zeros in that
+   * place. You can use such an ID to delete the job.
+   *
+   * @generated from field: repeated string lost_job_ids = 3;
+   */
+  lostJobIds: string[];
+
+  /**
+   * The records that the node has repaired since it started.
+   *
+   * @generated from field: uint32 repaired_records = 4;
+   */
+  repairedRecords: number;
+
+  /**
+   * When the node last finished reading its whole archive. It is absent until the first check after a start has ended.
+   *
+   * @generated from field: google.protobuf.Timestamp checked_at = 5;
+   */
+  checkedAt?: Timestamp | undefined;
+
+  /**
+   * Why a repair or the latest check has not succeeded.
+   *
+   * @generated from field: string problem = 6;
+   */
+  problem: string;
+};
+
+/**
+ * Describes the message corvo.v1.ArchiveStatus.
+ * Use `create(ArchiveStatusSchema)` to create a new message.
+ */
+export const ArchiveStatusSchema: GenMessage<ArchiveStatus> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_cluster, 8);
 
 /**
  * The parameters of `JoinCluster`.
@@ -836,7 +901,7 @@ export type JoinClusterRequest = Message<"corvo.v1.JoinClusterRequest"> & {
  * Use `create(JoinClusterRequestSchema)` to create a new message.
  */
 export const JoinClusterRequestSchema: GenMessage<JoinClusterRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 8);
+  messageDesc(file_corvo_v1_cluster, 9);
 
 /**
  * The result of `JoinCluster`.
@@ -907,7 +972,7 @@ export type JoinClusterResponse = Message<"corvo.v1.JoinClusterResponse"> & {
  * Use `create(JoinClusterResponseSchema)` to create a new message.
  */
 export const JoinClusterResponseSchema: GenMessage<JoinClusterResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 9);
+  messageDesc(file_corvo_v1_cluster, 10);
 
 /**
  * The parameters of `RemoveNode`.
@@ -928,7 +993,7 @@ export type RemoveNodeRequest = Message<"corvo.v1.RemoveNodeRequest"> & {
  * Use `create(RemoveNodeRequestSchema)` to create a new message.
  */
 export const RemoveNodeRequestSchema: GenMessage<RemoveNodeRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 10);
+  messageDesc(file_corvo_v1_cluster, 11);
 
 /**
  * The result of `RemoveNode`.
@@ -956,7 +1021,7 @@ export type RemoveNodeResponse = Message<"corvo.v1.RemoveNodeResponse"> & {
  * Use `create(RemoveNodeResponseSchema)` to create a new message.
  */
 export const RemoveNodeResponseSchema: GenMessage<RemoveNodeResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 11);
+  messageDesc(file_corvo_v1_cluster, 12);
 
 /**
  * The parameters of `TransferLeadership`.
@@ -978,7 +1043,7 @@ export type TransferLeadershipRequest = Message<"corvo.v1.TransferLeadershipRequ
  * Use `create(TransferLeadershipRequestSchema)` to create a new message.
  */
 export const TransferLeadershipRequestSchema: GenMessage<TransferLeadershipRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 12);
+  messageDesc(file_corvo_v1_cluster, 13);
 
 /**
  * The result of `TransferLeadership`.
@@ -1006,7 +1071,7 @@ export type TransferLeadershipResponse = Message<"corvo.v1.TransferLeadershipRes
  * Use `create(TransferLeadershipResponseSchema)` to create a new message.
  */
 export const TransferLeadershipResponseSchema: GenMessage<TransferLeadershipResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 13);
+  messageDesc(file_corvo_v1_cluster, 14);
 
 /**
  * The parameters of `ListWorkers`.
@@ -1028,7 +1093,7 @@ export type ListWorkersRequest = Message<"corvo.v1.ListWorkersRequest"> & {
  * Use `create(ListWorkersRequestSchema)` to create a new message.
  */
 export const ListWorkersRequestSchema: GenMessage<ListWorkersRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 14);
+  messageDesc(file_corvo_v1_cluster, 15);
 
 /**
  * The result of `ListWorkers`.
@@ -1056,7 +1121,7 @@ export type ListWorkersResponse = Message<"corvo.v1.ListWorkersResponse"> & {
  * Use `create(ListWorkersResponseSchema)` to create a new message.
  */
 export const ListWorkersResponseSchema: GenMessage<ListWorkersResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 15);
+  messageDesc(file_corvo_v1_cluster, 16);
 
 /**
  * A worker process that is known to the server.
@@ -1163,7 +1228,7 @@ export type Worker = Message<"corvo.v1.Worker"> & {
  * Use `create(WorkerSchema)` to create a new message.
  */
 export const WorkerSchema: GenMessage<Worker> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 16);
+  messageDesc(file_corvo_v1_cluster, 17);
 
 /**
  * The parameters of `QuietWorker`.
@@ -1201,7 +1266,7 @@ export type QuietWorkerRequest = Message<"corvo.v1.QuietWorkerRequest"> & {
  * Use `create(QuietWorkerRequestSchema)` to create a new message.
  */
 export const QuietWorkerRequestSchema: GenMessage<QuietWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 17);
+  messageDesc(file_corvo_v1_cluster, 18);
 
 /**
  * The result of `QuietWorker`.
@@ -1222,7 +1287,7 @@ export type QuietWorkerResponse = Message<"corvo.v1.QuietWorkerResponse"> & {
  * Use `create(QuietWorkerResponseSchema)` to create a new message.
  */
 export const QuietWorkerResponseSchema: GenMessage<QuietWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 18);
+  messageDesc(file_corvo_v1_cluster, 19);
 
 /**
  * The parameters of `StopWorker`.
@@ -1260,7 +1325,7 @@ export type StopWorkerRequest = Message<"corvo.v1.StopWorkerRequest"> & {
  * Use `create(StopWorkerRequestSchema)` to create a new message.
  */
 export const StopWorkerRequestSchema: GenMessage<StopWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 19);
+  messageDesc(file_corvo_v1_cluster, 20);
 
 /**
  * The result of `StopWorker`.
@@ -1281,7 +1346,7 @@ export type StopWorkerResponse = Message<"corvo.v1.StopWorkerResponse"> & {
  * Use `create(StopWorkerResponseSchema)` to create a new message.
  */
 export const StopWorkerResponseSchema: GenMessage<StopWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 20);
+  messageDesc(file_corvo_v1_cluster, 21);
 
 /**
  * The parameters of `ResumeWorker`.
@@ -1319,7 +1384,7 @@ export type ResumeWorkerRequest = Message<"corvo.v1.ResumeWorkerRequest"> & {
  * Use `create(ResumeWorkerRequestSchema)` to create a new message.
  */
 export const ResumeWorkerRequestSchema: GenMessage<ResumeWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 21);
+  messageDesc(file_corvo_v1_cluster, 22);
 
 /**
  * The result of `ResumeWorker`.
@@ -1340,7 +1405,7 @@ export type ResumeWorkerResponse = Message<"corvo.v1.ResumeWorkerResponse"> & {
  * Use `create(ResumeWorkerResponseSchema)` to create a new message.
  */
 export const ResumeWorkerResponseSchema: GenMessage<ResumeWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 22);
+  messageDesc(file_corvo_v1_cluster, 23);
 
 /**
  * Reports on the cluster, adds and removes nodes, and lists and controls workers.

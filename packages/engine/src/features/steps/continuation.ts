@@ -122,9 +122,16 @@ export function continueCall(s: State, { jobId, parentId, step }: ContinueCallCo
   if (run === undefined || !call?.isDormant || childIdOf(call) !== jobId) return undefined;
   s.tenant = tenantOfJob(s, parent);
   const child = findTargetJob(s, s.command);
-  if (isRefusal(child)) return child;
+  if (isRefusal(child) && child.reason !== "DATA_LOST") return child;
   const remedy = `To start a new child, retry the job from the step ${quoted(step)}.`;
-  if (child.state === 0) finishStep(run, call, failed("CHILD_DELETED", `The child job no longer exists. ${remedy}`));
+  if (isRefusal(child))
+    finishStep(
+      run,
+      call,
+      failed("CHILD_DELETED", `The child job ${jobId} is damaged on disk, so its outcome is unknown. ${remedy}`),
+    );
+  else if (child.state === 0)
+    finishStep(run, call, failed("CHILD_DELETED", `The child job no longer exists. ${remedy}`));
   else if (child.state === JobState.completed) {
     const result = s.command.resolve(resultOf(archivedJob));
     if (result === undefined) return staleLookup;

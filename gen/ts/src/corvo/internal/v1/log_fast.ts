@@ -1493,6 +1493,8 @@ export class FinishedJobCommandReader extends Reader {
   valuesCount = 0;
   valuesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   valuesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  damaged = false;
+  lost = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1507,6 +1509,8 @@ export class FinishedJobCommandReader extends Reader {
     this.offset = 0;
     this.othersCount = 0;
     this.valuesCount = 0;
+    this.damaged = false;
+    this.lost = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1633,6 +1637,38 @@ export class FinishedJobCommandReader extends Reader {
           this.valuesEnd[i] = pos += n;
           break;
         }
+        case 7: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.damaged = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.damaged = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 8: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.lost = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.lost = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1649,6 +1685,8 @@ export const FinishedJobCommandTag = {
   offset: 32,
   others: 42,
   values: 50,
+  damaged: 56,
+  lost: 64,
 } as const;
 
 /** What `encodeFinishedJobCommand` writes. What is absent or zero is not written. */
@@ -1659,6 +1697,8 @@ export interface FinishedJobCommandInit {
   offset?: number;
   others?: readonly FinishedJobFactInit[];
   values?: readonly AttachedValueInit[];
+  damaged?: boolean;
+  lost?: boolean;
 }
 
 let othersOfFinishedJobCommand = 0;
@@ -1683,6 +1723,8 @@ export function encodeFinishedJobCommand(w: Writer, init: FinishedJobCommandInit
       valuesOfFinishedJobCommand = endMessage(w, at);
     }
   }
+  if (init.damaged !== undefined && init.damaged) putBool(w, 56, init.damaged);
+  if (init.lost !== undefined && init.lost) putBool(w, 64, init.lost);
 }
 
 /** Reads corvo.internal.v1.AttachedValue. */

@@ -1,0 +1,343 @@
+// Repairs the damaged records of this node's archive with intact copies from the other nodes. The node keeps serving and
+// voting meanwhile, and nothing here changes the replicated state.
+//
+// It follows "Protocol-Aware Recovery for Consensus-Based Storage" (Alagappan et al., FAST 2018): damaged data is fetched
+// from a peer in small units, and a peer that does not respond says nothing about whether it has a copy. A record is
+// "lost" only when every other node has responded that its copy is damaged too.
+
+import type { Engine } from "@corvo/engine";
+import { type Clock, repeat } from "@corvo/protocol";
+import type { RaftNode } from "@corvo/raft";
+import {
+  type ArchivedRecord,
+  type ArchiveItem,
+  type ArchivePatch,
+  type ArchivePlace,
+  type ArchiveRange,
+  applyPatches,
+  archiveRecordOverheadBytes,
+  type DamagedRange,
+  damageAmong,
+  mergeRanges,
+  patchesFrom,
+  type RepairableArchive,
+  rangeAt,
+  restOfSegment,
+  Semaphore,
+  unknownSeq,
+} from "@corvo/storage";
+import { findInUse } from "./records-in-use.js";
+
+/** What a repair needs from the replica. */
+interface Parts {
+  engine: Engine;
+  archive: RepairableArchive;
+  clock: Clock;
+  /** Returns the IDs of all other voters and learners. */
+  peers(): number[];
+  readIndex: RaftNode["readIndex"];
+  hasCaughtUp(): boolean;
+  /** Called when a segment has a new file. */
+  onRewritten(): void;
+}
+
+export interface RepairOptions {
+  /** Calls `ArchiveRepair.serve` on another node. Rejects if that node does not respond. */
+  fetch(node: number, range: ArchiveRange): Promise<ArchiveItem[]>;
+  /** Called when a segment has been repaired. `ranges` is empty if only its header or footer was damaged. */
+  onRepaired?(segment: number, ranges: readonly DamagedRange[]): void;
+  /** Called when an attempt has left other damage than the one before it, or has failed for another reason. */
+  onUnrepaired?(damage: KnownDamage): void;
+}
+
+/** The damage in one segment. */
+export interface KnownDamage {
+  segment: number;
+  /** The damaged ranges, in ascending order. */
+  ranges: readonly DamagedRange[];
+  /** Those of the ranges that a job may still need. */
+  needed: readonly DamagedRange[];
+  /** The sequences of those jobs, as far as they are known. */
+  jobs: readonly number[];
+  /** Whether no node has an intact copy of any of the ranges. */
+  isLost: boolean;
+  /** Why the last attempt has failed. */
+  problem?: string;
+}
+
+const tickMs = 1000;
+/** The pause after a failed attempt doubles up to this. */
+const retryMsMax = 30_000;
+/** A lost record is looked at again this often, because its job can expire and its file can become readable again. */
+const lostRetryMs = 5 * 60_000;
+const readIndexMsMax = 5000;
+/** The number of records about which the engine is asked at once. */
+const batchRecords = 4096;
+
+export class ArchiveRepair {
+  /** The number of damaged ranges, headers and footers that have been repaired since startup. */
+  repaired = 0;
+  private readonly known = new Map<number, KnownDamage>();
+  /** The segments to look at, each with the monotonic time of its next attempt and the pause before it. */
+  private readonly planned = new Map<number, { dueMs: number; pauseMs: number }>();
+  private readonly attempts = new Map<number, Promise<void>>();
+  private readonly oneAtATime = new Semaphore(1);
+  /** The nodes whose last request has failed. They are asked last. */
+  private readonly silent = new Set<number>();
+  private options: RepairOptions | undefined;
+  private rewriting: Promise<void> | undefined;
+  private stopTimer = (): void => {};
+
+  constructor(private readonly parts: Parts) {
+    parts.archive.onDamaged = (place) => {
+      if (!this.isKnown(place)) this.suspect(place.segment);
+    };
+    for (const segment of parts.archive.unindexedSegments()) this.suspect(segment);
+  }
+
+  /** Nothing is repaired before this call. */
+  start(options: RepairOptions): void {
+    this.options = options;
+    this.stopTimer = repeat(this.parts.clock, tickMs, () => this.tick());
+  }
+
+  /** Resolves when no repair can change the archive any more. */
+  async stop(): Promise<void> {
+    this.options = undefined;
+    this.stopTimer();
+    await this.rewriting?.catch(() => {}); // The attempt gets the error.
+  }
+
+  get isIdle(): boolean {
+    return this.attempts.size === 0;
+  }
+
+  async whenIdle(): Promise<void> {
+    await Promise.all(this.attempts.values());
+  }
+
+  /** The damage that has not been repaired, by segment. */
+  get damage(): ReadonlyMap<number, KnownDamage> {
+    return this.known;
+  }
+
+  /** Reports whether the damaged record at this place has no intact copy. */
+  isLost(place: ArchivePlace): boolean {
+    return this.parts.peers().length === 0 || (this.isKnown(place) && this.known.get(place.segment)!.isLost);
+  }
+
+  /** Returns this node's content of a range for another node's repair, or undefined if it does not have that yet. */
+  serve(range: ArchiveRange): AsyncIterable<ArchiveItem[]> | undefined {
+    const { engine, archive, hasCaughtUp } = this.parts;
+    const { segment, offset } = engine.archiveEnd;
+    const hasRange = range.segment < segment || (range.segment === segment && range.end <= offset);
+    // A node that has not caught up may not have found out yet that it has diverged.
+    return hasRange && hasCaughtUp() ? archive.readRange(range) : undefined;
+  }
+
+  /**
+   * Waits up to `waitMs` for attempts to repair the damage at these places. It does not wait for damage that an earlier
+   * attempt has left. A place without an offset stands for any damage in its segment.
+   */
+  async settle(places: Iterable<{ segment: number; offset?: number }>, waitMs: number): Promise<void> {
+    const fresh = [...places].filter(({ segment, offset }) =>
+      offset === undefined ? !this.known.has(segment) : !this.isKnown({ segment, offset }),
+    );
+    if (fresh.length === 0) return;
+    await new Promise<void>((resolve) => {
+      const cancel = this.parts.clock.after(waitMs, resolve);
+      void Promise.all(fresh.map(({ segment }) => this.attempt(segment)))
+        .then(cancel)
+        .then(resolve);
+    });
+  }
+
+  /** Checks a segment and repairs what it can, or joins such an attempt. It never rejects, and plans any retry itself. */
+  attempt(segment: number): Promise<void> {
+    const attempt =
+      this.attempts.get(segment) ??
+      this.oneAtATime.run(() => this.run(segment)).finally(() => this.attempts.delete(segment));
+    this.attempts.set(segment, attempt);
+    return attempt;
+  }
+
+  private isKnown({ segment, offset }: ArchivePlace): boolean {
+    return rangeAt(this.known.get(segment)?.ranges ?? [], offset) !== undefined;
+  }
+
+  private suspect(segment: number): void {
+    this.planned.set(segment, { dueMs: 0, pauseMs: 0 });
+  }
+
+  private tick(): void {
+    const { engine, clock, hasCaughtUp } = this.parts;
+    for (const { segment, jobs } of this.known.values())
+      if (this.isDropped(segment) || jobs.some((seq) => engine.wasDeleted(seq))) this.suspect(segment);
+    for (const [segment, { dueMs }] of this.planned)
+      if (dueMs <= clock.monotonicMs() && hasCaughtUp()) void this.attempt(segment);
+  }
+
+  private isDropped(segment: number): boolean {
+    return this.parts.engine.liveBytesOfSegment(segment) === undefined;
+  }
+
+  private async run(segment: number): Promise<void> {
+    const { options } = this;
+    if (options === undefined) return;
+    const before = this.known.get(segment);
+    const lastPauseMs = this.planned.get(segment)?.pauseMs ?? 0;
+    const damage: KnownDamage = { segment, ranges: before?.ranges ?? [], needed: [], jobs: [], isLost: false };
+    try {
+      if (!this.isDropped(segment)) await this.repair(damage, options);
+    } catch (cause) {
+      damage.problem = (cause as Error).message;
+    }
+    if (this.isDropped(segment) || (damage.ranges.length === 0 && damage.problem === undefined)) {
+      this.known.delete(segment);
+      this.planned.delete(segment);
+      return;
+    }
+    this.known.set(segment, Object.assign(damage, this.affected(damage)));
+    const pauseMs = damage.problem === undefined ? lostRetryMs : Math.min(retryMsMax, 2 * lastPauseMs || tickMs);
+    this.planned.set(segment, { dueMs: this.parts.clock.monotonicMs() + pauseMs, pauseMs });
+    const summary = (one?: KnownDamage) => `${one?.problem} ${one?.needed.map(({ offset }) => offset)}`;
+    if (summary(damage) !== summary(before)) this.options?.onUnrepaired?.(damage);
+  }
+
+  /** Repairs a segment as far as possible, and keeps `damage` up to date, even if it throws. */
+  private async repair(damage: KnownDamage, options: RepairOptions): Promise<void> {
+    const { engine, archive, readIndex } = this.parts;
+    const { segment } = damage;
+    const { ranges, hasDamagedMetadata } = await archive.check(segment);
+    damage.ranges = ranges;
+    // A node that has already responded without a copy does not get one by being down now.
+    damage.isLost = this.known.get(segment)?.isLost === true && ranges.every((range) => this.isKnown(range));
+    if (ranges.length === 0 && !hasDamagedMetadata) return;
+
+    const { patches: offered, responded, problem } = await this.askPeers(ranges, options);
+    // A peer's gap can be the result of entries that this node has not applied yet, and only a current state knows which
+    // jobs have been deleted and which nodes exist.
+    if ((await readIndex(readIndexMsMax)) === undefined) throw new Error("this node has no contact with a leader");
+    if (this.isDropped(segment)) return;
+    const patches = offered.filter(
+      ({ record }) => !record || record.isValue || !engine.isWrittenOff(record.bytes, record.place),
+    );
+    const left = damageLeft(ranges, patches);
+    damage.isLost &&= patches.length === 0;
+    if (patches.length > 0) await this.rewrite(segment, await this.withoutGarbage(segment, patches, left.length === 0));
+    this.countRepaired(damage, left);
+
+    if (left.length > 0) {
+      if (!damage.isLost && !this.parts.peers().every((node) => responded.has(node)))
+        throw problem ?? new Error("a node has just joined the cluster");
+      damage.isLost = true;
+      if (await this.hasAllInUse(segment)) {
+        await this.rewrite(segment, mergeRanges(left));
+        this.countRepaired(damage, []);
+      } else if (left.some(({ seq, isBlank }) => !isBlank && engine.wasDeleted(seq))) {
+        await this.rewrite(segment, []); // This erases what is left of a deleted job.
+      }
+    } else if (ranges.length === 0) {
+      await this.rewrite(segment, []);
+      this.repaired++;
+      options.onRepaired?.(segment, []);
+    }
+  }
+
+  private countRepaired(damage: KnownDamage, left: readonly DamagedRange[]): void {
+    const repaired = damage.ranges.filter(({ offset }) => rangeAt(left, offset) === undefined);
+    damage.ranges = left;
+    this.repaired += repaired.length;
+    if (repaired.length > 0) this.options?.onRepaired?.(damage.segment, repaired);
+  }
+
+  /** Asks one node after the other for what the earlier ones did not have. */
+  private async askPeers(ranges: readonly DamagedRange[], { fetch }: RepairOptions) {
+    const patches: ArchivePatch[] = [];
+    const responded = new Set<number>();
+    let problem: unknown;
+    for (const node of this.parts.peers().sort((a, b) => Number(this.silent.has(a)) - Number(this.silent.has(b)))) {
+      try {
+        for (const range of mergeRanges(damageLeft(ranges, patches))) {
+          this.assertRunning();
+          for (const patch of patchesFrom(range, await fetch(node, range))) patches.push(patch);
+          this.silent.delete(node);
+        }
+        responded.add(node);
+      } catch (cause) {
+        problem = cause;
+        this.silent.add(node);
+      }
+      patches.sort((a, b) => a.offset - b.offset);
+    }
+    return { patches, responded, problem };
+  }
+
+  /** Replaces the records that no job needs with gaps, because this node may have erased them before its peer. */
+  private async withoutGarbage(segment: number, patches: ArchivePatch[], isComplete: boolean): Promise<ArchivePatch[]> {
+    const { engine, archive } = this.parts;
+    const records = patches.flatMap(({ record }) => record ?? []);
+    const jobs = new Map(records.filter(({ isValue }) => !isValue).map((job) => [job.seq, job]));
+    const garbage = new Set<ArchivedRecord | undefined>();
+    for (let from = 0; from < records.length; from += batchRecords) {
+      const batch = records.slice(from, from + batchRecords);
+      const inUse = await findInUse(engine, archive, batch, { jobs, completes: isComplete ? segment : undefined });
+      // A pending callback needs the record of its job even if that has been retried or has expired.
+      const isPinned = engine.pinnedSegments.has(segment);
+      for (const [i, record] of batch.entries())
+        if (inUse[i] === false && (!isPinned || engine.wasDeleted(record.seq))) garbage.add(record);
+      await new Promise<void>((resolve) => this.parts.clock.soon(resolve));
+    }
+    return patches.map(({ offset, end, record }) => (garbage.has(record) ? { offset, end } : { offset, end, record }));
+  }
+
+  /** Reports whether a segment's intact records include every byte that is in use, so that only garbage is damaged. */
+  private async hasAllInUse(segment: number): Promise<boolean> {
+    const { engine, archive } = this.parts;
+    const end = segment === engine.archiveEnd.segment ? engine.archiveEnd.offset : restOfSegment;
+    // Garbage never comes into use again, so changes during the loop can only leave bytes missing.
+    let missingBytes = engine.liveBytesOfSegment(segment) ?? 0;
+    for await (const items of archive.readRange({ segment, offset: 0, end })) {
+      const records = items.filter((item) => "place" in item);
+      for (const [i, isInUse] of (await findInUse(engine, archive, records)).entries())
+        if (isInUse) missingBytes -= records[i].bytes.length + archiveRecordOverheadBytes;
+    }
+    return missingBytes === 0;
+  }
+
+  private async rewrite(segment: number, patches: readonly ArchivePatch[]): Promise<void> {
+    this.assertRunning();
+    this.rewriting = this.parts.archive.repair(segment, patches);
+    await this.rewriting;
+    this.parts.onRewritten();
+  }
+
+  private assertRunning(): void {
+    if (this.options === undefined) throw new Error("the node is stopping");
+  }
+
+  /** Finds out which jobs a segment's damage concerns. */
+  private affected({ segment, ranges }: KnownDamage): Pick<KnownDamage, "needed" | "jobs"> {
+    const { engine } = this.parts;
+    const needed = new Set(
+      ranges.filter((range) => {
+        const { seq, isValue } = range;
+        if (seq === unknownSeq) return true;
+        return isValue ? !engine.wasDeleted(seq) && !engine.isUnfinished(seq) : engine.mayOwnArchived(seq, range);
+      }),
+    );
+    const jobs = new Set([...needed].map(({ seq }) => seq));
+    jobs.delete(unknownSeq);
+    for (const { seq, reference } of engine.liveValues()) {
+      const range = reference.segment === segment ? rangeAt(ranges, reference.offset) : undefined;
+      if (range === undefined) continue;
+      needed.add(range);
+      jobs.add(seq);
+    }
+    return { needed: [...needed], jobs: [...jobs] };
+  }
+}
+
+function damageLeft(ranges: readonly DamagedRange[], patches: readonly ArchivePatch[]): DamagedRange[] {
+  return ranges.flatMap((range) => damageAmong(applyPatches(range, patches)));
+}

@@ -1,0 +1,143 @@
+// Damages records in the archives of a simulated cluster, and checks when they are repaired and when they count as lost.
+
+import { readFileSync } from "node:fs";
+import { CancelJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import { isRefusal, Verb } from "@corvo/protocol";
+import { coreUrl } from "@corvo/raft";
+import { internalCommand } from "@corvo/replica";
+import { beforeAll, expect, test } from "vitest";
+import { encodePlain } from "../wire/messages.js";
+import { Cluster } from "./cluster.js";
+import type { Machine } from "./machine.js";
+
+let core: WebAssembly.Module;
+beforeAll(async () => {
+  core = await WebAssembly.compile(readFileSync(coreUrl));
+});
+
+/** Starts three nodes with a pending job, whose payload is large, and enough cancelled jobs for some snapshots. */
+async function start() {
+  const cluster = new Cluster({ seed: 1, core, founders: 3, repairsArchive: true });
+  const { world } = cluster;
+  await cluster.form(3);
+  const leader = await cluster.serving();
+  const add = async (payload: string): Promise<string> => {
+    const added = await world.await(
+      leader.process!.node.call({ verb: "enqueue", job: { queue: "q", payload: `"${payload}"` } }),
+    );
+    return added.kind === "enqueued" ? added.jobId : expect.unreachable();
+  };
+  /** Returns the reason of the error, or "ok". */
+  const act = async (verb: Verb, jobId: string): Promise<string> => {
+    const { replica } = (await cluster.serving()).process!.opened;
+    const response = await world.await(
+      replica.call(internalCommand(verb, encodePlain(CancelJobRequestSchema, { jobId }))),
+    );
+    return isRefusal(response) ? response.reason : "ok";
+  };
+  const pending = await add("<pending>".padEnd(1500));
+  const ids: string[] = [];
+  for (let n = 0; n < 120; n++) {
+    ids.push(await add(`<job ${n}>`));
+    await act(Verb.CANCEL, ids[n]);
+  }
+  const wait = (ms: number) => world.run(() => false, ms);
+  await wait(5000);
+  return {
+    cluster,
+    world,
+    leader,
+    followers: cluster.machines.filter((one) => one !== leader),
+    pending,
+    ids,
+    act,
+    wait,
+  };
+}
+
+function locate({ disk }: Machine, text: string): { path: string; at: number } | undefined {
+  return disk
+    .files()
+    .filter((path) => path.includes("archive/"))
+    .map((path) => ({ path, at: Buffer.from(disk.contentOf(path)).indexOf(text) }))
+    .find(({ at }) => at >= 0);
+}
+
+function flip(machine: Machine, text: string): void {
+  const { path, at } = locate(machine, text)!;
+  machine.disk.flipBit(path, at, 0);
+}
+
+test("a record is not lost while the node with its last intact copy is down", async () => {
+  const { cluster, world, leader, followers, pending, ids, act, wait } = await start();
+  for (const machine of [leader, followers[0]]) for (const text of ["<job 3>", "<pending>"]) flip(machine, text);
+  followers[1].end("kill");
+  const worker = { workerId: "w", hostname: "h", leaseDuration: 60 };
+  const fetch = () =>
+    world.await(leader.process!.node.call({ verb: "fetchBatch", count: 1, queues: ["q"], ...worker }));
+  for (let round = 0; round < 3; round++) {
+    expect(await act(Verb.DELETE, ids[3])).toBe("UNAVAILABLE");
+    expect(await fetch()).toMatchObject({ jobs: [] });
+    await wait(3000);
+  }
+  await world.await(followers[1].start());
+  await cluster.until(() => cluster.machines.every((one) => one.hasIntactArchive), "all archives are intact");
+  expect(await fetch()).toMatchObject({ jobs: [{ jobId: pending, attempt: 1 }] });
+  expect(await act(Verb.RETRY, ids[3])).toBe("ok");
+  expect(locate(followers[0], "<pending>")).toBeDefined();
+});
+
+test("a record that is damaged on all nodes is copied as damage, and all nodes delete its job alike", async () => {
+  const { cluster, ids, act, wait } = await start();
+  for (const machine of cluster.machines) flip(machine, "<job 3>");
+  expect(await act(Verb.RETRY, ids[3])).toBe("DATA_LOST");
+  await cluster.join(cluster.add("n4"));
+  await wait(20_000);
+  const lostJobs = () =>
+    cluster.machines.map(
+      ({ process }) => [...process!.opened.repair.damage.values()].flatMap(({ jobs }) => jobs).length,
+    );
+  expect([cluster.copies, lostJobs()]).toEqual([1, [1, 1, 1, 1]]);
+  expect([await act(Verb.DELETE, ids[3]), await act(Verb.RETRY, ids[4])]).toEqual(["ok", "ok"]);
+  await wait(3000);
+  expect(lostJobs()).toEqual([0, 0, 0, 0]);
+  expect(cluster.machines.flatMap((machine) => locate(machine, "job 3>") ?? [])).toEqual([]);
+  for (const { engine } of cluster.machines) engine!.checkInvariants();
+  expect(new Set(cluster.machines.map(({ engine }) => engine!.contentDigest())).size).toBe(1);
+});
+
+test("a job in a missing file is not reported as missing while a repair can still bring it back", async () => {
+  const { cluster, world, leader, followers, ids, act } = await start();
+  for (const machine of cluster.machines) await world.await(machine.stop());
+  for (const machine of followers) {
+    await world.await(machine.disk.remove(locate(machine, "<job 3>")!.path));
+    await world.await(machine.start());
+  }
+  expect(await act(Verb.RETRY, ids[3])).toBe("UNAVAILABLE");
+  await world.await(leader.start());
+  await cluster.until(() => cluster.machines.every((one) => one.hasIntactArchive), "all archives are intact");
+  expect(await act(Verb.RETRY, ids[3])).toBe("ok");
+});
+
+test("a repair does not bring back deleted jobs that the other nodes have not erased yet", async () => {
+  const {
+    cluster,
+    world,
+    leader,
+    followers: [node],
+    pending,
+    ids,
+    act,
+  } = await start();
+  node.end("kill");
+  for (const path of node.disk.files()) if (/archive.*seg$/.test(path)) await world.await(node.disk.remove(path));
+  for (const id of [pending, ids[3]]) await act(Verb.DELETE, id);
+  await world.await(node.start());
+  await cluster.until(() => node.hasIntactArchive, "the archive is intact");
+  const has = (machine: Machine) =>
+    ["<pending>", "<job 3>", "<job 4>"].map((text) => locate(machine, text) !== undefined);
+  expect([has(leader), has(node)]).toEqual([
+    [true, true, true],
+    [false, false, true],
+  ]);
+});

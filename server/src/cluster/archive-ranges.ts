@@ -1,0 +1,52 @@
+// The request with which a node gets a part of another node's archive to repair its own, and the handler for it.
+import { pipeline } from "node:stream/promises";
+import type { OpenedReplica } from "@corvo/replica";
+import type { ArchiveItem, ArchiveRange } from "@corvo/storage";
+import type { PeerHttp } from "./peer-http.js";
+import { decodeItems, encodeItems } from "./snapshot-format.js";
+
+const path = "/peer/archive";
+/** Names the node that must respond, because its address can belong to another node or cluster by now. */
+const nodeHeader = "corvo-node";
+const rangeHeader = "corvo-archive-range";
+/** A request fails if it makes no progress for this long. */
+const idleMs = 10_000;
+
+interface NodeIdentity {
+  clusterId: string;
+  shard: number;
+  id: number;
+}
+
+const nameOf = ({ clusterId, shard, id }: NodeIdentity): string => `${clusterId}/${shard}/${id}`;
+
+/** Returns a node's records, gaps and damaged ranges within a range. Rejects unless its response is complete. */
+export function fetchArchiveRange(
+  http: PeerHttp,
+  address: string,
+  node: NodeIdentity,
+  { segment, offset, end }: ArchiveRange,
+): Promise<ArchiveItem[]> {
+  const stream = http.request(address, {
+    ":path": path,
+    [nodeHeader]: nameOf(node),
+    [rangeHeader]: `${segment}/${offset}/${end}`,
+  });
+  stream.setTimeout(idleMs, () => stream.destroy(new Error("no response")));
+  return decodeItems(stream);
+}
+
+export function serveArchiveRanges(http: PeerHttp, self: NodeIdentity, repair: OpenedReplica["repair"]): void {
+  http.on(path, (stream, headers) => {
+    stream.on("error", () => {}); // The other node sees an incomplete response, and asks again.
+    const [, segment, offset, end] =
+      /^(\d{1,10})\/(\d{1,10})\/(\d{1,10})$/.exec(String(headers[rangeHeader]))?.map(Number) ?? [];
+    const isValid = end !== undefined && headers[nodeHeader] === nameOf(self);
+    const batches = isValid ? repair.serve({ segment, offset, end }) : undefined;
+    if (stream.destroyed) return;
+    if (batches === undefined) return stream.respond({ ":status": 503 }, { endStream: true });
+    stream.setTimeout(idleMs, () => stream.destroy());
+    stream.respond({ ":status": 200 });
+    pipeline(encodeItems(batches), stream).catch(() => stream.destroy());
+  });
+}

@@ -1,0 +1,127 @@
+// Starts the scrub and the repair of a shard's archive, and tells operators what they find: in the log, and through
+// `archiveStatus` in the cluster status, the metrics and `corvo doctor`.
+import { create } from "@bufbuild/protobuf";
+import { type ArchiveStatus, ArchiveStatusSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import { formatJobId } from "@corvo/protocol";
+import type { KnownDamage, OpenedReplica } from "@corvo/replica";
+import { type ArchiveItem, type ArchiveRange, type DamagedRange, rangeAt } from "@corvo/storage";
+import type { View } from "@corvo/view";
+import { fetchArchiveRange } from "../cluster/archive-ranges.js";
+import type { Membership } from "../cluster/membership.js";
+import type { Log } from "../util/log.js";
+import { timestamp } from "../util/messages.js";
+import { detach } from "../util/uncaught.js";
+
+export const archiveRunbook = "docs/operations/troubleshooting.md#records-in-the-archive-are-damaged";
+
+/** The most jobs that one log line and the status name. */
+const loggedJobsMax = 200;
+const statusJobsMax = 20;
+const searchMsMax = 5000;
+const requester = { client: "archive repair", isGone: () => false };
+
+export class ArchiveHealth {
+  /** The IDs of damaged jobs by their sequence. Only the search index still knows the ID of a finished one. */
+  private readonly ids = new Map<number, string>();
+
+  constructor(
+    readonly opened: Pick<OpenedReplica, "replica" | "repair" | "scrub">,
+    private readonly view: View | undefined,
+    private readonly membership: Membership | undefined,
+    private readonly log: Log,
+  ) {
+    opened.repair.start({
+      fetch: (node, range) => this.fetch(node, range),
+      onRepaired: (segment, ranges) => {
+        const damage = ranges[0]?.what ?? "the file's header or index was unreadable";
+        log.warn("repaired damage in the archive; check this machine's disk", {
+          segment,
+          records: ranges.length,
+          damage,
+        });
+        detach("adding repaired jobs to the search index", view?.segmentRepaired(segment));
+      },
+      onUnrepaired: (damage) => detach("reporting damage in the archive", this.report(damage)),
+    });
+    opened.scrub.start(({ message }) =>
+      log.warn("could not check the archive; trying again later", { error: message }),
+    );
+  }
+
+  /** Returns a damaged job's ID, with zeros in place of its creation time if that is unknown. */
+  idOf(seq: number): string {
+    return this.opened.replica.engine.idOfUnfinished(seq) ?? this.ids.get(seq) ?? formatJobId(0, seq);
+  }
+
+  /** Returns a function that logs the damage which one backup or export leaves out, once for each segment. */
+  omissionLogger(): (range: DamagedRange) => void {
+    let lastSegment = 0;
+    return ({ segment, offset, what }) => {
+      const damage = this.opened.repair.damage.get(segment);
+      if (segment === lastSegment || (damage?.needed.length === 0 && rangeAt(damage.ranges, offset))) return;
+      lastSegment = segment;
+      const logging = this.nameJobs(damage?.jobs ?? []).then((ids) =>
+        this.log.warn("the backup leaves out damaged records", {
+          segment,
+          damage: what,
+          job_ids: ids,
+          runbook: archiveRunbook,
+        }),
+      );
+      detach("reporting damage in the archive", logging);
+    };
+  }
+
+  private async fetch(id: number, range: ArchiveRange): Promise<ArchiveItem[]> {
+    const { membership } = this;
+    const node = membership?.nodes.all().find((one) => one.id === id);
+    try {
+      if (membership === undefined || node === undefined) throw new Error("its address is unknown");
+      return await fetchArchiveRange(membership.http, membership.addresses.of(node), { ...membership.self, id }, range);
+    } catch (cause) {
+      throw new Error(`node ${node?.name ?? id} could not be asked for its copy: ${(cause as Error).message}`);
+    }
+  }
+
+  private async report({ segment, needed, jobs, isLost, problem }: KnownDamage): Promise<void> {
+    const ids = await this.nameJobs(jobs);
+    const facts = { segment, records: needed.length, damage: needed[0]?.what, job_ids: ids, runbook: archiveRunbook };
+    if (isLost && needed.length > 0)
+      this.log.error("records in the archive are damaged, and there is no intact copy", facts);
+    if (problem !== undefined)
+      this.log.warn("could not repair the archive; trying again later", { error: problem, ...facts });
+  }
+
+  private async nameJobs(all: readonly number[]): Promise<string> {
+    const seqs = all.slice(0, loggedJobsMax);
+    if (seqs.some((seq) => !this.ids.has(seq))) {
+      await this.view?.whenSeen(this.opened.replica.engine.appliedIndex, searchMsMax);
+      const found = await this.view?.select({ seqs }, seqs.length, searchMsMax, requester).catch(() => undefined);
+      for (const [i, seq] of found?.seqs.entries() ?? []) this.ids.set(seq, formatJobId(found!.created[i], seq));
+    }
+    return seqs.map((seq) => this.idOf(seq)).join(",");
+  }
+}
+
+/** Sums up the archives of all shards. */
+export function archiveStatus(shards: readonly { archiveHealth: ArchiveHealth }[]): ArchiveStatus {
+  const status = create(ArchiveStatusSchema);
+  const checkedMs = Math.min(...shards.map(({ archiveHealth }) => archiveHealth.opened.scrub.checkedMs));
+  if (checkedMs > 0) status.checkedAt = timestamp(checkedMs);
+  const lostJobs = new Set<string>();
+  for (const { archiveHealth } of shards) {
+    const { repair, scrub } = archiveHealth.opened;
+    status.repairedRecords += repair.repaired;
+    for (const { ranges, needed, jobs, isLost, problem = "" } of repair.damage.values()) {
+      status.problem ||= problem;
+      if (!isLost) status.damagedRecords += Math.max(1, ranges.length);
+      else {
+        status.lostRecords += needed.length;
+        for (const seq of jobs.slice(0, statusJobsMax - lostJobs.size)) lostJobs.add(archiveHealth.idOf(seq));
+      }
+    }
+    status.problem ||= scrub.problem ?? "";
+  }
+  status.lostJobIds = [...lostJobs];
+  return status;
+}

@@ -1,0 +1,173 @@
+// A single server has no second copy of a damaged record. That must cost only the record's own job.
+import { readFileSync, truncateSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { restoreDirectory } from "../src/index.js";
+import { damageArchive, findInArchive } from "./damage-archive.js";
+import { serve, type TestServer, temporaryDirectory } from "./harness.js";
+import type { Rest } from "./rest.js";
+import { withoutSearch } from "./small-files.js";
+
+async function start(flags: Record<string, string> = withoutSearch, dir?: string): Promise<TestServer> {
+  const server = await serve({ "erase-within": "20s", ...flags }, dir);
+  onTestFinished(() => server.stop());
+  return server;
+}
+
+/** A backup also writes a snapshot, and puts all records into the archive's files. */
+async function backUp({ url }: TestServer, headers = {}): Promise<string> {
+  const file = join(temporaryDirectory(), "backup");
+  const response = await fetch(`${url}/api/v1/admin/backup?format=archive`, { headers });
+  writeFileSync(file, Buffer.from(await response.arrayBuffer()));
+  return file;
+}
+
+async function addFinished(rest: Rest, ...names: (string | number)[]): Promise<string[]> {
+  const ids = [];
+  for (const name of names) {
+    ids.push(await rest.add("q", { payload: `<job ${name}><secret ${name}>` }));
+    await rest.post(`jobs/${ids.at(-1)}/cancel`);
+  }
+  return ids;
+}
+
+const archiveOf = async ({ rest }: TestServer) => (await rest.get("cluster/status")).json.nodes[0].archive;
+
+async function letErasureRun(server: TestServer): Promise<void> {
+  for (let second = 0; second < 20; second++) await server.advance(1000);
+}
+
+test("the scrub names a damaged job, requests and bulk actions get past it, and it can be deleted", async () => {
+  const server = await start({});
+  const { rest } = server;
+  const ids = await addFinished(rest, 0, 1, 2);
+  const lost = ids[1];
+  await backUp(server);
+  damageArchive(server.dir, "<job 1>");
+  await server.advance(2000);
+  await expect.poll(() => archiveOf(server)).toMatchObject({ lost_records: 1, lost_job_ids: [lost] });
+  expect((await rest.get("metrics")).text).toContain("\ncorvo_archive_lost_records 1");
+
+  const dependent = { queue: "q", payload: 1, depends_on: [lost] };
+  for (const { json } of [
+    await rest.get(`jobs/${lost}`),
+    await rest.post(`jobs/${lost}/retry`),
+    await rest.post("enqueue", dependent),
+  ])
+    expect(json).toMatchObject({ reason: "DATA_LOST", error: expect.stringContaining(lost) });
+  await rest.post("jobs/bulk", { action: "retry", filter: { queue: "q" }, async: true });
+  await server.idle();
+  for (const id of [ids[0], ids[2]]) expect(await rest.job(id)).toMatchObject({ state: "pending" });
+  expect(server.lines).toContainEqual(expect.stringMatching(`a bulk operation has skipped a job.*${lost}`));
+
+  expect((await rest.call("DELETE", `jobs/${lost}`)).status).toBe(200);
+  expect((await rest.get(`jobs/${lost}`)).status).toBe(404);
+  await letErasureRun(server);
+  expect(findInArchive(server.dir, "<secret 1>")).toBeUndefined();
+  expect((await archiveOf(server)).lost_records).toBeUndefined();
+});
+
+test("a restart, an export, an erasure and a backup keep all other jobs", async () => {
+  const first = await start();
+  const [deleted, lost, kept] = await addFinished(first.rest, 0, 1, 2);
+  await first.rest.add("q", { payload: "<large>".repeat(500) });
+  await backUp(first);
+  await first.stop();
+  for (const text of ["<job 1>", "<large>"]) damageArchive(first.dir, text);
+
+  const server = await start(withoutSearch, first.dir);
+  const { json: exported } = await server.rest.get("admin/backup?format=json");
+  expect(exported).toMatchObject({ jobs: [{ id: deleted }, { id: kept }], meta: { incomplete: true } });
+  await server.rest.call("DELETE", `jobs/${deleted}`);
+  await letErasureRun(server);
+  expect(findInArchive(server.dir, "<secret 0>")).toBeUndefined();
+
+  const dir = temporaryDirectory();
+  await restoreDirectory(await backUp(server), dir);
+  const restored = await start(withoutSearch, dir);
+  expect(await restored.rest.job(kept)).toMatchObject({ payload: "<job 2><secret 2>" });
+  expect((await restored.rest.get(`jobs/${lost}`)).json.reason).toBe("DATA_LOST");
+  // Without a search index, the job's creation time is unknown.
+  const [named] = (await archiveOf(restored)).lost_job_ids;
+  expect(named).toBe(`job_${"0".repeat(16)}${lost.slice(-10)}`);
+  expect((await restored.rest.post("jobs/bulk", { action: "delete", job_ids: [named] })).json.affected).toBe(1);
+  expect((await restored.rest.get(`jobs/${lost}`)).status).toBe(404);
+});
+
+test("a truncated segment costs only its end, and deleted jobs are still erased from its start", async () => {
+  const first = await start();
+  const [sealing, deleted, kept, lost] = await addFinished(first.rest, 0, 1, 2, 3, 4, 5);
+  await first.rest.call("DELETE", `jobs/${sealing}`);
+  await letErasureRun(first);
+  await addFinished(first.rest, 6);
+  await backUp(first);
+  await first.stop();
+  const { path, at } = findInArchive(first.dir, "<job 3>")!;
+  truncateSync(path, at);
+
+  const server = await start(withoutSearch, first.dir);
+  expect((await server.rest.get(`jobs/${lost}`)).status).toBe(404);
+  await server.rest.call("DELETE", `jobs/${deleted}`);
+  await letErasureRun(server);
+  expect(readFileSync(path).includes("<secret 1>")).toBe(false);
+  expect(await server.rest.job(kept)).toMatchObject({ state: "cancelled" });
+  expect(await archiveOf(server)).toMatchObject({ lost_records: 1 });
+});
+
+test("erasure continues after a replay of the log has restored the record of a lost and deleted job", async () => {
+  const first = await start();
+  const lost = await first.rest.add("q", { payload: "x".repeat(2000), tags: { name: "<lost>" } });
+  await first.rest.post(`jobs/${lost}/cancel`);
+  const [deleted] = await addFinished(first.rest, 0, 1);
+  await first.rest.get("admin/backup?format=json"); // This writes the archive's buffers, but no snapshot.
+  damageArchive(first.dir, "<lost>");
+  for (const id of [lost, deleted]) await first.rest.call("DELETE", `jobs/${id}`);
+  await first.stop();
+
+  const server = await start(withoutSearch, first.dir);
+  await letErasureRun(server);
+  expect((await server.rest.get(`jobs/${lost}`)).status).toBe(404);
+  expect([0, 1].map((n) => findInArchive(server.dir, `<secret ${n}>`) !== undefined)).toEqual([false, true]);
+});
+
+test("damage in a record that no job needs is no loss", async () => {
+  const server = await start();
+  const [retried] = await addFinished(server.rest, 0, 1, 2);
+  await server.rest.post(`jobs/${retried}/retry`);
+  await backUp(server);
+  damageArchive(server.dir, "<job 0>");
+  await backUp(server);
+  expect(await archiveOf(server)).toEqual({ repaired_records: 1 });
+});
+
+test("a tenant can neither delete nor list a damaged job that may belong to another tenant", async () => {
+  const server = await start({ ...withoutSearch, "admin-password": "open sesame" });
+  const headers = { "x-api-key": "open sesame" };
+  const admin = server.rest.with(headers);
+  const { api_key } = (await admin.post("auth/keys", { name: "shop", role: "admin", namespace: "shop" })).json;
+  const tenant = server.rest.with({ "x-api-key": api_key });
+  const [lost] = await addFinished(admin, 0);
+  await backUp(server, headers);
+  damageArchive(server.dir, "<job 0>");
+  expect((await tenant.call("DELETE", `jobs/${lost}`)).json.error).toContain("Ask an admin");
+  expect((await tenant.get("cluster/status")).json.nodes[0].archive).toBeUndefined();
+  expect((await admin.call("DELETE", `jobs/${lost}`)).status).toBe(200);
+});
+
+test("a retried parent does not wait for a child whose record is lost", async () => {
+  const server = await start();
+  const { rest } = server;
+  await rest.add("order");
+  const { job_id: parent, fence } = await rest.take("order");
+  const steps = [{ name: "pay", call: { job: { queue: "pay" } } }];
+  await rest.post("steps", { updates: [{ job_id: parent, fence, steps }] });
+  const { job_id: child } = await rest.take("pay");
+  for (const id of [child, parent]) await rest.post(`fail/${id}`, { error: "no stock", final: true });
+  await backUp(server);
+  damageArchive(server.dir, "no stock");
+  await rest.post(`jobs/${parent}/retry`);
+  await rest.take("order");
+  await expect
+    .poll(async () => (await rest.get(`jobs/${parent}/steps`)).json.steps)
+    .toMatchObject([{ state: "failed", error: expect.stringContaining(`${child} is damaged`) }]);
+});
