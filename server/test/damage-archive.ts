@@ -13,7 +13,8 @@ export function findInArchive(dataDir: string, text: string): { path: string; at
 
 /** Overwrites one byte of a text in the archive. The server may be running. */
 export function damageArchive(dataDir: string, text: string): void {
-  overwrite(dataDir, text, "?", 1);
+  const { path, at } = locate(dataDir, text);
+  overwrite(path, at, "?");
 }
 
 /** The environment in which a server process notices `breakSector`. */
@@ -21,13 +22,22 @@ export const withBadSectors = { NODE_OPTIONS: `--import ${new URL("bad-sectors.m
 
 /** Makes the 4 KiB in which a text starts unreadable. */
 export function breakSector(dataDir: string, text: string): void {
-  overwrite(dataDir, text, "<bad sector>", 4096);
+  const { path, at } = locate(dataDir, text);
+  breakSectorAt(path, at);
 }
 
-function overwrite(dataDir: string, text: string, replacement: string, alignment: number): void {
+export function breakSectorAt(path: string, at: number): void {
+  overwrite(path, at - (at % 4096), "<bad sector>");
+}
+
+function locate(dataDir: string, text: string): { path: string; at: number } {
   const found = findInArchive(dataDir, text);
   if (found === undefined) throw new Error("The text is not in the archive's files.");
-  const file = openSync(found.path, "r+");
-  writeSync(file, replacement, found.at - (found.at % alignment));
+  return found;
+}
+
+function overwrite(path: string, at: number, text: string): void {
+  const file = openSync(path, "r+");
+  writeSync(file, text, at);
   closeSync(file);
 }

@@ -11,7 +11,7 @@
 // One loss cannot be reported, as ARCHITECTURE.md explains. If a node loses its freshest records, and the intact node has
 // not yet heard that the last of them was committed, that record looks like any uncommitted one. Such a loss is counted,
 // but only if the other nodes were asked while the harmed node was down, and none of them knew of the commit.
-import { type Disk, directoryOf, readWholeFile } from "@corvo/storage";
+import { type Disk, directoryOf, errorCode, readWholeFile } from "@corvo/storage";
 import { textOf } from "../kill/texts.js";
 
 /** What a node reports. A `damaged` node waits for the data of the others. */
@@ -44,6 +44,10 @@ export interface Testbed {
   setPaused(node: number, isPaused: boolean): void;
   setIsolated(node: number, isIsolated: boolean): void;
   setDiskFull(node: number, isFull: boolean): void;
+  /** Makes the 4 KiB around an offset of a file unreadable. */
+  breakSector(node: number, path: string, offset: number): void;
+  /** Makes each node read its whole archive, as it does once a day. Returns false if one of them could not. */
+  scrubArchives(): Promise<boolean>;
   /** Begins to add a fourth node, or to remove it again. It keeps trying in the background. */
   setFourthNode(isWanted: boolean): void;
   /** Returns the data directory of a node, and the paths of all files in it. */
@@ -76,6 +80,8 @@ export interface Plan {
   faults: Fault[];
   /** The order in which they end, as positions in `faults`. */
   endOrder: number[];
+  /** If it is set, this node's archive first gets a bad sector, and those of the other two get flipped bits. */
+  badSectorOn?: number;
 }
 
 export type Outcome = "healed" | "no majority" | "diverged";
@@ -135,7 +141,11 @@ function randomPlan(random: () => number, unavailable: Testbed["unavailable"]): 
       });
       plan = { faults, endOrder: shuffled(random, [...faults.keys()]) };
     }
-    if (isMeaningful(plan.faults)) return plan;
+    if (!isMeaningful(plan.faults)) continue;
+    // Every record must keep an intact copy, so only one node can lose more than single records.
+    const damaged = plan.faults.filter(({ kind }) => kind === "damage");
+    if (damaged.length > 1 || plan.faults.some(isUndetectable)) return plan;
+    return { ...plan, badSectorOn: damaged.at(0)?.node ?? victims[0] };
   }
 }
 
@@ -157,6 +167,8 @@ export class CombinedFaults {
   readonly story: string[] = [];
   /** How many jobs were lost in the one way that no node can notice. */
   unreportable = 0;
+  /** How many bad sectors and flipped bits `Plan.badSectorOn` has caused. */
+  archiveDamages = 0;
   private sent = 0;
   /** The ID of the last job before this round's `freshLoss`, as long as no other node knows that it is committed. */
   private lastBeforeLoss: string | undefined;
@@ -171,10 +183,11 @@ export class CombinedFaults {
   /** Throws if the cluster breaks the rule. After any outcome but `healed`, the cluster cannot be used any more. */
   async run(plan: Plan): Promise<Outcome> {
     try {
-      await this.addJobs(3);
+      await this.addJobs(plan.badSectorOn === undefined ? 3 : 10);
       await this.until(() => this.testbed.isHealthy());
       await this.testbed.wait(this.testbed.quietMs);
       const onAllNodes = new Map(this.jobs);
+      if (plan.badSectorOn !== undefined) await this.damageArchives(plan.badSectorOn);
       await this.inject(plan);
       const outcome = await this.judge(plan, onAllNodes);
       this.story.push(`=> ${outcome}`);
@@ -268,14 +281,32 @@ export class CombinedFaults {
     this.story.push(`  ${path} (${end} bytes used) is ${how}${how === "deleted" ? "" : ` at ${offset}`}`);
     if (how === "deleted") return await disk.remove(path).then(() => disk.syncDirectory(directoryOf(path)));
     if (how === "zeroed") return await zeroFrom(disk, path, offset);
+    if (how === "flipped") return await flip(disk, path, offset);
     const opened = await disk.open(path, "write");
-    if (how === "truncated") await opened.truncate(offset);
-    else await opened.write([(await opened.read(offset, 1)).map((byte) => byte ^ 16)], offset);
+    await opened.truncate(offset);
     await opened.sync();
     await opened.close();
   }
 
-  /** Finds the large payloads in the archive of a stopped node, as far as they lie within the `used` bytes of their files. */
+  /** Damages the archives of all nodes while they run. Offsets are the same on all nodes, and decide which one loses a payload. */
+  private async damageArchives(badSectorOn: number): Promise<void> {
+    const { testbed } = this;
+    await testbed.scrubArchives(); // This also writes the buffered records to the files.
+    for (const node of nodes) {
+      const values = shuffled(this.random, await this.storedValues(node, await this.usedBytes(node)));
+      const parity = nodes.filter((one) => one !== badSectorOn).indexOf(node);
+      const chosen =
+        node === badSectorOn ? values.slice(0, 1) : values.filter(({ offset }) => offset % 2 === parity).slice(0, 3);
+      for (const { path, offset } of chosen) {
+        this.archiveDamages++;
+        this.story.push(`${path} of node ${node} is ${node === badSectorOn ? "unreadable" : "flipped"} at ${offset}`);
+        if (node === badSectorOn) testbed.breakSector(node, path, offset);
+        else await flip(testbed.files(node).disk, path, offset);
+      }
+    }
+  }
+
+  /** Finds the large payloads in the archive of a node, as far as they lie within the `used` bytes of their files. */
   private async storedValues(node: number, used: Map<string, number>): Promise<{ path: string; offset: number }[]> {
     const large = [...this.jobs.values()].map(payloadOf).filter(({ length }) => length > 1024);
     return [...(await this.readFiles(node))]
@@ -324,7 +355,9 @@ export class CombinedFaults {
     const { disk, paths } = this.testbed.files(node);
     const files = new Map<string, Uint8Array>();
     for (const path of paths) {
-      const bytes = await readWholeFile(disk, path);
+      const bytes = await readWholeFile(disk, path).catch((cause) =>
+        errorCode(cause) === "EIO" ? undefined : Promise.reject(cause),
+      );
       if (bytes !== undefined) files.set(path, bytes);
     }
     return files;
@@ -349,13 +382,16 @@ export class CombinedFaults {
     return count;
   }
 
-  private async judge({ faults }: Plan, onAllNodes: Jobs): Promise<Outcome> {
+  private async judge({ faults, badSectorOn }: Plan, onAllNodes: Jobs): Promise<Outcome> {
     const { testbed } = this;
     let conditions: Condition[] = [];
     const having = (condition: Condition) => nodes.filter((node) => conditions[node] === condition);
+    let isScrubbed = badSectorOn === undefined;
     const hasSettled = await this.until(async () => {
       conditions = await testbed.conditions();
-      return having("diverged").length > 0 || having("damaged").length > 1 || (await testbed.isHealthy());
+      if (having("diverged").length > 0 || having("damaged").length > 1) return true;
+      isScrubbed ||= (await testbed.isHealthy()) && (await testbed.scrubArchives());
+      return isScrubbed && (await testbed.isHealthy());
     });
     const harmed = faults.flatMap((fault) => (fault.kind === "damage" || isUndetectable(fault) ? fault.node : []));
     for (const node of having("damaged"))
@@ -402,6 +438,13 @@ function assertNoneMissing(missing: Jobs, where: string): void {
 
 const isLogSegment = (path: string): boolean => /(^|\/)log\/\d+\.seg$/.test(path);
 
+async function flip(disk: Disk, path: string, offset: number): Promise<void> {
+  const file = await disk.open(path, "write");
+  await file.write([(await file.read(offset, 1)).map((byte) => byte ^ 16)], offset);
+  await file.sync();
+  await file.close();
+}
+
 async function zeroFrom(disk: Disk, path: string, offset: number): Promise<void> {
   const file = await disk.open(path, "write");
   const length = (await file.size()) - offset;
@@ -415,6 +458,7 @@ export class Tally {
   readonly outcomes: Record<Outcome, number> = { healed: 0, "no majority": 0, diverged: 0 };
   readonly kinds = new Map<Fault["kind"], number>();
   jobs = 0;
+  archiveDamages = 0;
   unreportable = 0;
 
   /** Runs up to `rounds` random plans on a new cluster. */
@@ -426,6 +470,7 @@ export class Tally {
       this.outcomes[outcome]++;
       for (const { kind } of plan.faults) this.kinds.set(kind, (this.kinds.get(kind) ?? 0) + 1);
     }
+    this.archiveDamages += run.archiveDamages;
     this.jobs += run.jobs.size;
     this.unreportable += run.unreportable;
   }
@@ -435,6 +480,6 @@ export class Tally {
       [...counts].map(([name, count]) => `${name} ${count}`).join(", ");
     const combinations = Object.values(this.outcomes).reduce((sum, count) => sum + count);
     const outcomes = list(Object.entries(this.outcomes));
-    return `Checked ${combinations} combined faults (${outcomes}) with ${this.jobs} acknowledged jobs, and ${this.unreportable} losses that no node can report. Faults: ${list(this.kinds)}.`;
+    return `Checked ${combinations} combined faults (${outcomes}) with ${this.jobs} acknowledged jobs, and ${this.unreportable} losses that no node can report. Faults: ${list(this.kinds)}, damaged archive records ${this.archiveDamages}.`;
   }
 }

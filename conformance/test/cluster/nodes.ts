@@ -70,7 +70,9 @@ export class ClusterNode {
     const child = spawn(program, rest, {
       cwd: this.folder,
       stdio: ["ignore", "ignore", "pipe"],
-      env: { ...process.env, ...(this.machine ? { NODE_OPTIONS: settableClock(3_600_000) } : smallFilesEnv), ...env },
+      env: this.machine
+        ? { ...process.env, ...env, NODE_OPTIONS: `${settableClock(3_600_000)} ${env.NODE_OPTIONS ?? ""}` }
+        : { ...process.env, ...smallFilesEnv, ...env },
     });
     this.process = new ServerProcess(child, this.folder);
     this.process.port = this.port;

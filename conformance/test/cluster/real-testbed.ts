@@ -8,6 +8,7 @@ import { nodeDisk } from "@corvo/storage";
 import { recoverCluster } from "../../../server/src/backup/recover-cluster.js";
 import { readClusterFile, writeClusterFile } from "../../../server/src/cluster/cluster-file.js";
 import { cleanUps } from "../../../server/test/clean-up.js";
+import { breakSectorAt, withBadSectors } from "../../../server/test/damage-archive.js";
 import { serve, temporaryDirectory } from "../../../server/test/harness.js";
 import { withoutSearch } from "../../../server/test/small-files.js";
 import { type Condition, type Fault, type Jobs, payloadOf, type Testbed } from "./combined-faults.js";
@@ -84,8 +85,8 @@ export class RealTestbed implements Testbed {
     const commands = [...documented, fourthCommand].map((command) => `${command} ${flags}`);
     const all = await (hasMachines ? nodesOnMachines : nodesOf)(commands);
     const nodes = all.slice(0, 3);
-    await nodes[0].start();
-    await Promise.all(nodes.slice(1).map((node) => node.start()));
+    await nodes[0].start(withBadSectors);
+    await Promise.all(nodes.slice(1).map((node) => node.start(withBadSectors)));
     await voting(nodes);
     return new RealTestbed(nodes, all[3], hasMachines ? [] : ["partition", "fullDisk"]);
   }
@@ -158,6 +159,17 @@ export class RealTestbed implements Testbed {
 
   setDiskFull(node: number, isFull: boolean): void {
     this.nodes[node].machine?.disk[isFull ? "fill" : "free"]();
+  }
+
+  breakSector(node: number, path: string, offset: number): void {
+    breakSectorAt(`${dataDirOf(this.nodes[node])}/${path}`, offset);
+  }
+
+  async scrubArchives(): Promise<boolean> {
+    const backups = await Promise.all(
+      this.nodes.map(({ url }) => call(url, "GET", "/api/v1/admin/backup?format=archive")),
+    );
+    return backups.every((response) => response?.status === 200);
   }
 
   setFourthNode(isWanted: boolean): void {
@@ -236,7 +248,7 @@ export class RealTestbed implements Testbed {
 
   /** Starts a node without waiting for it. `conditions` notices if it exits. */
   private launch(node: ClusterNode): void {
-    node.start().catch(() => {});
+    node.start(withBadSectors).catch(() => {});
   }
 
   private statuses(): Promise<(Status | undefined)[]> {

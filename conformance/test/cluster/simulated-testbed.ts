@@ -104,6 +104,20 @@ export class SimulatedTestbed implements Testbed {
     disk.capacityBytes = isFull ? disk.usedBytes : Number.POSITIVE_INFINITY;
   }
 
+  breakSector(node: number, path: string, offset: number): void {
+    this.nodes[node].machine.disk.breakSector(path, offset);
+  }
+
+  async scrubArchives(): Promise<boolean> {
+    for (const { process } of this.nodes.map(({ machine }) => machine)) {
+      if (process === undefined) return false;
+      const { archive } = process.storage;
+      const attempts = archive.segments().map((segment) => process.opened.repair.attempt(segment));
+      await Promise.race([Promise.allSettled([archive.written(), ...attempts]), process.over]);
+    }
+    return true;
+  }
+
   setFourthNode(isWanted: boolean): void {
     if (this.fourth !== undefined) this.fourth.isWanted = isWanted;
     else this.inBackground(this.addAndRemoveFourthNode());
