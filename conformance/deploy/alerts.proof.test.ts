@@ -280,10 +280,14 @@ test.runIf(await canMakeDisks())(
     for (const disk of disks) disk.fill();
     const large = { queue: "large", payload: "x".repeat(100_000), delay: "1h" };
     await until(async () => (await rest.post("enqueue", large)).json?.reason === "DISK_FULL");
+    // A node can make room by deleting its old log, so the producer has to keep going.
+    let isFilling = true;
+    repeat(200, async () => isFilling && rest.post("enqueue", large));
     await prometheus.expectFiring(
       "CorvoJobsRejected corvo",
       ...nodes.map((node) => `CorvoDiskFillingUp ${nameOf(node)}`),
     );
+    isFilling = false;
     for (const disk of disks) disk.free();
     await prometheus.expectQuiet(/^Corvo(JobsRejected|DiskFillingUp|NodeRepaired|BackupOld) (corvo|node-.)$/);
 
