@@ -1,5 +1,6 @@
 // Combined faults on real server processes. As root on Linux, each node has a network and a disk of its own. Otherwise
 // partitions and full disks are left out, and a power cut is a `kill -9`.
+
 import { cpSync, readdirSync, rmSync } from "node:fs";
 import { join, relative } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -7,17 +8,24 @@ import { nodeDisk } from "@corvo/storage";
 import { recoverCluster } from "../../../server/src/backup/recover-cluster.js";
 import { readClusterFile, writeClusterFile } from "../../../server/src/cluster/cluster-file.js";
 import { cleanUps } from "../../../server/test/clean-up.js";
+import { breakSectorAt, withBadSectors } from "../../../server/test/damage-archive.js";
 import { serve, temporaryDirectory } from "../../../server/test/harness.js";
 import { withoutSearch } from "../../../server/test/small-files.js";
 import { type Condition, type Fault, type Jobs, payloadOf, type Testbed } from "./combined-faults.js";
 import { dataDirOf } from "./faults.js";
-import { type ClusterNode, documented, nodesOf, nodesOnMachines, type Status, voting } from "./nodes.js";
+import {
+  type ClusterNode,
+  documented,
+  hasIntactArchive,
+  nodesOf,
+  nodesOnMachines,
+  type Status,
+  voting,
+} from "./nodes.js";
 
 const fourthCommand =
   "bin/corvo server --bootstrap=false --join http://localhost:8080 --node-id node-4 --bind :8083 --raft-bind :9003 --data-dir data/node-4";
 const callMsMax = 4000;
-/** A node reads its archive two seconds after it has caught up, and does not report when it has finished. */
-const scrubMs = 5000;
 
 /** Returns undefined if the node does not respond in time. */
 async function call(url: string, method: string, path: string, body?: object) {
@@ -61,7 +69,6 @@ export class RealTestbed implements Testbed {
   private fourthState: "absent" | "wanted" | "leaving" = "absent";
   private failure: unknown;
   private isOver = false;
-  private isScrubbed = true;
   private lastRejection = "none";
 
   private constructor(
@@ -78,8 +85,8 @@ export class RealTestbed implements Testbed {
     const commands = [...documented, fourthCommand].map((command) => `${command} ${flags}`);
     const all = await (hasMachines ? nodesOnMachines : nodesOf)(commands);
     const nodes = all.slice(0, 3);
-    await nodes[0].start();
-    await Promise.all(nodes.slice(1).map((node) => node.start()));
+    await nodes[0].start(withBadSectors);
+    await Promise.all(nodes.slice(1).map((node) => node.start(withBadSectors)));
     await voting(nodes);
     return new RealTestbed(nodes, all[3], hasMachines ? [] : ["partition", "fullDisk"]);
   }
@@ -154,6 +161,17 @@ export class RealTestbed implements Testbed {
     this.nodes[node].machine?.disk[isFull ? "fill" : "free"]();
   }
 
+  breakSector(node: number, path: string, offset: number): void {
+    breakSectorAt(`${dataDirOf(this.nodes[node])}/${path}`, offset);
+  }
+
+  async scrubArchives(): Promise<boolean> {
+    const backups = await Promise.all(
+      this.nodes.map(({ url }) => call(url, "GET", "/api/v1/admin/backup?format=archive")),
+    );
+    return backups.every((response) => response?.status === 200);
+  }
+
   setFourthNode(isWanted: boolean): void {
     this.fourthState = isWanted ? "wanted" : "leaving";
     if (!isWanted) return;
@@ -188,16 +206,7 @@ export class RealTestbed implements Testbed {
     );
   }
 
-  /** A node with a damaged archive takes part until its repair, and that damage must not reach the next round. */
   async isHealthy(): Promise<boolean> {
-    if (!(await this.nodesAgree())) return false;
-    if (!this.isScrubbed) await sleep(scrubMs);
-    this.isScrubbed = true;
-    const metrics = await Promise.all(this.nodes.map(({ url }) => call(url, "GET", "/api/v1/metrics")));
-    return metrics.every((one) => one?.text.includes("\ncorvo_cluster_damaged 0")) && (await this.nodesAgree());
-  }
-
-  private async nodesAgree(): Promise<boolean> {
     const all = await this.statuses();
     const leader = all.find((status) => status?.state === "Leader");
     return (
@@ -205,6 +214,8 @@ export class RealTestbed implements Testbed {
       leader?.nodes.length === 3 &&
       leader.nodes.every(({ voter, reachable }) => voter && reachable) &&
       all.every((status) => status?.status === "healthy" && status.applied_index === leader.applied_index) &&
+      // Damage in an archive must not reach the next round.
+      all.every(hasIntactArchive) &&
       all.every((status) => status?.state_hash === leader.state_hash)
     );
   }
@@ -237,8 +248,7 @@ export class RealTestbed implements Testbed {
 
   /** Starts a node without waiting for it. `conditions` notices if it exits. */
   private launch(node: ClusterNode): void {
-    this.isScrubbed = false;
-    node.start().catch(() => {});
+    node.start(withBadSectors).catch(() => {});
   }
 
   private statuses(): Promise<(Status | undefined)[]> {

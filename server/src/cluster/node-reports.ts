@@ -3,7 +3,7 @@
 import { statfs } from "node:fs/promises";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { PeerReport, PeerReportSchema } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
-import type { ClusterNodeSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import type { ArchiveStatus, ClusterNodeSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import type { Clock } from "@corvo/protocol";
 import { timestamp } from "../util/messages.js";
 import { RecentTimes } from "../util/recent-times.js";
@@ -27,6 +27,7 @@ type NodeFacts = Pick<
   | "copiedBytes"
   | "copyTotalBytes"
   | "certificateExpiresAt"
+  | "archive"
 >;
 type OwnReport = Pick<
   MessageInitShape<typeof PeerReportSchema>,
@@ -36,6 +37,7 @@ type OwnReport = Pick<
   | "diskBytes"
   | "sentUs"
   | "echoes"
+  | "archive"
   | "snapshotAtMs"
   | "backupAtMs"
   | "certificateExpiresMs"
@@ -83,6 +85,8 @@ export class NodeReports {
   snapshotMs = () => 0;
   /** When this node's TLS certificate expires, in Unix milliseconds, or 0 without TLS. */
   certificateExpiresMs = () => 0;
+  /** What this node has found in the archives of its shards. */
+  archive = (): ArchiveStatus | undefined => undefined;
   /** Syncs of the logs of all shards of this node. */
   readonly syncTimes = new RecentTimes();
   private readonly nodes = new Map<number, Known>();
@@ -123,7 +127,7 @@ export class NodeReports {
 
   /** What this node tells the others. */
   own(appliedIndex: number, nowMs: number): OwnReport {
-    const { diskFreeBytes, diskBytes, syncP50Us, syncP99Us } = this.ofSelf(appliedIndex, nowMs);
+    const { diskFreeBytes, diskBytes, syncP50Us, syncP99Us, archive } = this.ofSelf(appliedIndex, nowMs);
     const sentUs = nowUs(this.clock);
     return {
       appliedIndex: BigInt(appliedIndex),
@@ -136,6 +140,7 @@ export class NodeReports {
         sentUs: report.sentUs,
         heldUs: sentUs - lastSeenUs,
       })),
+      archive,
       snapshotAtMs: BigInt(this.snapshotMs()),
       certificateExpiresMs: BigInt(this.certificateExpiresMs()),
       backupAtMs: BigInt(this.backupMs),
@@ -172,6 +177,7 @@ export class NodeReports {
       syncP99Us: BigInt(report.syncP99Us),
       diskFreeBytes,
       diskBytes,
+      archive: report.archive,
       snapshotAt: timeOf(report.snapshotAtMs),
       clockOffsetMs,
       certificateExpiresAt: timeOf(report.certificateExpiresMs),
@@ -199,6 +205,7 @@ export class NodeReports {
       diskBytes,
       snapshotAt,
       certificateExpiresAt: timeOf(BigInt(this.certificateExpiresMs())),
+      archive: this.archive(),
     };
   }
 

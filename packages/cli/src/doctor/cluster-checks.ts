@@ -10,6 +10,7 @@ import type {
 import { Failure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { shortDuration } from "../text/format.js";
+import { archiveChecks } from "./archive-checks.js";
 import { diskAdvice, type Finding, fail, freeSpace, ok, warn } from "./finding.js";
 
 /** A node is reported if half of its syncs take longer than this. */
@@ -24,7 +25,7 @@ interface Health {
 export async function clusterChecks(session: Session, status: GetClusterStatusResponse): Promise<Finding[]> {
   const { nodes = [], groups = [] } = status;
   const ofNodes = await Promise.all(nodes.map(async (node) => nodeChecks(node, await healthOf(session, node, status))));
-  const findings = [leadership(status), ...ofNodes.flat()];
+  const findings = [leadership(status), ...ofNodes.flat(), ...nodes.flatMap(archiveChecks)];
   if (groups.length > 0 && status.leader_id) findings.push(shards(groups));
   findings.push(...(status.setting_differences ?? []).map(differentSetting));
   findings.push(...nodes.flatMap((node) => certificate(node, session.io.nowMs())));

@@ -11,6 +11,7 @@ package internalv1
 
 import (
 	_ "corvo.dev/corvo/gen/go/corvo/options/v1"
+	v1 "corvo.dev/corvo/gen/go/corvo/v1"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
@@ -570,8 +571,10 @@ type PeerReport struct {
 	CopiedBytes uint64 `protobuf:"varint,32,opt,name=copied_bytes,json=copiedBytes,proto3" json:"copied_bytes,omitempty"`
 	// See ClusterNode.copy_total_bytes.
 	CopyTotalBytes uint64 `protobuf:"varint,33,opt,name=copy_total_bytes,json=copyTotalBytes,proto3" json:"copy_total_bytes,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// See ClusterNode.archive.
+	Archive       *v1.ArchiveStatus `protobuf:"bytes,19,opt,name=archive,proto3" json:"archive,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PeerReport) Reset() {
@@ -758,6 +761,13 @@ func (x *PeerReport) GetCopyTotalBytes() uint64 {
 	return 0
 }
 
+func (x *PeerReport) GetArchive() *v1.ArchiveStatus {
+	if x != nil {
+		return x.Archive
+	}
+	return nil
+}
+
 // A report that has arrived.
 type PeerEcho struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -881,7 +891,7 @@ var File_corvo_internal_v1_peer_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x1ccorvo/internal/v1/peer.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xb6\x05\n" +
+	"\x1ccorvo/internal/v1/peer.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/cluster.proto\"\xb6\x05\n" +
 	"\tPeerHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12/\n" +
 	"\x04lane\x18\x02 \x01(\x0e2\x1b.corvo.internal.v1.PeerLaneR\x04lane\x12\x1d\n" +
@@ -922,7 +932,7 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\x0eREASON_REMOVED\x10\x04\x12\x14\n" +
 	"\x10REASON_DUPLICATE\x10\x05\x12\x12\n" +
 	"\x0eREASON_TOO_OLD\x10\x06\x12\x13\n" +
-	"\x0fREASON_STOPPING\x10\a\"\xc9\a\n" +
+	"\x0fREASON_STOPPING\x10\a\"\xfc\a\n" +
 	"\n" +
 	"PeerReport\x12*\n" +
 	"\fwall_time_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\n" +
@@ -950,7 +960,8 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\x0ftypical_sync_us\x18\x1e \x01(\x04B\b\x8a\xb5\x18\x042\x02usR\rtypicalSyncUs\x12(\n" +
 	"\vsync_p50_us\x18\x1f \x01(\rB\b\x8a\xb5\x18\x042\x02usR\tsyncP50Us\x12!\n" +
 	"\fcopied_bytes\x18  \x01(\x04R\vcopiedBytes\x12(\n" +
-	"\x10copy_total_bytes\x18! \x01(\x04R\x0ecopyTotalBytes\"h\n" +
+	"\x10copy_total_bytes\x18! \x01(\x04R\x0ecopyTotalBytes\x121\n" +
+	"\aarchive\x18\x13 \x01(\v2\x17.corvo.v1.ArchiveStatusR\aarchive\"h\n" +
 	"\bPeerEcho\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\x04R\x06member\x12!\n" +
 	"\asent_us\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02usR\x06sentUs\x12!\n" +
@@ -994,20 +1005,22 @@ var file_corvo_internal_v1_peer_proto_goTypes = []any{
 	(*PeerEcho)(nil),         // 7: corvo.internal.v1.PeerEcho
 	(*PeerStateHash)(nil),    // 8: corvo.internal.v1.PeerStateHash
 	nil,                      // 9: corvo.internal.v1.PeerHello.SettingsEntry
+	(*v1.ArchiveStatus)(nil), // 10: corvo.v1.ArchiveStatus
 }
 var file_corvo_internal_v1_peer_proto_depIdxs = []int32{
-	1, // 0: corvo.internal.v1.PeerHello.lane:type_name -> corvo.internal.v1.PeerLane
-	4, // 1: corvo.internal.v1.PeerHello.acknowledged:type_name -> corvo.internal.v1.PeerAcknowledged
-	9, // 2: corvo.internal.v1.PeerHello.settings:type_name -> corvo.internal.v1.PeerHello.SettingsEntry
-	2, // 3: corvo.internal.v1.PeerGoodbye.reason:type_name -> corvo.internal.v1.PeerGoodbye.Reason
-	8, // 4: corvo.internal.v1.PeerReport.state_hashes:type_name -> corvo.internal.v1.PeerStateHash
-	4, // 5: corvo.internal.v1.PeerReport.acknowledged:type_name -> corvo.internal.v1.PeerAcknowledged
-	7, // 6: corvo.internal.v1.PeerReport.echoes:type_name -> corvo.internal.v1.PeerEcho
-	7, // [7:7] is the sub-list for method output_type
-	7, // [7:7] is the sub-list for method input_type
-	7, // [7:7] is the sub-list for extension type_name
-	7, // [7:7] is the sub-list for extension extendee
-	0, // [0:7] is the sub-list for field type_name
+	1,  // 0: corvo.internal.v1.PeerHello.lane:type_name -> corvo.internal.v1.PeerLane
+	4,  // 1: corvo.internal.v1.PeerHello.acknowledged:type_name -> corvo.internal.v1.PeerAcknowledged
+	9,  // 2: corvo.internal.v1.PeerHello.settings:type_name -> corvo.internal.v1.PeerHello.SettingsEntry
+	2,  // 3: corvo.internal.v1.PeerGoodbye.reason:type_name -> corvo.internal.v1.PeerGoodbye.Reason
+	8,  // 4: corvo.internal.v1.PeerReport.state_hashes:type_name -> corvo.internal.v1.PeerStateHash
+	4,  // 5: corvo.internal.v1.PeerReport.acknowledged:type_name -> corvo.internal.v1.PeerAcknowledged
+	7,  // 6: corvo.internal.v1.PeerReport.echoes:type_name -> corvo.internal.v1.PeerEcho
+	10, // 7: corvo.internal.v1.PeerReport.archive:type_name -> corvo.v1.ArchiveStatus
+	8,  // [8:8] is the sub-list for method output_type
+	8,  // [8:8] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_peer_proto_init() }
