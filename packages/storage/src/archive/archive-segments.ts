@@ -362,6 +362,7 @@ export class ArchiveSegments implements RepairableArchive, SpaceReserve {
     const ranges: DamagedRange[] = [];
     if (segments.get(number) === undefined) return { ranges, hasDamagedMetadata: false };
     segments.cache.forget(this.#files.path(number)); // An open file would hide that it has been deleted or replaced.
+    if (segments.get(number)?.isTruncated) await segments.reload(number);
     const end = segments.tail?.number === number ? segments.tail.end : restOfSegment;
     for await (const items of this.#readWhileOpen({ segment: number, offset: 0, end })) {
       for (const range of damageAmong(items)) ranges.push(range);
@@ -495,6 +496,7 @@ export class ArchiveSegments implements RepairableArchive, SpaceReserve {
       this.#assertOpen();
       if (number === this.#openNumber) this.#finishTail();
       await this.#step(async () => {}); // Wait for the segment's footer.
+      if (this.#segments.get(number)?.isTruncated) await this.#segments.reload(number);
       const segment = this.#segments.finished.get(number);
       if (segment === undefined) return;
       await run(segment).catch((cause) => {

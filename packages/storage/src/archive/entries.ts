@@ -12,6 +12,9 @@ import { SalvagedFile } from "./salvaged-file.js";
 /** The size of one read. */
 const windowBytes = 1024 * 1024;
 
+/** The link of a record that was appended while the header before it was unreadable. That header may be readable later. */
+export const unknownChain = 0;
+
 export const recordsMissing = "records are missing";
 
 /** An intact record. Offsets are those of `ArchivePlace`. */
@@ -92,7 +95,7 @@ export async function readEntries(
     if (header === undefined || type === undefined) entry = await unreadable(offset, header);
     else if (type !== "gap" && !isInWindow && (end > limit || segmentHeaderBytes + end > (await file.size())))
       entry = damaged(offset, limit, "the file ends in the middle of a record");
-    else if (header.chain !== (chain ?? header.chain))
+    else if (header.chain !== (chain ?? header.chain) && header.chain !== unknownChain)
       entry = damaged(
         offset,
         Math.min(end, limit),

@@ -531,6 +531,29 @@ describe("repairing the archive", () => {
     }
   });
 
+  it.each(["a finished", "the open"])(
+    "loses nothing if the end of %s segment is unreadable only at startup",
+    async (which) => {
+      const { disk: original, keeper } = await filled();
+      const disk = original.clone();
+      const { segment, offset } = keeper.written.findLast(
+        ({ place }) => which === "the open" || place.segment === 1,
+      )!.place;
+      const end = disk.contentOf(pathOf(segment)).slice(segmentHeaderBytes + offset);
+      disk.overwrite(pathOf(segment), segmentHeaderBytes + offset, new Uint8Array(end.length));
+      const store = await open(disk, keeper.end);
+      await store.check(segment);
+      disk.overwrite(pathOf(segment), segmentHeaderBytes + offset, end);
+      keeper.append(store, 100, new Uint8Array(8));
+      await store.compact(
+        segment,
+        keepIf(() => true),
+      );
+      expect(await store.check(segment)).toEqual(intact);
+      await keeper.check(store);
+    },
+  );
+
   it("makes a compaction start again if a repair has replaced its segment", async () => {
     const { store } = await filled();
     const compacting = store.compact(1, (records) => store.repair(1, []).then(() => records.map(everyThird)));

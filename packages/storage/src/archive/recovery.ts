@@ -20,7 +20,7 @@ import { readSyncedMark } from "./marks.js";
 import { ArchiveIndex } from "./memory-index.js";
 import { SalvagedFile } from "./salvaged-file.js";
 import { archiveSegmentIdentity, archiveSegmentSeed, scanArchiveSegment } from "./scan.js";
-import type { Segment, SegmentSet } from "./segment-set.js";
+import { type Segment, type SegmentSet, segmentWithFooter } from "./segment-set.js";
 import { ArchiveTail } from "./tail.js";
 
 /** All missing files share this, because there can be very many if the list of dropped segments is damaged. */
@@ -44,8 +44,7 @@ export async function removeSegments(files: ArchiveFiles, isKept: (number: numbe
 export async function openFinished(files: ArchiveFiles, segments: SegmentSet, number: number): Promise<Segment> {
   const seed = archiveSegmentSeed(files.location, number);
   const footer = await segments.useFile(number, (file) => readFooter(file, seed));
-  if (footer !== undefined)
-    return { number, seed, end: footer.place - segmentHeaderBytes, values: footer.values, footer };
+  if (footer !== undefined) return segmentWithFooter(number, seed, footer);
   if (!(await files.disk.exists(files.path(number)))) return { number, seed, ...noContent };
   // The segment that was open at the last sync may have no footer yet, and the sync mark says where it ends.
   const synced = await readSyncedMark(files.disk, files.location);

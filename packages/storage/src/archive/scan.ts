@@ -3,7 +3,7 @@
 import type { ReadableFile } from "../disk/disk.js";
 import { encodeSegmentHeader, kinds, type SegmentIdentity, seedOf, segmentHeaderBytes } from "../format/segment.js";
 import type { ArchiveLocation } from "./archive-store.js";
-import { chainAfter, type DamagedEntry, erasedUntil, type RecordEntry, readEntries } from "./entries.js";
+import { chainAfter, type DamagedEntry, erasedUntil, type RecordEntry, readEntries, unknownChain } from "./entries.js";
 import { Gaps } from "./gaps.js";
 import { ArchiveIndex } from "./memory-index.js";
 
@@ -76,7 +76,7 @@ export async function scanArchiveSegment(
       // A power cut can leave any part of an unsynced footer, but no intact record after it.
       if (limit === undefined && header === undefined && entry.end === stop) return scan;
       scan.end = entry.end;
-      scan.chain = header?.sum ?? scan.chain;
+      scan.chain = header?.sum ?? unknownChain;
       chain = chainAfter(entry);
       if (entry.type === "damaged") {
         scan.damaged.push({ ...entry, record: scan.index.count + scan.values });

@@ -2,11 +2,12 @@
 // file, and a drop can remove it, while they read.
 
 import { errorCode, type ReadableFile } from "../disk/disk.js";
+import { segmentHeaderBytes } from "../format/segment.js";
 import { ArchiveDamaged, type ArchivePlace, unknownSeq } from "./archive-store.js";
 import { DroppedSegments } from "./dropped.js";
 import { FileCache } from "./file-cache.js";
 import type { ArchiveFiles } from "./files.js";
-import { type ArchiveFooter, decodeGaps, gapsRange } from "./footer.js";
+import { type ArchiveFooter, decodeGaps, gapsRange, readFooter } from "./footer.js";
 import type { Gaps } from "./gaps.js";
 import type { ArchiveIndex } from "./memory-index.js";
 import { emptyFile, SalvagedFile } from "./salvaged-file.js";
@@ -105,6 +106,15 @@ export class SegmentSet {
       });
   }
 
+  /** Loads a segment again if it seemed truncated at startup, and its footer has become readable since. */
+  async reload(number: number): Promise<void> {
+    const segment = this.finished.get(number);
+    const footer = await this.use(number, ({ seed }, file) => readFooter(file, seed));
+    if (footer === undefined || !segment?.isTruncated || this.finished.get(number) !== segment) return;
+    this.finished.set(number, segmentWithFooter(number, segment.seed, footer));
+    this.indexChanged();
+  }
+
   /** Replaces a segment whose footer is damaged with one whose index is in memory, until a repair writes a new file. */
   rebuild(segment: Segment): Promise<void> {
     const rebuilding = this.#rebuilding.get(segment) ?? this.#rebuild(segment);
@@ -148,6 +158,10 @@ export class SegmentSet {
       if (segment.gaps === undefined) await this.rebuild(segment);
     }
   }
+}
+
+export function segmentWithFooter(number: number, seed: number, footer: ArchiveFooter): Segment {
+  return { number, seed, end: footer.place - segmentHeaderBytes, values: footer.values, footer };
 }
 
 /** Reports whether damage hides jobs that the segment's index does not list. */
