@@ -130,6 +130,23 @@ test("erasure continues after a replay of the log has restored the record of a l
   expect([0, 1].map((n) => findInArchive(server.dir, `<secret ${n}>`) !== undefined)).toEqual([false, true]);
 });
 
+test("an erasure does not give up a record that is unreadable only for a short time", async () => {
+  const server = await start({ ...withoutSearch, "erase-within": "60s" });
+  const [deleted, kept] = await addFinished(server.rest, 0, 1, 2);
+  await backUp(server);
+  await server.rest.call("DELETE", `jobs/${deleted}`);
+  await server.advance(29_000);
+  await expect.poll(() => archiveOf(server)).toHaveProperty("checked_at");
+  const { path, at } = findInArchive(server.dir, "<job 1>")!;
+  damageArchive(server.dir, "<job 1>");
+  expect((await server.rest.get(`jobs/${kept}`)).json.reason).toBe("DATA_LOST");
+  for (let second = 0; second < 12; second++) await server.advance(1000);
+  writeFileSync(path, readFileSync(path).fill("<", at, at + 1), { flag: "r+" });
+  await letErasureRun(server);
+  expect(await server.rest.job(kept)).toMatchObject({ state: "cancelled" });
+  expect(findInArchive(server.dir, "<secret 0>")).toBeUndefined();
+});
+
 test("damage in a record that no job needs is no loss", async () => {
   const server = await start();
   const [retried] = await addFinished(server.rest, 0, 1, 2);

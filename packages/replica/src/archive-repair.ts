@@ -61,6 +61,8 @@ export interface KnownDamage {
   jobs: readonly number[];
   /** Whether no node has an intact copy of any of the ranges. */
   isLost: boolean;
+  /** The monotonic time at which the newest of the ranges was found. */
+  foundMs?: number;
   /** Why the last attempt has failed. */
   problem?: string;
 }
@@ -197,6 +199,8 @@ export class ArchiveRepair {
       this.planned.delete(segment);
       return;
     }
+    const isOld = damage.ranges.every((range) => this.isKnown(range));
+    damage.foundMs = isOld ? before?.foundMs : this.parts.clock.monotonicMs();
     this.known.set(segment, Object.assign(damage, this.affected(damage)));
     const pauseMs = damage.problem === undefined ? lostRetryMs : Math.min(retryMsMax, 2 * lastPauseMs || tickMs);
     this.planned.set(segment, { dueMs: this.parts.clock.monotonicMs() + pauseMs, pauseMs });
@@ -231,7 +235,7 @@ export class ArchiveRepair {
       if (!damage.isLost && !this.parts.peers().every((node) => responded.has(node)))
         throw problem ?? new Error("a node has just joined the cluster");
       damage.isLost = true;
-      if (await this.hasAllInUse(segment)) {
+      if (await this.hasAllInUse(damage)) {
         await this.rewrite(segment, mergeRanges(left));
         this.countRepaired(damage, []);
       } else if (left.some(({ seq, isBlank }) => !isBlank && engine.wasDeleted(seq))) {
@@ -292,13 +296,19 @@ export class ArchiveRepair {
   }
 
   /** Reports whether a segment's intact records include every byte that is in use, so that only garbage is damaged. */
-  private async hasAllInUse(segment: number): Promise<boolean> {
+  private async hasAllInUse(damage: KnownDamage): Promise<boolean> {
+    const { segment, ranges } = damage;
     const { engine, archive } = this.parts;
     const end = segment === engine.archiveEnd.segment ? engine.archiveEnd.offset : restOfSegment;
     // Garbage never comes into use again, so changes during the loop can only leave bytes missing.
     let missingBytes = engine.liveBytesOfSegment(segment) ?? 0;
     for await (const items of archive.readRange({ segment, offset: 0, end })) {
       const records = items.filter((item) => "place" in item);
+      // A weak sector can be readable now and fail again during the rewrite, which would then erase its records.
+      if (records.some(({ place }) => rangeAt(ranges, place.offset))) {
+        damage.isLost = false;
+        throw new Error("the disk can read some records only at times");
+      }
       for (const [i, isInUse] of (await findInUse(engine, archive, records)).entries())
         if (isInUse) missingBytes -= records[i].bytes.length + archiveRecordOverheadBytes;
     }

@@ -51,6 +51,8 @@ const quietMs = 10_000;
 const quietBytesMax = 1024 * 1024;
 /** Less space than this is not worth two snapshots. */
 const shrinkBytesMin = 32 * 1024 * 1024;
+/** The longest time for which compactions wait for the last copy of a record to become readable again. */
+const unreadableMsMax = 15 * 60_000;
 
 /** The remaining steps of an erasure. */
 interface Erasure {
@@ -229,6 +231,13 @@ export class Compactor {
     return this.parts.repair.damage.get(segment)?.ranges.at(-1)?.end === restOfSegment;
   }
 
+  /** Reports whether a segment's damage may still be a passing read error, which a compaction would make permanent. */
+  private hasRecentLoss(segment: number): boolean {
+    const { isLost, foundMs = 0 } = this.parts.repair.damage.get(segment) ?? {};
+    const waitMs = Math.min(unreadableMsMax, (this.options?.eraseWithinMs ?? 0) / 4);
+    return isLost === true && this.parts.clock.monotonicMs() < foundMs + waitMs;
+  }
+
   private async compactSparseSegments(): Promise<void> {
     const { archive, replica, clock, diskPressure } = this.parts;
     const nowMs = clock.monotonicMs();
@@ -279,7 +288,7 @@ export class Compactor {
     const { archive, replica } = this.parts;
     if (!this.mayHaveGarbage(segment)) return true;
     let isPinned = replica.engine.pinnedSegments.has(segment);
-    if (isPinned) return false;
+    if (isPinned || this.hasRecentLoss(segment)) return false;
     let remainingBytes = this.isTruncated(segment) ? Number.POSITIVE_INFINITY : archive.storedBytes(segment);
     await archive[method](segment, async (records) => {
       const inUse = (await findInUse(replica.engine, archive, records)).map((isInUse) => isInUse !== false);

@@ -106,6 +106,27 @@ test("a record that is damaged on all nodes is copied as damage, and all nodes d
   expect(new Set(cluster.machines.map(({ engine }) => engine!.contentDigest())).size).toBe(1);
 });
 
+test("a record that is readable only at times is not taken for garbage", async () => {
+  const { cluster, leader, ids, act } = await start();
+  const { path, at } = locate(leader, "<job 3>")!;
+  const toggle = () => leader.disk.flipBit(path, at, 0);
+  for (const machine of cluster.machines) flip(machine, "<job 3>");
+  const { archive } = leader.process!.storage;
+  const { readRange } = archive;
+  archive.readRange = async function* (range) {
+    archive.readRange = readRange;
+    toggle();
+    try {
+      yield* archive.readRange(range);
+    } finally {
+      toggle();
+    }
+  };
+  expect(await act(Verb.RETRY, ids[3])).toBe("UNAVAILABLE");
+  toggle();
+  expect(await act(Verb.RETRY, ids[3])).toBe("ok");
+});
+
 test("a job in a missing file is not reported as missing while a repair can still bring it back", async () => {
   const { cluster, world, leader, followers, ids, act } = await start();
   for (const machine of cluster.machines) await world.await(machine.stop());
