@@ -3,7 +3,16 @@ import { beforeEach, expect, test } from "vitest";
 import { cleanUpFromHere } from "../../../server/test/clean-up.js";
 import { damageArchive, findInArchive } from "../../../server/test/damage-archive.js";
 import { dataDirOf } from "./faults.js";
-import { type ClusterNode, documentedWithoutSearch, leaderOf, settled, threeVoters, until, voting } from "./nodes.js";
+import {
+  type ClusterNode,
+  documentedWithoutSearch,
+  hasIntactArchive,
+  leaderOf,
+  settled,
+  threeVoters,
+  until,
+  voting,
+} from "./nodes.js";
 
 beforeEach(cleanUpFromHere);
 
@@ -24,6 +33,8 @@ async function work({ rest }: ClusterNode, count: number): Promise<Record<string
 
 test("a leader with a damaged payload gets it from another node, and no job loses an attempt", async () => {
   const nodes = await threeVoters(undefined, documentedWithoutSearch);
+  // The first scrub could otherwise repair the payload before the fetch meets it.
+  for (const node of nodes) await until(async () => hasIntactArchive(await node.status()));
   const damaged = await leaderOf(nodes);
   const other = nodes.find((node) => node !== damaged)!;
   const expected: Record<string, unknown> = {};
