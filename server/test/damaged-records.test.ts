@@ -42,6 +42,7 @@ test("the scrub names a damaged job, requests and bulk actions get past it, and 
   const { rest } = server;
   const ids = await addFinished(rest, 0, 1, 2);
   const lost = ids[1];
+  await server.idle(); // The search index must have the job before its record is damaged.
   await backUp(server);
   damageArchive(server.dir, "<job 1>");
   await server.advance(2000);

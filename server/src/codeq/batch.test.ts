@@ -47,8 +47,7 @@ test("ended tasks that were expected to be live are read one after another", asy
   const reads = { findLive() {}, finishedSeq: () => 1 };
   const ended = {
     readTurns,
-    archive: { find: () => slow.run(undefined) },
-    replica: { engine: { reads: () => reads } },
+    replica: { archive: { find: () => slow.run(undefined) }, engine: { reads: () => reads } },
   };
   const call: Partial<Call> = { onAbort() {} };
   const find = () => findLikelyLive(ended as unknown as CodeqDeps, call as Call, formatJobId(1, 1));

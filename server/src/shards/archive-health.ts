@@ -23,6 +23,8 @@ const requester = { client: "archive repair", isGone: () => false };
 export class ArchiveHealth {
   /** The IDs of damaged jobs by their sequence. Only the search index still knows the ID of a finished one. */
   private readonly ids = new Map<number, string>();
+  /** The damaged jobs whose lookup has failed, for example because the search index was still starting. */
+  private readonly unnamed = new Set<number>();
 
   constructor(
     readonly opened: Pick<OpenedReplica, "replica" | "repair" | "scrub">,
@@ -51,6 +53,13 @@ export class ArchiveHealth {
   /** Returns a damaged job's ID, with zeros in place of its creation time if that is unknown. */
   idOf(seq: number): string {
     return this.opened.replica.engine.idOfUnfinished(seq) ?? this.ids.get(seq) ?? formatJobId(0, seq);
+  }
+
+  /** Repeats the lookups that have failed, so that a later status has those IDs. */
+  retryLookups(): void {
+    const seqs = [...this.unnamed];
+    this.unnamed.clear();
+    if (seqs.length > 0) detach("looking up damaged jobs", this.nameJobs(seqs));
   }
 
   /** Returns a function that logs the damage which one backup or export leaves out, once for each segment. */
@@ -97,6 +106,7 @@ export class ArchiveHealth {
     if (seqs.some((seq) => !this.ids.has(seq))) {
       await this.view?.whenSeen(this.opened.replica.engine.appliedIndex, searchMsMax);
       const found = await this.view?.select({ seqs }, seqs.length, searchMsMax, requester).catch(() => undefined);
+      if (this.view && !found) for (const seq of seqs) this.unnamed.add(seq);
       for (const [i, seq] of found?.seqs.entries() ?? []) this.ids.set(seq, formatJobId(found!.created[i], seq));
     }
     return seqs.map((seq) => this.idOf(seq)).join(",");
@@ -111,6 +121,7 @@ export function archiveStatus(shards: readonly { archiveHealth: ArchiveHealth }[
   const lostJobs = new Set<string>();
   for (const { archiveHealth } of shards) {
     const { repair, scrub } = archiveHealth.opened;
+    archiveHealth.retryLookups();
     status.repairedRecords += repair.repaired;
     for (const { ranges, needed, jobs, isLost, problem = "" } of repair.damage.values()) {
       status.problem ||= problem;
