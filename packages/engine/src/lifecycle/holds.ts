@@ -153,7 +153,7 @@ export function explainHolds(subject: ExplainSubject, found: Reason[]): void {
   for (const hold of holdsOf(s, row)) {
     const { explain = explainReview } = rulesOf(s, hold);
     const reason = explain(subject, hold);
-    if (reason !== undefined) found.push({ ...reason, detail: hold.reason, remedy: approveCommand(id, hold.id) });
+    if (reason !== undefined) found.push({ remedy: approveCommand(id, hold.id), ...reason, detail: hold.reason });
   }
 }
 

@@ -15,7 +15,7 @@ import { joinSequence, leaveSequence } from "./sequences.js";
 import type { Handlers } from "./state.js";
 import { type Job, priorityOf, type State } from "./state.js";
 import { findStep, needsFromStep, rewindSteps } from "./steps.js";
-import { abandonsUndo } from "./unfinished-undos.js";
+import { abandonsUndo, replacesOvertakenChild } from "./unfinished-undos.js";
 import { ended, revived } from "./workflows.js";
 
 export const operatorCommands: Handlers = {
@@ -84,7 +84,10 @@ export function retryFinishedJob(state: State, job: Job, command: CommandOf<Plai
   if (unknown) return unknown;
   if (command.fromStep && !findStep(job, command.fromStep))
     return { kind: "refused", code: "not_found", reason: "NOT_FOUND" };
-  const isUnsafe = command.fromStep || command.fromStart ? abandonsUndo(job, command) : needsFromStep(job);
+  const isUnsafe =
+    command.fromStep || command.fromStart
+      ? abandonsUndo(job, command) || replacesOvertakenChild(job, command)
+      : needsFromStep(job);
   if (isUnsafe && !command.keepSteps && !command.force)
     return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
   if (retryWouldDeadlock(state, job)) return deadlock;

@@ -21,6 +21,19 @@ export function abandonsUndo(job: Job, { fromStep = "", fromStart = false }): bo
   );
 }
 
+/** Returns the calls whose children may have acted after the handler had gone on from a failure. */
+function overtakenCalls(job: Job): Step[] {
+  const handled = Math.max(0, ...job.steps.map((one) => (one.state === "failed" ? one.handledVersion : 0)));
+  return job.steps
+    .filter((one) => one.childJobId && !one.detached && one.createdVersion <= handled && !isJobCancelled(one))
+    .filter((one) => (one.state === "completed" ? one.finishedVersion > handled : one.state !== "failed"));
+}
+
+export function replacesOvertakenChild(job: Job, { fromStep = "", fromStart = false }): boolean {
+  const from = findStep(job, fromStep);
+  return overtakenCalls(job).some((call) => fromStart || call === from || (from && follows(call, from)));
+}
+
 /** Returns the error that a job gets when it fails for good. */
 export function finalError(job: Job, error: string): string {
   const names = unfinishedUndos(job)
@@ -28,7 +41,11 @@ export function finalError(job: Job, error: string): string {
     .map(({ name, childJobId, childUndoUnfinished }) =>
       childUndoUnfinished ? `a step of the child job ${childJobId} (step "${name}")` : `step "${name}"`,
     );
-  if (names.length === 0) return error;
   if (names.length > 10) names.splice(10, Infinity, `${names.length - 10} more`);
-  return `Some work may not have been undone, because ${names.join(" and ")} did not complete. The job's error was: ${error}`;
+  const [call] = overtakenCalls(job);
+  let warning =
+    names.length > 0 ? `Some work may not have been undone, because ${names.join(" and ")} did not complete. ` : "";
+  if (call)
+    warning += `The handler went on from a failure without waiting for the child job of step "${call.name}", which may therefore have acted after an undo. Check what that child has done, and wait for all children before you undo their work. `;
+  return warning ? `${warning}The job's error was: ${error}` : error;
 }

@@ -41,6 +41,7 @@ import { interruptFunctions } from "./functions.js";
 import { checkSteps } from "./invariants.js";
 import { questionRules } from "./questions.js";
 import { archivedSteps, currentCursor, liveSteps } from "./read.js";
+import { explainRepetition } from "./repetition.js";
 import { clearSteps, removeUnhandledFailures, reviseSteps, revisionRefusal, reviveSteps } from "./retry.js";
 import { previewRetry, retryRefusal } from "./selection.js";
 import {
@@ -78,7 +79,7 @@ export const steps = defineFeature({
   ],
   jobOptions: [EnqueueRequestSchema.field.importedWorkflow],
   jobFlags: [usesSteps],
-  holds: [questionRules, { kind: HoldKind.REPETITION, needsDecision: true }],
+  holds: [questionRules, { kind: HoldKind.REPETITION, needsDecision: true, explain: explainRepetition }],
   commands: [
     rawCommand(Verb.WRITE_STEPS, writeSteps),
     command(StepService.method.signalJob, signalJob),

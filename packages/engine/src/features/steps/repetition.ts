@@ -1,14 +1,15 @@
 // Decides when a retry or a revision needs a reviewer's consent. An approval covers its work only once, and a new child
 // must not take the place of one that a person has stopped. A call that continues its child repeats nothing.
 
-import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
+import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { StepRecordReader } from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { quoted } from "@corvo/protocol";
 import { readDocument } from "../../core/document.js";
+import { type ExplainSubject, type Reason, ReasonCode } from "../../core/reasons.js";
 import type { State } from "../../core/state.js";
 import { ancestorsOf, hasUnrecordedChildren, rowOfAncestor, totalsOf } from "../../lifecycle/ancestors.js";
-import type { NewHold } from "../../lifecycle/holds.js";
+import { approveCommand, type NewHold } from "../../lifecycle/holds.js";
 import { readStep } from "./records.js";
 import { isCompletedFunction } from "./selection.js";
 import { findJournal, stepsOf } from "./tables.js";
@@ -21,6 +22,12 @@ const replacesChild: NewHold = {
   kind: HoldKind.REPETITION,
   reason: "the job may replace a child job that was held, rejected or moved",
 };
+
+/** Such a hold prevents harm, so its remedy is to look at the job's steps and not to approve it. */
+export function explainRepetition({ id }: ExplainSubject, hold: Hold): Reason {
+  const message = `The job is held, because ${hold.reason}. Run \`${approveCommand(id, hold.id)}\` only if none of the steps that the job has kept was undone, and the other steps may happen again. Otherwise reject the job.`;
+  return { code: ReasonCode.held, message, remedy: `corvo steps ${id}` };
+}
 
 /** Returns the hold, if any, for a job that a reviewer has revised. `removed` has the records that the job has lost. */
 export function holdForRevision(s: State, row: number, removed: Uint8Array[]): NewHold | undefined {

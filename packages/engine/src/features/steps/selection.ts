@@ -17,7 +17,7 @@ import { childRetryRefusal } from "./continuation.js";
 import { nameOf } from "./records.js";
 import { setbackVersion } from "./setbacks.js";
 import { stepTable } from "./tables.js";
-import { abandonedUndos, adviceOnUndos, unfinishedUndos } from "./unfinished-undos.js";
+import { abandonedUndos, adviceOnUndos, describeOvertakenChild, unfinishedUndos } from "./unfinished-undos.js";
 
 /** A test for the steps that run again. */
 export type Selection = (r: StepRecordReader) => boolean;
@@ -33,15 +33,19 @@ export function retryRefusal(job: ArchivedJobReader, options: RetryOptions): Ref
   const id = formatJobId(job.createdMs, job.seq);
   if (fromStep !== "" && !findRecord(steps, fromStep)) return noSuchStep(id, fromStep);
   if (keepSteps || force) return undefined;
-  if (fromStep !== "" || fromStart)
-    return undoRefusal(id, abandonedUndos(steps, selectRepeated(steps, options), fromStep), "force");
+  if (fromStep !== "" || fromStart) {
+    const isRepeated = selectRepeated(steps, options);
+    const undos = abandonedUndos(steps, isRepeated, fromStep);
+    return undoRefusal([adviceOnUndos(id, undos), describeOvertakenChild(steps, isRepeated)], "force");
+  }
   const refusal = plainRetryRefusal(job, id, steps);
-  return refusal && (undoRefusal(id, unfinishedUndos(steps), "from_step") ?? refusal);
+  return refusal && (undoRefusal([adviceOnUndos(id, unfinishedUndos(steps))], "from_step") ?? refusal);
 }
 
-function undoRefusal(id: string, undos: Uint8Array[], field: string): Refusal | undefined {
-  if (undos.length === 0) return undefined;
-  const message = `${adviceOnUndos(id, undos)} If nothing is left to undo, you can start again by adding "force" (--force) to "from_start" or "from_step". Completed steps then get new keys, so their actions happen again.`;
+function undoRefusal(warnings: (string | undefined)[], field: string): Refusal | undefined {
+  const warning = warnings.filter(Boolean).join(" ");
+  if (warning === "") return undefined;
+  const message = `${warning} If nothing is left to undo, you can start again by adding "force" (--force) to "from_start" or "from_step". Completed steps then get new keys, so their actions happen again.`;
   return refuse("WRONG_STATE", message, { field });
 }
 

@@ -10,7 +10,7 @@ import type { State } from "../../core/state.js";
 import { cutText, encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { allSteps } from "./cancellation.js";
 import { nameOf } from "./records.js";
-import { isJobCancelled, type Selection, sortedBy } from "./selection.js";
+import { hasChild, isJobCancelled, type Selection, sortedBy } from "./selection.js";
 import { setbackVersion } from "./setbacks.js";
 import { findRun } from "./tables.js";
 
@@ -30,8 +30,12 @@ export function unfinishedUndos(steps: Uint8Array[]): Uint8Array[] {
 
 /** Returns `unfinishedUndos` for a job that is not in the archive yet. */
 export function unfinishedUndosOf(s: State, row: number): Uint8Array[] {
+  return unfinishedUndos(recordsOf(s, row));
+}
+
+function recordsOf(s: State, row: number): Uint8Array[] {
   const run = findRun(s, row);
-  return run ? unfinishedUndos(allSteps(run).map(({ bytes }) => bytes)) : [];
+  return run ? allSteps(run).map(({ bytes }) => bytes) : [];
 }
 
 /** Returns the unfinished undos whose records a job would lose by starting over. The chosen step itself only runs again. */
@@ -54,20 +58,42 @@ export function describeUndos(undos: Uint8Array[]): string {
   return `${names.join(" and ")} did not complete`;
 }
 
-/** Tells an operator how to finish these steps of a finished job. */
+/** Tells an operator how to finish these steps of a finished job. The text is empty if there are none. */
 export function adviceOnUndos(id: string, undos: Uint8Array[]): string {
+  if (undos.length === 0) return "";
   return `Job "${id}" may not have undone its earlier work, because ${describeUndos(undos)}. If such a step undoes something, as a refund does, and is still needed, repeat it with "from_step" and "keep_steps" (--from-step NAME --keep-steps), in the job that it belongs to. Do not repeat any other kind of step like this, because the handler continues from there.`;
+}
+
+/**
+ * Returns a warning if a child may have acted after its parent's undo. A join such as `Promise.all` reports the first failure
+ * without waiting for the other children, and a child that the handler cancels still finishes its running function.
+ */
+export function describeOvertakenChild(steps: Uint8Array[], among: Selection = () => true): string | undefined {
+  const handled = steps.reduce((max, bytes) => {
+    const r = record.read(bytes);
+    return r.state === StepState.FAILED ? Math.max(max, r.handledVersion) : max;
+  }, 0);
+  const call = sortedBy("createdVersion", steps).find((bytes) => {
+    const r = record.read(bytes);
+    if (!hasChild(r) || r.detached || r.createdVersion > handled || isJobCancelled(r) || !among(r)) return false;
+    return r.state === StepState.COMPLETED ? r.finishedVersion > handled : r.state !== StepState.FAILED;
+  });
+  return (
+    call &&
+    `The handler went on from a failure without waiting for the child job of step ${quoted(nameOf(record.read(call)))}, which may therefore have acted after an undo. Check what that child has done, and wait for all children before you undo their work.`
+  );
 }
 
 /** A handler often throws its first error again after its undo has failed. Returns an error that does not hide that. */
 export function revealUnfinishedUndos(s: State, row: number, error: Uint8Array): Uint8Array | undefined {
-  const undos = unfinishedUndosOf(s, row);
-  if (undos.length === 0) return undefined;
+  const steps = recordsOf(s, row);
   const text = textOf(error, 0, error.length);
-  const hidden = undos.filter((bytes) => !text.includes(quoted(nameOf(record.read(bytes)))));
-  if (hidden.length === 0) return undefined;
-  const whole = encodeUtf8(
-    `Some work may not have been undone, because ${describeUndos(hidden)}. The job's error was: ${text}`,
-  );
+  const hidden = unfinishedUndos(steps).filter((bytes) => !text.includes(quoted(nameOf(record.read(bytes)))));
+  const warnings = [
+    hidden.length > 0 && `Some work may not have been undone, because ${describeUndos(hidden)}.`,
+    describeOvertakenChild(steps),
+  ].filter(Boolean);
+  if (warnings.length === 0) return undefined;
+  const whole = encodeUtf8(`${warnings.join(" ")} The job's error was: ${text}`);
   return whole.subarray(0, cutText(whole, 0, whole.length, limits.errorBytesMax));
 }
