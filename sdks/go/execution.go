@@ -55,7 +55,6 @@ type execution struct {
 	replay
 	deliveryOrder
 	idleState
-	recoveries
 }
 
 func newExecution(d *Delivery, records *stepRecords) *execution {
@@ -64,7 +63,6 @@ func newExecution(d *Delivery, records *stepRecords) *execution {
 		calls: make(map[*stepCall]bool), functions: make(map[string]*StepRun),
 	}
 	e.used, e.watchers, e.unawaited = make(map[string]bool), make(map[string][]*stepCall), make(map[string]bool)
-	e.recoveryOf, e.cancelledIn = make(map[uint64]recovery), make(map[<-chan struct{}]bool)
 	e.lease, e.endLease = context.WithCancelCause(d.worker.over)
 	e.writes.send, e.writes.inFlightMax = e.send, 1
 	return e
@@ -86,14 +84,11 @@ func (w *Worker) execute(ctx context.Context, d *Delivery) (err error) {
 		}
 	}
 	defer func() { // also runs after runtime.Goexit
-		if e := d.currentExecution(); e != nil {
-			e.awaitRecoveries()
-		}
 		d.mu.Lock()
 		e, d.hasReturned = d.execution, true
 		d.mu.Unlock()
 		if e != nil {
-			err = e.finish(e.nameInterruptedUndo(err))
+			err = e.finish(err)
 		}
 	}()
 	return w.callHandler(context.WithValue(ctx, scopeKey{}, &scope{job: d}), d)

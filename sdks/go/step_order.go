@@ -223,10 +223,6 @@ func (e *execution) takeReady(now time.Time) (c *stepCall, wait time.Duration) {
 			if c.goroutine != 0 {
 				wait = branchTime - now.Sub(e.resultAt)
 			}
-			// A slow goroutine receives the job's cancellation only if it reaches its step before another one handles it.
-			if c.goroutine != 0 && len(e.cancelledIn) == 0 && Reason(c.decisive.ErrorReason) == JobCancelled {
-				wait = max(wait, min(overdueTime-now.Sub(e.progressAt), e.timeForSiblings(now)))
-			}
 		}
 		if wait = max(wait, e.timeForExpected(c, c.place, now), e.timeForChildren(c, now)); wait == 0 {
 			e.ready = e.ready[1:]
@@ -338,7 +334,6 @@ func (c *stepCall) accept() {
 	defer e.mu.Unlock()
 	delete(e.calls, c)
 	e.offered, e.progressAt = nil, time.Now()
-	e.noteDelivery(c)
 	switch {
 	case c.hasSucceeded():
 		e.position, e.resultAt = max(e.position, c.place.version), e.progressAt

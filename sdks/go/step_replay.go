@@ -86,11 +86,9 @@ func (e *execution) letReplayCatchUp(c *stepCall) {
 	e.advance()
 	e.mu.Unlock()
 	defer e.mu.Lock()
-	ctx, release := c.sparedContext()
-	defer release()
 	select {
 	case <-caughtUp:
-	case <-ctx.Done():
+	case <-c.ctx.Done():
 	}
 }
 

@@ -53,7 +53,8 @@ type StepRun struct {
 	timeout         *time.Duration
 	isUncancellable bool
 	resultType      reflect.Type
-	hasOutput       bool // the mutex of the job's output guards it
+	stop            context.CancelCauseFunc // cancels the function's context
+	hasOutput       bool                    // the mutex of the job's output guards it
 
 	mu       sync.Mutex
 	usage    Usage
@@ -83,8 +84,7 @@ func (s *StepRun) Usage(usage Usage) {
 // [*CancelledError]. Return any other error from your handler. The function must not call other steps.
 //
 // You can run steps in parallel from several goroutines. If you cancel the context and the function then fails, Step returns
-// the context's error. Once your handler goes on to another step, that function never runs again. If a goroutine has received
-// a step's error, the error of another step does not cancel its later functions, so it can undo its work with an errgroup's context.
+// the context's error. Once your handler goes on to another step, that function never runs again.
 func Step[T any](
 	ctx context.Context, name string, do func(ctx context.Context, step *StepRun) (T, error), options ...StepOption,
 ) (result T, err error) {
@@ -122,7 +122,7 @@ func (e *execution) stepKey(name string) string {
 
 // run calls the function if the server allows it, and records how that went. It returns an outcome if the execution must halt.
 func (s *StepRun) run(do stepFunction) *outcome {
-	e := s.call.e
+	c, e := s.call, s.call.e
 	switch {
 	case s.maxAttempts != nil && (*s.maxAttempts < 1 || *s.maxAttempts > 1000):
 		return misuse(InvalidArgument, s.Name, fmt.Sprintf("must have 1 to 1000 attempts, not %d", *s.maxAttempts))
@@ -131,12 +131,14 @@ func (s *StepRun) run(do stepFunction) *outcome {
 	case e.job.worker.stopping.Err() != nil: // the shutdown timeout could cut a new function short
 		return &outcome{kind: outcomeRelease, cause: shuttingDown()}
 	}
+	ctx, stop := context.WithCancelCause(c.ctx)
+	s.stop = stop
 	defer s.end()
 	if mayRun, o := s.begin(); !mayRun {
 		return o
 	}
 	startedAt := time.Now()
-	value, err := s.awaitFunction(do)
+	value, err := s.awaitFunction(ctx, do)
 	run := &corvov1.StepOutcome{DurationMs: time.Since(startedAt).Milliseconds(), Usage: s.usageReport()}
 	if err == nil {
 		err = s.encode(value, run)
@@ -181,6 +183,7 @@ func (s *StepRun) begin() (mayRun bool, _ *outcome) {
 
 func (s *StepRun) end() {
 	e := s.call.e
+	s.stop(nil)
 	hasOutcome := isFinished(e.record(s.Name))
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -210,11 +213,7 @@ func (t *stepTimeout) Is(target error) bool {
 }
 
 // awaitFunction runs the function in a goroutine of its own, so that it can be left behind if it ignores its timeout.
-func (s *StepRun) awaitFunction(do stepFunction) (any, error) {
-	ctx, release := s.call.sparedContext()
-	defer release()
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
+func (s *StepRun) awaitFunction(ctx context.Context, do stepFunction) (any, error) {
 	if s.timeout != nil {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, *s.timeout, &stepTimeout{fmt.Sprintf("the function did not finish within %v", *s.timeout)})

@@ -32,8 +32,6 @@ type stepCall struct {
 	isCancellable bool
 	// goroutine identifies the caller. It is 0 for the handler's own goroutine.
 	goroutine uint64
-	// recovery is set when the call is registered.
-	recovery recovery
 	// mismatch, if set, says how a record of the right kind differs from the call, or returns an empty string.
 	mismatch func(i int, record *corvov1.StepRecord) string
 	// turn gets nil when the call may return its result, or else the error with which it was withdrawn.
@@ -77,7 +75,7 @@ func (c *stepCall) start(work func() *outcome) error {
 	}
 	e.mu.Unlock()
 	c.whileBusy(func() *outcome {
-		if o := e.write(c.name, patches...); o != nil || !isNew || (c.isCancelled() && !c.staysOpen()) {
+		if o := e.write(c.name, patches...); o != nil || !isNew || c.isCancelled() {
 			return o
 		}
 		if o := c.report(); o != nil {
@@ -119,7 +117,6 @@ func (c *stepCall) whileBusy(work func() *outcome) {
 func (e *execution) enter(c *stepCall) (isNew bool, patches []*corvov1.StepWrite, _ *outcome) {
 	e.withdrawCancelledCalls()
 	e.arrive(c)
-	c.recovery = e.recoveryFor(c)
 	var isReplayed, isMissing, isOpen bool
 	for i, name := range c.names {
 		record := e.records.byName[name]
@@ -235,7 +232,7 @@ func (c *stepCall) awaitTurn() error {
 			if e.job.handlerContext.Err() != nil {
 				e.halt(outcomeOf(context.Cause(e.job.handlerContext)))
 			}
-			if done = e.job.handlerContext.Done(); e.haltedWith() != nil {
+			if done = nil; e.haltedWith() != nil {
 				return c.awaitHalt()
 			}
 			e.mu.Lock()
@@ -276,7 +273,7 @@ func (c *stepCall) awaitHalt() error {
 
 // isCancelled reports whether the handler has cancelled the call, as opposed to the worker having cancelled the handler.
 func (c *stepCall) isCancelled() bool {
-	return c.isCancellable && c.ctx.Err() != nil && c.e.job.handlerContext.Err() == nil && !c.isSpared()
+	return c.isCancellable && c.ctx.Err() != nil && c.e.job.handlerContext.Err() == nil
 }
 
 // scanMax limits the lists that every step may go through, so that wide fan-outs stay fast.
@@ -306,16 +303,13 @@ func (e *execution) withdrawCancelledCalls() {
 // completed, whose Start has happened, or whose result an earlier execution has received, because that outcome counts.
 // The caller holds e.mu.
 func (e *execution) withdraw(c *stepCall) bool {
-	if !e.calls[c] || e.offered == c || c.isSpared() || e.keepsFailure(c) {
+	if !e.calls[c] || e.offered == c {
 		return false
 	}
 	if r := c.decisive; r != nil && ((c.hasSucceeded() && (c.kind == kindRun || c.isStart)) || (!isWithdrawn(r) && e.wasReceived(r))) {
 		return false
 	}
-	if !c.staysOpen() {
-		e.reportCancelled(c)
-	}
-	e.noteWithdrawal(c)
+	e.reportCancelled(c)
 	e.drop(c, c.ctx.Err())
 	return true
 }

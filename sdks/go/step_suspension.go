@@ -40,9 +40,6 @@ type idleState struct {
 // idle is called when calls wait, none is busy and none has a result. It returns how soon to call it again, or 0 if it has
 // ended the wait. The caller holds e.mu.
 func (e *execution) idle(now time.Time) time.Duration {
-	if e.hasReturned && !e.hasRecoveringCall() {
-		return 0
-	}
 	waited := now.Sub(e.progressAt)
 	if e.mayHaveBranches && waited < branchTime {
 		return branchTime - waited

@@ -49,7 +49,7 @@ const retryBesideSlowBranch: Program = [
 
 export function generateScenario(seed: number): Scenario {
   if (seed === 0) return { seed, program: retryBesideSlowBranch, maxAttempts: 12, retries: true };
-  return seed % 16 === 5 ? new Generator(seed).undoingBranches() : new Generator(seed).scenario();
+  return new Generator(seed).scenario();
 }
 
 class Generator {
@@ -85,24 +85,6 @@ class Generator {
     if (theme === "cancel" && this.chance(0.25) && maxAttempts > 2)
       scenario.change = this.change(scenario.program, "added step");
     return scenario;
-  }
-
-  /** Each branch undoes its own work when the job is cancelled, and passes the cancellation on. */
-  undoingBranches(): Scenario {
-    const refund = (): Node => ({
-      kind: "call",
-      label: this.label("call"),
-      child: { label: this.label("child"), program: [this.plainStep()] },
-    });
-    const branches = this.some((): Program => {
-      const body = [this.plainStep(), { ...this.wait("never"), timeoutMs: undefined }];
-      const middle = this.pick([refund, () => this.sleep(), () => this.plainStep()])();
-      return [{ kind: "try", body, clause: "undo", handler: [this.plainStep(), middle, this.plainStep()] }];
-    });
-    const joined: Node = { kind: this.pick(["parallel", "group"]), branches };
-    const outer: Node = { kind: "try", body: [joined], clause: "undo", handler: this.cleanup(false) };
-    const cancel = { atEvent: this.between(2, branches.length + 2), force: false, undoesAll: true };
-    return { seed: this.seed, program: [this.pick([joined, outer])], maxAttempts: 12, retries: false, cancel };
   }
 
   private sequence(place: Place, min = 1, max = 2): Node[] {

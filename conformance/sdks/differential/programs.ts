@@ -112,8 +112,8 @@ export interface Scenario {
   maxAttempts: number;
   /** Whether an operator fixes the cause and retries the job when it is dead or cancelled. */
   retries: boolean;
-  /** Cancels the job at the given one of its handlers' events. With `undoesAll`, every `catch` block must then finish. */
-  cancel?: { atEvent: number; force: boolean; undoesAll?: boolean };
+  /** Cancels the job at the given one of its handlers' events. */
+  cancel?: { atEvent: number; force: boolean };
   /** Replaces the program from the given execution on. */
   change?: { kind: string; fromExecution: number; program: Program };
 }

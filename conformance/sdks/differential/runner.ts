@@ -247,11 +247,11 @@ export async function runInHelper(
   }
 }
 
-function withoutFaults({ seed, program, change, cancel }: Scenario): Scenario {
+function withoutFaults({ seed, program, change }: Scenario): Scenario {
   const text = JSON.stringify({ seed, program, change, maxAttempts: 1, retries: false }, (name, value) => {
     if (["interruption", "retryable"].includes(name)) return undefined;
-    // A helper has all signals from the start, including those of waits that only a cancellation would end.
-    if (name === "sent") return value === "never" && !cancel?.undoesAll ? value : "early";
+    // A helper has all signals from the start.
+    if (name === "sent") return value === "never" ? value : "early";
     return Array.isArray(value) ? value.filter((node: Node) => node.kind !== "gap") : value;
   });
   return JSON.parse(text);

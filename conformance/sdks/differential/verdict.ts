@@ -40,8 +40,7 @@ export function judge(scenario: Scenario, history: History, platform: Platform):
   const endings = model.explain(program, job, setting);
   if (endings.length === 0)
     return { kind: "wrong", reason: describeMismatch(model.sequence(program, setting), history) };
-  const lapse =
-    findLostText(program, history) ?? findIgnoredCancellation(program, history) ?? findSkippedUndo(scenario, history);
+  const lapse = findLostText(program, history) ?? findIgnoredCancellation(program, history);
   if (lapse) return { kind: "wrong", reason: lapse };
   if (job.state === "completed" && endings.every(({ past }) => past.lacksText))
     return { kind: "wrong", reason: "The output lacks a text that the handler has written." };
@@ -112,13 +111,6 @@ function withoutStepsAfterTimeouts(program: Program, timeouts: readonly string[]
     if (!followsTimeout) kept.push(node);
   }
   return kept;
-}
-
-/** The model lets a handler abandon its other branches when one of them throws, but they must still undo their work. */
-function findSkippedUndo({ program, cancel }: Scenario, { job, runs }: History): string | undefined {
-  if (!cancel?.undoesAll || job.state !== "cancelled" || runs.size === 0) return undefined;
-  const skipped = cleanupSteps(program).find((label) => !runs.has(label));
-  return skipped && `The job is cancelled, but ${skipped} has not undone its work.`;
 }
 
 /**

@@ -240,19 +240,3 @@ func TestALoopThatIgnoresEveryErrorIsStopped(t *testing.T) {
 		}), "suspend: a=open")
 	}
 }
-
-func TestUndoStepsRunWithTheContextOfAFailedGroup(t *testing.T) {
-	checkContext := func(ctx context.Context) error { return ctx.Err() }
-	done := play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
-		var groupContext context.Context
-		err := group(ctx, func(ctx context.Context) error {
-			return step(ctx, "hotel", func(context.Context) error { return corvo.Discard(errors.New("no rooms")) })
-		}, func(ctx context.Context) error {
-			groupContext = ctx
-			<-ctx.Done()
-			return errors.Join(step(ctx, "ship", succeed), step(ctx, "refund", checkContext))
-		})
-		return errors.Join(err, step(groupContext, "apologize", checkContext))
-	})
-	expectRun(t, done, "discard: hotel=failed ship=cancelled refund=completed apologize=completed")
-}

@@ -430,19 +430,3 @@ async def test_a_step_that_started_during_a_replay_does_not_overtake_a_slow_bran
 
     await run(handler)
     assert firsts == ["slow"] * 3
-
-
-@pytest.mark.parametrize("join", [gathered, grouped])
-async def test_an_error_waits_for_a_slow_except_block_but_not_for_the_steps_after_it(join: Any) -> None:
-    async def handler(_: None, job: corvo.Job) -> None:
-        async def flight() -> None:
-            try:
-                await job.step("flight", broken, max_attempts=1)
-            except corvo.StepFailed:
-                await asyncio.sleep(0.02)
-                await job.step("refund", lambda: 1)
-            await job.step("ship", lambda: 1)
-
-        await join(job.step("hotel", broken, max_attempts=1), flight())
-
-    assert list((await run(handler)).steps) == ["hotel", "flight", "refund"]

@@ -38,15 +38,6 @@ export function misuse(reason: string, message: string): CorvoError {
   return new CorvoError(message, { code: "invalid_argument", reason });
 }
 
-/** Returns the error for a step that may belong to an undo, and for which a handler with this error has not waited. */
-export function undoInterrupted(ending: unknown): CorvoError {
-  const cause = ending instanceof Error ? ` The handler's error was: ${ending.message}` : "";
-  return misuse(
-    "UNDO_INTERRUPTED",
-    `The handler has ended while a branch that had received an error was waiting for this step. If that branch undoes its work, wait for it with Promise.allSettled, use first() for its races, and retry the job.${cause}`,
-  );
-}
-
 /** Returns the error for a record that does not fit the handler's current code. */
 export function stepChanged(
   difference: string,

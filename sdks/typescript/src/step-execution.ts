@@ -12,12 +12,11 @@ import { afterMicrotasks } from "./microtasks.js";
 import type { Verdict } from "./outcome.js";
 import { Interrupted, JobCancelled, StepFailed } from "./step-api.js";
 import { SlowBranches } from "./step-branches.js";
-import { misuse, stepChanged, undoInterrupted, verdictOnCallError } from "./step-errors.js";
+import { misuse, stepChanged, verdictOnCallError } from "./step-errors.js";
 import type { RunningStep } from "./step-function.js";
-import { ignoreUnhandledInterruptions, isInterruption, isRecordedFailure } from "./step-interruption.js";
+import { ignoreUnhandledInterruptions, isInterruption } from "./step-interruption.js";
 import { Journal } from "./step-journal.js";
 import { isNewFailure, Order, type Place, type Result } from "./step-order.js";
-import { type Origin, Recoveries } from "./step-recovery.js";
 import { Replay } from "./step-replay.js";
 import { type Waiter, Waiters } from "./step-waiters.js";
 
@@ -25,8 +24,6 @@ import { type Waiter, Waiters } from "./step-waiters.js";
 const overdueMs = 1_000;
 /** An inserted result waits less, because the recorded steps usually come after it in the same branch. */
 const insertedOverdueMs = 100;
-/** How long a branch that may be undoing its work gets for its next step call after the handler has ended. */
-const recoveryMs = 250;
 
 /** Why an execution has halted. */
 interface Halt {
@@ -49,7 +46,6 @@ export interface Call {
 class StepPromise<T> extends Promise<T> {
   static override readonly [Symbol.species] = Promise;
   isAwaited = false;
-  origin: Origin;
   onAwaited: (() => void) | undefined;
 
   // biome-ignore lint/suspicious/noThenProperty: this is a promise
@@ -75,11 +71,6 @@ export class Execution {
   halt: Halt | undefined;
   private order = new Order(this.replay.unreached);
   private readonly waiters = new Waiters(() => this.refresh());
-  private readonly recoveries = new Recoveries();
-  /** True while the handler's outcome is kept back, because other branches may be undoing their work. */
-  private isRecovering = false;
-  /** What the handler has returned or thrown. */
-  private ending: unknown;
   /** The failures that the handler has received, with its position at the time, until they are recorded as handled. */
   private readonly received = new Map<string, { afterVersion: number; report?: Promise<number> }>();
   /** The calls of `patched` that have returned false, until a recorded step shows that this was right. */
@@ -119,7 +110,7 @@ export class Execution {
 
   /** True if the handler is no longer given results, and can start no more steps. */
   private get isClosing(): boolean {
-    return this.halt !== undefined || (this.onIdle !== undefined && !this.isRecovering);
+    return this.halt !== undefined || this.onIdle !== undefined;
   }
 
   /** True if no function has been left without an outcome, and no other can start. */
@@ -136,12 +127,10 @@ export class Execution {
 
   /** Runs the body of a step call. The handler sees its result, `StepFailed` or `JobCancelled`. Other errors halt it. */
   call<T>(name: string, body: (call: Call) => Promise<T>): Promise<T> {
-    const origin = this.recoveries.onCall();
-    const isAdmitted = this.admit(name) && this.recoveries.allows(origin);
+    const isAdmitted = this.admit(name);
     let resolve!: (value: T) => void;
     let rejectNow!: (error: unknown) => void;
     const promise = new StepPromise<T>((...settlers) => ([resolve, rejectNow] = settlers));
-    promise.origin = origin;
     const reject = (error: unknown) => {
       // The handler may be awaiting another step first. This does not count as awaiting the promise.
       Promise.prototype.then.call(promise, undefined, () => {});
@@ -162,8 +151,7 @@ export class Execution {
     const call: Call = { execution: this, name, until: (names) => this.wait(names, promise) };
     const finish = (settle: () => void, failure?: StepRecord) => {
       const deliver = () => {
-        if (this.isClosing || !this.recoveries.allows(origin, failure) || !this.unsettled.delete(reject)) return;
-        this.recoveries.onDelivery(origin, this.journal.records.byName.get(name), failure);
+        if (this.isClosing || !this.unsettled.delete(reject)) return;
         if (failure?.handledVersion === 0 && !this.received.has(failure.name))
           this.received.set(failure.name, { afterVersion: this.order.position });
         settle();
@@ -380,16 +368,13 @@ export class Execution {
   }
 
   /**
-   * Call it with what the handler has returned or thrown. `onIdle` is called after the running steps and the
-   * branches that are undoing their work, unless they halt the execution.
+   * Call it with what the handler has returned or thrown. `onIdle` is called after the running steps, unless they halt
+   * the execution.
    */
   drain(onIdle: () => void, ending?: unknown): void {
     if (!isInterruption(ending)) this.noteActivity();
     this.failOpenPatch();
     this.onIdle = onIdle;
-    this.ending = ending;
-    this.isRecovering = !this.delivery.acknowledged && this.recoveries.onEnd();
-    if (this.isRecovering) ignoreUnhandledInterruptions();
     this.check();
   }
 
@@ -426,7 +411,7 @@ export class Execution {
       this.isDeliveryScheduled = false;
       const { next } = this.order;
       if (next && !this.isClosing && !isNewFailure(next)) this.deliver();
-      else if (this.busy === 0 && (next || this.halt || this.onIdle || !this.waiters.isEmpty)) this.scheduleCheck();
+      else if (this.busy === 0 && (next || this.isClosing || !this.waiters.isEmpty)) this.scheduleCheck();
     });
   }
 
@@ -473,7 +458,7 @@ export class Execution {
     const { reports, lostBy } = this.delivery;
     if (reports?.size && !lostBy) return void Promise.allSettled(reports).then(() => this.scheduleCheck());
     if (!this.isClosing) this.halt = this.suspension();
-    if (!this.isClosing || this.busy > 0) return;
+    if (!this.isClosing) return;
     // Most handlers return with all their calls settled, and need not pay for an error.
     if (this.halt || this.unsettled.size > 0) this.unwind();
     if (this.onIdle) return this.end();
@@ -484,29 +469,8 @@ export class Execution {
   }
 
   private suspension(): Halt | undefined {
-    const { byName, lingerMs } = this.journal.records;
-    if (this.isRecovering && this.recoveries.mayContinue && this.branches.mayArrive(recoveryMs + lingerMs))
-      return undefined;
-    const awaited = this.waiters.awaited((origin, name) => this.recoveries.awaits(origin, byName.get(name)!));
-    if (!awaited && this.isRecovering) return this.endRecovery();
-    if (!awaited || this.branches.mayArrive(lingerMs)) return undefined;
+    const awaited = this.waiters.awaited();
+    if (!awaited || this.branches.mayArrive(this.journal.records.lingerMs)) return undefined;
     return { verdict: { call: "suspend", ...awaited } };
-  }
-
-  /** Lets the handler's outcome stand, unless it would hide that a branch has not finished what may be an undo. */
-  private endRecovery(): Halt | undefined {
-    this.isRecovering = false;
-    const { ending, journal, recoveries } = this;
-    const { isCancelling } = recoveries;
-    if (!isCancelling && !isRecordedFailure(ending)) return undefined;
-    const name = this.waiters.awaited((origin) => !!origin && recoveries.isParallel(origin.recovery))?.steps[0];
-    if (name === undefined) return undefined;
-    if (isCancelling) {
-      // A cancelling job is dead only if one of its steps has failed. A retry removes this record.
-      const failure = { name: "unfinished undo", run: { error: `The handler did not wait for step "${name}".` } };
-      const written = this.startStep().then((fields) => journal.write({ ...failure, ...fields }));
-      void this.inBackground(name, written);
-    }
-    return { verdict: verdictOnCallError(name, undoInterrupted(ending)) };
   }
 }

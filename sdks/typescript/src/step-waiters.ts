@@ -1,7 +1,6 @@
 // The calls of one execution that wait for steps which only the server can finish: waits, questions and children.
 import { clearTimeout, setTimeout } from "node:timers";
 import { type Timestamp, timestampMs } from "@bufbuild/protobuf/wkt";
-import type { Origin } from "./step-recovery.js";
 
 /** The bounds of the time between two reads for one deadline. */
 const refreshMsMin = 25;
@@ -10,7 +9,7 @@ const refreshMsMax = 3_600_000;
 /** A call that continues when all of its `open` steps have finished. */
 export interface Waiter {
   readonly open: Set<string>;
-  readonly promise: { readonly isAwaited: boolean; readonly origin: Origin };
+  readonly promise: { readonly isAwaited: boolean };
   resume(): void;
 }
 
@@ -57,12 +56,12 @@ export class Waiters {
   }
 
   /** Returns the open steps that the handler awaits. No branch can continue until at least `count` of them have finished. */
-  awaited(matters: (origin: Origin, name: string) => boolean): { steps: string[]; count: number } | undefined {
+  awaited(): { steps: string[]; count: number } | undefined {
     const steps = new Set<string>();
     let count = Number.POSITIVE_INFINITY;
     for (const [name, waiters] of this.byStep)
       for (const { open, promise } of waiters) {
-        if (!promise.isAwaited || !matters(promise.origin, name)) continue;
+        if (!promise.isAwaited) continue;
         steps.add(name);
         count = Math.min(count, open.size);
       }

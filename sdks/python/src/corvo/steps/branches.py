@@ -8,13 +8,12 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Awaitable, Callable, Collection, Coroutine, Generator
+from collections.abc import Coroutine, Generator
 from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Any
 
 from . import stacks
-from .recovery import Recovery, failed_step
 
 Caller = asyncio.Task[Any] | int | None
 """The task or the ID of the thread that calls a step."""
@@ -47,7 +46,6 @@ class Branches:
         has_tasks: True once the handler has created a task.
         has_threads: True once a step was called by a thread or task that cannot be followed.
         unrest: For how many more turns of the event loop the handler may continue without a new result.
-        keep_error: Returns when a task may pass a step's error on. It is set once a task has received such an error.
     """
 
     def __init__(self, package: str = "") -> None:
@@ -56,7 +54,6 @@ class Branches:
         self.in_steps: set[Caller] = set()
         self.has_tasks = self.has_threads = False
         self.unrest = 0
-        self.keep_error: Callable[[Recovery], Awaitable[None]] | None = None
         self._busy: tuple[asyncio.Future[Any], Obstacle] | None = None
         """The future that a busy branch was last seen waiting for, which saves looking at all branches again."""
 
@@ -68,20 +65,16 @@ class Branches:
         """Gives a task's result the time to reach the task that is waiting for it."""
         self.stir(_TURNS_AFTER_END)
 
-    def recovery_of(self, caller: Caller) -> Recovery | None:
-        """Returns what a caller knows about failures, or None if it cannot be followed."""
-        return self.by_task[caller].recovery if caller in self.by_task else None
-
-    def obstacle(self, among: Collection[Caller] = ()) -> Obstacle | None:
+    def obstacle(self) -> Obstacle | None:
         """Returns a branch that is busy outside of steps, or else the branch whose asyncio timeout expires first."""
-        if self._busy and not (among or self._busy[0].done()):
+        if self._busy and not self._busy[0].done():
             return self._busy[1]
         chains = {task: stacks.chain_of(branch.work) for task, branch in reversed(self.by_task.items())}
         # Libraries start tasks in the background, which matter only if the handler is waiting for them.
         tasks = [task for task, chain in chains.items() if stacks.application_line(chain, self.package)]
         seen, blocked = set(tasks), {}
         for task in tasks:
-            if task in self.in_steps or (among and task not in among):
+            if task in self.in_steps:
                 continue
             joined = stacks.joined_by(chains[task], self.by_task[task].awaited)
             if joined is None:
@@ -116,7 +109,6 @@ class Branch:
     def __init__(self, branches: Branches, work: Coroutine[Any, Any, Any]) -> None:
         self._branches, self.work = branches, work
         self.awaited: object = None
-        self.recovery = Recovery(branches.recovery_of(asyncio.current_task()))
 
     def __await__(self) -> Generator[Any, Any, Any]:
         branches, task = self._branches, asyncio.current_task()
@@ -136,12 +128,7 @@ class Branch:
                     resume, value = self.work.send, (yield self.awaited)
                 except BaseException as error:  # noqa: BLE001 - it belongs to the coroutine
                     resume, value = self.work.throw, error
-        except Exception as error:
-            self.recovery.has_ended = True
-            if branches.keep_error and branches.has_tasks and (self.recovery.is_cancelled or failed_step(error)):
-                yield from branches.keep_error(self.recovery).__await__()
-            raise
         finally:
-            value, self.recovery.has_ended = None, True
+            value = None
             branches.stir()
             del branches.by_task[task]

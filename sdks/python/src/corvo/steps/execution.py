@@ -20,7 +20,6 @@ from corvo.v1.worker_pb2 import FetchBatchJob, UsageReport
 
 from ..connection import fill
 from ..errors import CorvoError, Interrupted, JobCancelledError
-from ..failures import described
 from ..outcome import Continue, Discard, Done, Failed, Hold, Outcome, Release, Retry, Snooze, Suspend
 from ..threads import post
 from .branches import Branches, Caller, Obstacle
@@ -28,7 +27,6 @@ from .host import Rejection, StepHost
 from .journal import Journal
 from .output import Output
 from .records import Records, is_finished, is_withdrawn
-from .recovery import UNDO_INTERRUPTED
 from .replay import CHANGED_LIST, UNDECIDED_PATCH, Replay, change_in, match_children
 from .scheduler import BRANCH_WAIT_MAX_S, Misfit, Scheduler
 
@@ -103,7 +101,7 @@ class Execution:
         self._reports = 0
         """How many unconfirmed writes must be stored before another step starts."""
         self._reported = asyncio.Event()
-        self._starting: set[Caller] = set()
+        self._starting = 0
         self._watch_timer: asyncio.TimerHandle | None = None
         self._interruption: asyncio.Handle | None = None
         self._interrupted_at = 0.0
@@ -322,15 +320,10 @@ class Execution:
             try:
                 await self._scheduler.receive(names, caller, is_start=is_start, misfit=misfit)
             except asyncio.CancelledError:
-                # A wait that may be a part of an undo stays open, so that a retry can continue it.
-                if names[0] not in self._scheduler.left_behind:
-                    self._note_cancellation([pb.StepWrite(name=name, cancel=True) for name in names], cancels)
+                self._note_cancellation([pb.StepWrite(name=name, cancel=True) for name in names], cancels)
                 raise
             await self._check_active()
-        records = [self._record(name) for name in names]
-        if records and not (is_start and records[0].child_job_id):
-            self._scheduler.on_delivery(caller, records)
-        return records
+        return [self._record(name) for name in names]
 
     # Starting a step.
 
@@ -366,10 +359,9 @@ class Execution:
 
     async def _prepare(self, writes: Iterable[pb.StepWrite], caller: Caller) -> None:
         """Waits until new steps may start, and gives them the handler's position."""
-        self._starting.add(caller)
+        self._starting += 1
         try:
-            # A failure may be about to cancel this branch, which then has not handled it.
-            if self._order.unhandled or self._scheduler.kept_errors:
+            if self._order.unhandled:  # A failure may be about to cancel this branch, which then has not handled it.
                 await self._scheduler.let_branches_run(caller)
             await self._await_reports()
             for write in writes:
@@ -377,7 +369,7 @@ class Execution:
             await self._scheduler.catch_up(caller)
             await self._await_reports()
         finally:
-            self._starting.discard(caller)
+            self._starting -= 1
             self._review()
         await self._check_active()
 
@@ -435,10 +427,6 @@ class Execution:
     @property
     def has_running_steps(self) -> bool:
         return len(self._functions) > len(self._reserving)
-
-    @property
-    def starting(self) -> Iterable[Caller]:
-        return [*self._starting, *(one.caller for one in self._functions.values())]
 
     @property
     def is_idle(self) -> bool:
@@ -565,9 +553,6 @@ class Execution:
             await self._idle.wait()
         if self.replay.patches and not (self.verdict or self._lease.cancelled or isinstance(outcome, Failed)):
             outcome = step_error("STEP_CHANGED", self.replay.patches[0].name, UNDECIDED_PATCH)
-        if self._scheduler.left_behind and isinstance(outcome, Discard) and not self.verdict:
-            problem = f"{UNDO_INTERRUPTED} The handler's error was: {described(outcome)[0]}"
-            outcome = step_error("UNDO_INTERRUPTED", min(self._scheduler.left_behind), problem, is_final=True)
         if isinstance(outcome, (Done, Continue)):
             outcome = self.verdict or outcome
         if self._lease.is_ours:

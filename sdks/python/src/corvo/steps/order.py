@@ -121,15 +121,6 @@ class Order:
         result.taken.set_result(None)
         return True
 
-    @property
-    def has_missed_failure(self) -> bool:
-        """Whether a call has yet to receive a failure that was recorded before the handler's latest result."""
-        return any(
-            one.failure and not one.taken.done() and (self.unhandled or one.failure.finished_version <= self.position)
-            for queue in (self._failures, self._ordered, self._inserted)
-            for *_, one in queue
-        )
-
     def held(self) -> Result | None:
         """Returns the next result if it is waiting for a slower branch of the handler."""
         result = _first(self._ordered) or _first(self._failures)

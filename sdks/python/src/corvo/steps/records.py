@@ -60,11 +60,6 @@ def is_finished(record: pb.StepRecord) -> bool:
     return record.state not in (pb.STEP_STATE_UNSPECIFIED, pb.STEP_STATE_OPEN)
 
 
-def is_open_wait(record: pb.StepRecord) -> bool:
-    """Whether the step is a sleep, a wait or a question that has not finished."""
-    return record.state == pb.STEP_STATE_OPEN and record.kind in (pb.STEP_KIND_WAIT, pb.STEP_KIND_QUESTION)
-
-
 def is_withdrawn(record: pb.StepRecord) -> bool:
     """Whether the handler itself has cancelled the step."""
     return record.error_reason == "STEP_CANCELLED"

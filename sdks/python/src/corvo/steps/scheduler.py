@@ -18,8 +18,7 @@ from corvo.v1 import step_pb2 as pb
 from .branches import Branches, Caller, Obstacle
 from .journal import Journal
 from .order import Order
-from .records import failure_among, is_finished, is_open_wait, is_withdrawn
-from .recovery import Recovery
+from .records import is_finished
 
 BRANCH_WAIT_MAX_S = 30.0
 """How long a job stays on its worker for a branch that is busy outside of steps, or for an asyncio timeout."""
@@ -39,10 +38,6 @@ Misfit = Callable[[pb.StepRecord], str | None]
 
 class Steps(Protocol):
     """What the scheduler needs from its execution."""
-
-    @property
-    def starting(self) -> Iterable[Caller]:
-        """The callers whose steps are about to start, or whose functions are running."""
 
     @property
     def is_idle(self) -> bool:
@@ -85,10 +80,6 @@ class Scheduler:
         self.is_reacting = self._is_stopped = self._has_looked_once = False
         self.is_catching_up = False
         self._starts: list[asyncio.Future[None]] = []
-        self.kept_errors: dict[asyncio.Future[None], Recovery] = {}
-        """The tasks that are waiting to pass a step's error on, in the order in which they have raised it."""
-        self.left_behind: set[str] = set()
-        """The waits that may belong to an undo, and that were still open when another task passed its error on."""
         self._calls: dict[asyncio.Future[None], _Call] = {}
         self._open: dict[str, list[_Call]] = {}
         self._turn: asyncio.Handle | None = None
@@ -135,22 +126,6 @@ class Scheduler:
             self._stalled_at = None
             self.review()
 
-    def on_delivery(self, caller: Caller, records: Sequence[pb.StepRecord]) -> None:
-        """Notes which task has received a failure."""
-        self.left_behind.discard(records[0].name)
-        if (failure := failure_among(records)) and (recovery := self._branches.recovery_of(caller)):
-            recovery.on_failure(failure.name, is_cancellation=failure.error_reason == "JOB_CANCELLED")
-            self._branches.keep_error = self._keep_error
-
-    async def _keep_error(self, recovery: Recovery) -> None:
-        if self._is_stopped:
-            return
-        self.kept_errors[turn := self._loop.create_future()] = recovery
-        try:
-            await self._await_turn(turn, asyncio.current_task())
-        finally:
-            self.kept_errors.pop(turn, None)
-
     async def catch_up(self, caller: Caller) -> None:
         """Lets the other branches replay their results before a step starts, which may already have lost a race."""
         if self.is_catching_up:
@@ -161,9 +136,6 @@ class Scheduler:
         if not (self._branches.has_tasks or self._branches.has_threads) or self._is_stopped:
             return
         self._starts.append(turn := self._loop.create_future())
-        await self._await_turn(turn, caller)
-
-    async def _await_turn(self, turn: asyncio.Future[None], caller: Caller) -> None:
         self._branches.in_steps.add(caller)
         self.review()
         try:
@@ -174,8 +146,6 @@ class Scheduler:
     def on_call(self, caller: Caller) -> None:
         """Notes that a branch has reached its next step."""
         self._stalled_at = None
-        if self._branches.keep_error and (recovery := self._branches.recovery_of(caller)):
-            recovery.on_call()
         if self._thread_turn[0] == caller:
             self._thread_turn = (None, 0)
 
@@ -213,7 +183,7 @@ class Scheduler:
 
     def wake_all(self) -> None:
         """Wakes every caller without a result, after `stop`."""
-        _wake([*self._calls, *self._starts, *self.kept_errors])
+        _wake([*self._calls, *self._starts])
 
     # Deciding what happens next.
 
@@ -233,8 +203,6 @@ class Scheduler:
         now = time.monotonic()
         if now < self._thread_turn[1]:
             self._review_in(self._thread_turn[1] - now)
-        elif self.kept_errors and not self._is_recovering():
-            self._pass_error_on()
         elif self._awaits_slow_branch(now):
             self._review_in(0.01)
         elif self._deliver():
@@ -249,41 +217,6 @@ class Scheduler:
                 self.is_catching_up &= self.order.has_unreached
                 self._stall(now - self._stalled_at)
             self._poll_later()
-
-    def _is_recovering(self) -> bool:
-        """Whether the first error that is kept back could stop a task from undoing its work."""
-        if self.order.has_missed_failure:
-            return True
-        branches, first = self._branches, next(iter(self.kept_errors.values()))
-        tasks = {task: one.recovery for task, one in branches.by_task.items() if one.recovery.delays(first)}
-        idle = {one.caller for one in self._calls.values() if one.caller in tasks and self._may_stop(one)}
-        if (tasks.keys() & branches.in_steps) - idle or tasks.keys() & self._steps.starting:
-            return True
-        obstacle = branches.obstacle(tasks) if tasks else None
-        return bool(obstacle and obstacle.timeout_at is None)
-
-    def _may_stop(self, call: _Call) -> bool:
-        """Whether a call waits to be cancelled again, or is an open wait that may have nothing to do with an undo."""
-        record = self._journal.records.get(call.names[0])
-        return is_withdrawn(record) or (
-            is_open_wait(record) and not self._branches.by_task[call.caller].recovery.may_wait
-        )
-
-    def _pass_error_on(self) -> None:
-        child = self.kept_errors.pop(turn := next(iter(self.kept_errors)))
-        for name, calls in self._open.items():
-            if (
-                (other := self._branches.recovery_of(calls[0].caller))
-                and other.delays(child)
-                and not other.is_cancelled
-            ):
-                self.left_behind.add(name)
-        if child.parent and child.parent not in map(self._branches.recovery_of, self._branches.in_steps):
-            child.parent.step = child.step  # It is about to receive the error.
-        _wake([turn])
-        self.is_reacting = True
-        self._branches.stir()
-        self.review()
 
     def _awaits_slow_branch(self, now: float) -> bool:
         """Whether an inserted result has to wait for a branch that is busy outside of steps.
@@ -325,7 +258,7 @@ class Scheduler:
     def _stall(self, waited: float) -> None:
         """Acts when there has been no result to deliver for `waited` seconds."""
         held, withdrawn = self.order.held(), self.order.withdrawn()
-        if not (held or (self._steps.is_idle and (withdrawn or self._open or self.kept_errors))):
+        if not (held or (self._steps.is_idle and (withdrawn or self._open))):
             return
         if held and self._steps.is_adding_step:  # Its branch may reach the missing step afterwards.
             return
@@ -347,16 +280,13 @@ class Scheduler:
             self._review_in(min(max(0.01, waited / 10), 1))
         elif self._looks_again():
             return
-        elif self.kept_errors and (held or not (obstacle or self._open)):
-            self._pass_error_on()
         elif held:
             self.order.give_up(held)
             self.review()
         elif withdrawn:
             withdrawn.taken.set_result(None)
         elif obstacle:
-            names = [*self._open, *(one.step or "" for one in self.kept_errors.values())]
-            self._steps.refuse_suspension(names[0], obstacle)
+            self._steps.refuse_suspension(next(iter(self._open)), obstacle)
         else:
             fewest = min(len(call.open_steps) for calls in self._open.values() for call in calls)
             self._steps.suspend(list(self._open), fewest)
