@@ -115,7 +115,7 @@ func TestItemsAndFollowUpsHaveTheFieldsOfAnEnqueueRequest(t *testing.T) {
 // isSetForAllCalls reports whether Client.prepare sets a field.
 func isSetForAllCalls(field protoreflect.FieldDescriptor) bool {
 	return slices.Contains([]protoreflect.Name{"request_id", "note", "hold_id", "from_step", "from_start", "keep_steps", "min_index", "validate_only"}, field.Name()) ||
-		field.FullName() == "corvo.v1.CancelJobRequest.force"
+		field.FullName() == "corvo.v1.CancelJobRequest.force" || field.FullName() == "corvo.v1.RetryJobRequest.force"
 }
 
 // isHidden reports whether a field is for the server's own use.
