@@ -271,7 +271,7 @@ export const plantedInSteps: Record<string, InjectedBug> = {
     const isAnswer = steps.some(({ holdId }) => holdId === command.holdId);
     return run({ ...command, holdId: (isAnswer && steps.find(isOpenQuestion)?.holdId) || command.holdId });
   }),
-  "an approval that covers the reservation of another step": foundBy(182, ({ state }, command, run) => {
+  "an approval that covers the reservation of another step": foundBy(464, ({ state }, command, run) => {
     for (const { jobId, steps } of command.verb === "writeSteps" ? command.updates : []) {
       const { approved } = state.jobs.get(jobId) ?? {};
       const write = steps.find(({ reserveUsd }) => reserveUsd);
