@@ -9,7 +9,7 @@ import { shortProof, startDeadline } from "../../../tools/scale.js";
 import { documented, documentedWithoutSearch, leaderOf, settled, threeVoters, until } from "./nodes.js";
 import { startScript } from "./scripts.js";
 
-const runsPerRound = shortProof ? 200 : 2500;
+const runsPerKill = shortProof ? 100 : 850;
 const killsPerRound = shortProof ? 2 : 3;
 
 /** Calls `act` for the runs from `first` up to `end`, many at a time. */
@@ -46,26 +46,27 @@ test("every result is right, no recorded step runs again, and no signal or wake-
   const hasTime = startDeadline(0.8); // Checking the results takes the rest.
   let runs = 0;
   let kills = 0;
+  /** Kills a worker and the leader when the runs from `first` on have finished about a third of their children. */
+  async function killWhileRunning(first: number): Promise<void> {
+    await until(async () => (await completed("double")) >= 3 * first + runsPerKill);
+    const leader = await leaderOf(nodes);
+    await Promise.all([workers[kills++ % 2].killAndRestart(), leader.kill()]);
+    await leader.start();
+  }
   do {
-    const first = runs;
-    runs += runsPerRound;
-    const producing = forEachRun(first, runs, async (n) => {
-      ids[n] = (await corvo.enqueue("runs", n, { maxAttempts: 100, backoff: "none" })).id;
-      for (const message of [`first ${n}`, `second ${n}`]) {
-        await sleep((n * 37) % 1000); // Some signals arrive before their step waits, and others after.
-        await corvo.signal(ids[n], "message", message);
-      }
-    });
-    const killing = (async () => {
-      for (let kill = 1; kill <= killsPerRound; kill++) {
-        await until(async () => (await completed("double")) >= 3 * first + (2 * runsPerRound * kill) / killsPerRound);
-        expect(await completed("runs"), "runs that were completed before a kill").toBeLessThan(runs);
-        const leader = await leaderOf(nodes);
-        await Promise.all([workers[kills++ % 2].killAndRestart(), leader.kill()]);
-        await leader.start();
-      }
-    })();
-    await Promise.all([producing, killing]);
+    // Each kill has its own runs, because all earlier ones can finish while a killed node is restarting.
+    for (let kill = 0; kill < killsPerRound; kill++) {
+      const first = runs;
+      runs += runsPerKill;
+      await forEachRun(first, runs, async (n) => {
+        ids[n] = (await corvo.enqueue("runs", n, { maxAttempts: 100, backoff: "none" })).id;
+        if (n === first + runsPerKill / 2) await killWhileRunning(first);
+        for (const message of [`first ${n}`, `second ${n}`]) {
+          await sleep((n * 37) % 1000); // Some signals arrive before their step waits, and others after.
+          await corvo.signal(ids[n], "message", message);
+        }
+      });
+    }
     await until(async () => (await completed("runs")) === runs);
   } while (hasTime());
 
