@@ -79,7 +79,10 @@ it("shows which job a sequence is waiting for, and duplicates a job with its flo
   const [last] = (await server.rest.post("jobs/search", { sequence: "order-1042" })).json.jobs;
   const { page, faults } = await open(`${server.ui}jobs/${last.id}`);
   await page.getByText("Waiting for an earlier job of sequence order-1042, which is retrying").waitFor();
-  await page.getByText("the warehouse did not respond").waitFor();
+  await page.locator(".related-job").getByText("retrying", { exact: true }).waitFor();
+  expect(await page.getByText("the warehouse did not respond").allTextContents()).toEqual([
+    expect.stringMatching(/^Root cause/),
+  ]);
   await choose(page, "this page", /Duplicate/);
   await page.getByRole("button", { name: "Add job" }).click();
   await page.waitForURL((url) => !url.pathname.endsWith(last.id));

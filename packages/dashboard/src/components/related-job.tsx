@@ -1,6 +1,7 @@
 // Summarizes a job that is related to the current page, as a line of text or as a node of a graph.
 import { ConnectError, Code as ErrorCode } from "@connectrpc/connect";
 import { ExplainReasonCode as Code, ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
+import { createContext, useContext } from "react";
 import { describeError } from "../api/errors.js";
 import { useNow } from "../api/server-status.js";
 import { useLive } from "../live/use-live.js";
@@ -36,6 +37,9 @@ export function JobCard({ id, label, isCurrent }: { id: string; label: string; i
   );
 }
 
+/** The ID of the job that the surrounding panel explains as the root cause. Its line does not repeat the reason. */
+export const RootCauseContext = createContext<string | undefined>(undefined);
+
 /**
  * One line about another job: its state, its queue and why it is not running. If that job is blocked too, the lines below
  * follow its first unfinished dependency towards the root cause, for up to `depthLeft` levels.
@@ -43,6 +47,7 @@ export function JobCard({ id, label, isCurrent }: { id: string; label: string; i
 export function RelatedJob({ id, depthLeft = 0 }: { id: string; depthLeft?: number }) {
   const { data, reason, fault, state } = useJobStatus(id);
   const now = useNow();
+  const isRootCause = useContext(RootCauseContext) === id;
   const blocker = state === "blocked" && depthLeft > 0 ? reason?.jobIds[0] : undefined;
   return (
     <>
@@ -55,7 +60,7 @@ export function RelatedJob({ id, depthLeft = 0 }: { id: string; depthLeft?: numb
             <>
               <StateMark state={state} />
               <Link to={at("queues", data.queue)}>{data.queue}</Link>
-              <span className="muted">{reason && reasonText(reason, now)}</span>
+              {reason && !isRootCause && <span className="muted">{reasonText(reason, now)}</span>}
             </>
           )
         )}

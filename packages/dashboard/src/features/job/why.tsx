@@ -13,6 +13,7 @@ import { ActionButton, Button } from "../../components/button.js";
 import { copyText } from "../../components/copy.js";
 import { Icon } from "../../components/icon.js";
 import { JobLink } from "../../components/job-link.js";
+import { RootCauseContext } from "../../components/related-job.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
 import { limitAt } from "../../words/addresses.js";
@@ -57,49 +58,51 @@ export function Why({ job, explained, steps, unreadSignals }: WhyProps) {
           <b>{clock(start, now)}</b>, in {duration(Math.max(0, start - now))}.
         </p>
       )}
-      <ol>
-        {holds.map((hold) => (
-          <li key={hold.id} className="open-step s-held">
-            <Icon name="held" className="tone" />
-            <div className="question">{holdText(hold)}</div>
-          </li>
-        ))}
-        <OpenSteps jobId={job.id} open={open} />
-        <UnreadSignals job={job} signals={unreadSignals} />
-        {reasons
-          .filter(({ code }) => code !== Code.FINISHED && code !== Code.DEPENDENCY_FAILED && !isPlace(code))
-          .filter(({ code }) => code !== Code.CANCELLING)
-          .filter(({ code }) => code !== Code.WAITS_FOR_STEP || open.length === 0)
-          .filter(({ remedy }) => !holds.some(({ id }) => remedy.endsWith(id)))
-          .map((reason) => (
-            <li key={`${reason.code}${reason.message}`}>
-              <span title={reason.message}>{capital(reasonText(reason, now))}</span>
-              <span className="n">
-                {reason.limit > 0n &&
-                  reason.code !== Code.WAITS_FOR_JOBS &&
-                  `${exact(reason.current)} / ${exact(reason.limit)}`}
-              </span>
-              <Remedy
-                reason={reason}
-                queue={queue}
-                command={inNamespace(reason.code === Code.WAITS_FOR_JOBS ? (failed?.remedy ?? "") : reason.remedy)}
-              />
-              {reason.jobIds.length > 0 && (
-                <RelatedJobs ids={reason.code === Code.WAITS_FOR_JOBS ? reason.jobIds : reason.jobIds.slice(0, 3)} />
-              )}
+      <RootCauseContext value={rootCause?.jobId}>
+        <ol>
+          {holds.map((hold) => (
+            <li key={hold.id} className="open-step s-held">
+              <Icon name="held" className="tone" />
+              <div className="question">{holdText(hold)}</div>
             </li>
           ))}
-        {rootCause && <RootCauseRow root={rootCause} />}
-        {showsPlace && (
-          <li>
-            <span>Position in the queue</span>
-            <span className="n">
-              {exact(place)} of {exact(pending)}
-            </span>
-            <span />
-          </li>
-        )}
-      </ol>
+          <OpenSteps jobId={job.id} open={open} />
+          <UnreadSignals job={job} signals={unreadSignals} />
+          {reasons
+            .filter(({ code }) => code !== Code.FINISHED && code !== Code.DEPENDENCY_FAILED && !isPlace(code))
+            .filter(({ code }) => code !== Code.CANCELLING)
+            .filter(({ code }) => code !== Code.WAITS_FOR_STEP || open.length === 0)
+            .filter(({ remedy }) => !holds.some(({ id }) => remedy.endsWith(id)))
+            .map((reason) => (
+              <li key={`${reason.code}${reason.message}`}>
+                <span title={reason.message}>{capital(reasonText(reason, now))}</span>
+                <span className="n">
+                  {reason.limit > 0n &&
+                    reason.code !== Code.WAITS_FOR_JOBS &&
+                    `${exact(reason.current)} / ${exact(reason.limit)}`}
+                </span>
+                <Remedy
+                  reason={reason}
+                  queue={queue}
+                  command={inNamespace(reason.code === Code.WAITS_FOR_JOBS ? (failed?.remedy ?? "") : reason.remedy)}
+                />
+                {reason.jobIds.length > 0 && (
+                  <RelatedJobs ids={reason.code === Code.WAITS_FOR_JOBS ? reason.jobIds : reason.jobIds.slice(0, 3)} />
+                )}
+              </li>
+            ))}
+          {rootCause && <RootCauseRow root={rootCause} />}
+          {showsPlace && (
+            <li>
+              <span>Position in the queue</span>
+              <span className="n">
+                {exact(place)} of {exact(pending)}
+              </span>
+              <span />
+            </li>
+          )}
+        </ol>
+      </RootCauseContext>
     </div>
   );
 }
