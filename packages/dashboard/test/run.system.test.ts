@@ -115,7 +115,7 @@ it("does not let a user retry a refunded order without choosing where it starts"
   await expect.poll(() => stepsOf(job.id)).toEqual([]);
 });
 
-it("names a failed refund before it lets a user charge again", async () => {
+it("names a failed refund before it lets a user charge again, even while the steps are loading", async () => {
   const job = await start("unrefunded");
   await job.record([{ name: "charge", run: {} }]);
   await job.record([{ name: "ship", run: { error: "no stock" } }]);
@@ -125,7 +125,9 @@ it("names a failed refund before it lets a user charge again", async () => {
   await job.record([{ name: "mail", run: {} }]);
   await server.rpc.worker.fail({ jobId: job.id, error: "no stock", final: true });
 
-  const { page } = await open(`${server.url}/ui/jobs/${job.id}`);
+  const { page } = await open(`${server.url}/healthz`);
+  await page.route("**/ListSteps", () => {});
+  await page.goto(`${server.url}/ui/jobs/${job.id}`);
   const button = (name: string) => page.getByRole("button", { name, exact: true });
   await button("Retry").click();
   await button("Retry from the start").click();

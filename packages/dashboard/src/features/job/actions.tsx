@@ -2,7 +2,7 @@
 
 import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { type Job, JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
-import { type StepRecord, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type ReactNode, useState } from "react";
 import type { Call } from "../../api/call.js";
@@ -32,7 +32,7 @@ const mayStop = (holds: readonly Hold[]): boolean => holds.every(({ kind }) => a
 const cancelledText = (stepCount: number): string => (stepCount > 0 ? "Job asked to cancel" : "Job cancelled");
 
 /** A job's actions: buttons for the most common ones, and menu items for the rest. */
-export function useJobActions(onDeleted: () => void, steps: readonly StepRecord[]) {
+export function useJobActions(onDeleted: () => void) {
   const act = useAct();
   const [dialog, setDialog] = useState<ReactNode>(null);
   const close = (): void => setDialog(null);
@@ -56,7 +56,7 @@ export function useJobActions(onDeleted: () => void, steps: readonly StepRecord[
           kind="main"
           icon="retrying"
           data-key="r"
-          onClick={steps.length > 0 ? () => setDialog(<RetryDialog jobId={id} onClose={close} />) : retry(id)}
+          onClick={stepCount > 0 ? () => setDialog(<RetryDialog jobId={id} onClose={close} />) : retry(id)}
         >
           Retry
         </ActionButton>
@@ -142,7 +142,7 @@ export function useJobActions(onDeleted: () => void, steps: readonly StepRecord[
             },
           ]
         : []),
-      ...(!isFinished(state) ? [signal] : steps.length > 0 ? [restart] : []),
+      ...(!isFinished(state) ? [signal] : job.stepCount > 0 ? [restart] : []),
       {
         label: "Duplicate",
         icon: "plus",

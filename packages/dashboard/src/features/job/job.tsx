@@ -32,7 +32,7 @@ import { Why } from "./why.js";
 export default function JobPage({ params: { id } }: PageProps) {
   const { job, found, explained, events, hasAllEvents, isDeleted } = useJob(id);
   const { steps, unreadSignals, iterations, error } = useRun(id, job);
-  const { buttons, menu } = useJobActions(() => navigate("jobs"), steps);
+  const { buttons, menu } = useJobActions(() => navigate("jobs"));
   return (
     <>
       <PageHead
