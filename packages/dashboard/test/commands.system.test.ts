@@ -31,6 +31,7 @@ const copyFromDialog = (page: Page) =>
 it("every page copies what it shows as a command and for curl with one key, and both run", async () => {
   const { page } = await open(server.ui);
   const rail = page.getByRole("navigation", { name: "Pages" });
+  await rail.getByRole("link", { name: "Queues", exact: true }).waitFor();
   const titles = await rail.getByRole("link").evaluateAll((links) => links.map((link) => link.getAttribute("title")));
   const lines: string[] = [];
   for (const title of titles.filter((each) => each !== null && each !== "Settings")) {

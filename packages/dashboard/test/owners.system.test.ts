@@ -113,9 +113,9 @@ it("a key that creates keys is offered none that could do more, or live longer",
   const page = await openAs((await post("auth/keys", { name: "k", role: "keymaker", ...limits })).api_key, "api-keys");
   await page.getByRole("button", { name: "Create key" }).click();
   await page.getByLabel("Name (shown").fill("made");
+  await page.getByRole("combobox", { name: "Role" }).selectOption("keymaker");
   expect(await page.getByRole("option", { name: /^admin|Never/ }).count()).toBe(0);
   expect(await page.getByRole("link", { name: "Namespaces" }).count()).toBe(0);
-  await page.getByRole("combobox", { name: "Role" }).selectOption("keymaker");
   await page.getByRole("dialog").getByRole("button", { name: "Create key" }).click();
   await page.getByRole("status").getByText("Created made").waitFor();
 });
