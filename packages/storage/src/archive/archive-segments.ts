@@ -675,6 +675,7 @@ export class ArchiveSegments implements RepairableArchive, SpaceReserve {
     const file = fileOf(tail);
     segment.footer = await this.#files.withReserve(() => writeFooter(file, tail, tail.seed));
     segment.index = undefined;
+    this.#segments.limitGapLists(segment);
     this.#segments.tails.delete(tail.number);
     this.#files.addUnsynced(file); // It is closed after the next sync.
   }

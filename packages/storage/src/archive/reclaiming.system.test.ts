@@ -5,7 +5,7 @@ import { mkdtemp, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate as turn } from "node:timers/promises";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { sampleIdentity, seededRandom } from "../../test/exercise.js";
 import { collect, keepIf, PlaceKeeper, summarize } from "../../test/exercise-archive-store.js";
 import type { Disk } from "../disk/disk.js";
@@ -17,6 +17,7 @@ import { ArchiveSegments, type ArchiveSegmentsOptions } from "./archive-segments
 import { ArchiveDamaged, type ArchivedRecord, type ArchiveItem, type ArchivePlace } from "./archive-store.js";
 import { copyInto } from "./copy.js";
 import { ArchiveFileReader } from "./file-reader.js";
+import { Gaps } from "./gaps.js";
 import { mergeRanges, patchesFrom } from "./patches.js";
 import { archiveSegmentName } from "./scan.js";
 
@@ -639,4 +640,22 @@ describe("the archive's use of memory and startup time", () => {
     await open(disk, keeper.end);
     expect(read).toBeLessThan(1000);
   });
+});
+
+it("keeps the gaps of only a few segments in memory, and loads the others again", async () => {
+  const store = await open(await emptyDisk(), start);
+  for (let segment = 1; segment <= 41; segment++) store.append({ segment, offset: 100 }, segment, new Uint8Array(10));
+  await store.sync();
+  const loads = vi.spyOn(Gaps.prototype, "add");
+  try {
+    for (let pass = 0; pass < 2; pass++)
+      for (let segment = 1; segment <= 40; segment++) {
+        expect(store.erasedBytes(segment)).toBe(100);
+        await expect(store.read({ segment, offset: 30 })).rejects.toThrow("the record was erased");
+      }
+    expect(loads).toHaveBeenCalledTimes(80);
+  } finally {
+    loads.mockRestore();
+    await store.close();
+  }
 });

@@ -34,6 +34,8 @@ export interface Segment {
 
 /** The most files that stay open for reads in the thread pool. */
 const openFilesMax = 64;
+/** The most segments with a footer whose gaps stay in memory. A segment can have a gap for every second record. */
+const gapListsMax = 16;
 
 export class SegmentSet {
   /** The segment that receives new records. */
@@ -46,6 +48,8 @@ export class SegmentSet {
   /** Changes whenever a file is replaced or removed. */
   generation = 0;
   readonly #rebuilding = new WeakMap<Segment, Promise<void>>();
+  /** The segments that count towards `gapListsMax`, from oldest to newest. */
+  readonly #withGaps = new Set<Segment>();
   #unindexed: number[] | undefined;
   #changing: Promise<unknown> | undefined;
 
@@ -149,14 +153,23 @@ export class SegmentSet {
     for (;;) {
       const known = this.get(number)?.gaps;
       if (known !== undefined) return known.endOfGapAt(offset);
-      const segment = await this.use(number, async (segment, file) => {
+      const loaded = await this.use(number, async (segment, file) => {
         const { footer, seed } = segment;
         if (footer !== undefined) segment.gaps ??= decodeGaps(await file.read(...gapsRange(footer)), footer, seed);
-        return segment;
+        this.limitGapLists(segment);
+        return { segment, gaps: segment.gaps };
       });
-      if (segment === undefined) return undefined;
-      if (segment.gaps === undefined) await this.rebuild(segment);
+      if (loaded === undefined) return undefined;
+      if (loaded.gaps === undefined) await this.rebuild(loaded.segment);
     }
+  }
+
+  /** Call this when a segment has both its gaps and a footer. It frees the gaps of others, which their footers have too. */
+  limitGapLists(segment: Segment): void {
+    if (!segment.footer?.gaps || this.#withGaps.add(segment).size <= gapListsMax) return;
+    const [oldest] = this.#withGaps;
+    this.#withGaps.delete(oldest);
+    oldest.gaps = undefined;
   }
 }
 
