@@ -20,7 +20,7 @@ async function run(seed: number): Promise<void> {
   // Long texts fill segments of the arena, so that some are compacted.
   const long = seed % 3 === 0;
   const commands = new Commands(dice, long ? 30_000 : 60);
-  const small = { archiveSegmentBytesMax: 20_000, requestIdsMax: 50, workersMax: 4 };
+  const small = { archiveSegmentBytesMax: 20_000, sharedLedgersFrom: 8, requestIdsMax: 50, workersMax: 4 };
   const bench = new Bench(small);
   bench.keepLog = true;
   const { engine } = bench;

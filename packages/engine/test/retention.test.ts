@@ -12,12 +12,24 @@ import {
 import { findVerb, parseJobId, Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import type { State } from "../src/core/state.js";
+import { JobState } from "../src/core/tables/job-table.js";
+import { Dice } from "./dice.js";
 import { Bench } from "./kit.js";
 
 const hourMs = 3_600_000;
 const defaults = { completedMs: BigInt(hourMs), deadMs: BigInt(hourMs), cancelledMs: BigInt(hourMs) };
+/** Makes a few jobs behave like a large archive. */
+const shared = { sharedLedgersFrom: 0, archiveSegmentBytesMax: 4000 };
+const names = (count: number) => Array.from({ length: count }, (_, i) => `q${i}`);
+const text = (bytes: number) => JSON.stringify("x".repeat(bytes));
 
 class Server extends Bench {
+  get state(): State {
+    return (this.engine as unknown as { state: State }).state;
+  }
+  cohortsOf(queue: string): number {
+    return this.state.queues.byName.get(queue)!.cohorts.flat().length;
+  }
   send<S extends DescMessage>(verb: number, schema: S, request: MessageInitShape<S>): Uint8Array {
     const { bytes, refusal } = this.apply({ verb: verb as Verb, body: toBinary(schema, create(schema, request)) });
     if (refusal !== undefined) throw new Error(refusal.message);
@@ -88,24 +100,27 @@ test("a restored replica purges to the same state, although it lists the queues 
   expect(await server.differsAfterRestart()).toBeUndefined();
 });
 
-test("a job never expires early, and at most half a percent of its retention late", () => {
-  const server = new Server();
-  server.cancelled("other");
-  server.expire(0);
-  const ended: [id: string, atMs: number][] = [];
-  for (let step = 0; step < 40; step++) {
-    ended.push([server.cancelled("q"), server.nowMs]);
-    server.expire(5000);
-  }
-  server.expire(hourMs - 250_000);
-  for (let step = 0; step < 60; step++) {
-    server.expire(5000);
-    for (const [id, atMs] of ended) {
-      const ageMs = server.nowMs - atMs;
-      if (ageMs <= hourMs || ageMs > hourMs * 1.005) expect(server.exist(id)).toEqual([ageMs <= hourMs]);
+test.each([{}, shared])(
+  "a job never expires early, and at most half a percent of its retention late: %o",
+  (options) => {
+    const server = new Server(options);
+    server.cancelled("other");
+    server.expire(0);
+    const ended: [id: string, atMs: number][] = [];
+    for (let step = 0; step < 40; step++) {
+      ended.push([server.cancelled("q"), server.nowMs]);
+      server.expire(5000);
     }
-  }
-});
+    server.expire(hourMs - 250_000);
+    for (let step = 0; step < 60; step++) {
+      server.expire(5000);
+      for (const [id, atMs] of ended) {
+        const ageMs = server.nowMs - atMs;
+        if (ageMs <= hourMs || ageMs > hourMs * 1.005) expect(server.exist(id)).toEqual([ageMs <= hourMs]);
+      }
+    }
+  },
+);
 
 test("a limit in bytes deletes the oldest finished jobs, of one queue or of all", () => {
   const server = new Server();
@@ -179,7 +194,7 @@ test("segments, marks and tombstones go although an older job stays", () => {
     const id = server.act(Verb.CANCEL, server.act(Verb.RETRY, server.cancelled("q")));
     if (i % 2 === 0) server.act(Verb.DELETE, id);
   }
-  const { marks, deleted } = (server.engine as unknown as { state: State }).state;
+  const { marks, deleted } = server.state;
   expect([marks.used, deleted.used > 1]).toEqual([25, true]);
   server.expire(2 * hourMs);
   server.send(Verb.PURGE, PurgeCommandSchema, { forgetBeforeMs: BigInt(server.nowMs) });
@@ -266,4 +281,125 @@ test("a deletion while the leader looks for quotes gets another erasure", () => 
   expect(server.engine.deletedSinceMs).toBeGreaterThan(0);
   erase(server.engine.deletions);
   expect(server.engine.deletedSinceMs).toBe(0);
+});
+
+test("with default settings, more segments stop adding cohorts, and the memory is counted", () => {
+  const server = new Server();
+  for (const name of names(500)) server.add(name);
+  const { archive, queues } = server.state;
+  const fillSegments = (count: number) => {
+    for (let i = 0; i < count; i++, archive.seal())
+      for (const queue of queues.bySerial.values())
+        archive.append(1, new Uint8Array(1), server.nowMs, queue, JobState.dead);
+    return { cohorts: server.cohortsOf("q0"), bytes: server.engine.stateBytes };
+  };
+  const [empty, some, more] = [0, 40, 40].map(fillSegments);
+  expect(more.cohorts).toBe(some.cohorts);
+  expect(some.bytes - empty.bytes).toBeGreaterThan(500 * some.cohorts * 64);
+  expect(more.bytes - some.bytes).toBeLessThan(40 * 1000);
+  server.expire(2 * hourMs);
+  expect(server.engine.stateBytes - empty.bytes).toBeLessThan(100_000);
+});
+
+test("cohorts that share a ledger expire together, so their segments are dropped", () => {
+  const server = new Server(shared);
+  for (let step = 0; step < 800; step++) {
+    server.cancelled(`q${step % 3}`, text(1500));
+    server.expire(200, { cancelledMs: 60_000n });
+    expect(server.engine.unplacedGarbageBytes).toBe(0);
+  }
+  expect(server.cohortsOf("q0")).toBeLessThanOrEqual(62);
+  expect(server.engine.archiveSegments.length).toBeLessThanOrEqual(156);
+});
+
+test("a namespace that keeps the server at its limit does not multiply the cohorts of another", () => {
+  const server = new Server(shared);
+  for (let step = 0; step < 300; step++) {
+    server.cancelled("modest::q");
+    server.cancelled("q", text(1500));
+    server.expire(0, { maxBytes: 100_000n, shardMaxBytes: 100_000n });
+  }
+  expect(server.engine.queues()[0]).toMatchObject({ name: "modest::q", cancelled: 300 });
+  expect(server.cohortsOf("modest::q")).toBeLessThan(220);
+});
+
+test("a purge looks only at the queues that have changed or have something to delete", () => {
+  const server = new Server();
+  for (const name of names(200)) {
+    server.cancelled(name);
+    server.nowMs += 1000;
+  }
+  server.expire(0);
+  const visited = new Set<string>();
+  for (const queue of server.state.queues.bySerial.values()) {
+    const { name, cohorts } = queue;
+    Object.defineProperty(queue, "cohorts", { get: () => visited.add(name) && cohorts });
+  }
+  const visitedBy = (afterMs: number, limit = {}): string[] => {
+    visited.clear();
+    server.nowMs += afterMs;
+    server.send(Verb.PURGE, PurgeCommandSchema, { retention: { ...defaults, ...limit } });
+    return [...visited].sort();
+  };
+  expect(visitedBy(1000)).toEqual([]);
+  expect(visitedBy(0, { shardMaxBytes: BigInt(server.engine.archiveUsage.finishedBytes - 1) })).toEqual(["q0", "q1"]);
+  expect(visitedBy(hourMs - 198_500)).toEqual(["q1", "q2"]);
+  expect(server.engine.finishedJobs).toBe(197);
+});
+
+test.each([1, 2])("shared ledgers keep the counts, the limits and the replicas right (seed %d)", async (seed) => {
+  const dice = new Dice(seed);
+  const server = new Server({ ...shared, sharedLedgersFrom: 10 });
+  const limit = { maxBytes: 100_000_000n, shardMaxBytes: 60_000n, cancelledMs: 20_000n };
+  const ids: string[] = [];
+  let estimates = 0;
+  for (let round = 0; round < 40; round++) {
+    const follower = await server.restored();
+    server.keepLog = true;
+    for (let step = 0; step < 15; step++) {
+      const name = `${dice.one(["", "acme::"])}q${dice.below(4)}`;
+      ids.push(server.cancelled(name, text(dice.one([10, 500, 1500]))));
+      const jobId = dice.one(ids.slice(-40));
+      const action = server.job(jobId) ? dice.below(30) : -1;
+      if (action === 0) server.send(Verb.DESTROY_QUEUE, QueueService.method.destroyQueue.input, { name });
+      else if (action === 1) server.setRetention({ name, cancelledMs: BigInt(dice.below(9000)), maxBytes: 8000n });
+      else if (action === 2) server.act(Verb.DELETE, jobId);
+      else if (action > 26) server.act(Verb.CANCEL, server.act(Verb.RETRY, jobId));
+      server.nowMs += dice.below(100);
+    }
+    server.expire(0, limit);
+    const { engine } = server;
+    for (const { entry, index } of server.log.splice(0)) follower.apply(entry, index, 1);
+    expect(follower.contentDigest()).toBe(engine.contentDigest());
+    expect(engine.archiveUsage.finishedBytes).toBeLessThanOrEqual(60_000);
+    for (const { finishedBytes, retention } of engine.queues())
+      if (retention) expect(finishedBytes).toBeLessThanOrEqual(8000);
+
+    const valid = [...server.archive.records.values()].filter(({ bytes, place }) => engine.ownsArchived(bytes, place));
+    expect(valid.length).toBe(engine.finishedJobs);
+    const parts = valid.flatMap(({ bytes, place }) => [
+      { ...place, length: bytes.length },
+      ...engine.valuesOfRecord(bytes),
+    ]);
+    for (const number of new Set([...engine.archiveSegments, ...parts.map(({ segment }) => segment)])) {
+      const bytes = parts.reduce((sum, { segment, length }) => sum + (segment === number ? length + 24 : 0), 0);
+      const { bytesMin, bytesMax } = engine.usageOfSegment(number)!;
+      expect([bytesMin <= bytes, bytes <= bytesMax]).toEqual([true, true]);
+      if (bytesMin < bytesMax) estimates++;
+    }
+  }
+  expect(estimates).toBeGreaterThan(0);
+  server.expire(2 * hourMs);
+  expect([server.engine.archiveSegments, server.state.archive.bytes]).toEqual([[], 0]);
+});
+
+test("a restore without one segment of a shared ledger keeps the jobs in its other segments", () => {
+  const server = new Server({ ...shared, archiveSegmentBytesMax: 1000 });
+  const ids = ["q", "gone", "q"].map((queue) => server.cancelled(queue, text(600)));
+  server.engine.restoredWithoutSegments((segment) => segment === 2);
+  server.engine.checkInvariants();
+  expect([server.exist(...ids), server.engine.archiveSegments]).toEqual([
+    [true, false, true],
+    [1, 3],
+  ]);
 });

@@ -354,7 +354,7 @@ describe("splitting one shard into several", () => {
     forEachSeed([1], 0.1, async (seed) => {
       const dice = new Dice(seed);
       const commands = new Commands(dice);
-      const whole = new Bench({ archiveSegmentBytesMax: 20_000 });
+      const whole = new Bench({ archiveSegmentBytesMax: 20_000, sharedLedgersFrom: 8 });
       const namespaces = ["default", "acme", "beta"];
       for (const namespace of namespaces)
         for (let step = 0; step < 500; step++) {

@@ -15,7 +15,7 @@ test("a command that is only looked at leaves no trace, and the verdict is what 
   await forEachSeed([1, 2, 3, 4, 5, 6, 7, 8], 0.1, (seed) => {
     const dice = new Dice(seed);
     const commands = new Commands(dice);
-    const bench = new Bench({ queuesMax: 5, workersMax: 3, archiveSegmentBytesMax: 20_000 });
+    const bench = new Bench({ queuesMax: 5, workersMax: 3, archiveSegmentBytesMax: 20_000, sharedLedgersFrom: 8 });
     const { engine } = bench;
     for (let step = 0; step < 100; step++) {
       bench.nowMs += dice.chance(70) ? 0 : dice.below(1500);

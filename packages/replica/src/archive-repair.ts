@@ -180,7 +180,7 @@ export class ArchiveRepair {
   }
 
   private isDropped(segment: number): boolean {
-    return this.parts.engine.liveBytesOfSegment(segment) === undefined;
+    return this.parts.engine.usageOfSegment(segment) === undefined;
   }
 
   private async run(segment: number): Promise<void> {
@@ -301,7 +301,7 @@ export class ArchiveRepair {
     const { engine, archive } = this.parts;
     const end = segment === engine.archiveEnd.segment ? engine.archiveEnd.offset : restOfSegment;
     // Garbage never comes into use again, so changes during the loop can only leave bytes missing.
-    let missingBytes = engine.liveBytesOfSegment(segment) ?? 0;
+    let missingBytes = engine.usageOfSegment(segment)?.bytesMax ?? 0;
     for await (const items of archive.readRange({ segment, offset: 0, end })) {
       const records = items.filter((item) => "place" in item);
       // A weak sector can be readable now and fail again during the rewrite, which would then erase its records.

@@ -18,6 +18,7 @@ import {
   restOfSegment,
 } from "@corvo/storage";
 import type { ArchiveRepair } from "./archive-repair.js";
+import { GarbageCounter } from "./garbage-counter.js";
 import { HistoryErasure, type HistoryParts } from "./history-erasure.js";
 import { findInUse } from "./records-in-use.js";
 
@@ -87,8 +88,13 @@ export class Compactor {
   private finishedBytesPeak = 0;
   /** The excess that the last erasure could not remove, because `Engine.snapshotBytes` is only an estimate. */
   private stubbornBytes = 0;
+  /** The applied index at which no segment was worth compacting, so that an idle node need not look again. */
+  private denseIndex = -1;
+  private readonly garbage: GarbageCounter;
 
-  constructor(private readonly parts: CompactorParts) {}
+  constructor(private readonly parts: CompactorParts) {
+    this.garbage = new GarbageCounter(parts.replica.engine, parts.archive);
+  }
 
   /** Nothing is compacted before this call. */
   start(options: CompactorOptions): void {
@@ -169,7 +175,7 @@ export class Compactor {
   }
 
   private isWorthCompacting(segment: number): boolean {
-    const liveBytes = this.parts.replica.engine.liveBytesOfSegment(segment) ?? 0;
+    const liveBytes = this.garbage.liveBytes(segment) ?? 0;
     // On a full disk, a smaller gain is worth the copy.
     return this.garbageBytes(segment) >= Math.max(1, this.parts.diskPressure() ? liveBytes / 8 : liveBytes);
   }
@@ -211,19 +217,19 @@ export class Compactor {
     this.hasDroppedOrphans = true;
     const { archive, replica } = this.parts;
     const { engine } = replica;
-    const isOrphan = (n: number) => n < engine.archiveEnd.segment && engine.liveBytesOfSegment(n) === undefined;
+    const isOrphan = (n: number) => n < engine.archiveEnd.segment && engine.usageOfSegment(n) === undefined;
     const orphans = archive.segments().filter(isOrphan);
     if (orphans.length > 0) await archive.dropSegments(orphans);
   }
 
   private garbageBytes(segment: number): number {
-    const { archive, replica } = this.parts;
-    const liveBytes = replica.engine.liveBytesOfSegment(segment);
-    return liveBytes === undefined ? 0 : archive.storedBytes(segment) - liveBytes;
+    const liveBytes = this.garbage.liveBytes(segment);
+    return liveBytes === undefined ? 0 : this.parts.archive.storedBytes(segment) - liveBytes;
   }
 
   private mayHaveGarbage(segment: number): boolean {
-    return this.garbageBytes(segment) > 0 || (this.isTruncated(segment) && this.parts.archive.storedBytes(segment) > 0);
+    const isUnknown = this.isTruncated(segment) || !this.garbage.isExact(segment);
+    return this.garbageBytes(segment) > 0 || (isUnknown && this.parts.archive.storedBytes(segment) > 0);
   }
 
   /** Reports whether a segment has lost an unknown number of bytes, so that its size says nothing about its garbage. */
@@ -241,11 +247,14 @@ export class Compactor {
   private async compactSparseSegments(): Promise<void> {
     const { archive, replica, clock, diskPressure } = this.parts;
     const nowMs = clock.monotonicMs();
+    if (replica.engine.appliedIndex === this.denseIndex && !diskPressure()) return;
+    this.denseIndex = replica.engine.appliedIndex;
     const before = this.sparse;
     this.sparse = new Map();
     for (const number of archive.segments()) {
-      const liveBytes = replica.engine.liveBytesOfSegment(number) ?? 0;
-      if (liveBytes === 0 || !this.isWorthCompacting(number)) continue;
+      if (!replica.engine.usageOfSegment(number)?.bytesMax || !this.isWorthCompacting(number)) continue;
+      this.denseIndex = -1;
+      const liveBytes = this.garbage.liveBytes(number) ?? 0;
       // A compaction gives up the damaged bytes, which may become readable again. Only an urgent reason justifies that.
       if (this.parts.repair.damage.has(number) && !diskPressure()) continue;
       // A segment that keeps losing records will probably be empty soon, and then needs no copy.
@@ -286,6 +295,7 @@ export class Compactor {
   /** Resolves to false if the segment has to wait. */
   private async compact(segment: number, method: "compact" | "compactInPlace" = "compact"): Promise<boolean> {
     const { archive, replica } = this.parts;
+    await this.garbage.count(segment, this.assertRunning);
     if (!this.mayHaveGarbage(segment)) return true;
     let isPinned = replica.engine.pinnedSegments.has(segment);
     if (isPinned || this.hasRecentLoss(segment)) return false;
@@ -299,7 +309,7 @@ export class Compactor {
       for (const [i, { bytes }] of records.entries())
         if (!inUse[i]) remainingBytes -= bytes.length + archiveRecordOverheadBytes;
       // Erasing cannot be undone, so the engine's count of bytes must agree with what it says about each record.
-      if (remainingBytes < (replica.engine.liveBytesOfSegment(segment) ?? 0))
+      if (remainingBytes < (replica.engine.usageOfSegment(segment)?.bytesMin ?? 0))
         throw new Error(`archive segment ${segment} was not compacted, because it would lose records that are in use`);
       return inUse;
     });
@@ -329,6 +339,7 @@ export class Compactor {
     erasure.history = undefined;
     if (erasure.segments === undefined) {
       const replayedFrom = await this.firstReplayedSegment();
+      this.garbage.countBySize();
       erasure.segments = new Set(archive.segments().filter((number) => number < replayedFrom));
     }
     for (const number of erasure.segments)

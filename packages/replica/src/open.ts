@@ -45,6 +45,8 @@ export interface OpenReplicaOptions extends ReplicaOptions {
    * The archive starts a new segment if a record would end after this offset. It never changes for a data directory.
    */
   archiveSegmentBytesMax?: number;
+  /** See `EngineOptions`. */
+  sharedLedgersFrom?: number;
   /** A secret seed for hash tables, so that clients cannot choose colliding keys. */
   hashSeed: number;
   /**
@@ -244,6 +246,7 @@ async function restore(
     },
     archiveRecordOverheadBytes,
     archiveSegmentBytesMax: options.archiveSegmentBytesMax ?? archiveSegmentBytesMax,
+    sharedLedgersFrom: options.sharedLedgersFrom,
     eventsKept: options.eventsKept,
     hashSeed: options.hashSeed,
     levelMax: options.levels?.max,

@@ -117,7 +117,7 @@ export class RepairingReader implements ArchiveExport {
     const { engine, archive, repair } = this;
     return archive
       .unindexedSegments()
-      .filter((number) => engine.liveBytesOfSegment(number) !== undefined && !repair.damage.get(number)?.isLost);
+      .filter((number) => engine.usageOfSegment(number) !== undefined && !repair.damage.get(number)?.isLost);
   }
 
   async *records(end: ArchivePlace, { from }: { from?: ArchivePlace } = {}): AsyncIterable<CheckedItem> {

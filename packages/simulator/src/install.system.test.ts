@@ -19,7 +19,7 @@ import { withSeed } from "../../../tools/seeded.js";
 import { VirtualClock } from "../../raft/test/support/clock.js";
 import { SimulatedNetwork } from "../../raft/test/support/network.js";
 import { SeededRandom } from "../../raft/test/support/random.js";
-import { archiveSegmentBytesMax } from "./subject.js";
+import { archiveSegmentBytesMax, sharedLedgersFrom } from "./subject.js";
 
 let core: WebAssembly.Module;
 beforeAll(async () => {
@@ -94,6 +94,7 @@ class NodeState {
         snapshotThresholdEntries: 12,
         snapshotLogBytesMin: 0,
         archiveSegmentBytesMax,
+        sharedLedgersFrom,
         hashSeed: 17 * this.id,
       },
       ...{

@@ -5,7 +5,7 @@ import { type Calendar, type Command as LoggedCommand, type OpenedReplica, openR
 import { type LoggedEntry, type LogStore, openStorage, type SimulatedDisk, type Storage } from "@corvo/storage";
 import type { Command, JobRecord, Outcome } from "./model/command.js";
 import { plainJob } from "./plain.js";
-import { archiveSegmentBytesMax } from "./subject.js";
+import { archiveSegmentBytesMax, sharedLedgersFrom } from "./subject.js";
 import { encodeCommand } from "./wire/commands.js";
 import { decodeOutcome } from "./wire/outcomes.js";
 import type { World } from "./world.js";
@@ -76,6 +76,7 @@ export class SimulatedNode {
       snapshotThresholdEntries: 12,
       snapshotLogBytesMin: 0,
       archiveSegmentBytesMax,
+      sharedLedgersFrom,
       hashSeed: world.rng.bits(),
       pendingMax: 1_000,
       entriesInFlightMax: 2,

@@ -34,6 +34,8 @@ import { decodeOutcome } from "./wire/outcomes.js";
 
 /** Segments are small, so that a short program fills and drops several of them. */
 export const archiveSegmentBytesMax = 4_000;
+/** Likewise, a short program has cohorts with ledgers of their own and with shared ones. */
+export const sharedLedgersFrom = 8;
 /** A command that compares the state hash is added to every seventh entry. */
 const stateHashEntries = 7;
 
@@ -403,7 +405,14 @@ export interface SubjectCut {
 }
 
 function optionsFor(archive: MemoryArchive): EngineOptions {
-  return { archive, values: archive, archiveRecordOverheadBytes, archiveSegmentBytesMax, eventsKept: 4096 };
+  return {
+    archive,
+    values: archive,
+    archiveRecordOverheadBytes,
+    archiveSegmentBytesMax,
+    sharedLedgersFrom,
+    eventsKept: 4096,
+  };
 }
 
 async function* oneByOne(chunks: readonly Uint8Array[]): AsyncIterable<Uint8Array> {

@@ -186,8 +186,9 @@ export class ViewStore {
           this.names.delete(f64[double]);
           break;
         case FeedKind.expired: {
-          const inRange = "queue = ? AND state = ? AND segment = ? AND position >= ? AND position < ?";
-          this.forgetAll(`INDEXED BY jobs_record WHERE ${inRange}`, ...f64.subarray(double, double + 5));
+          const inRange =
+            "queue = ? AND state = ? AND segment IS NOT NULL AND (segment, position) >= (?, ?) AND (segment, position) < (?, ?)";
+          this.forgetAll(`INDEXED BY jobs_record WHERE ${inRange}`, ...f64.subarray(double, double + 6));
           break;
         }
         case FeedKind.queue:

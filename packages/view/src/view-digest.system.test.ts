@@ -13,6 +13,7 @@ test.each([
   await forEachSeed([1], 0.25, (seed) => {
     const dice = new Dice(seed * 7919);
     const bench = new Bench({
+      sharedLedgersFrom: 8,
       viewFeed: true,
       archiveSegmentBytesMax: 20_000,
       requestIdsMax: 50,

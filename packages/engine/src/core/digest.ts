@@ -25,6 +25,7 @@ function digest(s: State, seed: number): number {
     s.archive.next.segment,
     s.archive.next.offset,
     ...s.archive.save(),
+    ...s.archive.ledgers.save(),
     s.events.lastSeq,
   ];
   let sum = numbers(seed, [
@@ -123,7 +124,7 @@ function digestQueue(s: State, seed: number, serial: number): number {
     q.retention.maxBytes,
     ...q.retention.keepMs,
   ]);
-  for (const cohort of q.cohorts.flat()) h = numbers(h, cohort.save());
+  for (const cohort of s.archive.cohorts.allOf(q)) h = numbers(h, cohort.content());
   for (const gate of q.gates) h = numbers(h, [gate.kind, ...gate.save()]);
   for (let list = 0; list < listsPerQueue; list++) {
     for (let row = q.head[list]; row !== -1; row = s.jobs.next(row)) h = digestJob(s, h, row);

@@ -147,10 +147,13 @@ function checkArchive(s: State): void {
       add(ofQueues, s.queueOfJob(row), length + archive.overheadBytes);
     }
   const total = (cohorts: Cohort[], field: "jobs" | "bytes") => cohorts.reduce((sum, one) => sum + one[field], 0);
+  const ofLedgers = new Map<number, number>();
+  let listed = 0;
   let allBytes = 0;
   for (const queue of s.queues.byNumber) {
     if (queue === undefined) continue;
-    const { name, cohorts, unfinishedBytes, finishedBytes } = queue;
+    const { name, unfinishedBytes, finishedBytes } = queue;
+    const cohorts = queue.cohorts.map((rows) => rows.map((row) => archive.cohorts.at(row)));
     for (const [i, jobs] of [queue.completed, queue.dead, queue.cancelled].entries())
       ensure(jobs === total(cohorts[i], "jobs"), `queue ${name}: wrong count of finished jobs`);
     ensure(finishedBytes === total(cohorts.flat(), "bytes"), `queue ${name}: wrong size of finished jobs`);
@@ -158,15 +161,23 @@ function checkArchive(s: State): void {
     allBytes += unfinishedBytes + finishedBytes;
     for (const cohort of cohorts.flat()) {
       ensure(cohort.jobs > 0, `queue ${name} has an empty cohort`);
-      add(ofSegments, cohort.segment, cohort.recordBytes);
-      for (const [segment, bytes] of cohort.valueBytes ?? []) add(ofSegments, segment, bytes);
+      add(ofLedgers, cohort.ledgerId, cohort.bytes);
+      listed++;
     }
+  }
+  ensure(listed === archive.cohorts.used, "a cohort has no queue");
+  ensure(ofLedgers.size === archive.ledgers.byId.size, "the cohorts do not match the ledgers");
+  for (const { id, liveBytes, bySegment } of archive.ledgers.byId.values()) {
+    ensure(liveBytes === ofLedgers.get(id), `ledger ${id} does not have the size of its cohorts`);
+    for (const [segment, bytes] of bySegment) add(ofSegments, segment, bytes);
   }
   ensure(allBytes === archive.unfinishedBytes + archive.finishedBytes, "the archive has the wrong total size");
   for (const number of new Set([...ofSegments.keys(), ...archive.segments.keys()])) {
     const counted = archive.segments.get(number)?.liveBytes;
     const bytes = ofSegments.get(number) ?? 0;
     ensure(counted === bytes, `archive segment ${number} has ${bytes} bytes in use, not ${counted}`);
+    const isUnused = bytes === 0 && number !== archive.next.segment;
+    ensure(isUnused === archive.unused.has(number), `the list of unused segments is wrong about segment ${number}`);
   }
 }
 

@@ -12,7 +12,6 @@ import { shareExceeded, shareOf } from "./quotas.js";
 import type { State } from "./state.js";
 import { type AnyRow, type Key, keyBytesOf, type Table } from "./table.js";
 import { encodeUtf8, textOf } from "./tables/bytes.js";
-import { findCohort, finishedIndex } from "./tables/cohorts.js";
 import { wholeServer } from "./tables/entities.js";
 import { EventType } from "./tables/event-types.js";
 import { sameBytes } from "./tables/hash-index.js";
@@ -310,7 +309,7 @@ export function recordState(
   const mark = marks.find(seq);
   const isMarked = mark !== -1 && s.archive.markedCohorts.has(marks.cohort(mark));
   if (isMarked && (marks.segment(mark) !== segment || marks.offset(mark) !== offset)) return -1;
-  const cohort = queue && findCohort(queue.cohorts[finishedIndex(state)], segment, offset);
+  const cohort = s.archive.cohorts.find(queue, state, segment, offset);
   // A job that finishes twice in one cohort has both a tombstone and a mark there.
   return cohort === undefined || (!isMarked && cohort.marks > 0 && s.deleted.has(seq, cohort.id)) ? 0 : state;
 }

@@ -45,6 +45,11 @@ export interface EngineOptions {
   archiveRecordOverheadBytes: number;
   /** The archive starts a new segment when a record would exceed this size. It must be the same on all replicas. */
   archiveSegmentBytesMax: number;
+  /**
+   * The number of cohorts and ledger entries from which new cohorts share ledgers. Only tests lower it, and it must be
+   * the same on all replicas.
+   */
+  sharedLedgersFrom?: number | undefined;
   /** The number of recent events that are kept for subscribers. The default is 65,536. */
   eventsKept?: number;
   /** A secret of this node that prevents clients from choosing keys with colliding hashes. The default is 0. */
@@ -236,6 +241,7 @@ export class State implements TextOwners {
       options.archiveRecordOverheadBytes,
       options.archiveSegmentBytesMax,
       (queue) => this.touchQueue(queue),
+      options.sharedLedgersFrom,
     );
     this.events = new Events(options.eventsKept ?? 65_536);
     if (options.viewFeed) this.jobs.feed = this.archive.feed = this.feed = new ViewFeed(this);
@@ -356,12 +362,13 @@ export class State implements TextOwners {
 
   /** Returns all tables with pages, in the order in which snapshots number them. */
   pages(): Pages[] {
-    return [this.jobs, this.requestIds, this.marks, this.deleted, this.entities, this.counters, ...this.pagedTables];
+    const { jobs, requestIds, marks, deleted, entities, counters, archive } = this;
+    return [jobs, requestIds, marks, deleted, entities, counters, archive.cohorts, ...this.pagedTables];
   }
   /** The memory of the state in bytes, including texts and indexes. */
   get stateBytes(): number {
     const others = [this.arena, this.sequences, this.leases, this.due, this.expiries, this.events, this.queuePositions];
-    return [...this.pages(), ...others].reduce((sum, { bytes }) => sum + bytes, 0);
+    return [...this.pages(), ...others, this.archive].reduce((sum, { bytes }) => sum + bytes, 0);
   }
 }
 

@@ -155,10 +155,10 @@ export class ViewFeed {
   }
 
   /** Records that the jobs of a cohort were deleted. */
-  expired(queue: Queue, { state, segment, startOffset, endOffset }: Cohort): void {
-    const chunk = this.chunks.room(this.ops, 48);
-    const at = chunk.begin(FeedKind.expired, 48) >> 3;
-    chunk.f64.set([queue.serial, state, segment, startOffset, endOffset], at + 1);
+  expired(queue: Queue, { state, segment, startOffset, endSegment, endOffset }: Cohort): void {
+    const chunk = this.chunks.room(this.ops, 56);
+    const at = chunk.begin(FeedKind.expired, 56) >> 3;
+    chunk.f64.set([queue.serial, state, segment, startOffset, endSegment, endOffset], at + 1);
   }
 
   // The search index calls the following methods.

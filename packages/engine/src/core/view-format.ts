@@ -23,7 +23,7 @@ export const FeedKind = {
   clear: 4,
   /** A queue was deleted with all its jobs. */
   destroy: 5,
-  /** Retention has deleted the jobs of one queue and state whose records are in a range of one segment. */
+  /** Retention has deleted the jobs of one queue and state whose records are in a range of the archive. */
   expired: 6,
   /** A queue's name, whether it has a text index, and its number of jobs in each state. */
   queue: 7,

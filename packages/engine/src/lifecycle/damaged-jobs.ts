@@ -7,7 +7,7 @@ import { type Command, staleLookup } from "../core/command.js";
 import { canAccess, findQueueByFullName, recordState } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import type { ArchivePlace } from "../core/tables/archive.js";
-import { type Cohort, findCohort, finishedIndex } from "../core/tables/cohorts.js";
+import { type Cohort, finishedStates } from "../core/tables/cohorts.js";
 import type { Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 import { addTombstone } from "./finish.js";
@@ -30,9 +30,9 @@ export function damageRefusal(what: string, isLost: boolean): Refusal {
 export function possibleCohorts(s: State, seq: number, { segment, offset }: ArchivePlace): [Queue, Cohort][] {
   const found: [Queue, Cohort][] = [];
   for (const queue of s.queues.bySerial.values())
-    for (const cohorts of queue.cohorts) {
-      const cohort = findCohort(cohorts, segment, offset);
-      if (cohort && recordState(s, seq, queue, cohort.state, segment, offset) > 0) found.push([queue, cohort]);
+    for (const state of finishedStates) {
+      const cohort = s.archive.cohorts.find(queue, state, segment, offset);
+      if (cohort && recordState(s, seq, queue, state, segment, offset) > 0) found.push([queue, cohort]);
     }
   return found;
 }
@@ -85,6 +85,6 @@ const archived = new ArchivedJobReader();
 export function isWrittenOff(s: State, bytes: Uint8Array, { segment, offset }: ArchivePlace): boolean {
   const { seq, state, queueStart, queueEnd } = archived.read(bytes, 0, bytes.length);
   const queue = findQueueByFullName(s, bytes, queueStart, queueEnd);
-  const cohort = queue && findCohort(queue.cohorts[finishedIndex(state)], segment, offset);
+  const cohort = s.archive.cohorts.find(queue, state, segment, offset);
   return cohort !== undefined && s.deleted.has(-seq, cohort.id);
 }

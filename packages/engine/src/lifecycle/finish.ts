@@ -9,7 +9,6 @@ import { detachRecords } from "../core/owned-records.js";
 import type { State } from "../core/state.js";
 import type { ArchivePlace } from "../core/tables/archive.js";
 import { encodeUtf8, putNumber } from "../core/tables/bytes.js";
-import { finishedIndex } from "../core/tables/cohorts.js";
 import { EventType } from "../core/tables/event-types.js";
 import { type FinishedState, JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
@@ -76,7 +75,7 @@ function handOverValues(
 
 /** Marks the record that was just appended as the current one of a job that has older records. */
 export function markAsCurrent(s: State, seq: number, queue: Queue, state: FinishedState, place: ArchivePlace): void {
-  const cohort = queue.cohorts[finishedIndex(state)].at(-1)!;
+  const cohort = s.archive.cohorts.lastOf(queue, state)!;
   s.archive.countMark(cohort);
   s.marks.set(seq, cohort.id, place.segment, place.offset);
 }

@@ -15,7 +15,6 @@ import { findQueueByFullName, visibleRecord } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { TextKind } from "../core/tables/arena.js";
 import { noBytes, replaceField } from "../core/tables/bytes.js";
-import { findCohort, finishedIndex } from "../core/tables/cohorts.js";
 import { type FinishedState, JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
@@ -57,13 +56,13 @@ export function voidRecord(s: State, c: Command): { queue: Queue; values: readon
   const { buf, seq, state, start, end } = archivedJob;
   const values = referencesOfRecord(s, buf.subarray(start, end));
   const queue = queueOfRecord(s);
-  const cohort = findCohort(queue.cohorts[finishedIndex(state)], c.segment, c.offset)!;
+  const cohort = s.archive.cohorts.find(queue, state, c.segment, c.offset)!;
   s.touchQueue(queue);
   s.archive.countMark(cohort);
   s.deleted.add(seq, s.logTimeMs, cohort.id);
   const mark = s.marks.find(seq);
   if (mark !== -1) s.marks.remove(mark);
-  s.archive.uncount(queue, cohort, end - start, values);
+  s.archive.uncount(queue, cohort, c.segment, end - start, values);
   s.hash.mix(Hashed.recordVoided, seq, state);
   return { queue, values };
 }

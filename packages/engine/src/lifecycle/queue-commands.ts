@@ -77,7 +77,7 @@ function destroy(s: State, queue: Queue): void {
   for (let list = 0; list < listsPerQueue; list++) s.garbage.unhook(queue, list);
   s.queues.destroy(queue);
   if (queue.finishedBytes > 0) s.archive.noteDeletion(s.logTimeMs);
-  s.archive.removeCohorts(queue, queue.cohorts.flat());
+  s.archive.removeCohorts(queue);
   s.emitQueueEvent(EventType.queueDeleted, queue);
   s.feed?.destroyed(queue);
   s.garbage.dying.push({ queue, after: s.garbage.unhooked });

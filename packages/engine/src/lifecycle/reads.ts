@@ -13,7 +13,7 @@ import type { ValueRange } from "../core/read-values.js";
 import type { SlotsOf } from "../core/reasons.js";
 import { canAccess, findJob, findQueueNamed, findSeq40, isVisible, liveJobRow, notLive } from "../core/resolve.js";
 import type { State, UndeliveredJob } from "../core/state.js";
-import type { ArchivePlace } from "../core/tables/archive.js";
+import type { ArchivePlace, SegmentUsage } from "../core/tables/archive.js";
 import { encodeUtf8, textOf } from "../core/tables/bytes.js";
 import type { CountRecord } from "../core/tables/counters.js";
 import { eventTypes } from "../core/tables/event-types.js";
@@ -455,7 +455,7 @@ export class JobReads {
     return this.valuesOfRecord(found.bytes).some((one) => one.segment === value.segment && one.offset === value.offset);
   }
 
-  /** Reports whether a job's record counts towards `liveBytesOfSegment`, and so must not become a gap. */
+  /** Reports whether a job's record counts towards `usageOfSegment`, and so must not become a gap. */
   isRecordInUse(bytes: Uint8Array, place: ArchivePlace): boolean {
     return this.ownsArchived(bytes, place) || this.isWrittenOff(bytes, place);
   }
@@ -532,22 +532,27 @@ export class JobReads {
     return { ...this.state.archive.next };
   }
 
-  /** The archive segments, with the number of valid job records and the size of all records in use. */
-  get archiveSegments(): { number: number; jobs: number; liveBytes: number }[] {
-    const { archive, queues } = this.state;
-    const jobs = new Map<number, number>();
-    for (const queue of queues.bySerial.values())
-      for (const cohort of queue.cohorts.flat())
-        jobs.set(cohort.segment, (jobs.get(cohort.segment) ?? 0) + cohort.jobs);
-    return [...archive.segments.values()].map((segment) => ({ ...segment, jobs: jobs.get(segment.number) ?? 0 }));
+  /** The numbers of the archive segments that have not been dropped. */
+  get archiveSegments(): number[] {
+    return [...this.state.archive.segments.keys()];
   }
 
-  /**
-   * Returns the size of a segment's records that are in use, including their overhead, or undefined if the engine has
-   * dropped the segment.
-   */
-  liveBytesOfSegment(number: number): number | undefined {
-    return this.state.archive.segments.get(number)?.liveBytes;
+  /** The number of finished jobs in all queues. */
+  get finishedJobs(): number {
+    let jobs = 0;
+    for (const { completed, dead, cancelled } of this.state.queues.bySerial.values())
+      jobs += completed + dead + cancelled;
+    return jobs;
+  }
+
+  /** Returns how much of a segment is in use, or undefined if the engine has dropped it. */
+  usageOfSegment(number: number): SegmentUsage | undefined {
+    return this.state.archive.usageOf(number);
+  }
+
+  /** The exact size of the garbage that the `bytesMax` of all segments together still include. */
+  get unplacedGarbageBytes(): number {
+    return this.state.archive.ledgers.unplacedBytes;
   }
 
   /** The segments that must not be compacted yet, because they have garbage that a callback still needs. */

@@ -1,5 +1,6 @@
 // Retention deletes finished jobs that are too old or take too much space. The leader logs a `PurgeCommand` whenever a
-// dry run shows that it would change something, so an idle server logs nothing.
+// dry run shows that it would change something, so an idle server logs nothing. The `PurgeIndex` names the queues that
+// have something to delete, so the cost of a purge follows what it deletes.
 
 import { type PurgeCommand, PurgeCommandSchema, PurgeResultSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { StorageService } from "@corvo/gen/corvo/v1/storage_pb.js";
@@ -9,16 +10,17 @@ import { command, internalCommand, respond } from "../core/feature.js";
 import { always, type NeededRecord } from "../core/hooks.js";
 import { existingQueue, getOrCreateQueue, recordState } from "../core/resolve.js";
 import type { State } from "../core/state.js";
+import { cohortsPerLimit } from "../core/tables/archive.js";
 import { decode } from "../core/tables/bytes.js";
 import {
   type Cohort,
-  findCohort,
   finishedIndex,
   noRetentionSettings,
   type RetentionSettings,
   useDefault,
 } from "../core/tables/cohorts.js";
 import { EventType } from "../core/tables/event-types.js";
+import { type Ledger, notShared } from "../core/tables/ledgers.js";
 import type { Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 
@@ -49,6 +51,7 @@ export const retentionCommands = [
 function setRetention(s: State, queue: Queue, settings: RetentionSettings): void {
   s.touchQueue(queue);
   queue.retention = settings;
+  if (queue.finishedBytes > 0) s.archive.purgeIndex.changed.add(queue);
   for (const number of [...settings.keepMs, settings.maxBytes])
     s.hash.mix(Hashed.retention, queue.serial, number - useDefault);
 }
@@ -84,13 +87,13 @@ function purge(s: State, request: PurgeCommand): number[] {
   const { archive } = s;
   const deletion = new Deletion(s);
   const endedBeforeMs = Number(request.endedBeforeMs);
-  if (endedBeforeMs > 0) deletion.removeOldest((cohort) => cohort.newestMs < endedBeforeMs);
+  if (endedBeforeMs > 0) deletion.removeOldest(s.queues.bySerial.values(), (cohort) => cohort.newestMs < endedBeforeMs);
   if (request.retention !== undefined) {
     const { completedMs, deadMs, cancelledMs, maxBytes, shardMaxBytes } = request.retention;
     setDefaults(s, { keepMs: [completedMs, deadMs, cancelledMs].map(Number), maxBytes: Number(maxBytes) });
     expire(s, deletion);
-    for (const queue of s.queues.bySerial.values())
-      if (queue.retention.maxBytes > 0) deletion.freeBytes([queue], queue.finishedBytes - queue.retention.maxBytes);
+    for (const queue of archive.purgeIndex.queuesAboveLimit())
+      while (queue.finishedBytes > queue.retention.maxBytes) deletion.remove(queue, archive.oldestCohort(queue)!);
     if (shardMaxBytes > 0) enforceShardLimit(s, deletion, Number(shardMaxBytes));
   }
   forgetBefore(s, Math.max(endedBeforeMs, Number(request.forgetBeforeMs)));
@@ -111,18 +114,12 @@ function purge(s: State, request: PurgeCommand): number[] {
  */
 function enforceShardLimit(s: State, deletion: Deletion, maxBytes: number): void {
   if (s.archive.finishedBytes <= maxBytes) return;
-  const namespaces = new Map<number, { queues: Queue[]; bytes: number }>();
-  for (const queue of s.queues.bySerial.values()) {
-    const usage = namespaces.get(queue.namespace) ?? { queues: [], bytes: 0 };
-    usage.queues.push(queue);
-    usage.bytes += queue.finishedBytes;
-    namespaces.set(queue.namespace, usage);
-  }
+  const namespaces = s.archive.purgeIndex.namespaceSizes();
   let free = maxBytes;
-  let sharing = namespaces.size;
-  for (const { queues, bytes } of [...namespaces.values()].sort((a, b) => a.bytes - b.bytes)) {
+  let sharing = namespaces.length;
+  for (const { namespace, bytes } of namespaces) {
     const share = Math.floor(free / sharing);
-    if (bytes > share) deletion.freeBytes(queues, bytes - share);
+    if (bytes > share) deletion.shrink(namespace, bytes, share);
     else {
       free -= bytes;
       sharing--;
@@ -141,7 +138,7 @@ function releaseSegments(s: State, mustErase: boolean): void {
     archive.seal();
     s.hash.mix(Hashed.purged, 0, archive.next.segment);
   }
-  const unused = archive.unusedSegments();
+  const unused = [...archive.unused];
   if (unused.length === 0) return;
   const pinned = pinnedSegments(s);
   if (unused.every((number) => pinned.has(number))) return;
@@ -154,16 +151,17 @@ function setDefaults(s: State, settings: RetentionSettings): void {
   if (settings.maxBytes === maxBytes && settings.keepMs.every((ms, i) => ms === keepMs[i])) return;
   s.change();
   s.archive.defaults = settings;
+  for (const queue of s.queues.bySerial.values()) s.archive.purgeIndex.changed.add(queue);
   for (const number of [...settings.keepMs, settings.maxBytes]) s.hash.mix(Hashed.retention, 0, number);
 }
 
 /** Deletes the cohorts whose retention has passed, unless a feature still needs one of their records. */
 function expire(s: State, deletion: Deletion): void {
-  let needed: Set<Cohort | undefined> | undefined;
-  deletion.removeOldest((cohort, queue) => {
-    if (cohort.newestMs >= s.logTimeMs - s.archive.keepMs(queue, finishedIndex(cohort.state))) return false;
-    needed ??= neededCohorts(s);
-    return !needed.has(cohort);
+  let needed: Set<number | undefined> | undefined;
+  deletion.removeOldest(s.archive.purgeIndex.dueQueues(s.logTimeMs), (cohort, queue) => {
+    if (s.archive.expiryMs(queue, cohort) >= s.logTimeMs) return false;
+    needed ??= neededCohortIds(s);
+    return !needed.has(cohort.id);
   });
 }
 
@@ -173,10 +171,8 @@ function neededRecords(s: State): NeededRecord[] {
   return needed;
 }
 
-function neededCohorts(s: State): Set<Cohort | undefined> {
-  const cohortOf = ({ queue, state, segment, offset }: NeededRecord) =>
-    queue && findCohort(queue.cohorts[finishedIndex(state)], segment, offset);
-  return new Set(neededRecords(s).map(cohortOf));
+function neededCohortIds(s: State): Set<number | undefined> {
+  return new Set(neededRecords(s).map((r) => s.archive.cohorts.find(r.queue, r.state, r.segment, r.offset)?.id));
 }
 
 /** Returns the segments with garbage that a feature still has to read. They must not be dropped or compacted yet. */
@@ -205,45 +201,39 @@ class Deletion {
 
   constructor(private readonly s: State) {}
 
-  remove(queue: Queue, cohorts: readonly Cohort[]): void {
-    if (cohorts.length === 0) return;
+  remove(queue: Queue, cohort: Cohort): void {
     const { s } = this;
-    for (const { state, jobs, newestMs } of cohorts) {
-      this.counts[finishedIndex(state)] += jobs;
-      this.newestMs = Math.max(this.newestMs, newestMs);
-    }
-    s.archive.removeCohorts(queue, cohorts);
+    this.counts[finishedIndex(cohort.state)] += cohort.jobs;
+    this.newestMs = Math.max(this.newestMs, cohort.newestMs);
+    s.archive.removeCohort(queue, cohort);
     s.archive.noteDeletion(s.logTimeMs);
   }
 
-  /** Deletes the oldest cohorts of each queue and state, for as long as `isExpired` agrees. */
-  removeOldest(isExpired: (cohort: Cohort, queue: Queue) => boolean): void {
-    for (const queue of this.s.queues.bySerial.values()) {
-      if (queue.finishedBytes === 0) continue;
-      const expired: Cohort[] = [];
-      for (const cohorts of queue.cohorts)
-        for (let i = 0; i < cohorts.length && isExpired(cohorts[i], queue); i++) expired.push(cohorts[i]);
-      this.remove(queue, expired);
-    }
+  /** Deletes the oldest cohorts of these queues in each state, for as long as `isExpired` agrees. */
+  removeOldest(queues: Iterable<Queue>, isExpired: (cohort: Cohort, queue: Queue) => boolean): void {
+    const { cohorts } = this.s.archive;
+    for (const queue of queues)
+      for (const rows of queue.cohorts)
+        while (rows.length > 0 && isExpired(cohorts.at(rows[0]), queue)) this.remove(queue, cohorts.at(rows[0]));
   }
 
-  /** Deletes the oldest cohorts of these queues, until they have at least `bytes` less. */
-  freeBytes(queues: Iterable<Queue>, bytes: number): void {
-    if (bytes <= 0) return;
-    this.s.change();
-    const all: { queue: Queue; cohort: Cohort; turnMs: number }[] = [];
-    for (const queue of queues)
-      for (const cohorts of queue.cohorts) {
-        let turnMs = 0; // Moved jobs can make a cohort older than the one before it, which must still go first.
-        for (const cohort of cohorts) all.push({ queue, cohort, turnMs: (turnMs = Math.max(turnMs, cohort.newestMs)) });
-      }
-    all.sort((a, b) => a.turnMs - b.turnMs || a.cohort.id - b.cohort.id);
-    const chosen = new Map<Queue, Cohort[]>();
-    for (let i = 0, left = bytes; left > 0; left -= all[i++].cohort.bytes) {
-      const { queue, cohort } = all[i];
-      if (chosen.get(queue)?.push(cohort) === undefined) chosen.set(queue, [cohort]);
+  /**
+   * Deletes a namespace's oldest cohorts until its `bytes` have fallen to `maxBytes`. It also deletes the rest of the last
+   * ledger if that is small, so that the ledger's segments can be dropped instead of compacted.
+   */
+  shrink(namespace: number, bytes: number, maxBytes: number): void {
+    const { archive } = this.s;
+    const bytesMin = maxBytes - maxBytes / cohortsPerLimit;
+    let last: Ledger | undefined;
+    for (let left = bytes; left > 0; ) {
+      const queue = archive.purgeIndex.oldestQueue(namespace)!;
+      const cohort = archive.oldestCohort(queue)!;
+      const ledger = archive.ledgerOf(cohort);
+      if (left <= maxBytes && (ledger !== last || left - ledger.liveBytes < bytesMin)) return;
+      last = ledger;
+      left -= cohort.bytes;
+      this.remove(queue, cohort);
     }
-    for (const [queue, cohorts] of chosen) this.remove(queue, cohorts);
   }
 
   /** Writes one event for all jobs, because there can be millions. */
@@ -259,11 +249,21 @@ class Deletion {
   }
 }
 
-/** Deletes the finished jobs that have a record or a value in a segment that a restored backup does not contain. */
+/**
+ * Deletes the finished jobs that have a record or a value in a segment that a restored backup does not contain. A shared
+ * ledger cannot tell which of its cohorts use a segment, so such a cohort stays unless all of its records are missing.
+ */
 export function removeJobsOfSegments(s: State, isMissing: (segment: number) => boolean): void {
   const deletion = new Deletion(s);
-  const isIncomplete = ({ segment, valueBytes }: Cohort) => [segment, ...(valueBytes?.keys() ?? [])].some(isMissing);
-  for (const queue of s.queues.bySerial.values()) deletion.remove(queue, queue.cohorts.flat().filter(isIncomplete));
+  const isIncomplete = (cohort: Cohort): boolean => {
+    const { group, bySegment } = s.archive.ledgerOf(cohort);
+    if (group === notShared) return [...bySegment.keys()].some(isMissing);
+    for (let segment = cohort.segment; segment <= cohort.endSegment; segment++)
+      if (bySegment.has(segment) && !isMissing(segment)) return false;
+    return true;
+  };
+  for (const queue of s.queues.bySerial.values())
+    for (const cohort of s.archive.cohorts.allOf(queue).filter(isIncomplete)) deletion.remove(queue, cohort);
   if (s.archive.openGarbageBytes === s.archive.next.offset) s.archive.seal();
   deletion.report(0);
   cleanUpArchive(s);

@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { CancelJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { EnqueueRequestSchema, EnqueueResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isRefusal, parseJobId, Verb } from "@corvo/protocol";
 import { coreUrl } from "@corvo/raft";
@@ -53,6 +54,10 @@ class Client {
 
   act(verb: Verb, jobId: string): Promise<Uint8Array | undefined> {
     return this.call(verb, encodePlain(CancelJobRequestSchema, { jobId }));
+  }
+
+  destroy(name: string): Promise<Uint8Array | undefined> {
+    return this.call(Verb.DESTROY_QUEUE, encodePlain(QueueService.method.destroyQueue.input, { name }));
   }
 
   private async call(verb: Verb, body: Uint8Array): Promise<Uint8Array | undefined> {
@@ -166,4 +171,46 @@ test("a job that is deleted during a compaction keeps its record for its pending
   await cluster.until(() => counters.compactions > 0 && opened.compactor.isIdle, "the segment has been compacted");
   expect(await world.await(storage.archive.find(parseJobId(withCallback)!.seq40))).toBeDefined();
   expect(counters.erasures).toBe(0);
+});
+
+test("garbage that the engine cannot place is erased, and only its segments are rewritten", async () => {
+  const cluster = new Cluster({ seed: 1, core, founders: 1, eraseWithinMs });
+  const { world } = cluster;
+  await cluster.form(1);
+  const client = new Client(cluster);
+  const machine = await cluster.serving();
+  // The second job of queue `b` is in the open segment. All these jobs share a ledger with those of queue `q`.
+  const rare: Record<number, string> = { 40: "a", 50: "b", 60: "c", 70: "a", 80: "c", 98: "b" };
+  const jobs = Array.from({ length: 100 }, (_, i) => ({
+    queue: rare[i] ?? "q",
+    payload: `"<job ${i}>${"x".repeat(500)}"`,
+  }));
+  for (const job of jobs) await world.await(client.add(job).then((id) => client.act(Verb.CANCEL, id!)));
+  const filesOf = (name: string) =>
+    filesWith(
+      machine,
+      jobs.filter(({ queue }) => queue === name).map(({ payload }) => payload),
+    );
+  const counters = () => machine.process!.opened.compactor.counters;
+  for (const [i, queue] of ["b", "a"].entries()) {
+    await world.await(client.destroy(queue));
+    await cluster.until(() => counters().erasures > i, "the queue has been erased");
+    expect([filesOf(queue), counters().compactions]).toEqual([[], 2 * (i + 1)]);
+  }
+  expect(machine.engine!.unplacedGarbageBytes).toBeGreaterThan(2000);
+
+  // A restart forgets the counts, but the sizes of the files prove that there is nothing to look for.
+  await world.await(machine.stop());
+  await world.await(machine.start());
+  const reads = vi.spyOn(machine.process!.storage.archive, "readRange");
+  await cluster.until(() => counters().erasures > 0, "the last erasure has been repeated");
+  expect([reads.mock.calls.length, counters().compactions]).toEqual([0, 0]);
+  await world.await(client.destroy("c"));
+  await cluster.until(() => counters().erasures > 1, "the last queue has been erased");
+  expect([filesOf("c"), filesOf("q").length, counters().compactions]).toEqual([[], 94, 2]);
+
+  await world.run(() => false, eraseWithinMs);
+  const lookups = vi.spyOn(machine.engine!, "usageOfSegment");
+  await world.run(() => false, eraseWithinMs);
+  expect(lookups).not.toHaveBeenCalled(); // An idle node does not go through its segments.
 });

@@ -16,7 +16,7 @@ import {
 } from "@corvo/replica";
 import { ArchiveDamaged, type LogStore, type SimulatedDisk, type Storage } from "@corvo/storage";
 import { SimulatedNode } from "../node.js";
-import { archiveSegmentBytesMax } from "../subject.js";
+import { archiveSegmentBytesMax, sharedLedgersFrom } from "../subject.js";
 import { logOf, raftOf, storageOf } from "./bugs.js";
 import type { Cluster } from "./cluster.js";
 
@@ -186,6 +186,7 @@ export class Machine {
       snapshotThresholdEntries: 40,
       snapshotLogBytesMin: 0,
       archiveSegmentBytesMax,
+      sharedLedgersFrom,
       hashSeed: world.rng.bits(),
       pendingMax: 1000,
       entriesInFlightMax: 2,

@@ -102,8 +102,8 @@ async function giveUpDerivedData(part: Part): Promise<boolean> {
     return true;
   }
   if (!view?.isSuspended || clock.monotonicMs() < part.rebuildAfterMs) return false;
-  const { liveJobs, archiveSegments } = replica.engine;
-  if (spare >= indexBytesPerJob * archiveSegments.reduce((sum, { jobs }) => sum + jobs, liveJobs)) {
+  const { liveJobs, finishedJobs } = replica.engine;
+  if (spare >= indexBytesPerJob * (liveJobs + finishedJobs)) {
     log.info("rebuilding the search index because there is enough disk space again");
     view.rebuild().catch(() => {}); // the view logs its error and tries again
   }

@@ -89,6 +89,7 @@ class Cut implements SnapshotCut, ObjectCut {
       rememberedOldest: s.requestIds.oldest,
       markRows: s.marks.rows,
       deletedRows: s.deleted.rows,
+      cohortRows: s.archive.cohorts.rows,
       garbageRows: garbage.rows,
       garbageUnhooked: garbage.unhooked,
       garbageSwept: garbage.swept,
@@ -109,6 +110,7 @@ class Cut implements SnapshotCut, ObjectCut {
       [NumberList.dyingQueues, garbage.dying.map(({ queue }) => queue.number)],
       [NumberList.dyingAfter, garbage.dying.map(({ after }) => after)],
       [NumberList.archive, archive.save()],
+      [NumberList.ledgers, archive.ledgers.save()],
     ];
     s.cut = this;
   }

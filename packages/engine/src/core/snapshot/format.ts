@@ -62,6 +62,7 @@ export const headerFields = [
   "rememberedOldest",
   "markRows",
   "deletedRows",
+  "cohortRows",
   "garbageRows",
   "garbageUnhooked",
   "garbageSwept",

@@ -4,7 +4,6 @@ import { decodeUtf8 } from "@corvo/protocol";
 import { always } from "../hooks.js";
 import type { State } from "../state.js";
 import { encodeUtf8, noBytes } from "../tables/bytes.js";
-import { Cohort, finishedIndex } from "../tables/cohorts.js";
 import { EventType } from "../tables/event-types.js";
 import type { EventExtra, EventQueue, EventsCopy, EventWorker } from "../tables/events.js";
 import { ensure } from "../tables/invariant.js";
@@ -20,6 +19,7 @@ export const NumberList = {
   dyingQueues: 4,
   dyingAfter: 5,
   archive: 6,
+  ledgers: 7,
 } as const;
 
 export function writeNumbers(w: ObjectWriter, list: number, numbers: readonly number[]): void {
@@ -46,9 +46,6 @@ export function writeQueue(w: ObjectWriter, q: Queue): void {
   for (const counter of [q.completed, q.dead, q.cancelled, q.failed]) w.f64(counter);
   for (const bytes of [q.unfinishedBytes, q.finishedBytes, q.retention.maxBytes]) w.f64(bytes);
   w.doubles(q.retention.keepMs);
-  const cohorts = q.cohorts.flat();
-  w.u32(cohorts.length);
-  for (const cohort of cohorts) w.doubles(cohort.save());
   w.u32(q.gates.length);
   for (const gate of q.gates) {
     w.u32(gate.kind);
@@ -140,10 +137,6 @@ function readQueue(s: State, r: ObjectReader): void {
   q.unfinishedBytes = r.f64();
   q.finishedBytes = r.f64();
   q.retention = { maxBytes: r.f64(), keepMs: r.doubles() };
-  for (let left = r.u32(); left > 0; left--) {
-    const cohort = Cohort.restore(r.doubles());
-    q.cohorts[finishedIndex(cohort.state)].push(cohort);
-  }
   for (let gates = r.u32(); gates > 0; gates--) {
     const kind = r.u32();
     const gate = s.hooks.restoreGate.first(always, kind, r.doubles(), s, q);

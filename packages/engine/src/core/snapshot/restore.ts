@@ -150,6 +150,7 @@ class Restore {
       h.deletedRows,
       h.entityRows,
       h.counterRows,
+      h.cohortRows,
       ...this.pagedRows,
     ];
     for (const [i, table] of s.pages().entries()) {
@@ -171,6 +172,8 @@ class Restore {
     s.workers.freeNumbers = this.numbers(NumberList.freeWorkers);
     s.archive.next.segment = h.archiveSegment;
     s.archive.next.offset = h.archiveOffset;
+    s.archive.cohorts.restored(h.cohortRows, s.queues.byNumber);
+    s.archive.ledgers.restore(this.numbers(NumberList.ledgers));
     s.archive.restore(
       this.numbers(NumberList.archive),
       s.queues.byNumber.filter((queue) => queue !== undefined),

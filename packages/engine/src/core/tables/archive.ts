@@ -1,14 +1,16 @@
 // The engine's bookkeeping for the archive, which has the records of finished jobs and all large values. The engine
-// decides where each record goes, and knows exactly how many bytes of each segment are still in use. Writing the records
+// decides where each record goes, and counts how many bytes of each segment are still in use. Writing the records
 // to disk is the task of an `ArchiveSink`.
 //
 // Every byte in use belongs either to an unfinished job's value, or to a cohort of finished jobs. A byte that is no
 // longer in use at the end of a log entry is garbage for good, so each node can erase it whenever it likes.
 
 import { limits } from "@corvo/protocol";
-import { Cohort, finishedIndex, finishedStates, type RetentionSettings, useDefault } from "./cohorts.js";
+import { type Cohort, Cohorts, finishedIndex, finishedStates, type RetentionSettings, useDefault } from "./cohorts.js";
 import { ensure } from "./invariant.js";
 import type { FinishedState } from "./job-table.js";
+import { type Ledger, Ledgers, notShared } from "./ledgers.js";
+import { PurgeIndex } from "./purge-index.js";
 import type { Queue } from "./queues.js";
 import type { ValueReference } from "./value-reference.js";
 
@@ -35,8 +37,20 @@ export interface ArchiveFeed {
 /** What the engine knows about an archive segment. */
 interface ArchiveSegment {
   readonly number: number;
-  /** The size of the records that are in use, including their overhead. */
+  /** The size of the records that are in use, including their overhead and the ledgers' unplaced garbage. */
   liveBytes: number;
+}
+
+/**
+ * The size of a segment's records that are in use, including their overhead. The three sizes are equal unless a shared
+ * ledger has lost some of its cohorts.
+ */
+export interface SegmentUsage {
+  bytesMin: number;
+  bytesLikely: number;
+  bytesMax: number;
+  /** A sealed segment has no new garbage as long as this number and `bytesMax` stay the same. It differs between nodes. */
+  revision: number;
 }
 
 /** Even with a retention of zero, a job stays this long, so that a caller who waits for it can read its result. */
@@ -45,18 +59,27 @@ const keepMsMin = 1000;
 const cohortsPerRetention = 200;
 const cohortMsMin = 1000;
 /** A limit in bytes is divided into this many cohorts, so enforcing it deletes at most 1 % too much. */
-const cohortsPerLimit = 100;
+export const cohortsPerLimit = 100;
 /**
  * A limit can be set or lowered later, and must not delete everything then. So a cohort of this size is also complete
  * once it has that share of its queue's finished jobs.
  */
 const cohortBytesMin = 1024 * 1024;
+/** New cohorts share ledgers once there are this many cohorts and ledger entries together, which take about 7 MB. */
+const sharedLedgersFromDefault = 32_768;
+/** The memory that the engine and the archive's files need for each segment. */
+const bytesPerSegment = 512;
 
 const noValues: readonly ValueReference[] = [];
 
 export class Archive {
   /** The segments that have not been dropped, by number, from oldest to newest. */
   readonly segments = new Map<number, ArchiveSegment>();
+  /** The numbers of the sealed segments in which nothing is in use. */
+  readonly unused = new Set<number>();
+  readonly cohorts = new Cohorts();
+  readonly ledgers = new Ledgers();
+  readonly purgeIndex: PurgeIndex = new PurgeIndex(this);
   /** The position of the next record. */
   readonly next: ArchivePlace = { segment: 1, offset: 0 };
   /** The server's retention settings, as the leader last logged them. Its `maxBytes` is for all queues together. */
@@ -90,7 +113,13 @@ export class Archive {
     /** A record that would end after this offset starts the next segment. */
     readonly segmentBytesMax: number,
     private readonly touchQueue: (queue: Queue) => void,
+    private readonly sharedLedgersFrom = sharedLedgersFromDefault,
   ) {}
+
+  /** The memory of the ledgers and segments. The cohorts are counted as a table. */
+  get bytes(): number {
+    return this.ledgers.bytes + this.segments.size * bytesPerSegment;
+  }
 
   /** Stores a value of an unfinished job. */
   appendValue(seq: number, queue: Queue, bytes: Uint8Array): ValueReference {
@@ -129,12 +158,12 @@ export class Archive {
     const place = this.write(seq, bytes, false);
     const cohort = this.cohortFor(queue, state, endedMs);
     const bytesBefore = cohort.bytes;
-    cohort.endOffset = this.next.offset;
-    if (endedMs > cohort.newestMs) cohort.newestMs = endedMs;
-    cohort.jobs++;
-    cohort.bytes += bytes.length + this.overheadBytes;
+    const ledger = this.ledgerOf(cohort);
+    cohort.extend(place.segment, this.next.offset, endedMs);
+    if (endedMs > ledger.newestMs) ledger.newestMs = endedMs;
+    this.count(cohort, ledger, 1, place.segment, bytes.length + this.overheadBytes);
     for (let i = 0; i < values.length; i++) {
-      cohort.countValue(values[i].segment, this.sizeOf(values[i]));
+      this.count(cohort, ledger, 0, values[i].segment, this.sizeOf(values[i]));
       this.countUnfinished(queue, -this.sizeOf(values[i]));
     }
     this.countFinished(queue, state, 1, cohort.bytes - bytesBefore);
@@ -143,45 +172,55 @@ export class Archive {
   }
 
   /**
-   * Turns a finished job's record of `length` bytes into garbage. Its `values` count as those of an unfinished job of
-   * the queue again, so the caller must keep, move or release them.
+   * Turns a finished job's record of `length` bytes in `segment` into garbage. Its `values` count as those of an
+   * unfinished job of the queue again, so the caller must keep, move or release them.
    */
-  uncount(queue: Queue, cohort: Cohort, length: number, values = noValues): void {
+  uncount(queue: Queue, cohort: Cohort, segment: number, length: number, values = noValues): void {
     this.touchQueue(queue);
     const bytesBefore = cohort.bytes;
-    cohort.jobs--;
-    cohort.bytes -= length + this.overheadBytes;
-    this.release(cohort.segment, length + this.overheadBytes);
+    const ledger = this.ledgerOf(cohort);
+    this.count(cohort, ledger, -1, segment, -length - this.overheadBytes);
+    this.release(segment, length + this.overheadBytes);
     for (const value of values) {
-      cohort.countValue(value.segment, -this.sizeOf(value));
+      this.count(cohort, ledger, 0, value.segment, -this.sizeOf(value));
       this.countUnfinished(queue, this.sizeOf(value));
     }
     this.countFinished(queue, cohort.state, -1, cohort.bytes - bytesBefore);
-    if (cohort.jobs === 0) this.removeCohorts(queue, [cohort]);
+    if (cohort.jobs === 0) this.removeCohort(queue, cohort);
   }
 
-  /** Deletes the jobs of some of a queue's cohorts. */
-  removeCohorts(queue: Queue, cohorts: readonly Cohort[]): void {
+  /** Deletes the jobs of one of a queue's cohorts. */
+  removeCohort(queue: Queue, cohort: Cohort): void {
     this.touchQueue(queue);
-    for (const cohort of cohorts) {
-      if (cohort.jobs > 0 && !queue.destroyed) this.feed?.expired(queue, cohort);
-      this.countFinished(queue, cohort.state, -cohort.jobs, -cohort.bytes);
-      this.release(cohort.segment, cohort.recordBytes);
-      for (const [segment, bytes] of cohort.valueBytes ?? []) this.release(segment, bytes);
-      this.staleMarks += cohort.marks;
-      this.markedCohorts.delete(cohort.id);
-      cohort.jobs = 0;
-    }
-    for (const [i, list] of queue.cohorts.entries()) {
-      queue.cohorts[i] = list.filter(({ jobs }) => jobs > 0);
-      // If an earlier cohort grew past the records of a removed one, they would be valid again.
-      if (list.at(-1)?.jobs === 0) queue.cohorts[i].at(-1)?.close();
+    const { id, state, segment, jobs, bytes, marks, isScattered } = cohort;
+    const ledger = this.ledgerOf(cohort);
+    if (jobs > 0 && !queue.destroyed) this.feed?.expired(queue, cohort);
+    this.cohorts.remove(queue, cohort);
+    this.countFinished(queue, state, -jobs, -bytes);
+    this.staleMarks += marks;
+    this.markedCohorts.delete(id);
+    if (bytes === ledger.liveBytes) {
+      for (const [number, counted] of ledger.bySegment) this.release(number, counted);
+      this.ledgers.remove(ledger);
+    } else if (isScattered) this.ledgers.countUnplaced(ledger, bytes);
+    else {
+      this.ledgers.count(ledger, segment, -bytes);
+      this.release(segment, bytes);
     }
   }
 
-  /** Call this when a mark or a tombstone refers to a cohort. The cohort's queue must have been touched. */
+  /** Deletes all finished jobs of a queue. */
+  removeCohorts(queue: Queue): void {
+    for (const cohort of this.cohorts.allOf(queue)) this.removeCohort(queue, cohort);
+  }
+
+  ledgerOf(cohort: Cohort): Ledger {
+    return this.ledgers.byId.get(cohort.ledgerId)!;
+  }
+
+  /** Call this when a mark or a tombstone refers to a cohort. */
   countMark(cohort: Cohort): void {
-    cohort.marks++;
+    cohort.countMark();
     this.markedCohorts.add(cohort.id);
   }
 
@@ -191,39 +230,58 @@ export class Archive {
     this.deletions++;
   }
 
-  /** Returns how long a queue keeps its jobs in the state at this position of `finishedStates`. */
-  keepMs(queue: Queue, index: number): number {
-    const own = queue.retention.keepMs[index];
-    return Math.max(keepMsMin, own === useDefault ? this.defaults.keepMs[index] : own);
+  /**
+   * Returns the time after which a cohort expires. It waits for the other cohorts of its ledger as long as it may, so
+   * that their segments can be dropped instead of compacted.
+   */
+  expiryMs(queue: Queue, cohort: Cohort): number {
+    const { firstMs, newestMs } = this.ledgerOf(cohort);
+    const keepMs = this.keepMs(queue, cohort.state);
+    const latestMs = Math.min(firstMs, cohort.newestMs) + spanMs(keepMs);
+    return keepMs + Math.max(cohort.newestMs, Math.min(newestMs, latestMs));
   }
 
-  /** The size of the garbage in the segment that records are appended to. */
+  /** Returns the time after which the queue's next cohort expires. The cohorts of a state expire in their order. */
+  nextExpiryMs(queue: Queue): number {
+    return Math.min(...this.cohorts.firstOf(queue).map((cohort) => this.expiryMs(queue, cohort)));
+  }
+
+  /** Returns the cohort that a limit in bytes deletes first. */
+  oldestCohort(queue: Queue): Cohort | undefined {
+    return this.cohorts.firstOf(queue).sort((a, b) => a.newestMs - b.newestMs || a.id - b.id)[0];
+  }
+
+  /** Returns undefined if the segment was dropped or has no records yet. */
+  usageOf(segment: number): SegmentUsage | undefined {
+    const counted = this.segments.get(segment)?.liveBytes;
+    if (counted === undefined) return undefined;
+    const { bytesMax = 0, bytesLikely = 0, revision = 0 } = this.ledgers.garbageIn(segment) ?? {};
+    return { bytesMin: counted - bytesMax, bytesLikely: counted - bytesLikely, bytesMax: counted, revision };
+  }
+
+  /** The most garbage that there can be in the segment that records are appended to. */
   get openGarbageBytes(): number {
-    return this.next.offset - (this.segments.get(this.next.segment)?.liveBytes ?? 0);
+    return this.next.offset - (this.usageOf(this.next.segment)?.bytesMin ?? 0);
   }
 
   /** Makes the next record start a new segment, so that the nodes can drop or compact the current one. */
   seal(): void {
     if (this.next.offset === 0) return;
     this.mayHaveUnused = true;
+    if (this.segments.get(this.next.segment)?.liveBytes === 0) this.unused.add(this.next.segment);
     this.open = undefined;
     this.next.segment++;
     this.next.offset = 0;
   }
 
-  /** Returns the numbers of the sealed segments in which nothing is in use. */
-  unusedSegments(): number[] {
-    const unused: number[] = [];
-    for (const { number, liveBytes } of this.segments.values())
-      if (liveBytes === 0 && number !== this.next.segment) unused.push(number);
-    return unused;
-  }
-
   /** Drops the unused segments, except for those in `pinned`. */
   dropUnused(pinned: ReadonlySet<number>): void {
     this.mayHaveUnused = false;
-    const unused = this.unusedSegments().filter((number) => !pinned.has(number));
-    for (const number of unused) this.segments.delete(number);
+    const unused = [...this.unused].filter((number) => !pinned.has(number)).sort((a, b) => a - b);
+    for (const number of unused) {
+      this.segments.delete(number);
+      this.unused.delete(number);
+    }
     if (unused.length > 0) this.sink.drop(unused);
   }
 
@@ -233,11 +291,12 @@ export class Archive {
       const segment = this.segments.get(value.segment);
       ensure(segment !== undefined, "a value lies in a dropped archive segment");
       segment.liveBytes += this.sizeOf(value);
+      this.unused.delete(value.segment);
       this.countUnfinished(queue, this.sizeOf(value));
     }
   }
 
-  /** Returns the state for a snapshot, except for `next` and what the queues have. */
+  /** Returns the state for a snapshot, except for `next`, the cohorts, the ledgers and what the queues have. */
   save(): number[] {
     const { lastCohortId, deletedSinceMs, deletions, erasureIndex, staleMarks, defaults } = this;
     const saved = [
@@ -253,7 +312,7 @@ export class Archive {
     return saved;
   }
 
-  /** Restores what `save` has returned, and recomputes the totals from all queues, including destroyed ones. */
+  /** Restores what `save` has returned, after everything else, and recomputes the totals from all queues. */
   restore(
     [lastCohortId, deletedSinceMs, deletions, erasureIndex, staleMarks, maxBytes, ...rest]: number[],
     queues: Queue[],
@@ -261,10 +320,16 @@ export class Archive {
     Object.assign(this, { lastCohortId, deletedSinceMs, deletions, erasureIndex, staleMarks });
     this.defaults = { keepMs: rest.splice(0, finishedStates.length), maxBytes };
     for (let i = 0; i < rest.length; i += 2) this.segments.set(rest[i], { number: rest[i], liveBytes: rest[i + 1] });
+    for (const { number, liveBytes } of this.segments.values())
+      if (liveBytes === 0 && number !== this.next.segment) this.unused.add(number);
     for (const queue of queues) {
       this.unfinishedBytes += queue.unfinishedBytes;
       this.finishedBytes += queue.finishedBytes;
-      for (const cohort of queue.cohorts.flat()) if (cohort.marks > 0) this.markedCohorts.add(cohort.id);
+      this.purgeIndex.changed.add(queue);
+      for (const { id, ledgerId, marks } of this.cohorts.allOf(queue)) {
+        ensure(this.ledgers.byId.has(ledgerId), "a cohort has no ledger");
+        if (marks > 0) this.markedCohorts.add(id);
+      }
     }
   }
 
@@ -289,27 +354,56 @@ export class Archive {
 
   /** Returns the cohort for the record that was just written. */
   private cohortFor(queue: Queue, state: FinishedState, endedMs: number): Cohort {
-    const { segment, offset } = this.place;
-    const index = finishedIndex(state);
-    const cohorts = queue.cohorts[index];
-    if (cohorts.length > 0) {
-      const last = cohorts[cohorts.length - 1];
-      if (last.segment === segment && !this.isComplete(last, queue, index, endedMs)) return last;
-    }
-    const cohort = new Cohort(++this.lastCohortId, state, segment, offset);
-    cohort.firstMs = endedMs;
-    cohorts.push(cohort);
-    return cohort;
+    const keepMs = this.keepMs(queue, state);
+    const last = this.cohorts.lastOf(queue, state);
+    if (last !== undefined && !this.isComplete(last, queue, keepMs, endedMs)) return last;
+    const id = ++this.lastCohortId;
+    const ledger = this.ledgerFor(id, queue, keepMs, endedMs);
+    return this.cohorts.add(id, ledger.id, queue, state, this.place.segment, this.place.offset);
   }
 
-  private isComplete({ firstMs, bytes }: Cohort, queue: Queue, index: number, endedMs: number): boolean {
-    const spanMs = endedMs - firstMs;
-    if (spanMs >= cohortMsMin && spanMs * cohortsPerRetention >= this.keepMs(queue, index)) return true;
-    const ofQueue = queue.retention.maxBytes;
-    const ofServer = this.defaults.maxBytes;
+  /** Returns the ledger for a new cohort with this ID. */
+  private ledgerFor(id: number, queue: Queue, keepMs: number, endedMs: number): Ledger {
+    const { cohorts, ledgers } = this;
+    if (cohorts.used + ledgers.entries < this.sharedLedgersFrom) return ledgers.add(id, notShared, endedMs);
+    const group = groupOf(keepMs, queue.retention.maxBytes > 0);
+    const open = ledgers.open.get(group);
+    const canJoin = open !== undefined && endedMs - open.firstMs < spanMs(keepMs) && !this.fillsServerShare(open.bytes);
+    return canJoin ? open : ledgers.add(id, group, endedMs);
+  }
+
+  /** These rules bound the number of cohorts. Only those with a ledger of their own end with their segment. */
+  private isComplete(cohort: Cohort, queue: Queue, keepMs: number, endedMs: number): boolean {
+    const { bytes } = cohort;
+    const ledger = this.ledgerOf(cohort);
+    if (cohort.isClosed || endedMs - ledger.firstMs >= spanMs(keepMs)) return true;
+    const { maxBytes } = queue.retention;
     const scaled = bytes * cohortsPerLimit;
     if (bytes >= cohortBytesMin && scaled >= queue.finishedBytes) return true;
-    return bytes >= this.segmentBytesMax || (ofQueue > 0 && scaled >= ofQueue) || (ofServer > 0 && scaled >= ofServer);
+    if ((maxBytes > 0 && scaled >= maxBytes) || this.fillsServerShare(bytes)) return true;
+    if (ledger.group === notShared) return cohort.segment !== this.place.segment || bytes >= this.segmentBytesMax;
+    // The server's limit needs cohorts of similar ages in all queues. But a queue whose jobs that limit spares must not
+    // get ever more cohorts because another namespace keeps filling ledgers.
+    const cohorts = queue.cohorts[finishedIndex(cohort.state)].length;
+    return this.fillsServerShare(ledger.bytes) && cohorts < cohortsPerRetention;
+  }
+
+  /** Reports whether this is as much as the server's limit in bytes should delete at once. */
+  private fillsServerShare(bytes: number): boolean {
+    const { maxBytes } = this.defaults;
+    return maxBytes > 0 && bytes * cohortsPerLimit >= maxBytes;
+  }
+
+  /** Returns how long a queue keeps its jobs in a state. */
+  private keepMs(queue: Queue, state: FinishedState): number {
+    const index = finishedIndex(state);
+    const own = queue.retention.keepMs[index];
+    return Math.max(keepMsMin, own === useDefault ? this.defaults.keepMs[index] : own);
+  }
+
+  private count(cohort: Cohort, ledger: Ledger, jobs: number, segment: number, bytes: number): void {
+    cohort.count(jobs, segment, bytes);
+    this.ledgers.count(ledger, segment, bytes);
   }
 
   private sizeOf(value: ValueReference): number {
@@ -321,7 +415,9 @@ export class Archive {
     const segment = this.segments.get(number);
     ensure(segment !== undefined && segment.liveBytes >= bytes, "an archive segment lost more bytes than it had");
     segment.liveBytes -= bytes;
-    if (segment.liveBytes === 0 && number !== this.next.segment) this.mayHaveUnused = true;
+    if (segment.liveBytes > 0 || number === this.next.segment) return;
+    this.unused.add(number);
+    this.mayHaveUnused = true;
   }
 
   private countUnfinished(queue: Queue, bytes: number): void {
@@ -334,5 +430,18 @@ export class Archive {
     queue.countFinished(state, jobs);
     queue.finishedBytes += bytes;
     this.finishedBytes += bytes;
+    this.purgeIndex.changed.add(queue);
   }
+}
+
+/** Returns for how long a cohort takes jobs. */
+function spanMs(keepMs: number): number {
+  return Math.max(cohortMsMin, keepMs / cohortsPerRetention);
+}
+
+/** Periods that agree in their first three bits are in one group, so there are few groups however many periods are set. */
+function groupOf(keepMs: number, hasLimit: boolean): number {
+  let unit = 1;
+  while (keepMs >= 8 * unit) unit *= 2;
+  return (keepMs - (keepMs % unit)) * (hasLimit ? -1 : 1);
 }

@@ -3,7 +3,7 @@
 // chooses the next job.
 
 import { decodeUtf8 } from "@corvo/protocol";
-import { type Cohort, finishedStates, noRetentionSettings } from "./cohorts.js";
+import { finishedStates, noRetentionSettings } from "./cohorts.js";
 import { HashIndex, hashBytes, hashMore, sameBytes } from "./hash-index.js";
 import { JobState, type JobTable } from "./job-table.js";
 import { Activity, type QueueTotals, RateMeter } from "./queue-metrics.js";
@@ -146,8 +146,8 @@ export class Queue {
   failed = 0;
 
   retention = noRetentionSettings;
-  /** The cohorts for each of `finishedStates`, in the order of their records. Only `Archive` changes them. */
-  readonly cohorts: Cohort[][] = finishedStates.map(() => []);
+  /** The rows of its cohorts for each of `finishedStates`, in the order of their records. Only `Cohorts` changes them. */
+  readonly cohorts: number[][] = finishedStates.map(() => []);
   /** The space in the archive that the values of unfinished jobs use. */
   unfinishedBytes = 0;
   /** The space in the archive that finished jobs and their values use. */

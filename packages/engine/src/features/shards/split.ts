@@ -155,7 +155,7 @@ export function keepOwnPart(s: State, plan: SplitPlan): FinishedJobsOfPart {
   // The statistics of deleted queues no longer have a namespace, so they stay in shard 0.
   s.counters.keepOnly((serial) => isOwn(s.queueBySerial(serial)?.namespace ?? 0), s.queueBySerial);
   for (const queue of [...queues.bySerial.values()]) {
-    archive.removeCohorts(queue, queue.cohorts.flat()); // The caller adds the finished jobs again.
+    archive.removeCohorts(queue); // The caller adds the finished jobs again.
     if (isOwn(queue.namespace)) continue;
     queues.destroy(queue);
     queues.recycle(queue);
