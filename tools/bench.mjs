@@ -16,11 +16,13 @@ Examples:
   npm run bench -- --publish report.json                 write the results into docs/operations/performance.md
   npm run bench -- --corvo-only --only "flow control"    measure fairness between tenants, and the cost of groups and limits
   npm run bench -- --corvo-only --only "three shards"    measure the gain from sharding on three nodes (about 3 minutes, Linux only)
+  npm run bench -- --corvo-only --only history           measure a server with a week of finished jobs (20 GB of disk, Linux only)
 
-  --corvo-only      measure failover, memory, a million jobs and the costs of features instead; all of these rows take an hour
+  --corvo-only      measure failover, memory, a million jobs and the costs of features instead; all of these rows take two hours
   --only "A|B"      run the rows whose names contain A or B, ignoring case; an exact name selects only that row (default: all)
   --runs N          number of rounds; the median is reported (default: 5; with --corvo-only or --against: 3)
   --seconds N       seconds to measure each product in each round (default: 0.6; with --corvo-only or --against: 5)
+  --history-jobs N  with --corvo-only: finished jobs in the rows on history, as a multiple of 1000 (default: 20000000)
   --save FILE       write the report as JSON, after each row
   --compare FILE    print the change against a saved report
   --publish FILE    write a saved report into docs/operations/performance.md and measure nothing; if you repeat the flag, later rows win
@@ -39,6 +41,7 @@ const options = {
   runs: text(""),
   seconds: text(""),
   only: text(""),
+  "history-jobs": text("20000000"),
   save: text(""),
   compare: text(""),
   publish: { type: "string", multiple: true },
@@ -55,6 +58,8 @@ main(
     if (!(seconds > 0)) throw new Error(`--seconds "${values.seconds}" must be a positive number`);
     const nodes = whole("nodes", values.nodes);
     if (nodes !== 1 && (nodes !== 3 || !values.against)) throw new Error("--nodes must be 1, or 3 with --against");
+    const historyJobs = whole("history-jobs", values["history-jobs"]);
+    if (historyJobs % 1000 !== 0) throw new Error(`--history-jobs ${historyJobs} must be a multiple of 1000`);
     await ensureBuilt();
     const bench = await import("@corvo/bench");
     if (values.publish) {
@@ -79,7 +84,8 @@ main(
     const measure = isComparison ? bench.runComparison : bench.runCorvoOnly;
     const installer = await import("./bench-programs.mjs");
     let report;
-    for await (report of measure({ corvo: join(root, launcher), directory, runs, seconds, only, print }, installer)) {
+    const settings = { corvo: join(root, launcher), directory, runs, seconds, only, historyJobs, print };
+    for await (report of measure(settings, installer)) {
       process.stdout.write(`${bench.renderRow(report.rows.at(-1))}\n`);
       if (values.save) bench.saveReport(values.save, report);
     }

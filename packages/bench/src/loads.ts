@@ -106,6 +106,8 @@ export interface StreamLoad extends Bounds {
   workDurationMs: number;
   /** Returns the n-th job of this load. By default, all jobs use `queue` and `payload`. */
   item?: (n: number) => JobItem;
+  /** The queues to fetch from. The default is `queue`. */
+  fetchFrom?: readonly string[];
 }
 
 export interface JobItem {
@@ -201,7 +203,7 @@ class StreamWorker {
     const { w, load } = this;
     w.pos = 5;
     if (fetch > 0) {
-      putText(w, Frame.queues, load.queue);
+      for (const queue of load.fetchFrom ?? [load.queue]) putText(w, Frame.queues, queue);
       putText(w, Frame.workerId, `bench-worker-${this.number}`);
       putText(w, Frame.hostname, "bench-host");
       putInt32(w, Frame.leaseDuration, load.leaseSeconds);

@@ -3,6 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { get } from "node:http";
 import { createInterface } from "node:readline";
+import { responseOf } from "./program.js";
 
 /** How long a server may take until its first response. Replaying a full log takes several seconds. */
 const readyMsMax = 120_000;
@@ -18,10 +19,19 @@ export class ServerProcess {
     readonly startMs: number,
   ) {}
 
-  static async start(corvo: string, dataDir: string, flags: readonly string[] = []): Promise<ServerProcess> {
+  /** With `pastMs`, the server's clock starts that far in the past. */
+  static async start(
+    corvo: string,
+    dataDir: string,
+    flags: readonly string[] = [],
+    pastMs = 0,
+  ): Promise<ServerProcess> {
     const startedMs = performance.now();
-    const child = spawn(process.execPath, [corvo, "server", "--bind", "127.0.0.1:0", "--data-dir", dataDir, ...flags], {
-      stdio: ["ignore", "ignore", "pipe"],
+    const preload = pastMs > 0 ? ["--import", new URL("past-clock.js", import.meta.url).href] : [];
+    const args = [...preload, corvo, "server", "--bind", "127.0.0.1:0", "--data-dir", dataDir, ...flags];
+    const child = spawn(process.execPath, args, {
+      stdio: ["ignore", "ignore", "pipe", pastMs > 0 ? "ipc" : "ignore"],
+      env: { ...process.env, BENCH_PAST_MS: String(pastMs) },
     });
     const lines: string[] = [];
     let late: NodeJS.Timeout | undefined;
@@ -49,6 +59,18 @@ export class ServerProcess {
 
   get pid(): number {
     return this.child.pid ?? 0;
+  }
+
+  /** Sets the clock of a server that was started in the past. */
+  async setPastMs(ms: number): Promise<void> {
+    this.child.send(ms);
+    await responseOf(this.child);
+  }
+
+  /** Returns the current or the highest resident memory. Works only on Linux. */
+  memoryMegabytes(field: "VmRSS" | "VmHWM"): number {
+    const kibibytes = readFileSync(`/proc/${this.pid}/status`, "utf8").split(`${field}:`)[1];
+    return Math.round((Number.parseInt(kibibytes, 10) * 1024) / 1e6);
   }
 
   /** Returns the CPU time, user and system, that the main thread or the whole process has used. Works only on Linux. */

@@ -10,6 +10,7 @@ import { millionGroup } from "./rows-at-a-million.js";
 import { clusterCycleGroup, clusterGroup } from "./rows-of-clusters.js";
 import { dashboardGroup } from "./rows-of-dashboards.js";
 import { flowControlGroup } from "./rows-of-flow-control.js";
+import { historyGroup } from "./rows-of-history.js";
 import { scrapeGroup } from "./rows-of-metrics.js";
 import { scheduleGroup } from "./rows-of-schedules.js";
 import { sdkRows } from "./rows-of-sdks.js";
@@ -111,6 +112,7 @@ export async function groups(bed: TestBed): Promise<Group<unknown>[]> {
     await clusterCycleGroup(bed),
     await clusterGroup(bed),
     await shardGroup(bed),
+    historyGroup(bed),
   ] as Group<unknown>[];
 }
 
@@ -140,16 +142,21 @@ async function together<T>(bed: TestBed, group: Group<T>): Promise<Row[]> {
   const plans = chosen(options, group.rows);
   if (plans.length === 0) return [];
   return inDirectory(options, (home) =>
-    bed.served(join(home, "data"), group.flags, async (server) => {
-      const on = await group.prepare(server, home);
-      try {
-        const rows: Row[] = [];
-        for (const plan of plans) rows.push(await measured(options, plan, (turn) => plan.run(on, turn)));
-        return rows;
-      } finally {
-        await group.end?.(on);
-      }
-    }),
+    bed.served(
+      join(home, "data"),
+      group.flags,
+      async (server) => {
+        const on = await group.prepare(server, home);
+        try {
+          const rows: Row[] = [];
+          for (const plan of plans) rows.push(await measured(options, plan, (turn) => plan.run(on, turn)));
+          return rows;
+        } finally {
+          await group.end?.(on);
+        }
+      },
+      group.pastMs,
+    ),
   );
 }
 

@@ -13,6 +13,8 @@ export interface TableOptions {
    * that row.
    */
   only: string;
+  /** The number of finished jobs in the rows on history, as a multiple of 1,000. The default is 20 million. */
+  historyJobs?: number;
   print: (line: string) => void;
 }
 
@@ -40,6 +42,8 @@ export interface RowPlan<T> {
 /** Rows that share one server and its data. */
 export interface Group<T> {
   flags: readonly string[];
+  /** How far in the past the server's clock starts. */
+  pastMs?: number;
   /** Prepares the server's data. `home` is a directory for additional files. */
   prepare: (server: ServerProcess, home: string) => Promise<T>;
   rows: readonly RowPlan<T>[];
@@ -58,8 +62,13 @@ export class TestBed {
     this.ms = options.seconds * 1000;
   }
 
-  async served<T>(home: string, flags: readonly string[], work: (server: ServerProcess) => Promise<T>): Promise<T> {
-    const server = await ServerProcess.start(this.options.corvo, home, flags);
+  async served<T>(
+    home: string,
+    flags: readonly string[],
+    work: (server: ServerProcess) => Promise<T>,
+    pastMs = 0,
+  ): Promise<T> {
+    const server = await ServerProcess.start(this.options.corvo, home, flags, pastMs);
     try {
       return await work(server);
     } finally {
@@ -134,8 +143,8 @@ export async function series(url: string, ...names: string[]): Promise<number[]>
 }
 
 /** Resolves when the search index contains all entries. */
-export async function indexIdle(server: ServerProcess): Promise<void> {
-  while ((await series(server.url, "corvo_view_lag_entries"))[0] > 0) await wait(50);
+export async function indexIdle(server: ServerProcess, pollMs = 50): Promise<void> {
+  while ((await series(server.url, "corvo_view_lag_entries"))[0] > 0) await wait(pollMs);
 }
 
 export function median(values: readonly number[]): number {
