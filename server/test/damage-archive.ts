@@ -1,14 +1,31 @@
 // Damages one record in the archive of a data directory.
 import { closeSync, openSync, readdirSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
+import { errorCode } from "@corvo/storage";
 
 /** Returns the archive file that contains a text and the text's position, or undefined if it is in no file yet. */
 export function findInArchive(dataDir: string, text: string): { path: string; at: number } | undefined {
-  const directory = join(dataDir, "snapshots/archive");
+  return findInSegments(join(dataDir, "snapshots/archive"), text);
+}
+
+/** Reports whether the log still contains a text, so that a replay or another node could get it from there. */
+export const isInLog = (dataDir: string, text: string): boolean =>
+  findInSegments(join(dataDir, "log"), text) !== undefined;
+
+function findInSegments(directory: string, text: string): { path: string; at: number } | undefined {
   return readdirSync(directory)
     .filter((name) => name.endsWith(".seg"))
-    .map((name) => ({ path: join(directory, name), at: readFileSync(join(directory, name)).indexOf(text) }))
+    .map((name) => ({ path: join(directory, name), at: positionIn(join(directory, name), text) }))
     .find(({ at }) => at !== -1);
+}
+
+function positionIn(path: string, text: string): number {
+  try {
+    return readFileSync(path).indexOf(text);
+  } catch (cause) {
+    if (errorCode(cause) === "ENOENT") return -1; // A running server can delete a segment at any time.
+    throw cause;
+  }
 }
 
 /** Overwrites one byte of a text in the archive. The server may be running. */

@@ -4,7 +4,13 @@ import { join } from "node:path";
 import { verifyDataDirectory } from "@corvo/storage";
 import { beforeEach, expect, test } from "vitest";
 import { cleanUpFromHere } from "../../../server/test/clean-up.js";
-import { breakSector, damageArchive, findInArchive, withBadSectors } from "../../../server/test/damage-archive.js";
+import {
+  breakSector,
+  damageArchive,
+  findInArchive,
+  isInLog,
+  withBadSectors,
+} from "../../../server/test/damage-archive.js";
 import { corvo } from "../kill/aimed.js";
 import { dataDirOf, joinedAgain } from "./faults.js";
 import {
@@ -72,6 +78,8 @@ test("100 damaged records on each node are repaired under load, and nothing is l
   const payloads = Array.from({ length: 150 }, (_, n) => `<job ${n}>`.repeat(n % 2 === 0 ? 20 : 300));
   await addJobs(nodes, jobs, payloads);
   await writeSnapshots(nodes);
+  // The first scrub could otherwise repair records, or replace their file, while they are being damaged.
+  for (const node of nodes) await whenIntact(node);
   // Each record has exactly one intact copy.
   for (const [i, node] of nodes.entries())
     for (const [n, payload] of payloads.entries()) if (n % 3 !== i) damageArchive(dataDirOf(node), payload);
@@ -113,8 +121,11 @@ test("a node is replaced while the leader has a bad sector and the third node a 
   await post(nodes, "jobs/bulk", { action: "delete", job_ids: [deleted] });
   jobs.delete(deleted);
   await writeSnapshots(nodes);
-  for (const node of nodes)
-    await until(async () => !findInArchive(dataDirOf(node), payloads[0])).then(() => whenIntact(node));
+  // The archive can be erased before the log, which is kept for a follower that lags.
+  for (const node of nodes) {
+    await until(async () => !findInArchive(dataDirOf(node), payloads[0]) && !isInLog(dataDirOf(node), payloads[0]));
+    await whenIntact(node);
+  }
   const leader = await leaderOf(nodes);
   const [follower, replaced] = nodes.filter((node) => node !== leader);
   await replaced.kill();
@@ -127,7 +138,7 @@ test("a node is replaced while the leader has a bad sector and the third node a 
   await joinedAgain(replaced, nodes);
   await voting(nodes);
   for (const node of nodes) await until(async () => archiveOf(await node.status()).lost_records === 1);
-  expect(leader.process.lines.join("\n")).toMatch(/repaired damage in the archive.*EIO/);
+  await leader.process.line(/repaired damage in the archive.*EIO/);
   await expectJobs(nodes, jobs);
   const named = new RegExp(`without any intact copy.*${lost.slice(-10)}`, "s");
   const doctor = await corvo(["doctor", "--server", leader.url]);

@@ -91,7 +91,8 @@ test("a drained node leads only while no other node can, also after a restart, u
   await expect.poll(leaders).toEqual(new Set([3]));
 
   await corvo(third, "cluster", "undrain", "node-2");
-  await expect.poll(leaders).toEqual(new Set([2, 3]));
+  // A transfer can time out on a busy machine, and the next one is then attempted 30 seconds later.
+  await expect.poll(leaders, { timeout: 200_000 }).toEqual(new Set([2, 3]));
   expect((await corvo(third, "cluster", "status")).stdout).toMatch(/node-1 .*\(drained\)/);
   expect(third.process.lines.join("\n")).not.toMatch(/to balance the load.*to=node-1/);
   await Promise.all(nodes.map((node) => node.kill()));
