@@ -1,4 +1,4 @@
-// A real Prometheus, configured as in docs/operations/monitoring.md, scrapes three real nodes with two shards and two single nodes,
+// A real Prometheus, configured as in docs/operations/monitoring.md, scrapes three real nodes with two shards and three single nodes,
 // under light load. No alert may fire while they are healthy, and each alert must fire for its fault and resolve after
 // the repair. The times in the rules are shortened from minutes to seconds.
 
@@ -14,7 +14,8 @@ import { directoryOfShard } from "../../server/src/config/shard-directories.js";
 import { Authority } from "../../server/test/certificates.js";
 import { cleanUps } from "../../server/test/clean-up.js";
 import { damageArchive, findInArchive } from "../../server/test/damage-archive.js";
-import { temporaryDirectory } from "../../server/test/harness.js";
+import { fillDisk } from "../../server/test/filling-disk.js";
+import { serve, temporaryDirectory } from "../../server/test/harness.js";
 import { startProcess } from "../../server/test/process.js";
 import { Rest } from "../../server/test/rest.js";
 import { withoutSearch } from "../../server/test/small-files.js";
@@ -44,6 +45,7 @@ function shortened(rules: string): string {
   const seconds = (minutes: number): number => Math.min(Math.max(minutes, 5), windowSecondsMax);
   return rules
     .replace("[5m])) > 0.1", "[10m])) > 0.5") // The real disks of a busy machine can be slow for a few seconds.
+    .replace('full_in_seconds{job=~"corvo.*"}', 'full_in_seconds{job="corvo-filling"}') // The load would fill any of the small disks.
     .replace(/(?<=for: |\[)(\d+)([mh])/g, (_, n, unit) => `${unit === "h" ? 45 * n : seconds(Number(n))}s`)
     .replace(/(\d+) \* (60|3600)\b/g, (_, n, unit) => `${seconds((n * unit) / 60)}`);
 }
@@ -107,6 +109,7 @@ async function startPrometheus(
   nodes: ClusterNode[],
   single: Rest,
   secure: { port: number; ca: string },
+  filling: { port: number },
 ): Promise<Prometheus> {
   const folder = temporaryDirectory();
   const config = parse(/```yaml\n(.*?)```/s.exec(readText("docs/operations/monitoring.md"))![1]);
@@ -119,6 +122,7 @@ async function startPrometheus(
     tls_config: { ca_file: secure.ca },
     static_configs: [{ targets: [addressOf(secure)] }],
   });
+  config.scrape_configs.push({ job_name: "corvo-filling", static_configs: [{ targets: [addressOf(filling)] }] });
   config.global = { scrape_interval: "2s", evaluation_interval: "1s" };
   writeFileSync(join(folder, "prometheus.yml"), JSON.stringify(config));
   writeFileSync(join(folder, config.rule_files[0]), shortened(readText(rulesPath)));
@@ -139,7 +143,7 @@ async function startPrometheus(
   const prometheus = new Prometheus(rest, names);
   onTestFailed(() => console.log(prometheus.scrapeErrors));
   const scraped = () => prometheus.query("up == 1").catch(() => []);
-  await expect.poll(scraped, { interval: 500 }).toHaveLength(nodes.length + 2);
+  await expect.poll(scraped, { interval: 500 }).toHaveLength(nodes.length + 3);
   // Prometheus needs five seconds to find its targets, and the shortened rule rightly reports that it has none.
   await prometheus.expectQuiet(/^CorvoScrapeFailing without targets$/);
   return prometheus;
@@ -237,7 +241,10 @@ test.runIf(await canMakeDisks())(
     const [{ rest }] = nodes;
     const shop = rest.with({ "x-corvo-namespace": "shop" });
     const secure = await startWithTls();
-    const prometheus = await startPrometheus(context, nodes, single, secure);
+    // A forecast takes five minutes, so this node has a clock that the test moves.
+    const fillingDisk = new Disk(join(temporaryDirectory(), "disk"), 256 * 1024 * 1024);
+    const filling = await serve(withoutSearch, join(fillingDisk.path, "data"));
+    const prometheus = await startPrometheus(context, nodes, single, secure, filling);
 
     // A healthy cluster, with a paused queue and with a job that is scheduled for later.
     await shop.add("paused");
@@ -365,6 +372,9 @@ test.runIf(await canMakeDisks())(
     await until(() => third.rest.add("kept", { delay: "1h" }).catch(() => undefined));
     first.start().catch(() => {}); // it never serves
     await prometheus.expectFiring(`CorvoNodeDiverged ${nameOf(first)}`, "CorvoRecordsDamaged corvo-single");
+
+    await fillDisk(filling);
+    await prometheus.expectFiring("CorvoDiskFullSoon corvo-filling");
 
     expect(prometheus.proven).toEqual(new Set(alertRules.map(({ alert }) => alert)));
   },

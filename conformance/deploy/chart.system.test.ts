@@ -3,12 +3,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
+import { resolveServerOptions } from "../../server/src/index.js";
 import { cleanUps } from "../../server/test/clean-up.js";
 import { serveInRealTime } from "../../server/test/harness.js";
 import { withoutSearch } from "../../server/test/small-files.js";
 import { scaled } from "../../tools/scale.js";
 import { installCorvo } from "../corvo-command.js";
-import { alertRules, type RuleFile } from "./monitoring.js";
+import { alertRules, type RuleFile, readText } from "./monitoring.js";
 import { helm, lint, prometheusProgram, root, run as runProgram } from "./programs.js";
 
 const chart = join(root, "deploy/helm/corvo");
@@ -191,4 +192,12 @@ it("the backup job saves a backup, and deletes the oldest only if that succeeds"
   expect(readdirSync(cwd)).toEqual(old);
   await backUp("the password");
   expect(readdirSync(cwd)).toEqual([old[1], expect.stringMatching(/^corvo-\d{8}T\d{6}Z\.backup$/)]);
+});
+
+it("has volumes that hold 100 small jobs a second for the server's default retention", () => {
+  const { persistence, backup } = parse(readText("deploy/helm/corvo/values.yaml"));
+  const jobBytes = Number(/takes about (\d+) bytes of disk space/.exec(readText("docs/operations/sizing.md"))![1]);
+  const gib = (100 * jobBytes * Number(resolveServerOptions({}, {}).sharedFlags.retention)) / 1000 / 2 ** 30;
+  expect(0.85 * Number.parseInt(persistence.size, 10)).toBeGreaterThan(gib);
+  expect(Number.parseInt(backup.size, 10)).toBeGreaterThan((backup.keep + 1) * gib);
 });

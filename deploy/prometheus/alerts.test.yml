@@ -63,6 +63,19 @@ tests:
         exp_samples:
           - { labels: '{alertname="CorvoCertificateExpiring", instance="a"}', value: 1 }
 
+  - name: one disk will be full tomorrow, and another only seems so during a burst
+    interval: 1m
+    input_series:
+      - { series: 'up{job="corvo", instance="a"}', values: 1x90 }
+      - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x90 }
+      - { series: 'corvo_disk_full_in_seconds{job="corvo", instance="a"}', values: 86400-60x30 }
+      - { series: 'corvo_disk_full_in_seconds{job="corvo", instance="b"}', values: 900000x12 86400x10 }
+    promql_expr_test:
+      - eval_time: 20m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="CorvoDiskFullSoon", instance="a"}', value: 1 }
+
   - name: one disk becomes slow, and another has a single slow sync
     interval: 1m
     input_series:

@@ -2735,6 +2735,10 @@ type NodeInfo struct {
 	// Archive is what the node has found in its archive, which holds finished jobs and large payloads. Only admins
 	// of the whole server see it.
 	Archive *ArchiveStatus
+
+	// DiskForecast is when the node expects its disk to be full. It is not set during a new node's first five
+	// minutes, and only admins of the whole server see it.
+	DiskForecast *DiskForecast
 }
 
 func decodeNodeInfo(message *corvov1.ClusterNode) (value NodeInfo) {
@@ -2767,6 +2771,7 @@ func decodeNodeInfo(message *corvov1.ClusterNode) (value NodeInfo) {
 	value.CopiedBytes = message.GetCopiedBytes()
 	value.CopyTotalBytes = message.GetCopyTotalBytes()
 	value.Archive = decodeIfSet(message.GetArchive(), decodeArchiveStatus)
+	value.DiskForecast = decodeIfSet(message.GetDiskForecast(), decodeDiskForecast)
 	return value
 }
 
@@ -2805,6 +2810,30 @@ func decodeArchiveStatus(message *corvov1.ArchiveStatus) (value ArchiveStatus) {
 	value.RepairedRecords = int(message.GetRepairedRecords())
 	value.CheckedAt = timeOf(message.GetCheckedAt())
 	value.Problem = message.GetProblem()
+	return value
+}
+
+// DiskForecast is a node's estimate of how its disk fills if jobs keep arriving at the recent rate. It takes
+// retention and size limits into account.
+type DiskForecast struct {
+	// GrowthBytesPerDay is how fast the used space is growing, in bytes per day.
+	GrowthBytesPerDay uint64
+
+	// FullAt is when the disk will be full. It is not set if that is not expected within two weeks.
+	FullAt time.Time
+
+	// Cause is what grows fastest: `finished` jobs, `unfinished` jobs, or the files of `other` programs. It is
+	// empty unless `FullAt` is set.
+	Cause string
+}
+
+func decodeDiskForecast(message *corvov1.DiskForecast) (value DiskForecast) {
+	if message == nil {
+		return value
+	}
+	value.GrowthBytesPerDay = message.GetGrowthBytesPerDay()
+	value.FullAt = timeOf(message.GetFullAt())
+	value.Cause = message.GetCause()
 	return value
 }
 

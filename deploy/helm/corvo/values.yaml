@@ -51,7 +51,8 @@ tls:
 persistence:
   # Size of each node's volume. Every write waits for a disk sync, so use SSDs and avoid network file systems.
   # To raise it after the installation, follow "Enlarge the volumes" in docs/operations/kubernetes.md.
-  size: 10Gi
+  # The default holds 100 small jobs a second for the server's default retention of seven days. See docs/operations/sizing.md.
+  size: 50Gi
   # If this is empty, the cluster's default storage class is used.
   storageClass: ""
   # A shared volume for large artifacts in codeQ task results. With several nodes, its storage class must support ReadWriteMany.
@@ -89,7 +90,8 @@ backup:
   # If this is empty, the chart creates a claim and keeps it when the release is uninstalled.
   # Many storage classes bind that claim only when the first backup runs, and `helm install --wait` waits for it.
   existingClaim: ""
-  size: 20Gi
+  # Every backup is complete. The default holds eight backups of the load that `persistence.size` is meant for.
+  size: 250Gi
   storageClass: ""
   # Verifying a backup needs as much memory for its unfinished jobs as a node does, so this defaults to the same `resources`.
   resources: {}

@@ -1,5 +1,8 @@
 // An operator finds the queue that fills the disk, and shortens its retention.
 import { expect, it } from "vitest";
+import { damageArchive } from "../../../server/test/damage-archive.js";
+import { fillDisk, pretendSmallDisk } from "../../../server/test/filling-disk.js";
+import { serve, serveInRealTime } from "../../../server/test/harness.js";
 import { expectAccessible, open } from "./browser.js";
 import { serveDemo } from "./demo.js";
 import { confirm } from "./steps.js";
@@ -34,5 +37,29 @@ it("leads from the disk usage to the largest queue, and asks before a shorter re
   await page.getByText("This deletes dead jobs older than 7d").waitFor();
   await confirm(page);
   expect((await rest.get("queues/videos")).json.retention).toBeUndefined();
+  expect(faults).toEqual([]);
+});
+
+it("leads from the overview to a disk that will be full tomorrow, and names a lost job", async () => {
+  pretendSmallDisk();
+  const earlier = await serve();
+  await fillDisk(earlier);
+  await earlier.stop();
+  const { url, rest, dir, idle } = await serveInRealTime({}, earlier.dir);
+  const lost = await rest.add("mail", { payload: "<lost>" });
+  await rest.post(`jobs/${lost}/cancel`);
+  await idle();
+  await rest.get("admin/backup?format=archive");
+  damageArchive(dir, "<lost>");
+  await rest.get("admin/backup?format=archive");
+
+  const { page, faults } = await open(`${url}/ui/`);
+  const problems = page.getByRole("list", { name: "Problems that need attention" });
+  await problems.getByRole("link", { name: "View damage" }).waitFor();
+  await problems.getByRole("link", { name: "View forecast" }).click();
+  const health = page.getByRole("region", { name: "Forecast and archive check" });
+  await health.getByText("will be full in about").waitFor();
+  await health.getByText(lost).waitFor();
+  await expectAccessible(page);
   expect(faults).toEqual([]);
 });

@@ -511,6 +511,11 @@ export interface NodeInfo {
    * whole server see it.
    */
   archive: ArchiveStatus | undefined;
+  /**
+   * When the node expects its disk to be full. It is not set during a new node's first five minutes, and only
+   * admins of the whole server see it.
+   */
+  diskForecast: DiskForecast | undefined;
 }
 
 /**
@@ -536,6 +541,22 @@ export interface ArchiveStatus {
   checkedAt: Date | undefined;
   /** Why a repair or the latest check has not succeeded. */
   problem: string;
+}
+
+/**
+ * A node's estimate of how its disk fills if jobs keep arriving at the recent rate. It takes retention and size
+ * limits into account.
+ */
+export interface DiskForecast {
+  /** How fast the used space is growing, in bytes per day. */
+  growthBytesPerDay: number;
+  /** When the disk will be full. It is not set if that is not expected within two weeks. */
+  fullAt: Date | undefined;
+  /**
+   * What grows fastest: `finished` jobs, `unfinished` jobs, or the files of `other` programs. It is empty unless
+   * `fullAt` is set.
+   */
+  cause: string;
 }
 
 /** The status of the search index, a SQLite database that Corvo updates in the background. */

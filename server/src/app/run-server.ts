@@ -25,6 +25,7 @@ import { optionsOfShard, shardOfFailure, withShard } from "../config/shard-direc
 import { RewoundClock } from "../features/dev/rewound-clock.js";
 import { startReclaiming } from "../features/retention/reclaimer.js";
 import { watchConditions } from "../monitoring/conditions/watch.js";
+import { forecastDisk } from "../monitoring/disk-forecast.js";
 import { findClusters, leaveAll, whenMustReopen, whenReady } from "../shards/memberships.js";
 import { openShards } from "../shards/open.js";
 import { compileCore } from "../shards/replica.js";
@@ -198,6 +199,7 @@ export async function startServer(
     await wiring.node.namespaces.catchUp();
     const observers = closers.add(await observe(wiring));
     closers.add(startTimers(wiring));
+    closers.add(await forecastDisk(wiring.node));
     const { reclaimer } = closers.add(startReclaiming(services));
     closers.add(startArtifactSweeps(wiring.ofShards.map(({ codeq }) => codeq)));
     void early?.close();

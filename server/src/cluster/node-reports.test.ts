@@ -15,11 +15,13 @@ it("knows what a member has reported, how fast it applies entries, and how wrong
     const report = {
       appliedIndex: BigInt(second * 50),
       diskFreeBytes: 5n,
+      diskForecast: { cause: "other" },
       diskBytes: 9n,
       wallTimeMs: BigInt(nowMs - 70),
     };
     reports.observe(2, create(PeerReportSchema, report), nowMs);
   }
+  expect(reports.of(2).diskForecast?.cause).toBe("other");
   expect(reports.of(2)).toMatchObject({ appliedIndex: 3000n, diskFreeBytes: 5n, diskBytes: 9n, clockOffsetMs: -70n });
   expect(reports.of(2).entriesPerSecond).toBeCloseTo(50, 0);
 });

@@ -3,7 +3,7 @@
 import { statfs } from "node:fs/promises";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { PeerReport, PeerReportSchema } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
-import type { ArchiveStatus, ClusterNodeSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import type { ArchiveStatus, ClusterNodeSchema, DiskForecast } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import type { Clock } from "@corvo/protocol";
 import { timestamp } from "../util/messages.js";
 import { RecentTimes } from "../util/recent-times.js";
@@ -27,6 +27,7 @@ type NodeFacts = Pick<
   | "copiedBytes"
   | "copyTotalBytes"
   | "certificateExpiresAt"
+  | "diskForecast"
   | "archive"
 >;
 type OwnReport = Pick<
@@ -37,6 +38,7 @@ type OwnReport = Pick<
   | "diskBytes"
   | "sentUs"
   | "echoes"
+  | "diskForecast"
   | "archive"
   | "snapshotAtMs"
   | "backupAtMs"
@@ -87,6 +89,8 @@ export class NodeReports {
   certificateExpiresMs = () => 0;
   /** What this node has found in the archives of its shards. */
   archive = (): ArchiveStatus | undefined => undefined;
+  /** The latest forecast for this node's disk. */
+  diskForecast: DiskForecast | undefined;
   /** Syncs of the logs of all shards of this node. */
   readonly syncTimes = new RecentTimes();
   private readonly nodes = new Map<number, Known>();
@@ -141,6 +145,7 @@ export class NodeReports {
         heldUs: sentUs - lastSeenUs,
       })),
       archive,
+      diskForecast: this.diskForecast,
       snapshotAtMs: BigInt(this.snapshotMs()),
       certificateExpiresMs: BigInt(this.certificateExpiresMs()),
       backupAtMs: BigInt(this.backupMs),
@@ -178,6 +183,7 @@ export class NodeReports {
       diskFreeBytes,
       diskBytes,
       archive: report.archive,
+      diskForecast: report.diskForecast,
       snapshotAt: timeOf(report.snapshotAtMs),
       clockOffsetMs,
       certificateExpiresAt: timeOf(report.certificateExpiresMs),
@@ -206,6 +212,7 @@ export class NodeReports {
       snapshotAt,
       certificateExpiresAt: timeOf(BigInt(this.certificateExpiresMs())),
       archive: this.archive(),
+      diskForecast: this.diskForecast,
     };
   }
 
@@ -219,7 +226,8 @@ export class NodeReports {
     if (nowMs - this.disk.atMs > diskEveryMs) detach("measuring the free disk space", this.readDisk(nowMs));
   }
 
-  private async readDisk(nowMs: number): Promise<void> {
+  /** Measures the data disk now. */
+  async readDisk(nowMs: number): Promise<void> {
     this.disk.atMs = nowMs;
     try {
       const { bavail, blocks, bsize } = await statfs(this.dataDir, { bigint: true });

@@ -72,6 +72,16 @@ groups:
           description: "This node may have the only copy of acknowledged jobs. Do not delete its data."
           runbook_url: docs/operations/troubleshooting.md#a-node-has-diverged
 
+      # Three days leave time to act before a weekend.
+      - alert: CorvoDiskFullSoon
+        expr: corvo_disk_full_in_seconds{job=~"corvo.*"} < 3 * 86400
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The data disk of {{ $labels.instance }} will be full in {{ $value | humanizeDuration }} at the current rate."
+          description: "Run corvo doctor to see what is growing. Then enlarge the disk, shorten the retention, or work off the backlog."
+          runbook_url: docs/operations/troubleshooting.md#the-disk-will-be-full-soon
+
       - alert: CorvoDiskFillingUp
         expr: corvo_disk_free_bytes{job=~"corvo.*"} / corvo_disk_size_bytes{job=~"corvo.*"} < 0.15
         for: 2m

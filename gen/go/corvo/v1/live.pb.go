@@ -598,7 +598,8 @@ type Attention struct {
 	// rejected. `no_worker` means that jobs have waited a minute with no worker fetching them, and `growing` means that a
 	// queue has grown for ten minutes. `dying` means that jobs became dead within the last hour. `budget` means that a
 	// budget is used up, and `webhook` means that deliveries failed permanently. `held_too_long` means that jobs have
-	// waited more than a day for approval.
+	// waited more than a day for approval. `disk` means that a node's disk is expected to fill up, and `archive` means
+	// that a node has damaged records.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The name of the affected queue, budget, webhook or node.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`

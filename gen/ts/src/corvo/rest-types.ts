@@ -1380,6 +1380,7 @@ export interface ClusterNode {
   copied_bytes?: number;
   copy_total_bytes?: number;
   archive?: ArchiveStatus;
+  disk_forecast?: DiskForecast;
 }
 
 export interface SqliteMirror {
@@ -1825,6 +1826,12 @@ export interface ArchiveStatus {
   repaired_records?: number;
   checked_at?: string;
   problem?: string;
+}
+
+export interface DiskForecast {
+  growth_bytes_per_day?: number;
+  full_at?: string;
+  cause?: string;
 }
 
 export interface AuditMetadata {

@@ -9,7 +9,7 @@ import type {
 } from "@corvo/gen/corvo/rest-types.js";
 import { Failure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
-import { shortDuration } from "../text/format.js";
+import { byteText, shortDuration } from "../text/format.js";
 import { archiveChecks } from "./archive-checks.js";
 import { diskAdvice, type Finding, fail, freeSpace, ok, warn } from "./finding.js";
 
@@ -29,6 +29,7 @@ export async function clusterChecks(session: Session, status: GetClusterStatusRe
   if (groups.length > 0 && status.leader_id) findings.push(shards(groups));
   findings.push(...(status.setting_differences ?? []).map(differentSetting));
   findings.push(...nodes.flatMap((node) => certificate(node, session.io.nowMs())));
+  findings.push(...nodes.flatMap((node) => diskForecast(node, session.io.nowMs())));
   if (status.raft_nosync)
     findings.push(
       warn(
@@ -171,6 +172,30 @@ export const diverged = (node: string): Finding =>
     "do not delete its data directory, which may hold the only copy of acknowledged jobs",
     "docs/operations/troubleshooting.md#a-node-has-diverged",
   );
+
+const growthCauses: Readonly<Record<string, [what: string, remedy: string]>> = {
+  finished: [
+    "finished jobs",
+    "find the largest queues with corvo queues and keep fewer of their jobs with corvo retention set",
+  ],
+  unfinished: ["a growing backlog", "find the backlog with corvo queues and start more workers"],
+  other: ["the files of other programs", "find those files with du and move them"],
+};
+
+function diskForecast({ id, reachable, disk_forecast: forecast }: ClusterNode, nowMs: number): Finding[] {
+  if (forecast === undefined || reachable === false) return [];
+  if (!forecast.full_at) return [ok("disk", `the disk of ${id} is not expected to fill within two weeks`)];
+  const left = shortDuration(Math.max(60_000, Date.parse(forecast.full_at) - nowMs));
+  const [what, remedy] = growthCauses[forecast.cause ?? ""] ?? growthCauses.finished;
+  return [
+    warn(
+      "disk",
+      `the disk of ${id} will be full in about ${left}: it gains ${byteText(forecast.growth_bytes_per_day ?? 0)} a day, mostly from ${what}`,
+      `enlarge the disk, or ${remedy}`,
+      "docs/operations/troubleshooting.md#the-disk-will-be-full-soon",
+    ),
+  ];
+}
 
 /** Tools that renew certificates normally do so earlier than this. */
 const renewalMs = 14 * 86_400_000;

@@ -48,8 +48,14 @@ export function clusterSummary({ status, nodes, leaderId, groups }: GetClusterSt
           ? `Writes still work, and the cluster tolerates ${count(spare, "more failure")}.`
           : "Writes still work, but one more node failure would stop them.",
     };
+  const troubled = nodes.filter(
+    ({ archive, diskForecast }) => archive?.damagedRecords || archive?.lostRecords || diskForecast?.fullAt,
+  );
   return {
-    first: `All ${nodes.length} nodes are healthy.`,
+    first:
+      troubled.length > 0
+        ? `Check the disk of ${troubled.map(({ id }) => id).join(", ")}.`
+        : `All ${nodes.length} nodes are healthy.`,
     more: `The cluster tolerates ${count(spare, "node failure")}.`,
   };
 }

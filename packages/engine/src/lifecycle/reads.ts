@@ -566,6 +566,18 @@ export class JobReads {
     return { unfinishedBytes, finishedBytes };
   }
 
+  /** Lists the queues that have finished jobs, with the size of those jobs, their average retention and their size limit. */
+  retainedByQueue(): { serial: number; bytes: number; keepMs: number; maxBytes: number }[] {
+    const { queues, archive } = this.state;
+    return [...queues.bySerial.values()].flatMap((queue) => {
+      const { serial, completed, dead, cancelled, finishedBytes: bytes, retention } = queue;
+      const jobs = completed + dead + cancelled;
+      if (jobs === 0) return [];
+      const sumMs = [completed, dead, cancelled].reduce((sum, count, i) => sum + count * archive.keepMs(queue, i), 0);
+      return { serial, bytes, keepMs: sumMs / jobs, maxBytes: retention.maxBytes };
+    });
+  }
+
   /** A low estimate of the size of a snapshot. Unlike the memory of the state, it falls when jobs finish. */
   get snapshotBytes(): number {
     const s = this.state;

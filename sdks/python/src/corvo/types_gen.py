@@ -51,6 +51,7 @@ __all__ = [
     "SnapshotInfo",
     "NodeInfo",
     "ArchiveStatus",
+    "DiskForecast",
     "SearchIndexStatus",
     "LeaderChange",
     "ShardStatus",
@@ -812,6 +813,8 @@ class NodeInfo:
             node is not receiving one.
         archive: What the node has found in its archive, which holds finished jobs and large payloads. Only
             admins of the whole server see it.
+        disk_forecast: When the node expects its disk to be full. It is not set during a new node's first
+            five minutes, and only admins of the whole server see it.
     """
 
     id: str
@@ -840,6 +843,7 @@ class NodeInfo:
     copied_bytes: int
     copy_total_bytes: int
     archive: ArchiveStatus | None
+    disk_forecast: DiskForecast | None
 
 
 def decode_node_info(message: cluster_pb2.ClusterNode) -> NodeInfo:
@@ -870,6 +874,7 @@ def decode_node_info(message: cluster_pb2.ClusterNode) -> NodeInfo:
         copied_bytes=message.copied_bytes,
         copy_total_bytes=message.copy_total_bytes,
         archive=decode_archive_status(message.archive) if message.HasField("archive") else None,
+        disk_forecast=decode_disk_forecast(message.disk_forecast) if message.HasField("disk_forecast") else None,
     )
 
 
@@ -906,6 +911,31 @@ def decode_archive_status(message: cluster_pb2.ArchiveStatus) -> ArchiveStatus:
         repaired_records=message.repaired_records,
         checked_at=message.checked_at.ToDatetime(UTC) if message.HasField("checked_at") else None,
         problem=message.problem or None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class DiskForecast:
+    """A node's estimate of how its disk fills if jobs keep arriving at the recent rate. It takes retention and size
+    limits into account.
+
+    Attributes:
+        growth_bytes_per_day: How fast the used space is growing, in bytes per day.
+        full_at: When the disk will be full. It is not set if that is not expected within two weeks.
+        cause: What grows fastest: `finished` jobs, `unfinished` jobs, or the files of `other` programs. It
+            is empty unless `full_at` is set.
+    """
+
+    growth_bytes_per_day: int
+    full_at: datetime | None
+    cause: str | None
+
+
+def decode_disk_forecast(message: cluster_pb2.DiskForecast) -> DiskForecast:
+    return DiskForecast(
+        growth_bytes_per_day=message.growth_bytes_per_day,
+        full_at=message.full_at.ToDatetime(UTC) if message.HasField("full_at") else None,
+        cause=message.cause or None,
     )
 
 

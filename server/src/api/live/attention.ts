@@ -33,7 +33,7 @@ const groupsSearched = 100;
 export function attention(deps: LiveDeps, call: Call, queues: readonly QueueRow[], nowMs: number): Item[] {
   const parts = overviewPartsOf(call);
   return [
-    ...(parts.includes("cluster") ? [...nodes(deps), ...storage(deps, call)] : []),
+    ...(parts.includes("cluster") ? [...nodes(deps), ...storage(deps, call), ...disks(deps, call)] : []),
     ...queues.flatMap((queue) => noWorker(queue, nowMs)).sort(byJobs),
     ...(parts.includes("errors") ? recentlyFailing(deps, call, queues, nowMs).sort(byJobs) : []),
     ...queues.flatMap((queue) => growing(deps, call, queue, nowMs)).sort(byJobs),
@@ -58,6 +58,24 @@ function nodes({ membership }: LiveDeps): Item[] {
 function storage({ replica }: LiveDeps, call: Call): Item[] {
   const refusal = replica.rejectsNewWork(namespaceOfJobs(call));
   return refusal === undefined ? [] : [{ kind: "storage", message: `new jobs are rejected: ${refusal.message}` }];
+}
+
+function* disks(deps: LiveDeps, call: Call): Generator<Item> {
+  for (const { id: name, reachable, archive, diskForecast } of deps.clusterStatus(call).nodes ?? []) {
+    if (!reachable) continue;
+    const records = (archive?.damagedRecords ?? 0) + (archive?.lostRecords ?? 0);
+    if (records > 0)
+      yield {
+        kind: "archive",
+        name,
+        message: `${records} ${records === 1 ? "record" : "records"} in the archive ${records === 1 ? "is" : "are"} damaged`,
+      };
+    if (diskForecast?.fullAt === undefined) continue;
+    const hours = Math.round((1000 * Number(diskForecast.fullAt.seconds) - deps.clock.nowMs()) / hourMs);
+    const time =
+      hours < 2 ? "less than 2 hours" : hours < 48 ? `about ${hours} hours` : `about ${Math.round(hours / 24)} days`;
+    yield { kind: "disk", name, message: `the disk will be full in ${time} at the current rate` };
+  }
 }
 
 function noWorker(queue: QueueRow, nowMs: number): Item[] {

@@ -125,7 +125,10 @@ export function clusterStatus(
       latestTerm: BigInt(snapshot?.term ?? 0),
       latestSize: BigInt(snapshot?.bytes ?? 0),
     },
-    nodes: who === undefined || who.ownsServerSettings ? nodes : nodes.map((node) => ({ ...node, archive: undefined })),
+    nodes:
+      who === undefined || who.ownsServerSettings
+        ? nodes
+        : nodes.map((node) => ({ ...node, archive: undefined, diskForecast: undefined })),
     engineLevel: Math.min(...shards.map((shard) => shard.replica.engine.level)),
     leaderChanges: leaderChanges(deps),
     leaderSince: leaderSince(deps),

@@ -114,6 +114,14 @@ export class Metrics {
     this.namespaceGauge(source);
     this.diskUsageGauge(source);
     gauge(
+      "corvo_disk_full_in_seconds",
+      "Seconds until this node's data disk is full at the recent rate of growth, taking retention into account. It is +Inf if that is not expected within two weeks, and during a new node's first five minutes.",
+      () => {
+        const fullAt = source.reports.diskForecast?.fullAt;
+        return fullAt ? Math.max(0, Number(fullAt.seconds) - clock.nowMs() / 1000) : Number.POSITIVE_INFINITY;
+      },
+    );
+    gauge(
       "corvo_live_jobs",
       "Number of jobs that have not finished yet.",
       totalOf(source, ({ engine }) => engine.liveJobs),

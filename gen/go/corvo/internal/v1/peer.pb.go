@@ -572,7 +572,9 @@ type PeerReport struct {
 	// See ClusterNode.copy_total_bytes.
 	CopyTotalBytes uint64 `protobuf:"varint,33,opt,name=copy_total_bytes,json=copyTotalBytes,proto3" json:"copy_total_bytes,omitempty"`
 	// See ClusterNode.archive.
-	Archive       *v1.ArchiveStatus `protobuf:"bytes,19,opt,name=archive,proto3" json:"archive,omitempty"`
+	Archive *v1.ArchiveStatus `protobuf:"bytes,19,opt,name=archive,proto3" json:"archive,omitempty"`
+	// See ClusterNode.disk_forecast.
+	DiskForecast  *v1.DiskForecast `protobuf:"bytes,34,opt,name=disk_forecast,json=diskForecast,proto3" json:"disk_forecast,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -768,6 +770,13 @@ func (x *PeerReport) GetArchive() *v1.ArchiveStatus {
 	return nil
 }
 
+func (x *PeerReport) GetDiskForecast() *v1.DiskForecast {
+	if x != nil {
+		return x.DiskForecast
+	}
+	return nil
+}
+
 // A report that has arrived.
 type PeerEcho struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -932,7 +941,7 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\x0eREASON_REMOVED\x10\x04\x12\x14\n" +
 	"\x10REASON_DUPLICATE\x10\x05\x12\x12\n" +
 	"\x0eREASON_TOO_OLD\x10\x06\x12\x13\n" +
-	"\x0fREASON_STOPPING\x10\a\"\xfc\a\n" +
+	"\x0fREASON_STOPPING\x10\a\"\xb9\b\n" +
 	"\n" +
 	"PeerReport\x12*\n" +
 	"\fwall_time_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\n" +
@@ -961,7 +970,8 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\vsync_p50_us\x18\x1f \x01(\rB\b\x8a\xb5\x18\x042\x02usR\tsyncP50Us\x12!\n" +
 	"\fcopied_bytes\x18  \x01(\x04R\vcopiedBytes\x12(\n" +
 	"\x10copy_total_bytes\x18! \x01(\x04R\x0ecopyTotalBytes\x121\n" +
-	"\aarchive\x18\x13 \x01(\v2\x17.corvo.v1.ArchiveStatusR\aarchive\"h\n" +
+	"\aarchive\x18\x13 \x01(\v2\x17.corvo.v1.ArchiveStatusR\aarchive\x12;\n" +
+	"\rdisk_forecast\x18\" \x01(\v2\x16.corvo.v1.DiskForecastR\fdiskForecast\"h\n" +
 	"\bPeerEcho\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\x04R\x06member\x12!\n" +
 	"\asent_us\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02usR\x06sentUs\x12!\n" +
@@ -1006,6 +1016,7 @@ var file_corvo_internal_v1_peer_proto_goTypes = []any{
 	(*PeerStateHash)(nil),    // 8: corvo.internal.v1.PeerStateHash
 	nil,                      // 9: corvo.internal.v1.PeerHello.SettingsEntry
 	(*v1.ArchiveStatus)(nil), // 10: corvo.v1.ArchiveStatus
+	(*v1.DiskForecast)(nil),  // 11: corvo.v1.DiskForecast
 }
 var file_corvo_internal_v1_peer_proto_depIdxs = []int32{
 	1,  // 0: corvo.internal.v1.PeerHello.lane:type_name -> corvo.internal.v1.PeerLane
@@ -1016,11 +1027,12 @@ var file_corvo_internal_v1_peer_proto_depIdxs = []int32{
 	4,  // 5: corvo.internal.v1.PeerReport.acknowledged:type_name -> corvo.internal.v1.PeerAcknowledged
 	7,  // 6: corvo.internal.v1.PeerReport.echoes:type_name -> corvo.internal.v1.PeerEcho
 	10, // 7: corvo.internal.v1.PeerReport.archive:type_name -> corvo.v1.ArchiveStatus
-	8,  // [8:8] is the sub-list for method output_type
-	8,  // [8:8] is the sub-list for method input_type
-	8,  // [8:8] is the sub-list for extension type_name
-	8,  // [8:8] is the sub-list for extension extendee
-	0,  // [0:8] is the sub-list for field type_name
+	11, // 8: corvo.internal.v1.PeerReport.disk_forecast:type_name -> corvo.v1.DiskForecast
+	9,  // [9:9] is the sub-list for method output_type
+	9,  // [9:9] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_peer_proto_init() }

@@ -25,6 +25,7 @@ import { age, amount, bytes, duration, exact, rate } from "../../words/numbers.j
 import { clock, msOf } from "../../words/time.js";
 import { BackupButton } from "./backup.js";
 import { DiskUsage } from "./disk-usage.js";
+import { StorageHealth } from "./storage-health.js";
 
 const { getClusterStatus, transferLeadership, drainNode, undrainNode } = ClusterService.method;
 const backup = corvo("backup", "corvo.backup");
@@ -77,6 +78,7 @@ export default function ClusterPage() {
               idOf={({ shard }) => String(shard)}
             />
           )}
+          <StorageHealth nodes={cluster.nodes} />
           <Facts cluster={cluster} />
           {cluster.diskUsage && <DiskUsage nodeId={cluster.nodeId} usage={cluster.diskUsage} />}
         </>

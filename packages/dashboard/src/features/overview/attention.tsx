@@ -26,6 +26,8 @@ const queue = ({ name }: Attention): string => at("queues", name);
 const kinds: Readonly<Record<string, Kind>> = {
   node: { tone: "dead", icon: "offline", action: "View cluster", to: () => "cluster" },
   storage: { tone: "dead", icon: "warn", action: "View cluster", to: () => "cluster" },
+  archive: { tone: "dead", icon: "warn", action: "View damage", to: () => "cluster" },
+  disk: { tone: "held", icon: "warn", action: "View forecast", to: () => "cluster" },
   no_worker: { tone: "blocked", icon: "blocked", action: "View queue", to: queue },
   dying: {
     tone: "dead",
