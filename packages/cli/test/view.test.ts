@@ -35,6 +35,7 @@ test("search sends every filter, and prints JSON, ids or a table", async () => {
     "search --created-after 2025-01-01 --attempt-min 0 --attempt-max 3 --has-errors --agent --worker-id w --queue-prefix e --job-id-prefix job_1 --limit 1",
   );
   expect(sent()).toEqual({
+    allow_partial: true,
     ...{ created_after: "2025-01-01T00:00:00Z", attempt_min: 0, attempt_max: 3, has_errors: true, agent: true },
     ...{ worker_id: "w", queue_prefix: "e", job_id_prefix: "job_1", limit: 1 },
   });

@@ -1,9 +1,15 @@
 // Encodes the cursors with which a client pages through search results.
 
+/** A place in the order of a search. `key` is the value by which it sorts. */
+export interface Position {
+  key: number;
+  seq: number;
+}
+
 /** Where a page starts. */
 export interface Cursor {
   /** The last row of the previous page, with its value of the sort field. */
-  after?: { key: number; seq: number };
+  after?: Position;
   /** The number of rows to skip, in a cursor from Corvo 0.3. */
   offset: number;
 }
@@ -11,17 +17,20 @@ export interface Cursor {
 /** Thrown for a cursor that no search with this order has returned. */
 export class BadCursor extends Error {}
 
-/** The SQL for each sort field. Sorting by creation time uses the sequence, and is the default. */
+/** The column for each sort field. Sorting by creation time uses the sequence, and is the default. */
 const sorts = new Map([
-  ["priority", "j.priority"],
-  ["started_at", "ifnull(j.started, -1)"],
-  ["completed_at", "ifnull(j.completed, -1)"],
-  ["attempt", "j.attempt"],
+  ["priority", "priority"],
+  ["started_at", "started"],
+  ["completed_at", "completed"],
+  ["attempt", "attempt"],
 ]);
 
-/** The SQL expression and the direction by which a search sorts. */
+/** Returns the SQL by which a column sorts. A missing value is the lowest. */
+export const sortExpression = (column: string): string => `ifnull(j.${column}, -1)`;
+
+/** The column and the direction by which a search sorts. */
 export function orderOf(query: { sort: string; order: string }): { sort: string; order: "ASC" | "DESC" } {
-  return { sort: sorts.get(query.sort) ?? "j.seq", order: query.order === "asc" ? "ASC" : "DESC" };
+  return { sort: sorts.get(query.sort) ?? "seq", order: query.order === "asc" ? "ASC" : "DESC" };
 }
 
 export function writeCursor(sort: string, order: string, key: number, seq: number): string {

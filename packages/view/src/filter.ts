@@ -1,12 +1,12 @@
-// Plans a search. It translates a job filter to SQL conditions, and chooses the index to read from the number of jobs
-// in each queue and state.
+// Plans a search. It translates a job filter to SQL conditions on jobs and on the summaries of their blocks.
 
 import { jobIdSequences } from "@corvo/protocol";
 import { type FlowFilter, wantedFlowValues } from "./flow.js";
 import { type Condition, jqCondition } from "./jq.js";
 import { jsonContains, textContains } from "./json-text.js";
 import { priorityNumber } from "./priorities.js";
-import { indexedStateCondition, indexedStates } from "./schema.js";
+import type { Db } from "./schema.js";
+import { chooseSources, countJobs, type IndexedValue, type QueueFacts, type Source } from "./sources.js";
 import { flowPair, pairCondition, rarePair, tagCondition, tagPair } from "./tags.js";
 import { type WaitingFilter, waitingCondition } from "./waiting.js";
 import { termsOfPart } from "./words.js";
@@ -54,18 +54,6 @@ export interface JobFilter extends FlowFilter, WaitingFilter {
   cause?: string;
 }
 
-/** One way to read the table. Its rows meet `condition` and are sorted by `seq`. */
-export interface Source {
-  /** The SQL that names the table and the index to use. */
-  from: string;
-  /**
-   * The column with `seq` in the order of the index. SQLite does not know that both columns are equal, and would sort
-   * all rows.
-   */
-  seq: "j.seq" | "t.seq" | "w.rowid";
-  condition: Condition;
-}
-
 /** What a job's payload must meet. The search index has no payloads, so a scan reads each one and then tests it. */
 export interface PayloadTest {
   /** Conditions on a job's columns and on `j.payload`. If there are none, no payload needs to be read. */
@@ -80,20 +68,15 @@ export interface Plan {
   sources: Source[];
   /** Conditions that are checked for each row. */
   rest: Condition[];
+  /** The lowest and the highest sequence that can match. */
+  range: { low: number; high: number };
+  /** What the summary of a block meets if one of its finished jobs matches. */
+  blocks: Condition;
   test: PayloadTest;
   /** The number of results, if `sources` alone determine them. */
   known: number | undefined;
   /** The queues and states of the results, if `sources` alone determine them. */
   scope?: { queues: readonly QueueFacts[]; states: readonly number[] };
-}
-
-/** Facts about a queue in the view. */
-export interface QueueFacts {
-  serial: number;
-  name: string;
-  hasTextIndex: boolean;
-  /** The number of jobs in each state. */
-  counts: readonly number[];
 }
 
 const stateNumbers = new Map([
@@ -106,51 +89,34 @@ const stateNumbers = new Map([
   ["cancelled", 7],
   ["scheduled", 8],
 ]);
-const allStates = [1, 2, 3, 4, 5, 6, 7, 8];
-/** With more sources, a union costs more than it saves. */
-const sourcesMax = 64;
-/** If queue and state match more rows than this, the rows of a tag or a flow are read through the index of tags. */
-const tagIndexRowsMin = 2_000;
-/** SQLite checks no time limit while it intersects the jobs of the terms, so it gets at most this many. */
-const termsMax = 12;
 
 /** Chooses how to execute a filter, from the content of the view. Throws BadCondition. */
 export function planFilter(
+  db: Db,
   filter: JobFilter,
   queues: readonly QueueFacts[],
   seqRange: (createdAfter: number, createdBefore: number) => { low: number; high: number; exact: boolean },
   test = payloadTest(filter),
 ): Plan {
-  const nothing: Plan = { sources: [], rest: [], test, known: 0 };
+  const rest = conditions(filter);
+  const range = { low: 0, high: Number.MAX_SAFE_INTEGER };
+  const plan: Plan = { sources: [], rest, range, blocks: blockCondition(filter), test, known: 0 };
   const states = chosenStates(filter);
   const chosen = chosenQueues(filter, queues);
-  const rest = conditions(filter);
-  if (states.length === 0 || chosen?.length === 0) return nothing;
-  if (filter.createdAfter !== undefined || filter.createdBefore !== undefined || filter.idPrefix) {
-    const range = createdRange(filter);
-    const { low, high, exact } = seqRange(range.after, range.before);
-    if (low > high) return nothing;
-    if (!exact) rest.unshift({ sql: "j.created > ? AND j.created < ?", values: [range.after, range.before] });
-    rest.unshift({ sql: "j.seq BETWEEN ? AND ?", values: [low, high] });
+  const count = countJobs(chosen ?? queues, states);
+  const { idPrefix = "" } = filter;
+  if (count === 0 || !("job_".startsWith(idPrefix) || /^job_[0-9a-f]+$/.test(idPrefix))) return plan;
+  const hasRange = filter.createdAfter !== undefined || filter.createdBefore !== undefined || idPrefix !== "";
+  if (hasRange) {
+    const { after, before } = createdRange(filter);
+    const { low, high, exact } = seqRange(after, before);
+    if (low > high) return plan;
+    if (!exact) rest.unshift({ sql: "j.created > ? AND j.created < ?", values: [after, before] });
+    plan.range = { low, high };
   }
-  const all = chosen ?? queues;
-  const isEveryQueue = all.length === queues.length;
-  // Chosen queues are checked even if they are all that the view has: this condition separates the tenants.
-  const inQueues = chosen === undefined ? [] : [queueCondition(chosen, isEveryQueue)];
-  const inScope = [...inQueues, ...stateCondition(states)];
-  const count = all.reduce((sum, q) => sum + states.reduce((part, state) => part + q.counts[state], 0), 0);
-  if (count === 0) return nothing;
-  const rare = rareSource(filter, count);
-  if (rare !== undefined) return { sources: [rare], rest: [...inScope, ...rest], test, known: undefined };
-  if (test.terms.length > 0 && all.some((queue) => queue.hasTextIndex))
-    return { sources: textSources(all, states, test.terms), rest: [...inScope, ...rest], test, known: undefined };
-  const simple = rest.length === 0 && test.conditions.length === 0;
-  const facts = { test, known: simple ? count : undefined, scope: simple ? { queues: all, states } : undefined };
-  const byState = isEveryQueue ? stateSources(states) : undefined;
-  if (byState !== undefined) return { sources: byState, rest: [...inQueues, ...rest], ...facts };
-  const byQueue = queueSources(all, states);
-  if (byQueue !== undefined) return { sources: byQueue, rest, ...facts };
-  return { sources: [everyJob], rest: [...inScope, ...rest], ...facts };
+  const sources = chooseSources(db, { all: queues, chosen, states }, indexedValues(filter), test.terms);
+  if (hasRange || rest.length > 0 || test.conditions.length > 0) return { ...plan, sources, known: undefined };
+  return { ...plan, sources, known: count, scope: { queues: chosen ?? queues, states } };
 }
 
 /** Returns the states in which a job can match. Holds and suspension imply states that have an index. */
@@ -171,30 +137,6 @@ function payloadTest({ payloadContains, payloadJq }: JobFilter): PayloadTest {
   };
 }
 
-/**
- * Returns the sources for the jobs that may have all of these terms: those that the text index finds, those that it has
- * not indexed yet, and all jobs of the queues without a text index.
- */
-function textSources(queues: readonly QueueFacts[], states: readonly number[], terms: readonly string[]): Source[] {
-  const among = (hasTextIndex: boolean) => queues.filter((queue) => queue.hasTextIndex === hasTextIndex);
-  const timed = (some: readonly QueueFacts[]): string => `in_time() AND ${queueCondition(some, true).sql}`;
-  const query = terms.slice(0, termsMax).map((term) => `"${term}"`);
-  const isIndexed = "NOT EXISTS (SELECT 1 FROM unindexed u WHERE u.seq = j.seq)";
-  return [
-    {
-      from: "words w CROSS JOIN jobs j ON j.seq = w.rowid",
-      seq: "w.rowid",
-      condition: { sql: `w.words MATCH ? AND ${timed(among(true))} AND ${isIndexed}`, values: [query.join(" AND ")] },
-    },
-    {
-      from: "unindexed t CROSS JOIN jobs j ON j.seq = t.seq",
-      seq: "t.seq",
-      condition: { sql: timed(among(true)), values: [] },
-    },
-    ...(queueSources(among(false), states) ?? [{ ...everyJob, condition: { sql: timed(among(false)), values: [] } }]),
-  ];
-}
-
 /** Returns those of the view's queues that the filter allows, or undefined if it does not restrict them. */
 function chosenQueues(filter: JobFilter, queues: readonly QueueFacts[]): readonly QueueFacts[] | undefined {
   const { queue, queuePrefix, onlyQueues } = filter;
@@ -206,73 +148,41 @@ function chosenQueues(filter: JobFilter, queues: readonly QueueFacts[]): readonl
   );
 }
 
-/**
- * Returns a source for a value that few jobs have, if the filter has one. `count` is the number of jobs in the filter's
- * queues and states.
- */
-function rareSource(filter: JobFilter, count: number): Source | undefined {
-  for (const [value, column] of [
-    [filter.uniqueKey, "unique_key"],
-    [filter.batch, "batch"],
-    [filter.parent, "parent"],
-    [filter.chain, "chain"],
-  ] as const)
-    if (value) return tagged(rarePair(column, value));
-  if (filter.agent) return tagged(rarePair("agent", ""));
-  for (const [value, column, index] of [
-    [filter.worker, "worker", "jobs_worker"],
-    [filter.cause, "cause", "jobs_cause"],
-  ] as const)
-    if (value) return jobsBy(index, { sql: `j.${column} = ?`, values: [value] });
-  if (count <= tagIndexRowsMin) return undefined;
-  const [flowValue] = wantedFlowValues(filter);
-  if (flowValue !== undefined) return tagged(flowPair(flowValue));
-  return filter.tags?.length ? tagged(tagPair(...filter.tags[0])) : undefined;
+/** Returns the values of a filter that an index can find, starting with those that the fewest jobs should have. */
+function indexedValues(f: JobFilter): IndexedValue[] {
+  const found: IndexedValue[] = [];
+  const inJobs = (index: string, sql: string, value: string) =>
+    found.push({ table: `jobs j ${index}`, seq: "j.seq", condition: { sql, values: [value] } });
+  const inTags = (pair: string) =>
+    found.push({ table: "tags t", seq: "t.seq", condition: { sql: "t.pair = ?", values: [pair] } });
+  if (f.seqs) inJobs("NOT INDEXED", "j.seq IN (SELECT value FROM json_each(?))", JSON.stringify(f.seqs));
+  if (f.uniqueKey) inTags(rarePair("unique_key", f.uniqueKey));
+  for (const column of ["batch", "parent", "chain"] as const) if (f[column]) inTags(rarePair(column, f[column]));
+  if (f.agent) inTags(rarePair("agent", ""));
+  if (f.worker) inJobs("INDEXED BY jobs_worker", "j.worker = ?", f.worker);
+  if (f.cause) inJobs("INDEXED BY jobs_cause", "j.cause = ?", f.cause);
+  for (const value of wantedFlowValues(f)) inTags(flowPair(value));
+  for (const [key, value] of f.tags ?? []) inTags(tagPair(key, value));
+  return found;
 }
 
-/** Returns sources that contain exactly the jobs in these states, or undefined if a state has no index. */
-function stateSources(states: readonly number[]): Source[] | undefined {
-  if (states.length === allStates.length) return [everyJob];
-  if (!states.every((state) => indexedStates.has(state))) return undefined;
-  return states.map((state) =>
-    jobsBy("jobs_state", { sql: `j.state = ${state} AND ${indexedStateCondition("j.state")}`, values: [] }),
-  );
-}
-
-/**
- * Returns sources that contain exactly the jobs in these queues and states, or undefined if there would be too many.
- */
-function queueSources(queues: readonly QueueFacts[], states: readonly number[]): Source[] | undefined {
-  const sources = queues.flatMap(({ serial, counts }) =>
-    states
-      .filter((state) => counts[state] > 0)
-      .map((state) => jobsBy("jobs_queue", { sql: `j.queue = ? AND j.state = ${state}`, values: [serial] })),
-  );
-  return sources.length <= sourcesMax ? sources : undefined;
-}
-
-function jobsBy(index: string, condition: Condition): Source {
-  return { from: `jobs j INDEXED BY ${index}`, seq: "j.seq", condition };
-}
-
-function tagged(pair: string): Source {
-  return {
-    from: "tags t CROSS JOIN jobs j ON j.seq = t.seq",
-    seq: "t.seq",
-    condition: { sql: "t.pair = ?", values: [pair] },
-  };
-}
-
-const everyJob: Source = { from: "jobs j", seq: "j.seq", condition: { sql: "1", values: [] } };
-
-/** The unary plus keeps SQLite from using the index of queues, with which it would sort every job for each page. */
-function queueCondition(queues: readonly QueueFacts[], isEveryQueue: boolean): Condition {
-  const serials = queues.map(({ serial }) => Math.trunc(serial)).join(", ");
-  return { sql: `${isEveryQueue ? "+" : ""}j.queue IN (${serials})`, values: [] };
-}
-
-function stateCondition(states: readonly number[]): Condition[] {
-  return states.length < allStates.length ? [{ sql: `j.state IN (${states.join(", ")})`, values: [] }] : [];
+function blockCondition(f: JobFilter): Condition {
+  // A finished job has no scheduled time.
+  if (f.scheduledAfter !== undefined || f.scheduledBefore !== undefined) return { sql: "0", values: [] };
+  const all: [number | undefined, string][] = [
+    [f.priority ? priorityNumber(f.priority) : undefined, "(priorities >> ?) & 1"],
+    [f.hasErrors || f.errorContains ? 1 : undefined, "has_errors = ?"],
+    [f.startedAfter, "started_max > ?"],
+    [f.startedBefore, "started_min < ? AND started_max > -1"],
+    [f.completedAfter, "completed_max > ?"],
+    [f.completedBefore, "completed_min < ? AND completed_max > -1"],
+    [f.expiresAfter, "expires_max > ?"],
+    [f.expiresBefore, "expires_min < ?"],
+    [f.attemptMin, "attempt_max >= ?"],
+    [f.attemptMax, "attempt_min <= ?"],
+  ];
+  const used = all.filter(([value]) => value !== undefined);
+  return { sql: used.map(([, sql]) => sql).join(" AND ") || "1", values: used.map(([value]) => value!) };
 }
 
 function conditions(f: JobFilter): Condition[] {

@@ -32,6 +32,8 @@ test("a search that runs out of time fails, unless it may return a partial resul
     hasMore: true,
     totalAtLeast: true,
   });
+  expect(view.page({ filter, allowPartial: true }, 5000).durationMs).toBeLessThan(600n);
+  view.readMs = 1;
   expect(view.page({ filter, allowPartial: true }, 5000)).toMatchObject({ partial: false, hasMore: false, total: 5n });
 });
 
@@ -78,6 +80,7 @@ test("a selection continues in parts until it has all jobs", () => {
     ["q.0", 7, 3, "", false],
     ["q.1", 7, 2, "", false],
   ]);
+  view.readMs = 1;
   expect(view.searcher.select(filter, 4, view.nowMs + 5000)).toMatchObject({ cut: true, continuesBefore: undefined });
 });
 

@@ -1,27 +1,12 @@
 // Walks through the rows that a plan selects, in the order of a search, and tests their payloads.
 
-import type { Cursor } from "./cursor.js";
-import type { Plan, Source } from "./filter.js";
+import type { Plan } from "./filter.js";
 import type { Condition } from "./jq.js";
-import { DamagedPayload, type Payload, type PayloadLocation, type PayloadReader, payloadColumns } from "./payloads.js";
+import { DamagedPayload, type Payload, type PayloadReader } from "./payloads.js";
 import type { Db } from "./schema.js";
+import { type Candidate, type ReadOptions, SourceReader } from "./source-reader.js";
 
-/** A row that meets all conditions that do not concern its payload. */
-export interface Candidate extends PayloadLocation {
-  queue: number;
-  state: number;
-  /** The value by which the search sorts. */
-  key: number;
-}
-
-export interface ScanOptions {
-  /** The SQL expression to sort by. The default order is newest first. */
-  sort?: string;
-  order?: "ASC" | "DESC";
-  /** The scan starts after this position. */
-  after?: Cursor["after"];
-  /** The caller needs at most this many matches. */
-  limit?: number;
+export interface ScanOptions extends ReadOptions {
   /** SQL columns to compute for each match. They may use `j.payload`. */
   columns?: Condition;
 }
@@ -51,7 +36,8 @@ export class Scanner {
     const { columns, limit } = options;
     const candidates = this.candidates(plan, conditions.length === 0 ? options : { ...options, limit: undefined });
     if (conditions.length === 0 && columns === undefined) {
-      for (const [job, payload] of this.payloads.each(candidates, limit)) yield { job, match: [], payload };
+      for (const [job, payload] of this.payloads.each(candidates, limit))
+        yield { job, match: job.isProgress ? undefined : [], payload };
       return;
     }
     // Each condition can take long for a large payload. SQLite would move a separate `in_time()` before all of them.
@@ -62,7 +48,7 @@ export class Scanner {
     const test = this.db.prepare(`SELECT ${columns?.sql ?? "1"} FROM ${from} WHERE ${where}`).raw();
     const values = [...(columns?.values ?? []), ...conditions.flatMap((condition) => condition.values)];
     for (const [job, read] of this.payloads.each(candidates)) {
-      const payload = read();
+      const payload = job.isProgress ? "gone" : read();
       if (payload === "damaged") throw DamagedPayload.of(job);
       const match = payload === "gone" ? undefined : test.get(values, { payload, seq: job.seq });
       yield { job, match: match as unknown[] | undefined, payload: () => payload };
@@ -72,10 +58,12 @@ export class Scanner {
   /** Merges the sorted rows of the plan's sources. */
   private *candidates(plan: Plan, options: ScanOptions): Generator<Candidate> {
     const sign = options.order === "ASC" ? 1 : -1;
-    const isBefore = (a: Candidate, b: Candidate): boolean => sign * (a.key - b.key || a.seq - b.seq) < 0;
+    // One source's progress must not pass another source's job at the same position.
+    const isBefore = (a: Candidate, b: Candidate): boolean =>
+      (sign * (a.key - b.key || a.seq - b.seq) || (b.isProgress ? -1 : 1)) < 0;
     const opened: Iterator<Candidate>[] = [];
     try {
-      for (const source of plan.sources) opened.push(this.rowsOf(source, plan.rest, options));
+      for (const source of plan.sources) opened.push(new SourceReader(this.db, plan, source, options).rows());
       const heads = opened.map((rows) => rows.next().value as Candidate | undefined);
       for (;;) {
         let first = -1;
@@ -89,34 +77,4 @@ export class Scanner {
       for (const rows of opened) rows.return?.();
     }
   }
-
-  private rowsOf(source: Source, rest: readonly Condition[], options: ScanOptions): Iterator<Candidate> {
-    const { sort = "j.seq", order = "DESC", after, limit = -1 } = options;
-    const beyond = order === "ASC" ? ">" : "<";
-    const conditions = [...rest];
-    if (after !== undefined)
-      conditions.unshift(
-        sort === "j.seq"
-          ? { sql: `${source.seq} ${beyond} CAST(? AS INTEGER)`, values: [after.seq] }
-          : { sql: `(${sort}, j.seq) ${beyond} (?, ?)`, values: [after.key, after.seq] },
-      );
-    const by = sort === "j.seq" ? `${source.seq} ${order}` : `${sort} ${order}, j.seq ${order}`;
-    const what = `${payloadColumns}, j.queue, j.state, ${sort} AS key`;
-    const [sql, values] = select(what, source, conditions, ` ORDER BY ${by} LIMIT ?`);
-    return this.db.prepare(sql).iterate(...values, limit) as Iterator<Candidate>;
-  }
-}
-
-/** Builds a SELECT in which cheap conditions come first, and the time limit is checked for every row. */
-export function select(
-  what: string,
-  source: Source,
-  rest: readonly Condition[],
-  tail = "",
-): [sql: string, values: Condition["values"]] {
-  const where = [source.condition.sql, "in_time()", ...rest.map((one) => `(${one.sql})`)].join(" AND ");
-  return [
-    `SELECT ${what} FROM ${source.from} WHERE ${where}${tail}`,
-    [...source.condition.values, ...rest.flatMap((one) => one.values)],
-  ];
 }

@@ -27,5 +27,5 @@ test("the index of states has all that the condition says, and no other", () => 
     .prepare(`SELECT state FROM jobs INDEXED BY jobs_state WHERE ${condition} ORDER BY state`)
     .pluck()
     .all();
-  expect(found).toEqual([3, 5, 6, 7, 8]);
+  expect(found).toEqual([1, 2, 3, 5, 6, 7, 8]);
 });

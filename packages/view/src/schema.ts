@@ -5,14 +5,14 @@ import type BetterSqlite3 from "better-sqlite3";
 export type Db = BetterSqlite3.Database;
 
 /** Incremented with each change of the tables. A file of another version is rebuilt. */
-export const schemaVersion = 16;
+export const schemaVersion = 17;
 
 /**
  * The table `jobs` has one row per job in any state. `seq` is also the order of creation, and times are Unix
  * milliseconds. There are few indexes, because each costs about a microsecond per job, and one with a condition costs
  * nearly half of that even for a job without such a value. Values that few jobs have and that never change are found
  * through `tags` (see `pairsOfJob`). No table has payloads: `segment`, `position` and `reference` say where they are
- * (see `PayloadLocation`). `words` and `unindexed` belong to `TextIndex`.
+ * (see `PayloadLocation`). `words` and `unindexed` belong to `TextIndex`, and `blocks` to `BlockWriter`.
  */
 const tables = `
 CREATE TABLE facts(name TEXT PRIMARY KEY, value) WITHOUT ROWID;
@@ -52,20 +52,18 @@ CREATE TABLE jobs(
   cost REAL
 );
 CREATE TABLE tags(pair TEXT NOT NULL, seq INTEGER NOT NULL, PRIMARY KEY(pair, seq)) WITHOUT ROWID;
+CREATE TABLE blocks(first INTEGER, state INTEGER, priorities INTEGER, has_errors INTEGER,
+  priority_min INTEGER, priority_max INTEGER, attempt_min INTEGER, attempt_max INTEGER, started_min INTEGER, started_max INTEGER,
+  completed_min INTEGER, completed_max INTEGER, expires_min INTEGER, expires_max INTEGER, PRIMARY KEY(first, state)) WITHOUT ROWID;
 CREATE VIRTUAL TABLE words USING fts5(terms, content='', contentless_delete=1, detail=none, tokenize=ascii);
 CREATE TABLE unindexed(seq INTEGER PRIMARY KEY, is_unreadable INTEGER NOT NULL);
 `;
 
-/** States that have an index over all queues: held, retrying, dead, cancelled, scheduled. */
-export const indexedStates: ReadonlySet<number> = new Set([3, 5, 6, 7, 8]);
-
 /**
- * Returns the condition of the index of states, with one bit per state. For `state IN (…)` SQLite would build a tree of
- * the five numbers for every row that it writes, which is a third of a job's cost. A search must use exactly the same
- * text for SQLite to use the index.
+ * Returns the condition of the index of states, which has all jobs except the completed ones. A search must use exactly
+ * the same text for SQLite to use the index.
  */
-export const indexedStateCondition = (column: string): string =>
-  `(${[...indexedStates].reduce((bits, state) => bits | (1 << state), 0)} >> ${column}) & 1`;
+export const indexedStateCondition = (column: string): string => `${column} <> 4`;
 
 const indexes = `
 CREATE INDEX jobs_queue ON jobs(queue, state);

@@ -5,14 +5,16 @@ import { SearchFulltextResponseSchema, SearchJobsResponseSchema } from "@corvo/g
 import { compareGroup } from "./compare.js";
 import { type CountQuery, Counts } from "./count.js";
 import { orderOf, readCursor, writeCursor } from "./cursor.js";
-import { type JobFilter, type PayloadTest, type Plan, planFilter, type QueueFacts } from "./filter.js";
+import { type JobFilter, type PayloadTest, type Plan, planFilter } from "./filter.js";
 import { allWordsTest, anywhereTest } from "./fulltext.js";
 import { addNumberFunction, type Condition } from "./jq.js";
 import { addTextFunctions } from "./json-text.js";
 import { DamagedPayload, type PayloadReader, textOf } from "./payloads.js";
-import { type Candidate, Scanner, type ScanOptions, select, type Visited } from "./scan.js";
+import { Scanner, type ScanOptions, type Visited } from "./scan.js";
 import { type Db, fact } from "./schema.js";
 import { type SelectedRow, type Selection, selectedColumns, selectionOf } from "./selection.js";
+import { type Candidate, select } from "./source-reader.js";
+import type { QueueFacts } from "./sources.js";
 import { type SummaryRow, summaryColumns, summaryOf } from "./summary.js";
 import { addTagFunction } from "./tags.js";
 
@@ -40,15 +42,18 @@ const pageBytesMax = 1024 * 1024;
  */
 const countedMax = 100_000;
 const countMs = 15;
+/** A count without payloads always visits this many rows, so that a small total is exact on a busy machine too. */
+const countedMin = 1000;
 /** A count that reads payloads gets more time, because it may have to wait for the main thread. */
 const payloadCountMs = 100;
-/** A scan that can be continued stops after this time, so that other queries get a turn. */
-const partMs = 1_000;
+/** A scan that can be continued stops after this time, so that it responds within a second and other queries get a turn. */
+const partMs = 500;
 
 /** Executes searches on one file, one at a time. For every row, the query checks its time limit. */
 export class Searcher {
   private readonly scanner: Scanner;
   private untilMs = 0;
+  private untimedRows = 0;
   private names = new Map<number, string>();
 
   constructor(
@@ -60,7 +65,7 @@ export class Searcher {
   ) {
     this.scanner = new Scanner(db, payloads);
     db.function("in_time", { deterministic: false, directOnly: true }, () => {
-      this.checkTime();
+      if (this.untimedRows-- <= 0) this.checkTime();
       return 1;
     });
     addTextFunctions(db);
@@ -81,7 +86,7 @@ export class Searcher {
       // A cursor cannot say how many of the jobs before an offset are left.
       const end = this.walk(plan, options, page.add, () => query.allowPartial === true && page.hasStarted());
       const isPaged = query.cursor !== "";
-      const isCounted = !(query.allowPartial && plan.test.conditions.length > 0 && (isPaged || end?.isEarly));
+      const isCounted = !(end?.isEarly || (query.allowPartial && plan.test.conditions.length > 0 && isPaged));
       const total =
         plan.known !== undefined || (end === undefined && !isPaged)
           ? { count: plan.known ?? page.jobs.length, atLeast: false }
@@ -138,6 +143,7 @@ export class Searcher {
       for (const visited of this.scanner.scan(plan, options)) {
         if (visited.match !== undefined && !take(visited)) return last && { last, isEarly: false };
         last = visited.job;
+        if (last.isProgress) this.checkTime();
         stopMs ??= this.nowMs() + partMs;
         if (mayStop() && this.nowMs() > stopMs) return { last, isEarly: true };
       }
@@ -171,11 +177,8 @@ export class Searcher {
       return;
     }
     for (const source of plan.sources) {
-      const [sql, values] = select(columns.sql, source, plan.rest);
-      yield* this.db
-        .prepare(sql)
-        .raw()
-        .iterate(...columns.values, ...values) as Iterable<unknown[]>;
+      const { sql, values } = select(columns.sql, source, plan.rest);
+      yield* this.db.prepare(sql).raw().iterate(columns.values, values, plan.range) as Iterable<unknown[]>;
     }
   }
 
@@ -187,7 +190,7 @@ export class Searcher {
   }
 
   /**
-   * Returns the matching jobs, up to `max`. A filter that reads payloads may stop early. Pass the selection's
+   * Returns the matching jobs, up to `max`. A filter on more than queues and states may stop early. Pass the selection's
    * `continuesBefore` as `before` to get the next part.
    */
   select(filter: JobFilter, max: number, deadlineMs: number, before?: number): Selection {
@@ -195,13 +198,14 @@ export class Searcher {
       const plan = this.plan(filter, this.loadQueues());
       const rows: SelectedRow[] = [];
       const columns = { sql: selectedColumns, values: [] };
-      if (plan.test.conditions.length === 0) {
+      if (plan.known !== undefined && before === undefined) {
         for (const row of this.matches(plan, columns)) if (rows.push(row as SelectedRow) > max) break;
         return selectionOf(index, rows, max, this.names);
       }
       const after = before === undefined ? undefined : { key: before, seq: before };
-      const take = ({ match }: Visited): boolean => rows.push(match as SelectedRow) <= max;
-      const end = this.walk(plan, { after, columns }, take, () => true);
+      const take = ({ job }: Visited): boolean =>
+        rows.push([job.seq, job.created, job.queue, job.state, job.holdKind, job.suspended]) <= max;
+      const end = this.walk(plan, { after }, take, () => true);
       return { ...selectionOf(index, rows, max, this.names), continuesBefore: end?.isEarly ? end.last.seq : undefined };
     });
   }
@@ -250,6 +254,7 @@ export class Searcher {
   /** Runs in one transaction, so that the result and the log index match. */
   private reading<T>(deadlineMs: number, run: (index: number) => T): T {
     this.untilMs = deadlineMs;
+    this.untimedRows = 0;
     this.db.exec("BEGIN");
     try {
       return run(fact(this.db, "index"));
@@ -279,12 +284,15 @@ export class Searcher {
       high: this.firstLater(before - 1 + putBackMs) - 1,
       exact: putBackMs === 0,
     });
-    return planFilter(filter, queues, seqRange, test);
+    return planFilter(this.db, filter, queues, seqRange, test);
   }
 
   /** Returns the sequence of the first job that was created after this time. */
   private firstLater(ms: number): number {
-    const edge = this.db.prepare("SELECT min(seq) AS low, max(seq) AS high FROM jobs").get() as {
+    // SQLite would read the whole table to compute both in one SELECT.
+    const edge = this.db
+      .prepare("SELECT (SELECT min(seq) FROM jobs) AS low, (SELECT max(seq) FROM jobs) AS high")
+      .get() as {
       low: number | null;
       high: number | null;
     };
@@ -308,6 +316,7 @@ export class Searcher {
   private total(plan: Plan | undefined, known: number): { count: number; atLeast: boolean } {
     if (plan === undefined) return { count: known, atLeast: true };
     let count = 0;
+    if (plan.test.conditions.length === 0) this.untimedRows = countedMin;
     this.untilMs = Math.min(this.untilMs, this.nowMs() + (plan.test.conditions.length > 0 ? payloadCountMs : countMs));
     try {
       for (const _ of this.matches(plan, { sql: "1", values: [] }))

@@ -1,4 +1,4 @@
-// The jobs that a bulk filter has selected. A filter that reads payloads finds them in several parts.
+// The jobs that a bulk filter has selected. A filter that needs a scan finds them in several parts.
 
 /** The matching jobs at the time of the search. */
 export interface Selection {

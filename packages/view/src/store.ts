@@ -15,6 +15,7 @@ import { HoldListSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import type BetterSqlite3 from "better-sqlite3";
 import { agentText } from "./agent.js";
+import { BlockWriter } from "./blocks.js";
 import { factsOfDocument, factsOfRequest, fullChain, noDocument, wasRevised } from "./facts.js";
 import { JobWriter } from "./job-writer.js";
 import { type Db, fact, makeIndexes, makeTables, setFact, settings } from "./schema.js";
@@ -59,6 +60,7 @@ const archived = new ArchivedJobReader();
 export class ViewStore {
   readonly text: TextIndex;
   private readonly jobs: JobWriter;
+  private readonly blocks: BlockWriter;
   private readonly addPair: BetterSqlite3.Statement;
   private readonly dropPair: BetterSqlite3.Statement;
   private readonly dropJob: BetterSqlite3.Statement;
@@ -78,6 +80,7 @@ export class ViewStore {
     this.isReady = fact(db, "ready") === 1;
     this.text = new TextIndex(db);
     this.jobs = new JobWriter(db);
+    this.blocks = new BlockWriter(db);
     this.addPair = db.prepare("INSERT OR IGNORE INTO tags VALUES(?, ?)");
     this.dropPair = db.prepare("DELETE FROM tags WHERE pair = ? AND seq = ?");
     this.dropJob = db.prepare("DELETE FROM jobs WHERE seq = ?");
@@ -140,6 +143,7 @@ export class ViewStore {
     this.db.exec("BEGIN");
     try {
       for (const part of parts) seen = this.take(part) ?? seen;
+      this.blocks.flush();
       if (reached !== undefined) {
         this.putFact.run("reachedIndex", reached.index);
         this.putFact.run("reachedTerm", reached.term);
@@ -307,6 +311,7 @@ export class ViewStore {
     const started = row.started || null;
     const completed = row.completed || null;
     this.written++;
+    if (segment !== null) this.blocks.jobFinished(row, priority, d.errors !== null);
     // A merge into a sequence's job and a revision change the payload.
     if (this.text.isUsed)
       this.text.jobWritten(seq, serial, flow !== null || wasRevised(bytes, documentStart, documentEnd));
@@ -335,6 +340,7 @@ export class ViewStore {
     const rare = mayHavePairs ? (this.rareOf.get(seq) as Rare | undefined) : undefined;
     if (rare !== undefined) for (const pair of pairsOfJob(rare)) this.dropPair.run(pair, seq);
     this.dropJob.run(seq);
+    this.blocks.jobDeleted(seq);
     if (this.text.isUsed) this.text.jobDeleted(seq);
   }
 

@@ -20,7 +20,8 @@ async function endDuringSearch(change: string): Promise<FromReader | undefined> 
     archive: { dataDirectory: directory, location: { directory: "archive", clusterId: "", shard: 0 } },
     serve: async ({ seqs }) => seqs.map(() => Buffer.from("{}")),
   });
-  const question = { ask: "fulltext", q: "absent", limit: 1, onlyQueues: undefined } as const;
+  const query = { filter: { states: ["completed"] }, sort: "attempt", order: "", limit: 1, cursor: "" };
+  const question = { ask: "page", query } as const;
   thread.postMessage({ type: "open", path: db.name } satisfies ToReader);
   // After this answer, only the search locks the file.
   thread.postMessage({ type: "ask", question, timeMs: 0 } satisfies ToReader);
@@ -58,8 +59,8 @@ test("an ending thread gives up a search whose time is not over", async () => {
   // A view cannot be sorted without reading all its rows, and the search checks the time for each.
   const endless = `${numbers("true")} SELECT one.* FROM numbers CROSS JOIN one`;
   const response = await endDuringSearch(`
-    INSERT INTO jobs(seq, queue, state, priority, attempt, max_retries, created) VALUES(1, 1, 1, 2, 0, 1, 1);
-    INSERT INTO queues VALUES(1, 'q', 0, 1, 0, 0, 0, 0, 0, 0, 0);
+    INSERT INTO jobs(seq, queue, state, priority, attempt, max_retries, created) VALUES(1, 1, 4, 2, 0, 1, 1);
+    INSERT INTO queues VALUES(1, 'q', 0, 0, 0, 0, 1, 0, 0, 0, 0);
     ALTER TABLE jobs RENAME TO one;
     CREATE VIEW jobs AS ${endless}`);
   expect(response).toMatchObject({ type: "refused", why: "slow" });

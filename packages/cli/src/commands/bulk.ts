@@ -181,10 +181,10 @@ function printDryRun(session: Session, action: string, response: ApiResponse<Pre
   session.lines([planLine(action, plan), ...groupLines(plan), "nothing was changed (dry run)"]);
 }
 
-/** A filter on payloads makes the server read all of them, which takes minutes for a backlog of many gigabytes. */
+/** A filter on payloads or errors makes the server read all of them, which can take minutes. */
 function waitFor(filter: unknown, otherwiseMs = 0): { serverWaitMs: number } {
   const text = filter instanceof RawJson ? filter.text : JSON.stringify(filter ?? {});
-  return { serverWaitMs: /"payload_(contains|jq)"/.test(text) ? 3_600_000 : otherwiseMs };
+  return { serverWaitMs: /"(payload_contains|payload_jq|error_contains)"/.test(text) ? 3_600_000 : otherwiseMs };
 }
 
 /** Sends the action and reports its outcome. `part` numbers the requests of a list that is too long for one. */

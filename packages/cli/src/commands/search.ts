@@ -23,13 +23,16 @@ const searchFlags: readonly FlagSpec[] = [
 
 /** Says how to request the pages of a search. `onTerminal` is the number of jobs that a terminal gets by default. */
 export function searchPages(session: Session, conditions: ApiRequest<"searchJobs">, onTerminal = 50) {
-  // Reading the payloads of a large queue takes many requests.
-  const allow_partial = conditions.payload_contains || conditions.payload_jq ? true : undefined;
   return {
     rowsField: "jobs",
     pageMax: 1000,
     call: (limit: number | undefined, cursor?: string, shown = 0) =>
-      session.client.call("searchJobs", { ...conditions, limit: limit ?? onTerminal - shown, cursor, allow_partial }),
+      session.client.call("searchJobs", {
+        ...conditions,
+        limit: limit ?? onTerminal - shown,
+        cursor,
+        allow_partial: true,
+      }),
     next: (response: Map<string, string>) => stringField(response, "cursor"),
   };
 }

@@ -62,7 +62,7 @@ const tools: Record<string, Tool> = {
   search_jobs: {
     ...apiTool(
       "searchJobs",
-      "Finds the jobs that match all given filters, 20 at a time. If the result has a cursor, pass it to get more.",
+      "Finds the jobs that match all given filters, 20 at a time. If the result has a cursor, pass it to get more, even if it has no jobs.",
       [
         "queue",
         "state",
@@ -166,7 +166,9 @@ async function describeJob(client: Client, id: string): Promise<string> {
 }
 
 async function searchJobs(client: Client, filters: Record<string, unknown>): Promise<string> {
-  const { jobs, ...page } = rawFields((await client.call("searchJobs", { ...filters, limit: 20 })).text);
+  const { jobs, ...page } = rawFields(
+    (await client.call("searchJobs", { ...filters, limit: 20, allow_partial: true })).text,
+  );
   return encodeObject({ ...page, jobs: elements(jobs.text)?.map((job) => shorten(job, 512)) });
 }
 

@@ -14,7 +14,7 @@ import type { BulkRunner } from "./runner.js";
 
 /** Jobs of one operation. */
 const bulkJobsMax = 2_000_000;
-/** The time limit for a filter over all jobs. A filter that reads payloads has it for each part of its scan. */
+/** The time limit for a filter over all jobs. A filter that needs a scan has it for each part. */
 const selectMsMax = 30_000;
 
 export interface BulkContext extends SearchDeps {

@@ -83,7 +83,7 @@ export function refusal(cause: unknown): unknown {
   if (cause instanceof TooSlow)
     return rejected(
       "DEADLINE",
-      "The search took too long. Narrow it down by queue, state or time range. To search many payloads, turn on the queue's text index, or search for jobs with allow_partial and follow the cursors.",
+      "The search took too long. Narrow it down by queue, state or time range, or search for jobs with allow_partial and follow the cursors. To search many payloads, turn on the queue's text index.",
     );
   if (cause instanceof BadCursor) return rejected("INVALID_VALUE", cause.message, { field: "cursor" });
   if (cause instanceof DamagedPayload) return rejected("INTERNAL", cause.message);
