@@ -29,7 +29,7 @@ export function pythonProgram({ code }: Block): string {
 
 const goSnippetImports = ["context", "encoding/json", "errors", "fmt", "log", "net/http", "os", "strings", "time"];
 
-function goProgram({ code, mode }: Block): string {
+export function goProgram({ code, mode }: Block): string {
   if (mode === "file" || /^package /m.test(code)) return code;
   const declaration = /^(?:type|func) .*\{\n[\s\S]*?^\}$|^(?:type|func) .*$/gm;
   const body = `${code.match(declaration)?.join("\n") ?? ""}

@@ -3777,7 +3777,8 @@ type JobCounts struct {
 	// first.
 	Counts []JobCount
 
-	// AtLeast is true if the server stopped counting early, so that the real counts may be higher.
+	// AtLeast is true if the server stopped counting early or could not read a damaged payload, so that the real
+	// counts may be higher.
 	AtLeast bool
 }
 
@@ -4591,6 +4592,10 @@ type BulkPreview struct {
 
 	// Sample is the IDs of the first few matching jobs.
 	Sample []string
+
+	// DamagedJobIDs is the jobs that were left out although they may match, because their payloads are damaged on
+	// disk. At most 100 are listed.
+	DamagedJobIDs []string
 }
 
 func decodeBulkPreview(message *corvov1.PreviewBulkResponse) (value BulkPreview) {
@@ -4603,6 +4608,7 @@ func decodeBulkPreview(message *corvov1.PreviewBulkResponse) (value BulkPreview)
 	value.ExpiresAt = timeOf(message.GetExpiresAt())
 	value.Groups = mapList(message.GetGroups(), func(item *corvov1.BulkGroup) BulkGroup { return decodeBulkGroup(item) })
 	value.Sample = message.GetSample()
+	value.DamagedJobIDs = message.GetDamagedJobIds()
 	return value
 }
 
@@ -6074,6 +6080,10 @@ type FoundJobs struct {
 	// LogIndex is the log index that these results include. Pass it to another client to make its reads at least as
 	// recent.
 	LogIndex uint64
+
+	// DamagedJobIDs is the jobs that were left out although they may match, because their payloads are damaged on
+	// disk. At most 100 are listed.
+	DamagedJobIDs []string
 }
 
 func decodeFoundJobs(message *corvov1.SearchJobsResponse) (value FoundJobs) {
@@ -6087,6 +6097,7 @@ func decodeFoundJobs(message *corvov1.SearchJobsResponse) (value FoundJobs) {
 	value.TotalAtLeast = message.GetTotalAtLeast()
 	value.Partial = message.GetPartial()
 	value.LogIndex = message.GetLogIndex()
+	value.DamagedJobIDs = message.GetDamagedJobIds()
 	return value
 }
 
@@ -6106,6 +6117,10 @@ type BulkResult struct {
 
 	// Skipped is the number of jobs that were skipped, keyed by reason, such as `not_found` or `wrong_state`.
 	Skipped map[string]int64
+
+	// DamagedJobIDs is the jobs that were not changed because of damage on disk, including those whose payloads the
+	// filter could not read. At most 100 are listed.
+	DamagedJobIDs []string
 }
 
 func decodeBulkResult(message *corvov1.BulkResponse) (value BulkResult) {
@@ -6117,6 +6132,7 @@ func decodeBulkResult(message *corvov1.BulkResponse) (value BulkResult) {
 	value.TaskID = message.GetBulkOperationId()
 	value.EstimatedTotal = message.GetEstimatedTotal()
 	value.Skipped = message.GetSkipped()
+	value.DamagedJobIDs = message.GetDamagedJobIds()
 	return value
 }
 

@@ -4,6 +4,7 @@ package corvo
 
 import (
 	"context"
+	"strings"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 )
@@ -38,10 +39,12 @@ func (c *Client) Job(ctx context.Context, id string) (*JobInfo, error) {
 	return Ptr(decodeJobInfo(answer.Job)), nil
 }
 
-// Jobs returns several jobs in the order of their IDs. Jobs that do not exist are left out.
+// Jobs returns several jobs in the order of their IDs. Jobs that do not exist are left out. If some jobs are damaged on
+// the server's disk, it returns the others together with an error that names them and has the reason DATA_LOST.
 func (c *Client) Jobs(ctx context.Context, ids ...string) ([]*JobInfo, error) {
 	const perCall = 20 // Each job can take 768 KiB.
 	var jobs []*JobInfo
+	var damaged []string
 	for len(ids) > 0 {
 		part := ids[:min(len(ids), perCall)]
 		ids = ids[len(part):]
@@ -49,11 +52,21 @@ func (c *Client) Jobs(ctx context.Context, ids ...string) ([]*JobInfo, error) {
 		if err != nil {
 			return nil, err
 		}
+		damaged = append(damaged, answer.DamagedJobIds...)
 		for _, job := range answer.Jobs {
 			jobs = append(jobs, Ptr(decodeJobInfo(job)))
 		}
 	}
-	return jobs, nil
+	return jobs, damagedError(damaged)
+}
+
+// damagedError names the jobs that a response has left out. It returns nil if there are none.
+func damagedError(ids []string) error {
+	if len(ids) == 0 {
+		return nil
+	}
+	message := "these jobs are damaged on the server's disk: " + strings.Join(ids, ", ")
+	return &Error{Reason: "DATA_LOST", Code: "data_loss", Message: message}
 }
 
 // Revision holds the changes to a held job. Set at least one field.

@@ -14,12 +14,25 @@ import (
 )
 
 // Jobs iterates over all matching jobs, newest first, and loads them page by page. A search of payloads goes on for as
-// long as it takes.
+// long as it takes. If it needs payloads that are damaged on the server's disk, it first yields all other matches, and
+// then an error that names those jobs and has the reason DATA_LOST.
 func (s *Search) Jobs(ctx context.Context, filter JobFilter) iter.Seq2[FoundJob, error] {
-	return pages(func(cursor string) ([]FoundJob, string, error) {
-		page, err := s.Page(ctx, filter, PageOptions{Cursor: cursor, Limit: 200, AllowPartial: true})
-		return page.Jobs, page.Cursor, err
-	})
+	return func(yield func(FoundJob, error) bool) {
+		var damaged []string
+		matches := pages(func(cursor string) ([]FoundJob, string, error) {
+			page, err := s.Page(ctx, filter, PageOptions{Cursor: cursor, Limit: 200, AllowPartial: true})
+			damaged = append(damaged, page.DamagedJobIDs...)
+			return page.Jobs, page.Cursor, err
+		})
+		for job, err := range matches {
+			if !yield(job, err) || err != nil {
+				return
+			}
+		}
+		if err := damagedError(damaged); err != nil {
+			yield(FoundJob{}, err)
+		}
+	}
 }
 
 // Count returns the number of matching jobs. If atLeast is true, the server stopped counting and total is a lower
@@ -39,7 +52,7 @@ type PageOptions struct {
 	Limit int
 	// Cursor is the Cursor of the previous page. Leave it empty for the first page.
 	Cursor string
-	// AllowPartial lets a search that must read many payloads stop early, instead of failing because it takes too long.
+	// AllowPartial lets a search that must read many jobs stop early, instead of failing because it takes too long.
 	// The page then has Partial set, and its Cursor continues the search even if the page has no jobs.
 	AllowPartial bool
 }

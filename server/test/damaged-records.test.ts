@@ -68,6 +68,34 @@ test("the scrub names a damaged job, requests and bulk actions get past it, and 
   expect((await archiveOf(server)).lost_records).toBeUndefined();
 });
 
+test("requests for several jobs serve the intact ones, and name the others", async () => {
+  const server = await start({});
+  const { rest } = server;
+  const [kept, lost] = await addFinished(rest, 0, 1);
+  const large = await rest.add("q", { payload: "<large>".repeat(500) });
+  const dependent = await rest.add("other", { depends_on: [lost] });
+  await server.idle();
+  await backUp(server);
+  for (const text of ["<job 1>", "<large>"]) damageArchive(server.dir, text);
+  await backUp(server);
+
+  const damaged_job_ids = [large, lost];
+  const filter = { payload_contains: "secret" };
+  for (const [path, body, expected] of [
+    ["jobs/bulk-get", { job_ids: [large, lost, kept, dependent] }, { jobs: [{ id: kept }, { id: dependent }] }],
+    ["jobs/search", filter, { jobs: [{ id: kept }] }],
+    ["jobs/bulk/preview", { action: "retry", filter }, { count: 1 }],
+    ["jobs/bulk", { action: "retry", filter, request_id: "one" }, { affected: 1 }],
+    ["jobs/bulk", { action: "retry", job_ids: [lost] }, { affected: 0, damaged_job_ids: [lost] }],
+  ] as const) {
+    const { json, headers } = await rest.post(path, body);
+    expect(json, path).toMatchObject({ damaged_job_ids, ...expected });
+    expect(headers["corvo-warning"]).toContain(lost);
+  }
+  expect((await rest.get("search/fulltext?q=secret")).json).toMatchObject({ results: [{ id: kept }], damaged_job_ids });
+  expect((await rest.post("jobs/count", { filter })).json).toMatchObject({ total: 1, at_least: true });
+});
+
 test("a restart, an export, an erasure and a backup keep all other jobs", async () => {
   const first = await start();
   const [deleted, lost, kept] = await addFinished(first.rest, 0, 1, 2);

@@ -44,7 +44,7 @@ it.each([false, true])(
   },
 );
 
-it("reports a damaged payload instead of leaving its job out", async () => {
+it("names a job that it has left out because its payload is damaged", async () => {
   const server = await serve();
   const id = await server.rest.add("q", { payload: `${large} needle` });
   const archive = join(server.dir, "snapshots", "archive");
@@ -63,7 +63,7 @@ it("reports a damaged payload instead of leaving its job out", async () => {
     ["jobs/search", filter],
     ["jobs/bulk", { action: "cancel", filter }],
   ] as const)
-    expect((await server.rest.post(path, body)).json.error).toContain(`the payload of job ${id} is damaged`);
+    expect((await server.rest.post(path, body)).json.damaged_job_ids).toEqual([id]);
   expect(await search(server, { queue: "q" })).toMatchObject([{ id, payload: null }]);
   await server.stop();
 });

@@ -61,5 +61,8 @@ it("leads from the overview to a disk that will be full tomorrow, and names a lo
   await health.getByText("will be full in about").waitFor();
   await health.getByText(lost).waitFor();
   await expectAccessible(page);
+
+  await page.goto(`${url}/ui/jobs?q=${encodeURIComponent('payload~"lost"')}`);
+  await page.getByRole("note").getByText(lost).waitFor();
   expect(faults).toEqual([]);
 });

@@ -6,7 +6,6 @@ import { forEachSeed } from "../../../tools/seeded.js";
 import { Dice } from "../../engine/test/dice.js";
 import { Bench } from "../../engine/test/kit.js";
 import { TestView } from "../test/kit.js";
-import { DamagedPayload } from "./payloads.js";
 
 /** Letters with and without case or accents, separators, escapes, and characters that UTF-16 splits. */
 const letters = [
@@ -134,5 +133,5 @@ test("a text index does not rule out a job whose payload it could not read", () 
   view.damaged.add(view.bench.engine.lastSeq);
   view.follow();
   view.indexText();
-  expect(() => view.fulltext("needle")).toThrow(DamagedPayload);
+  expect(view.page({ filter: { payloadContains: "needle" } }).damagedJobIds).toHaveLength(1);
 });

@@ -5,7 +5,6 @@
 import { type ArchivePlace, isReference, parseReference } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { formatJobId } from "@corvo/protocol";
 
 /** The columns that `PayloadReader` needs. */
 export const payloadColumns = "j.seq, j.created, j.segment, j.position, j.reference";
@@ -35,15 +34,6 @@ export interface PayloadRequest {
   seqs: number[];
   /** Whether to return the bytes of values. Otherwise their references are returned, which keeps the response small. */
   readsValues: boolean;
-}
-
-/** Thrown if a query depends on a payload that cannot be read, so that it never returns an incomplete result. */
-export class DamagedPayload extends Error {
-  static of({ created, seq }: PayloadLocation): DamagedPayload {
-    return new DamagedPayload(
-      `The search cannot be completed, because the payload of job ${formatJobId(created, seq)} is damaged on disk. Delete that job, or exclude it by queue, state or time range.`,
-    );
-  }
 }
 
 /** The main thread hands over this many small payloads at once, which takes it a fraction of a millisecond. */

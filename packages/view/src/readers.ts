@@ -4,7 +4,6 @@
 import { type Clock, FairQueue } from "@corvo/protocol";
 import { BadCondition } from "./jq.js";
 import type { FromReader, ToReader, ViewQuery } from "./messages.js";
-import { DamagedPayload } from "./payloads.js";
 import { TooSlow } from "./search.js";
 
 /** A query first gets this much time. If it needs more, it starts again in the queue of long queries. */
@@ -208,6 +207,5 @@ export class Readers {
 
 function errorOf({ why, error }: Extract<FromReader, { type: "refused" }>): Error {
   if (why === "slow") return new TooSlow(error);
-  if (why === "damaged") return new DamagedPayload(error);
   return why === "condition" ? new BadCondition(error) : new Error(error);
 }

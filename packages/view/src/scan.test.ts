@@ -94,13 +94,14 @@ test("a count that runs out of time says that there may be more", () => {
   expect(count(5000)).toMatchObject({ total: 60n, atLeast: false, counts: [{ value: "true", count: 5n }] });
 });
 
-test("a damaged payload fails the searches that depend on it, and its job is still listed", () => {
+test("a search that needs a damaged payload names its job and goes on, and other searches list the job", () => {
   const { view, all } = slowView();
   view.damaged.add(31);
-  const error = `the payload of job ${all[30]} is damaged`;
-  expect(() => view.page({ filter })).toThrow(error);
-  expect(() => view.page({ filter, allowPartial: true })).toThrow(error);
-  expect(() => view.searcher.select(filter, 100, view.nowMs + 5000)).toThrow(error);
+  view.readMs = 0;
+  const damagedJobIds = [all[30]];
+  expect(view.page({ filter })).toMatchObject({ total: 5n, totalAtLeast: true, damagedJobIds });
+  expect(view.page({ filter, limit: 1 }).damagedJobIds).toEqual([]);
+  expect(view.searcher.select(filter, 100, view.nowMs + 5000)).toMatchObject({ seqs: { length: 5 }, damagedJobIds });
   expect(view.page({ filter: { ...filter, queue: "q.1" } }).jobs).toHaveLength(2);
   expect(view.page({ filter: { idPrefix: all[30] } }).jobs).toMatchObject([{ id: all[30], payloadJson: "null" }]);
 });

@@ -2,7 +2,7 @@
 
 import type { Plan } from "./filter.js";
 import type { Condition } from "./jq.js";
-import { DamagedPayload, type Payload, type PayloadReader } from "./payloads.js";
+import type { Payload, PayloadReader } from "./payloads.js";
 import type { Db } from "./schema.js";
 import { type Candidate, type ReadOptions, SourceReader } from "./source-reader.js";
 
@@ -25,11 +25,12 @@ export class Scanner {
   constructor(
     private readonly db: Db,
     private readonly payloads: PayloadReader,
+    /** Is called for a job that counts as not matching, because the scan needs its payload and cannot read it. */
+    private readonly onDamaged: (job: Candidate) => void,
   ) {}
 
   /**
    * Yields every candidate, also those that do not match, so that the caller knows how far it got when its time is up.
-   * Throws DamagedPayload if the test or the columns need a payload that is damaged.
    */
   *scan(plan: Plan, options: ScanOptions = {}): Generator<Visited> {
     const { conditions } = plan.test;
@@ -49,8 +50,8 @@ export class Scanner {
     const values = [...(columns?.values ?? []), ...conditions.flatMap((condition) => condition.values)];
     for (const [job, read] of this.payloads.each(candidates)) {
       const payload = job.isProgress ? "gone" : read();
-      if (payload === "damaged") throw DamagedPayload.of(job);
-      const match = payload === "gone" ? undefined : test.get(values, { payload, seq: job.seq });
+      if (payload === "damaged") this.onDamaged(job);
+      const match = typeof payload === "string" ? undefined : test.get(values, { payload, seq: job.seq });
       yield { job, match: match as unknown[] | undefined, payload: () => payload };
     }
   }

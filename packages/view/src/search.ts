@@ -2,6 +2,7 @@
 
 import { create, toBinary } from "@bufbuild/protobuf";
 import { SearchFulltextResponseSchema, SearchJobsResponseSchema } from "@corvo/gen/corvo/v1/search_pb.js";
+import { formatJobId } from "@corvo/protocol";
 import { compareGroup } from "./compare.js";
 import { type CountQuery, Counts } from "./count.js";
 import { orderOf, readCursor, writeCursor } from "./cursor.js";
@@ -9,10 +10,10 @@ import { type JobFilter, type PayloadTest, type Plan, planFilter } from "./filte
 import { allWordsTest, anywhereTest } from "./fulltext.js";
 import { addNumberFunction, type Condition } from "./jq.js";
 import { addTextFunctions } from "./json-text.js";
-import { DamagedPayload, type PayloadReader, textOf } from "./payloads.js";
+import { type PayloadReader, textOf } from "./payloads.js";
 import { Scanner, type ScanOptions, type Visited } from "./scan.js";
 import { type Db, fact } from "./schema.js";
-import { type SelectedRow, type Selection, selectedColumns, selectionOf } from "./selection.js";
+import { damagedJobsMax, type SelectedRow, type Selection, selectedColumns, selectionOf } from "./selection.js";
 import { type Candidate, select } from "./source-reader.js";
 import type { QueueFacts } from "./sources.js";
 import { type SummaryRow, summaryColumns, summaryOf } from "./summary.js";
@@ -53,6 +54,8 @@ const partMs = 500;
 export class Searcher {
   private readonly scanner: Scanner;
   private untilMs = 0;
+  /** The jobs whose payloads the running query could not read. */
+  private readonly damaged = new Set<string>();
   private untimedRows = 0;
   private names = new Map<number, string>();
 
@@ -63,7 +66,9 @@ export class Searcher {
     /** Returns true if the query must stop as if its time were up. */
     private readonly isCancelled = (): boolean => false,
   ) {
-    this.scanner = new Scanner(db, payloads);
+    this.scanner = new Scanner(db, payloads, ({ created, seq }) => {
+      if (this.damaged.size < damagedJobsMax) this.damaged.add(formatJobId(created, seq));
+    });
     db.function("in_time", { deterministic: false, directOnly: true }, () => {
       if (this.untimedRows-- <= 0) this.checkTime();
       return 1;
@@ -85,6 +90,8 @@ export class Searcher {
       const options = { sort, order, after, limit: offset + limit + 1 };
       // A cursor cannot say how many of the jobs before an offset are left.
       const end = this.walk(plan, options, page.add, () => query.allowPartial === true && page.hasStarted());
+      // Counting also reads the jobs of other pages.
+      const damagedJobIds = [...this.damaged];
       const isPaged = query.cursor !== "";
       const isCounted = !(end?.isEarly || (query.allowPartial && plan.test.conditions.length > 0 && isPaged));
       const total =
@@ -95,8 +102,9 @@ export class Searcher {
         SearchJobsResponseSchema,
         create(SearchJobsResponseSchema, {
           jobs: page.jobs,
+          damagedJobIds,
           total: BigInt(total.count),
-          totalAtLeast: total.atLeast,
+          totalAtLeast: total.atLeast || this.damaged.size > 0,
           hasMore: end !== undefined,
           partial: end?.isEarly && page.jobs.length < limit,
           cursor: end && writeCursor(sort, order, end.last.key, end.last.seq),
@@ -166,7 +174,7 @@ export class Searcher {
         if (!(cause instanceof TooSlow)) throw cause;
         return counts.response(index, true);
       }
-      return counts.response(index, false);
+      return counts.response(index, this.damaged.size > 0);
     });
   }
 
@@ -206,7 +214,11 @@ export class Searcher {
       const take = ({ job }: Visited): boolean =>
         rows.push([job.seq, job.created, job.queue, job.state, job.holdKind, job.suspended]) <= max;
       const end = this.walk(plan, { after }, take, () => true);
-      return { ...selectionOf(index, rows, max, this.names), continuesBefore: end?.isEarly ? end.last.seq : undefined };
+      return {
+        ...selectionOf(index, rows, max, this.names),
+        damagedJobIds: [...this.damaged],
+        continuesBefore: end?.isEarly ? end.last.seq : undefined,
+      };
     });
   }
 
@@ -241,7 +253,7 @@ export class Searcher {
       }));
       return toBinary(
         SearchFulltextResponseSchema,
-        create(SearchFulltextResponseSchema, { q, logIndex: BigInt(index), results }),
+        create(SearchFulltextResponseSchema, { q, logIndex: BigInt(index), results, damagedJobIds: [...this.damaged] }),
       );
     });
   }
@@ -254,6 +266,7 @@ export class Searcher {
   /** Runs in one transaction, so that the result and the log index match. */
   private reading<T>(deadlineMs: number, run: (index: number) => T): T {
     this.untilMs = deadlineMs;
+    this.damaged.clear();
     this.untimedRows = 0;
     this.db.exec("BEGIN");
     try {
@@ -323,7 +336,7 @@ export class Searcher {
         if (++count > countedMax) return { count: countedMax, atLeast: true };
       return { count, atLeast: false };
     } catch (cause) {
-      if (!(cause instanceof TooSlow || cause instanceof DamagedPayload)) throw cause;
+      if (!(cause instanceof TooSlow)) throw cause;
       return { count: Math.max(count, known), atLeast: true };
     }
   }

@@ -12,9 +12,14 @@ export interface Selection {
   groups: [queue: string, state: number, count: number, holdKind: string, suspended: boolean][];
   /** Whether there are more matching jobs than these. */
   cut: boolean;
+  /** The jobs that the filter could not test, because their payloads are damaged. */
+  damagedJobIds?: string[];
   /** If the search has stopped early, it continues with the jobs before this sequence. */
   continuesBefore?: number;
 }
+
+/** A response names at most this many damaged jobs. */
+export const damagedJobsMax = 100;
 
 /** The columns of a `SelectedRow`. */
 export const selectedColumns = "j.seq, j.created, j.queue, j.state, j.hold_kind, j.awaited IS NOT NULL";
@@ -71,7 +76,14 @@ export function joinedSelection(parts: readonly Selection[]): Selection {
       groups.set(key, [queue, state, count + (groups.get(key)?.[2] ?? 0), ...cause]);
     }
   }
-  return { ...all, index: parts[0].index, groups: largestFirst(groups.values()), cut: parts.some(({ cut }) => cut) };
+  const damagedJobIds = parts.flatMap((part) => part.damagedJobIds ?? []).slice(0, damagedJobsMax);
+  return {
+    ...all,
+    damagedJobIds,
+    index: parts[0].index,
+    groups: largestFirst(groups.values()),
+    cut: parts.some(({ cut }) => cut),
+  };
 }
 
 function largestFirst(groups: Iterable<Selection["groups"][number]>): Selection["groups"] {

@@ -11,7 +11,7 @@ import { IdleIndexer } from "./idle-indexer.js";
 import { BadCondition } from "./jq.js";
 import type { FromReader, FromWriter, ToReader, ToWriter, ViewQuery, WriterCalls } from "./messages.js";
 import { payloadClient } from "./payload-channel.js";
-import { DamagedPayload, PayloadReader } from "./payloads.js";
+import { PayloadReader } from "./payloads.js";
 import { type Db, fact, schemaVersion } from "./schema.js";
 import { Searcher, TooSlow } from "./search.js";
 import type { Selection } from "./selection.js";
@@ -224,6 +224,5 @@ function read(): void {
 
 function reasonFor(cause: unknown): Extract<FromReader, { type: "refused" }>["why"] {
   if (cause instanceof TooSlow) return "slow";
-  if (cause instanceof DamagedPayload) return "damaged";
   return cause instanceof BadCondition ? "condition" : "failed";
 }

@@ -7,7 +7,7 @@ import { ClientBase } from "./calls.gen.js";
 import type { CallOptions, ChangeOptions } from "./client-options.js";
 import { checkedInteger, checkedText, checkedType, notEmpty } from "./conversions.js";
 import { decodeEvent, decodeJobInfo, decodeRestored } from "./converters.gen.js";
-import { CorvoError, toCorvoError } from "./errors.js";
+import { CorvoError, reportDamaged, toCorvoError } from "./errors.js";
 import { JobWaiters, resultOf } from "./finished.js";
 import type { JobDefinition, JobId } from "./job.js";
 import type { EnqueueOptions } from "./job-options.js";
@@ -99,13 +99,20 @@ export class CorvoClient extends ClientBase {
     return decodeJobInfo(job) as JobInfo<Result>;
   }
 
-  /** Returns several jobs in the order of their IDs. Jobs that do not exist are left out. */
-  async jobs(ids: readonly string[], options: CallOptions = {}): Promise<JobInfo[]> {
-    checkOptions("jobs", options, callOptionNames);
+  /**
+   * Returns several jobs in the order of their IDs. Jobs that do not exist are left out. So are jobs that are damaged on the
+   * server's disk if you pass `onDamaged`, which receives their IDs. Otherwise they cause a `DATA_LOST` error.
+   */
+  async jobs(
+    ids: readonly string[],
+    options: CallOptions & { onDamaged?: (jobId: string) => void } = {},
+  ): Promise<JobInfo[]> {
+    checkOptions("jobs", options, { ...callOptionNames, onDamaged: true });
     const found: JobInfo[] = [];
     for (let start = 0; start < ids.length; start += jobsPerCall) {
       const jobIds = ids.slice(start, start + jobsPerCall);
-      const { jobs } = await this.repeat(options, (call) => this.rpc.jobs.bulkGetJobs({ jobIds }, call));
+      const { jobs, damagedJobIds } = await this.repeat(options, (call) => this.rpc.jobs.bulkGetJobs({ jobIds }, call));
+      reportDamaged(damagedJobIds, options.onDamaged);
       found.push(...jobs.map(decodeJobInfo));
     }
     return found;

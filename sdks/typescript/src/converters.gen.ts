@@ -795,6 +795,7 @@ export function decodeBulkPreview(message: bulkPb.PreviewBulkResponse): BulkPrev
     expiresAt: message.expiresAt === undefined ? undefined : timestampDate(message.expiresAt),
     groups: message.groups.map((item) => decodeBulkGroup(item)),
     sample: message.sample.map((item) => item),
+    damagedJobIds: message.damagedJobIds.map((item) => item),
   };
 }
 
@@ -1237,6 +1238,7 @@ export function decodeFoundJobs(message: searchPb.SearchJobsResponse): FoundJobs
     totalAtLeast: message.totalAtLeast,
     partial: message.partial,
     logIndex: Number(message.logIndex),
+    damagedJobIds: message.damagedJobIds.map((item) => item),
   };
 }
 
@@ -1247,6 +1249,7 @@ export function decodeBulkResult(message: bulkPb.BulkResponse): BulkResult {
     taskId: message.bulkOperationId,
     estimatedTotal: Number(message.estimatedTotal),
     skipped: convert.mapValues(message.skipped, (item) => Number(item)),
+    damagedJobIds: message.damagedJobIds.map((item) => item),
   };
 }
 

@@ -147,3 +147,13 @@ function rootMessage(thrown: unknown): string {
   }
   return "The request to the server failed for an unknown reason.";
 }
+
+/** Passes damaged jobs to the caller's function, or throws if there is none, so that they are never taken for missing ones. */
+export function reportDamaged(ids: readonly string[], onDamaged: ((jobId: string) => void) | undefined): void {
+  if (onDamaged !== undefined) for (const id of ids) onDamaged(id);
+  else if (ids.length > 0)
+    throw new CorvoError(
+      `These jobs are damaged on the server's disk: ${ids.join(", ")}. Pass onDamaged to skip them.`,
+      { code: "data_loss", reason: "DATA_LOST" },
+    );
+}

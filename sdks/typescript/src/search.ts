@@ -12,7 +12,7 @@ import {
   checkedWord,
 } from "./conversions.js";
 import { decodeBulkResult, decodeFoundJobs, encodeJobFilter } from "./converters.gen.js";
-import { CorvoError } from "./errors.js";
+import { CorvoError, reportDamaged } from "./errors.js";
 import { callOptionNames, changeOptionNames, checkOptions, type OptionNames } from "./option-names.js";
 import type { BulkAction, BulkResult, FoundJob, FoundJobs, JobFilter, Priority } from "./types.gen.js";
 
@@ -32,7 +32,7 @@ export interface PageOptions extends CallOptions {
    */
   minIndex?: number;
   /**
-   * Lets a search that must read many payloads stop early, instead of rejecting with the reason `DEADLINE`. The page then
+   * Lets a search that must read many jobs stop early, instead of rejecting with the reason `DEADLINE`. The page then
    * has `partial` set, and its `cursor` continues the search even if the page has no jobs. The default is false.
    */
   allowPartial?: boolean;
@@ -99,19 +99,25 @@ export class Search extends SearchBase {
   /**
    * Iterates over all matching jobs, newest first, and loads them page by page. `pageSize` is 1 to 1,000, and 200 by
    * default. A search of payloads goes on for as long as it takes, and `timeoutMs` applies to each request.
+   *
+   * If the search needs payloads that are damaged on the server's disk, it first yields all other matches. It then passes
+   * those jobs' IDs to `onDamaged`, or throws a `DATA_LOST` error if you have not set that.
    */
   async *jobs(
     filter: JobFilter,
-    options: CallOptions & { pageSize?: number } = {},
+    options: CallOptions & { pageSize?: number; onDamaged?: (jobId: string) => void } = {},
   ): AsyncGenerator<FoundJob, void, undefined> {
-    checkOptions("search.jobs", options, { ...callOptionNames, pageSize: true });
-    const { pageSize = 200, ...callOptions } = options;
+    checkOptions("search.jobs", options, { ...callOptionNames, pageSize: true, onDamaged: true });
+    const { pageSize = 200, onDamaged, ...callOptions } = options;
+    const damaged: string[] = [];
     let cursor = "";
     do {
       const page = await this.page(filter, { ...callOptions, limit: pageSize, cursor, allowPartial: true });
       yield* page.jobs;
+      damaged.push(...page.damagedJobIds);
       cursor = page.cursor;
     } while (cursor !== "");
+    reportDamaged(damaged, onDamaged);
   }
 
   /**

@@ -1100,7 +1100,10 @@ export interface JobCounts {
   total: number;
   /** The counts for each field, in the order of `by`. Within a field, the most frequent values come first. */
   counts: JobCount[];
-  /** True if the server stopped counting early, so that the real counts may be higher. */
+  /**
+   * True if the server stopped counting early or could not read a damaged payload, so that the real counts may
+   * be higher.
+   */
   atLeast: boolean;
 }
 
@@ -1566,6 +1569,11 @@ export interface BulkPreview {
   groups: BulkGroup[];
   /** The IDs of the first few matching jobs. */
   sample: string[];
+  /**
+   * The jobs that were left out although they may match, because their payloads are damaged on disk. At most 100
+   * are listed.
+   */
+  damagedJobIds: string[];
 }
 
 /** The matching jobs that share a queue, a state and the reason why they wait. */
@@ -2400,6 +2408,11 @@ export interface FoundJobs {
   partial: boolean;
   /** The log index that these results include. Pass it to another client to make its reads at least as recent. */
   logIndex: number;
+  /**
+   * The jobs that were left out although they may match, because their payloads are damaged on disk. At most 100
+   * are listed.
+   */
+  damagedJobIds: string[];
 }
 
 /** The result of a bulk action. */
@@ -2414,6 +2427,11 @@ export interface BulkResult {
   estimatedTotal: number;
   /** The number of jobs that were skipped, keyed by reason, such as `not_found` or `wrong_state`. */
   skipped: Record<string, number>;
+  /**
+   * The jobs that were not changed because of damage on disk, including those whose payloads the filter could
+   * not read. At most 100 are listed.
+   */
+  damagedJobIds: string[];
 }
 
 /** One page of a list. */

@@ -3,7 +3,7 @@ import type { JobRecord, ParsedId, Reads, ValueRange } from "@corvo/engine";
 import { parseJobId } from "@corvo/protocol";
 import { JobDamaged } from "@corvo/replica";
 import type { ArchiveStore } from "@corvo/storage";
-import { type Call, type RpcError, rejected } from "@corvo/transport";
+import { type Call, RpcError, rejected } from "@corvo/transport";
 import { toRpcError } from "../util/messages.js";
 import { type Caller, callerOf } from "./context.js";
 import type { RpcDeps } from "./deps.js";
@@ -90,4 +90,19 @@ export async function readFinished({ replica }: RpcDeps, seq: number, id?: strin
 
 export function jobNotFound(jobId: string): RpcError {
   return rejected("NOT_FOUND", `job "${jobId}" not found`, { field: "job_id" });
+}
+
+/** Reports whether a read has failed because no node has an intact copy of a job's data. */
+export function isDataLost(cause: unknown): boolean {
+  return cause instanceof RpcError && cause.reason === "DATA_LOST";
+}
+
+const warnedJobsMax = 10;
+
+/** Repeats a response's damaged jobs in the warning header, for the CLI and for clients that do not know the field. */
+export function warnOfDamage<Response extends { damagedJobIds?: string[] }>(call: Call, response: Response): Response {
+  const { damagedJobIds: ids = [] } = response;
+  const named = ids.slice(0, warnedJobsMax).join(", ") + (ids.length > warnedJobsMax ? " and others" : "");
+  if (ids.length > 0) call.addHeader("corvo-warning", `skipped because of damage on disk: ${named}; run corvo doctor`);
+  return response;
 }

@@ -63,8 +63,9 @@ type BulkRequest struct {
 	// Makes the `cancel` action stop jobs with steps and their children at once. By default their handlers receive the
 	// cancellation first, so that they can undo their steps.
 	Force bool `protobuf:"varint,165,opt,name=force,proto3" json:"force,omitempty"`
-	// A unique ID that makes a background action safe to retry. If you resend the request with the same ID within an
-	// hour, you get the original task. Actions that run immediately ignore the ID.
+	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
+	// get the original counts or task, and no job is changed twice. If the action was interrupted, it continues with the
+	// rest of the jobs that it had selected.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
@@ -225,7 +226,10 @@ type BulkResponse struct {
 	Skipped map[string]int64 `protobuf:"bytes,101,rep,name=skipped,proto3" json:"skipped,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// The position in the replicated log at which the request was executed. Pass it as `min_index` to make a later read
 	// reflect this write.
-	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	LogIndex uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	// The jobs that were not changed because of damage on disk, including those whose payloads the filter could not read.
+	// At most 100 are listed.
+	DamagedJobIds []string `protobuf:"bytes,102,rep,name=damaged_job_ids,json=damagedJobIds,proto3" json:"damaged_job_ids,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -330,6 +334,13 @@ func (x *BulkResponse) GetLogIndex() uint64 {
 	return 0
 }
 
+func (x *BulkResponse) GetDamagedJobIds() []string {
+	if x != nil {
+		return x.DamagedJobIds
+	}
+	return nil
+}
+
 // The parameters of `PreviewBulk`.
 type PreviewBulkRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -412,7 +423,10 @@ type PreviewBulkResponse struct {
 	// The IDs of the first few matching jobs.
 	Sample []string `protobuf:"bytes,6,rep,name=sample,proto3" json:"sample,omitempty"`
 	// The position in the replicated log that this response reflects.
-	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	LogIndex uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	// The jobs that were left out although they may match, because their payloads are damaged on disk. At most 100 are
+	// listed.
+	DamagedJobIds []string `protobuf:"bytes,102,rep,name=damaged_job_ids,json=damagedJobIds,proto3" json:"damaged_job_ids,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -494,6 +508,13 @@ func (x *PreviewBulkResponse) GetLogIndex() uint64 {
 		return x.LogIndex
 	}
 	return 0
+}
+
+func (x *PreviewBulkResponse) GetDamagedJobIds() []string {
+	if x != nil {
+		return x.DamagedJobIds
+	}
+	return nil
 }
 
 // The matching jobs that share a queue, a state and the reason why they wait.
@@ -1430,7 +1451,7 @@ const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\x05force\x18\xa5\x01 \x01(\bR\x05force\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"\xd0\x03\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"\x80\x04\n" +
 	"\fBulkResponse\x12\"\n" +
 	"\baffected\x18\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\baffected\x12\x1e\n" +
 	"\x06errors\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x06errors\x12+\n" +
@@ -1443,14 +1464,15 @@ const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\fprogress_url\x18\a \x01(\tR\vprogressUrl\x12\x1e\n" +
 	"\x06queued\x18d \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x06queued\x12=\n" +
 	"\askipped\x18e \x03(\v2#.corvo.v1.BulkResponse.SkippedEntryR\askipped\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x1a:\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x12.\n" +
+	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\x1a:\n" +
 	"\fSkippedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\x92\x01\n" +
 	"\x12PreviewBulkRequest\x12!\n" +
 	"\x06action\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\x98\x01\tR\x06action\x12;\n" +
 	"\x06filter\x18\x03 \x01(\v2\x16.corvo.v1.SearchFilterB\v\x8a\xb5\x18\aP\x01X\x01\xe8\x01\x01R\x06filter\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xa3\x02\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xd3\x02\n" +
 	"\x13PreviewBulkResponse\x12\x1c\n" +
 	"\x05count\x18\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05count\x12\"\n" +
 	"\beligible\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\beligible\x12\x1c\n" +
@@ -1459,7 +1481,8 @@ const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"expires_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\x123\n" +
 	"\x06groups\x18\x05 \x03(\v2\x13.corvo.v1.BulkGroupB\x06\x8a\xb5\x18\x02\x18\x01R\x06groups\x12\x1e\n" +
 	"\x06sample\x18\x06 \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\x06sample\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xa0\x01\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x12.\n" +
+	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\xa0\x01\n" +
 	"\tBulkGroup\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x1c\n" +

@@ -979,7 +979,9 @@ type BulkGetJobsResponse struct {
 	// The jobs that were found, in the order of the request.
 	Jobs []*Job `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	// The position in the replicated log that this response reflects.
-	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	LogIndex uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	// The requested jobs that were left out, because they are damaged on disk and no node has an intact copy.
+	DamagedJobIds []string `protobuf:"bytes,102,rep,name=damaged_job_ids,json=damagedJobIds,proto3" json:"damaged_job_ids,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1026,6 +1028,13 @@ func (x *BulkGetJobsResponse) GetLogIndex() uint64 {
 		return x.LogIndex
 	}
 	return 0
+}
+
+func (x *BulkGetJobsResponse) GetDamagedJobIds() []string {
+	if x != nil {
+		return x.DamagedJobIds
+	}
+	return nil
 }
 
 // The parameters of `RetryJob`.
@@ -2362,10 +2371,11 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"V\n" +
 	"\x12BulkGetJobsRequest\x12\"\n" +
 	"\ajob_ids\x18\x01 \x03(\tB\t\x8a\xb5\x18\x05X\x01h\xe8\aR\x06jobIds\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"f\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x96\x01\n" +
 	"\x13BulkGetJobsResponse\x12)\n" +
 	"\x04jobs\x18\x01 \x03(\v2\r.corvo.v1.JobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x83\x02\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\x12.\n" +
+	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\x83\x02\n" +
 	"\x0fRetryJobRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +

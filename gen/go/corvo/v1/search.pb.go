@@ -532,7 +532,7 @@ type SearchJobsRequest struct {
 	MinIndex uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	// Includes the reason why each job is not running, for the first 200 jobs on the page.
 	Why bool `protobuf:"varint,150,opt,name=why,proto3" json:"why,omitempty"`
-	// Lets a search that must read many payloads stop early, instead of failing with `DEADLINE`. The response then has
+	// Lets a search that must read many jobs stop early, instead of failing with `DEADLINE`. The response then has
 	// `partial` set and a cursor that continues the search. Do not set it if you act on all matching jobs, unless you
 	// follow the cursors to the end.
 	AllowPartial  bool `protobuf:"varint,151,opt,name=allow_partial,json=allowPartial,proto3" json:"allow_partial,omitempty"`
@@ -912,7 +912,10 @@ type SearchJobsResponse struct {
 	// continue, even if this page has no jobs.
 	Partial bool `protobuf:"varint,101,opt,name=partial,proto3" json:"partial,omitempty"`
 	// The position in the replicated log that this response reflects.
-	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	LogIndex uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	// The jobs that were left out although they may match, because their payloads are damaged on disk. At most 100 are
+	// listed.
+	DamagedJobIds []string `protobuf:"bytes,102,rep,name=damaged_job_ids,json=damagedJobIds,proto3" json:"damaged_job_ids,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1001,6 +1004,13 @@ func (x *SearchJobsResponse) GetLogIndex() uint64 {
 		return x.LogIndex
 	}
 	return 0
+}
+
+func (x *SearchJobsResponse) GetDamagedJobIds() []string {
+	if x != nil {
+		return x.DamagedJobIds
+	}
+	return nil
 }
 
 // The main details of a job, as shown in lists.
@@ -1385,7 +1395,10 @@ type SearchFulltextResponse struct {
 	// The matching jobs, newest first.
 	Results []*FulltextResult `protobuf:"bytes,2,rep,name=results,proto3" json:"results,omitempty"`
 	// The position in the replicated log that this response reflects.
-	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	LogIndex uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	// The jobs that were left out although they may match, because their payloads are damaged on disk. At most 100 are
+	// listed.
+	DamagedJobIds []string `protobuf:"bytes,102,rep,name=damaged_job_ids,json=damagedJobIds,proto3" json:"damaged_job_ids,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1439,6 +1452,13 @@ func (x *SearchFulltextResponse) GetLogIndex() uint64 {
 		return x.LogIndex
 	}
 	return 0
+}
+
+func (x *SearchFulltextResponse) GetDamagedJobIds() []string {
+	if x != nil {
+		return x.DamagedJobIds
+	}
+	return nil
 }
 
 // A job that matches a full-text search.
@@ -1745,7 +1765,7 @@ type CountJobsResponse struct {
 	Total int64 `protobuf:"varint,1,opt,name=total,proto3" json:"total,omitempty"`
 	// The counts for each field, in the order of `by`. Within a field, the most frequent values come first.
 	Counts []*JobCount `protobuf:"bytes,2,rep,name=counts,proto3" json:"counts,omitempty"`
-	// True if the server stopped counting early, so that the real counts may be higher.
+	// True if the server stopped counting early or could not read a damaged payload, so that the real counts may be higher.
 	AtLeast bool `protobuf:"varint,3,opt,name=at_least,json=atLeast,proto3" json:"at_least,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
@@ -2006,7 +2026,7 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\n" +
 	"_limit_keyB\f\n" +
 	"\n" +
-	"_suspended\"\xaa\x02\n" +
+	"_suspended\"\xda\x02\n" +
 	"\x12SearchJobsResponse\x120\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x14.corvo.v1.JobSummaryB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12\x1c\n" +
 	"\x05total\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05total\x12\x16\n" +
@@ -2017,7 +2037,8 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"durationMs\x12$\n" +
 	"\x0etotal_at_least\x18d \x01(\bR\ftotalAtLeast\x12\x18\n" +
 	"\apartial\x18e \x01(\bR\apartial\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xe4\t\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x12.\n" +
+	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\xe4\t\n" +
 	"\n" +
 	"JobSummary\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
@@ -2063,11 +2084,12 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\x15SearchFulltextRequest\x12\x17\n" +
 	"\x01q\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xe8\aR\x01q\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\tR\x05limit\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x88\x01\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xb8\x01\n" +
 	"\x16SearchFulltextResponse\x12\x14\n" +
 	"\x01q\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x01q\x12:\n" +
 	"\aresults\x18\x02 \x03(\v2\x18.corvo.v1.FulltextResultB\x06\x8a\xb5\x18\x02\x18\x01R\aresults\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xfb\x01\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x12.\n" +
+	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\xfb\x01\n" +
 	"\x0eFulltextResult\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x120\n" +

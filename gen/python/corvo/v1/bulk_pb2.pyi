@@ -62,6 +62,7 @@ class BulkResponse(_message.Message):
     QUEUED_FIELD_NUMBER: _ClassVar[int]
     SKIPPED_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    DAMAGED_JOB_IDS_FIELD_NUMBER: _ClassVar[int]
     affected: int
     errors: int
     duration_ms: int
@@ -72,7 +73,8 @@ class BulkResponse(_message.Message):
     queued: bool
     skipped: _containers.ScalarMap[str, int]
     log_index: int
-    def __init__(self, affected: _Optional[int] = ..., errors: _Optional[int] = ..., duration_ms: _Optional[int] = ..., bulk_operation_id: _Optional[str] = ..., status: _Optional[str] = ..., estimated_total: _Optional[int] = ..., progress_url: _Optional[str] = ..., queued: _Optional[bool] = ..., skipped: _Optional[_Mapping[str, int]] = ..., log_index: _Optional[int] = ...) -> None: ...
+    damaged_job_ids: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, affected: _Optional[int] = ..., errors: _Optional[int] = ..., duration_ms: _Optional[int] = ..., bulk_operation_id: _Optional[str] = ..., status: _Optional[str] = ..., estimated_total: _Optional[int] = ..., progress_url: _Optional[str] = ..., queued: _Optional[bool] = ..., skipped: _Optional[_Mapping[str, int]] = ..., log_index: _Optional[int] = ..., damaged_job_ids: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class PreviewBulkRequest(_message.Message):
     __slots__ = ()
@@ -93,6 +95,7 @@ class PreviewBulkResponse(_message.Message):
     GROUPS_FIELD_NUMBER: _ClassVar[int]
     SAMPLE_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    DAMAGED_JOB_IDS_FIELD_NUMBER: _ClassVar[int]
     count: int
     eligible: int
     token: str
@@ -100,7 +103,8 @@ class PreviewBulkResponse(_message.Message):
     groups: _containers.RepeatedCompositeFieldContainer[BulkGroup]
     sample: _containers.RepeatedScalarFieldContainer[str]
     log_index: int
-    def __init__(self, count: _Optional[int] = ..., eligible: _Optional[int] = ..., token: _Optional[str] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., groups: _Optional[_Iterable[_Union[BulkGroup, _Mapping]]] = ..., sample: _Optional[_Iterable[str]] = ..., log_index: _Optional[int] = ...) -> None: ...
+    damaged_job_ids: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, count: _Optional[int] = ..., eligible: _Optional[int] = ..., token: _Optional[str] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., groups: _Optional[_Iterable[_Union[BulkGroup, _Mapping]]] = ..., sample: _Optional[_Iterable[str]] = ..., log_index: _Optional[int] = ..., damaged_job_ids: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class BulkGroup(_message.Message):
     __slots__ = ()

@@ -206,9 +206,11 @@ class BulkGetJobsResponse(_message.Message):
     __slots__ = ()
     JOBS_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    DAMAGED_JOB_IDS_FIELD_NUMBER: _ClassVar[int]
     jobs: _containers.RepeatedCompositeFieldContainer[Job]
     log_index: int
-    def __init__(self, jobs: _Optional[_Iterable[_Union[Job, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
+    damaged_job_ids: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, jobs: _Optional[_Iterable[_Union[Job, _Mapping]]] = ..., log_index: _Optional[int] = ..., damaged_job_ids: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class RetryJobRequest(_message.Message):
     __slots__ = ()

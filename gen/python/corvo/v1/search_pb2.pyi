@@ -218,6 +218,7 @@ class SearchJobsResponse(_message.Message):
     TOTAL_AT_LEAST_FIELD_NUMBER: _ClassVar[int]
     PARTIAL_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    DAMAGED_JOB_IDS_FIELD_NUMBER: _ClassVar[int]
     jobs: _containers.RepeatedCompositeFieldContainer[JobSummary]
     total: int
     cursor: str
@@ -226,7 +227,8 @@ class SearchJobsResponse(_message.Message):
     total_at_least: bool
     partial: bool
     log_index: int
-    def __init__(self, jobs: _Optional[_Iterable[_Union[JobSummary, _Mapping]]] = ..., total: _Optional[int] = ..., cursor: _Optional[str] = ..., has_more: _Optional[bool] = ..., duration_ms: _Optional[int] = ..., total_at_least: _Optional[bool] = ..., partial: _Optional[bool] = ..., log_index: _Optional[int] = ...) -> None: ...
+    damaged_job_ids: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, jobs: _Optional[_Iterable[_Union[JobSummary, _Mapping]]] = ..., total: _Optional[int] = ..., cursor: _Optional[str] = ..., has_more: _Optional[bool] = ..., duration_ms: _Optional[int] = ..., total_at_least: _Optional[bool] = ..., partial: _Optional[bool] = ..., log_index: _Optional[int] = ..., damaged_job_ids: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class JobSummary(_message.Message):
     __slots__ = ()
@@ -307,10 +309,12 @@ class SearchFulltextResponse(_message.Message):
     Q_FIELD_NUMBER: _ClassVar[int]
     RESULTS_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    DAMAGED_JOB_IDS_FIELD_NUMBER: _ClassVar[int]
     q: str
     results: _containers.RepeatedCompositeFieldContainer[FulltextResult]
     log_index: int
-    def __init__(self, q: _Optional[str] = ..., results: _Optional[_Iterable[_Union[FulltextResult, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
+    damaged_job_ids: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, q: _Optional[str] = ..., results: _Optional[_Iterable[_Union[FulltextResult, _Mapping]]] = ..., log_index: _Optional[int] = ..., damaged_job_ids: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class FulltextResult(_message.Message):
     __slots__ = ()

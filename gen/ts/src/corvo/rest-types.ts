@@ -675,6 +675,7 @@ export interface Job {
 
 export interface BulkGetJobsResponse {
   jobs: Job[];
+  damaged_job_ids?: string[];
 }
 
 export interface RetryJobResponse {
@@ -723,6 +724,7 @@ export interface SearchJobsResponse {
   total_at_least?: boolean;
   partial?: boolean;
   log_index?: number;
+  damaged_job_ids?: string[];
 }
 
 export interface CountJobsResponse {
@@ -736,6 +738,7 @@ export interface SearchFulltextResponse {
   q: string;
   results: FulltextResult[];
   log_index?: number;
+  damaged_job_ids?: string[];
 }
 
 export interface RebuildViewResponse {
@@ -851,6 +854,7 @@ export interface BulkResponse {
   progress_url?: string;
   skipped?: Record<string, number>;
   log_index?: number;
+  damaged_job_ids?: string[];
 }
 
 export interface PreviewBulkResponse {
@@ -861,6 +865,7 @@ export interface PreviewBulkResponse {
   groups: BulkGroup[];
   sample?: string[];
   log_index?: number;
+  damaged_job_ids?: string[];
 }
 
 export interface BulkTask {

@@ -6,6 +6,8 @@ import asyncio
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
     from corvo.v1.worker_pb2 import ErrorDetail, FrameError
 
     from .job import Enqueued
@@ -242,6 +244,16 @@ def error_of(
     """Creates an error, and chooses its class by the reason or else by the code."""
     kind = _BY_REASON.get(reason) or _BY_CODE.get(code, CorvoError)
     return kind(message, reason=reason, code=code, field=field, retry_after=retry_after)
+
+
+def report_damaged(job_ids: Sequence[str], on_damaged: Callable[[str], object] | None) -> None:
+    """Passes damaged jobs to the caller's function, or raises, so that they are never taken for missing ones."""
+    if on_damaged is not None:
+        for job_id in job_ids:
+            on_damaged(job_id)
+    elif job_ids:
+        message = f"These jobs are damaged on the server's disk: {', '.join(job_ids)}. Pass on_damaged to skip them."
+        raise error_of(message, reason="DATA_LOST", code="data_loss")
 
 
 def rejection(code: str, message: str, detail: ErrorDetail | FrameError) -> CorvoError:

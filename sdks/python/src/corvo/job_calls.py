@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import IO, Any
 
@@ -10,7 +10,7 @@ from corvo.v1 import admin_pb2 as admin, job_pb2 as jobs, worker_pb2 as pb
 
 from .calls_gen import ClientBase
 from .conversions import not_empty
-from .errors import CorvoError, error_of, is_temporary
+from .errors import CorvoError, error_of, is_temporary, report_damaged
 from .payload import MISSING, optional_json
 from .types_gen import Event, JobInfo, Restored, decode_event, decode_job_info, decode_restored
 
@@ -29,13 +29,18 @@ class JobCalls(ClientBase):
             raise error_of(f"job {job_id!r} not found", reason="NOT_FOUND", code="not_found")
         return decode_job_info(answer.job)
 
-    async def jobs(self, job_ids: Iterable[str]) -> list[JobInfo]:
-        """Returns several jobs in the order of their IDs. Jobs that do not exist are left out."""
+    async def jobs(self, job_ids: Iterable[str], *, on_damaged: Callable[[str], object] | None = None) -> list[JobInfo]:
+        """Returns several jobs in the order of their IDs. Jobs that do not exist are left out.
+
+        So are jobs that are damaged on the server's disk if you pass `on_damaged`, which receives their IDs. Otherwise
+        they cause a `DATA_LOST` error.
+        """
         names = list(job_ids)
         found: list[JobInfo] = []
         for at in range(0, len(names), _JOBS_PER_CALL):
             request = jobs.BulkGetJobsRequest(job_ids=names[at : at + _JOBS_PER_CALL])
             answer = await self._connection.call(request, jobs.BulkGetJobsResponse)
+            report_damaged(answer.damaged_job_ids, on_damaged)
             found.extend(map(decode_job_info, answer.jobs))
         return found
 

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from typing import Literal, get_args
 
 from corvo.v1 import bulk_pb2, search_pb2 as pb
 
 from .calls_gen import SearchBase
 from .conversions import items, one_of, whole
-from .errors import WrongStateError
+from .errors import WrongStateError, report_damaged
 from .types_gen import (
     BulkAction,
     BulkPreview,
@@ -45,7 +45,7 @@ class Search(SearchBase):
             sort: `created_at` (default), `priority`, `started_at`, `completed_at` or `attempt`.
             limit: The page size, 1 to 1,000.
             cursor: The `cursor` from the previous page. Omit it for the first page.
-            allow_partial: Lets a search that must read many payloads stop early, instead of failing with `DEADLINE`.
+            allow_partial: Lets a search that must read many jobs stop early, instead of failing with `DEADLINE`.
                 The page then has `partial` set, and its `cursor` continues the search even if the page has no jobs.
         """
         request = pb.SearchJobsRequest(
@@ -55,14 +55,26 @@ class Search(SearchBase):
         request.MergeFromString(encode_job_filter(filter).SerializeToString())
         return decode_found_jobs(await self._connection.call(request, pb.SearchJobsResponse))
 
-    async def jobs(self, filter: JobFilter = _ALL_JOBS) -> AsyncIterator[FoundJob]:  # noqa: A002
-        """Iterates over all matching jobs, newest first, and loads them page by page, however long that takes."""
+    async def jobs(
+        self,
+        filter: JobFilter = _ALL_JOBS,  # noqa: A002
+        *,
+        on_damaged: Callable[[str], object] | None = None,
+    ) -> AsyncIterator[FoundJob]:
+        """Iterates over all matching jobs, newest first, and loads them page by page, however long that takes.
+
+        If the search needs payloads that are damaged on the server's disk, it first yields all other matches. It then
+        passes those jobs' IDs to `on_damaged`, or raises a `DATA_LOST` error if you have not set that.
+        """
+        damaged: list[str] = []
         cursor: str | None = ""
         while cursor is not None:
             page = await self.page(filter, limit=200, cursor=cursor, allow_partial=True)
             for one in page.jobs:
                 yield one
+            damaged += page.damaged_job_ids
             cursor = page.cursor
+        report_damaged(damaged, on_damaged)
 
     async def bulk(
         self,

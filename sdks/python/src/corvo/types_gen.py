@@ -1815,7 +1815,8 @@ class JobCounts:
         total: The total number of matching jobs.
         counts: The counts for each field, in the order of `by`. Within a field, the most frequent values
             come first.
-        at_least: True if the server stopped counting early, so that the real counts may be higher.
+        at_least: True if the server stopped counting early or could not read a damaged payload, so that the
+            real counts may be higher.
     """
 
     total: int
@@ -2511,6 +2512,8 @@ class BulkPreview:
         groups: The number of matching jobs for each queue, state and reason for waiting, largest group
             first.
         sample: The IDs of the first few matching jobs.
+        damaged_job_ids: The jobs that were left out although they may match, because their payloads are
+            damaged on disk. At most 100 are listed.
     """
 
     count: int
@@ -2519,6 +2522,7 @@ class BulkPreview:
     expires_at: datetime | None
     groups: list[BulkGroup]
     sample: list[str]
+    damaged_job_ids: list[str]
 
 
 def decode_bulk_preview(message: bulk_pb2.PreviewBulkResponse) -> BulkPreview:
@@ -2529,6 +2533,7 @@ def decode_bulk_preview(message: bulk_pb2.PreviewBulkResponse) -> BulkPreview:
         expires_at=message.expires_at.ToDatetime(UTC) if message.HasField("expires_at") else None,
         groups=[decode_bulk_group(item) for item in message.groups],
         sample=[item for item in message.sample],
+        damaged_job_ids=[item for item in message.damaged_job_ids],
     )
 
 
@@ -3904,6 +3909,8 @@ class FoundJobs:
             `allow_partial`. Pass `cursor` to continue, even if this page has no jobs.
         log_index: The log index that these results include. Pass it to another client to make its reads at
             least as recent.
+        damaged_job_ids: The jobs that were left out although they may match, because their payloads are
+            damaged on disk. At most 100 are listed.
     """
 
     jobs: list[FoundJob]
@@ -3913,6 +3920,7 @@ class FoundJobs:
     total_at_least: bool
     partial: bool
     log_index: int
+    damaged_job_ids: list[str]
 
 
 def decode_found_jobs(message: search_pb2.SearchJobsResponse) -> FoundJobs:
@@ -3924,6 +3932,7 @@ def decode_found_jobs(message: search_pb2.SearchJobsResponse) -> FoundJobs:
         total_at_least=message.total_at_least,
         partial=message.partial,
         log_index=message.log_index,
+        damaged_job_ids=[item for item in message.damaged_job_ids],
     )
 
 
@@ -3937,6 +3946,8 @@ class BulkResult:
         task_id: The ID of the background task, if the action runs in the background.
         estimated_total: The number of selected jobs, if the action runs in the background.
         skipped: The number of jobs that were skipped, keyed by reason, such as `not_found` or `wrong_state`.
+        damaged_job_ids: The jobs that were not changed because of damage on disk, including those whose
+            payloads the filter could not read. At most 100 are listed.
     """
 
     affected: int
@@ -3944,6 +3955,7 @@ class BulkResult:
     task_id: str | None
     estimated_total: int
     skipped: dict[str, int]
+    damaged_job_ids: list[str]
 
 
 def decode_bulk_result(message: bulk_pb2.BulkResponse) -> BulkResult:
@@ -3953,4 +3965,5 @@ def decode_bulk_result(message: bulk_pb2.BulkResponse) -> BulkResult:
         task_id=message.bulk_operation_id or None,
         estimated_total=message.estimated_total,
         skipped={key: item for key, item in message.skipped.items()},
+        damaged_job_ids=[item for item in message.damaged_job_ids],
     )

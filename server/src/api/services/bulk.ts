@@ -1,10 +1,16 @@
 // Applies one action to many jobs. A small operation runs while the caller waits. A large one becomes a task in the
 // log, which `features/bulk/runner.ts` executes in the background.
 
+import { hash } from "node:crypto";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import type { Reads } from "@corvo/engine";
 import { type BulkTaskRecord, bulkOutcomeNames, JobState, jobStateNames } from "@corvo/engine";
-import { BulkStartCommandSchema, BulkStartedSchema } from "@corvo/gen/corvo/internal/v1/bulk_pb.js";
+import {
+  type BulkStartCommand,
+  BulkStartCommandSchema,
+  type BulkStarted,
+  BulkStartedSchema,
+} from "@corvo/gen/corvo/internal/v1/bulk_pb.js";
 import * as pb from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { SearchFilterSchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import {
@@ -24,7 +30,7 @@ import {
 } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
 import { type Call, rejected, Turn } from "@corvo/transport";
-import type { Selection } from "@corvo/view";
+import { damagedJobsMax, type Selection } from "@corvo/view";
 import { fullName, ownName } from "../../auth/names.js";
 import { principalOf } from "../../auth/principal.js";
 import type { Chosen } from "../../features/bulk/by-ids.js";
@@ -38,13 +44,14 @@ import {
   unknownAction,
   whoSeesThis,
 } from "../../features/bulk/choose.js";
-import { Outcome, runChunk } from "../../features/bulk/chunks.js";
+import { type BulkWork, Outcome, runChunk } from "../../features/bulk/chunks.js";
 import { describeAction } from "../../features/bulk/describe.js";
 import { Previews, previewMs } from "../../features/bulk/previews.js";
 import { progressOf, taskMessage } from "../../features/bulk/progress.js";
 import { decisions, submitStep } from "../../rpc/changes.js";
 import { commands } from "../../rpc/commands.js";
 import { type Caller, callerOf, clientOfCall, principalName, readsOf } from "../../rpc/context.js";
+import { warnOfDamage } from "../../rpc/find-job.js";
 import { setLogIndex } from "../../rpc/index-waits.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
@@ -72,8 +79,14 @@ export function bulkService(given: ServiceDeps): Handlers<typeof pb.BulkService>
   });
   const { cancelBulkTask } = commands(deps, pb.BulkService);
   return {
-    bulk: (request, context) => bulk(deps, callOf(context), request),
-    previewBulk: (request, context) => preview(deps, callOf(context), request),
+    async bulk(request, context) {
+      const startMs = deps.clock.monotonicMs();
+      const response = await bulk(deps, callOf(context), request);
+      if (response.affected !== undefined) response.durationMs = BigInt(Math.round(deps.clock.monotonicMs() - startMs));
+      return warnOfDamage(callOf(context), response);
+    },
+    previewBulk: async (request, context) =>
+      warnOfDamage(callOf(context), await preview(deps, callOf(context), request)),
     getBulkTask: ({ id }, context) => ({ task: taskMessage(taskOf(readsOf(deps, callOf(context)), id)) }),
     listBulkTasks: (_request, context) => ({
       tasks: readsOf(deps, callOf(context)).bulkTasks().map(taskMessage),
@@ -100,7 +113,6 @@ export function bulkService(given: ServiceDeps): Handlers<typeof pb.BulkService>
 }
 
 async function bulk(deps: BulkContext, call: Call, request: pb.BulkRequest): Promise<BulkResponse> {
-  const startMs = deps.clock.monotonicMs();
   checkAction(request.action, request.moveToQueue, request.priority);
   fullName(principalOf(call), request.moveToQueue);
   checkCondition(request.filter?.payloadJq ?? "");
@@ -127,24 +139,60 @@ async function bulk(deps: BulkContext, call: Call, request: pb.BulkRequest): Pro
     call.addHeader("corvo-validate-only", "true");
     return {};
   }
-  const decision = describeAction(request, total, chosen.filter);
-  decisions.set(call, decision); // An action that fails halfway is recorded too.
-  if (request.async || request.spreadMs > 0n || total > synchronousJobsMax) {
-    const response = await startTask(deps, call, request, chosen);
-    decisions.set(call, `${decision}: task ${response.bulkOperationId}`);
-    return response;
-  }
-  const leave = deps.open.bulkActions.enter(call);
-  const { affected, skipped } = await runNow(deps, call, request, chosen).finally(leave);
-  decisions.set(call, `${decision}: ${affected} changed`);
-  const { appliedIndex } = deps.replica.engine;
-  setLogIndex(call, appliedIndex);
-  return {
-    affected: BigInt(affected),
-    durationMs: BigInt(Math.round(deps.clock.monotonicMs() - startMs)),
-    skipped,
-    logIndex: BigInt(appliedIndex),
+  // An action that fails halfway is recorded too.
+  decisions.set(call, describeAction(request, total, chosen.filter));
+  const isTask = request.async || request.spreadMs > 0n || total > synchronousJobsMax;
+  if (!isTask && request.requestId === "") return runNow(deps, call, request, chosen);
+  const started = await (isTask ? startTask : rememberSelection)(deps, call, request, chosen);
+  if (started.immediate !== undefined) return runRemembered(deps, call, request, started);
+  decisions.set(call, `${decisions.get(call)}: task ${started.id}`);
+  // The task contains only existing jobs. IDs without a job are reported here.
+  const skipped: Record<string, bigint> = chosen.unknown > 0 ? { not_found: BigInt(chosen.unknown) } : {};
+  return { ...queued(call, started, chosen.seqs.length), skipped, damagedJobIds: chosen.damagedJobIds };
+}
+
+/** Stores the selected jobs under the request ID. If another try of the request was faster, it returns that selection. */
+function rememberSelection(
+  deps: BulkContext,
+  call: Call,
+  request: pb.BulkRequest,
+  { seqs, times, states, since, unknown, damagedJobIds }: Chosen,
+): Promise<BulkStarted> {
+  const immediate = {
+    jobs: packBulkBlock(seqs, times, 0, seqs.length, states),
+    unknownIds: unknown,
+    damagedJobIds,
+    unchangedSinceFence: BigInt(since?.fence ?? 0),
+    unchangedSinceIndex: BigInt(since?.index ?? 0),
   };
+  const { action, requestId } = request;
+  return logStart(
+    deps,
+    call,
+    request,
+    callerOf(call),
+    create(BulkStartCommandSchema, { action, requestId, immediate }),
+  );
+}
+
+/** Runs an action on a stored selection. The jobs that an earlier try has handled keep their outcomes. */
+function runRemembered(
+  deps: BulkContext,
+  call: Call,
+  request: pb.BulkRequest,
+  { immediate, logIndex }: BulkStarted,
+): Promise<BulkResponse> {
+  const { jobs, unknownIds: unknown, damagedJobIds, unchangedSinceFence, unchangedSinceIndex } = immediate!;
+  const since = { fence: Number(unchangedSinceFence), index: Number(unchangedSinceIndex) };
+  // With the same prefix, the derived IDs are in the same share of the engine's table, and are forgotten after the selection.
+  const id = `${request.requestId.slice(0, 20)}/${hash("sha256", `${logIndex}/${request.requestId}`, "base64url")}`;
+  return runNow(
+    deps,
+    call,
+    request,
+    { ...readBulkBlock(jobs), unknown, since, damagedJobIds },
+    { id, hash: hashOf(request) },
+  );
 }
 
 async function runNow(
@@ -152,7 +200,33 @@ async function runNow(
   call: Call,
   request: pb.BulkRequest,
   chosen: Chosen,
-): Promise<{ affected: number; skipped: Record<string, bigint> }> {
+  once?: BulkWork["request"],
+): Promise<BulkResponse> {
+  const decision =
+    decisions.get(call) ??
+    `retry of ${describeAction(request, chosen.seqs.length + chosen.unknown, "the earlier selection")}`;
+  decisions.set(call, decision);
+  const leave = deps.open.bulkActions.enter(call);
+  const { affected, skipped, damagedJobIds } = await runBlocks(deps, call, request, chosen, once).finally(leave);
+  decisions.set(call, `${decision}: ${affected} changed`);
+  const { appliedIndex } = deps.replica.engine;
+  setLogIndex(call, appliedIndex);
+  return {
+    affected: BigInt(affected),
+    damagedJobIds: damagedJobIds.slice(0, damagedJobsMax),
+    skipped,
+    logIndex: BigInt(appliedIndex),
+  };
+}
+
+async function runBlocks(
+  deps: BulkContext,
+  call: Call,
+  request: pb.BulkRequest,
+  chosen: Chosen,
+  once: BulkWork["request"],
+): Promise<{ affected: number; skipped: Record<string, bigint>; damagedJobIds: string[] }> {
+  const damagedJobIds = [...(chosen.damagedJobIds ?? [])];
   const counts = new Map<number, number>();
   const count = (outcome: number, by = 1): void => void counts.set(outcome, (counts.get(outcome) ?? 0) + by);
   const log = { engine: deps.replica.engine, call: (command: Command) => submitStep(deps, call, command) };
@@ -168,6 +242,8 @@ async function runNow(
       block: 0,
       note: request.note,
       log: deps.log,
+      damagedJobIds,
+      request: once && { ...once, id: `${once.id}/${from}` },
       caller: { ...callerOf(call), client: clientOfCall(call) },
     };
     for (const outcome of (await runChunk(log, deps.replica.archive, work)).values()) count(outcome);
@@ -175,7 +251,7 @@ async function runNow(
   const affected = counts.get(Outcome.done) ?? 0;
   counts.delete(Outcome.done);
   const skipped = Object.fromEntries([...counts].map(([outcome, n]) => [bulkOutcomeNames[outcome], BigInt(n)]));
-  return { affected, skipped };
+  return { affected, skipped, damagedJobIds };
 }
 
 async function preview(
@@ -195,6 +271,7 @@ async function preview(
   return {
     count: BigInt(selection.seqs.length),
     eligible: BigInt(eligible),
+    damagedJobIds: selection.damagedJobIds,
     token: deps.previews.keep({ ...selection, lastFence }, whoSeesThis(call), nowMs),
     expiresAt: timestamp(nowMs + previewMs),
     groups: selection.groups.map(([queue, state, count, holdKind, suspended]) => ({
@@ -279,38 +356,37 @@ function hashOf(request: pb.BulkRequest): Uint8Array {
 }
 
 /**
- * Returns the original response if this request has already started a task. By now its filter may match other jobs and
+ * Returns the original response if this request has already started its action. By now its filter may match other jobs and
  * its preview may have expired, so selecting again could reject the retry or run the action twice. A list of IDs does
  * not have this problem.
  */
-function earlierResponse(deps: BulkContext, call: Call, request: pb.BulkRequest): BulkResponse | undefined {
+function earlierResponse(
+  deps: BulkContext,
+  call: Call,
+  request: pb.BulkRequest,
+): BulkResponse | Promise<BulkResponse> | undefined {
   if (request.requestId === "" || request.validateOnly || request.jobIds.length > 0) return undefined;
   const reads = readsOf(deps, call);
-  const started = reads.bulkTaskOfRequest(request.requestId, hashOf(request));
+  const started = reads.bulkStartOfRequest(request.requestId, hashOf(request));
+  if (started?.immediate !== undefined) return runRemembered(deps, call, request, started);
   const task = started && reads.bulkTask(started.id);
   return task && queued(call, started, task.total);
 }
 
-function queued(call: Call, { id, logIndex }: { id: string; logIndex: number }, total: number): BulkResponse {
-  setLogIndex(call, logIndex);
+function queued(call: Call, { id, logIndex }: BulkStarted, total: number) {
+  setLogIndex(call, Number(logIndex));
   return {
     bulkOperationId: id,
     status: "queued",
     estimatedTotal: BigInt(total),
     progressUrl: `/api/v1/bulk/${id}/progress`,
     queued: true,
-    logIndex: BigInt(logIndex),
+    logIndex,
   };
 }
 
 /** Creates a task that runs in the background. */
-async function startTask(
-  deps: BulkContext,
-  call: Call,
-  request: pb.BulkRequest,
-  chosen: Chosen,
-): Promise<BulkResponse> {
-  const hash = request.requestId === "" ? undefined : hashOf(request);
+async function startTask(deps: BulkContext, call: Call, request: pb.BulkRequest, chosen: Chosen): Promise<BulkStarted> {
   const blocks: Uint8Array[] = [];
   const turn = new Turn(call.principal);
   for (let from = 0; from < chosen.seqs.length; from += bulkBlockJobs) {
@@ -323,26 +399,34 @@ async function startTask(
   const start = toMessage(BulkStartCommandSchema, {
     ...{ action, queue, priority, force, requestId, note, blocks },
     total: chosen.seqs.length,
+    immediate: undefined,
     principal: principalName(call),
     unchangedSinceFence: chosen.since?.fence,
     unchangedSinceIndex: chosen.since?.index,
     spreadMs: Number(request.spreadMs),
   });
-  const command = {
-    verb: Verb.BULK_START,
-    ...ownerOfTask(deps, call, queue),
-    requestHash: hash,
-    body: toBinary(BulkStartCommandSchema, start),
-  };
   failpoint("bulk-begin-before");
-  const response = await submitStep(deps, call, command);
+  const started = await logStart(deps, call, request, ownerOfTask(deps, call, queue), start);
   failpoint("bulk-begin-after");
-  if (isRefusal(response)) throw toRpcError(response);
-  const { id, logIndex } = fromBinary(BulkStartedSchema, response);
   deps.runner.wake();
-  // The task contains only existing jobs. IDs without a job are reported here.
-  const skipped: Record<string, bigint> = chosen.unknown > 0 ? { not_found: BigInt(chosen.unknown) } : {};
-  return Object.assign(queued(call, { id, logIndex: Number(logIndex) }, chosen.seqs.length), { skipped });
+  return started;
+}
+
+async function logStart(
+  deps: BulkContext,
+  call: Call,
+  request: pb.BulkRequest,
+  caller: Caller,
+  start: BulkStartCommand,
+): Promise<BulkStarted> {
+  const response = await submitStep(deps, call, {
+    verb: Verb.BULK_START,
+    ...caller,
+    requestHash: request.requestId === "" ? undefined : hashOf(request),
+    body: toBinary(BulkStartCommandSchema, start),
+  });
+  if (isRefusal(response)) throw toRpcError(response);
+  return fromBinary(BulkStartedSchema, response);
 }
 
 function moreOf({ action, moveToQueue, priority, force }: pb.BulkRequest): string | boolean {

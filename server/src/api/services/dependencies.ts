@@ -6,7 +6,7 @@ import { parseJobId } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { readsOf } from "../../rpc/context.js";
 import type { RpcDeps } from "../../rpc/deps.js";
-import { findJob } from "../../rpc/find-job.js";
+import { findJob, isDataLost } from "../../rpc/find-job.js";
 import { stateName } from "../../util/messages.js";
 
 type Dependency = MessageInitShape<typeof JobDependencySchema> & { met: boolean };
@@ -20,7 +20,11 @@ export async function dependencies(deps: RpcDeps, call: Call, record: JobRecord)
     return (id && reads.stateOfLive(id)) ?? (await findJob(deps, call, jobId))?.state;
   };
   const one = async (jobId: string): Promise<Dependency> => {
-    const found = await stateOf(jobId);
+    const found = await stateOf(jobId).catch((cause) => {
+      // A lost dependency must not make the job that names it unreadable.
+      if (isDataLost(cause)) return undefined;
+      throw cause;
+    });
     const state = found === undefined ? "missing" : stateName(found);
     const met = record.waits === 0 || !reads.stillWaits(record, jobId);
     return { jobId, state, met, reason: met ? "" : reasonOf(jobId, state) };

@@ -8,7 +8,7 @@ import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { errorCause, errorWords, firstLine, limits, toMessage } from "@corvo/protocol";
 import { type Call, RpcError, rejected } from "@corvo/transport";
 import { artifactsOf } from "../../features/artifacts/stored-outcome.js";
-import { findWholeJob, jobNotFound } from "../../rpc/find-job.js";
+import { findWholeJob, isDataLost, jobNotFound, warnOfDamage } from "../../rpc/find-job.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
 import { longRead } from "../interceptors/read-turns.js";
@@ -24,25 +24,35 @@ export const jobService = (deps: ServiceDeps): Handlers<typeof JobService> => ({
   },
   async bulkGetJobs({ jobIds }, context) {
     const call = callOf(context);
-    return { jobs: await longRead(deps, call, () => jobsWithIds(deps, call, jobIds)) };
+    return warnOfDamage(call, await longRead(deps, call, () => jobsWithIds(deps, call, jobIds)));
   },
 });
 
 async function jobsWithIds(deps: ServiceDeps, call: Call, jobIds: readonly string[]) {
   const jobs: Job[] = [];
+  const damagedJobIds: string[] = [];
   let bytes = 0;
   for (const id of jobIds) {
-    const record = await findWholeJob(deps, call, id);
-    if (record === undefined) continue;
-    bytes += textBytes(record);
-    if (bytes > limits.messageBytesMax)
-      throw rejected("TOO_LARGE", "The requested jobs are larger than 16 MiB in total. Request fewer jobs at a time.", {
-        field: "job_ids",
-      });
-    jobs.push(await fullJob(deps, call, record));
+    try {
+      const record = await findWholeJob(deps, call, id);
+      if (record === undefined) continue;
+      bytes += textBytes(record);
+      if (bytes > limits.messageBytesMax)
+        throw rejected(
+          "TOO_LARGE",
+          "The requested jobs are larger than 16 MiB in total. Request fewer jobs at a time.",
+          {
+            field: "job_ids",
+          },
+        );
+      jobs.push(await fullJob(deps, call, record));
+    } catch (cause) {
+      if (!isDataLost(cause)) throw cause;
+      damagedJobIds.push(id);
+    }
     await deps.readTurns.next(call);
   }
-  return jobs;
+  return { jobs, damagedJobIds };
 }
 
 function textBytes(r: JobRecord): number {

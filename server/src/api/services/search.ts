@@ -20,6 +20,7 @@ import type { Requester, View } from "@corvo/view";
 import { ownName } from "../../auth/names.js";
 import { principalOf } from "../../auth/principal.js";
 import { filterOf, fresh, queryView, refusal, viewOf, within } from "../../features/search/queries.js";
+import { warnOfDamage } from "../../rpc/find-job.js";
 import { setLogIndex } from "../../rpc/index-waits.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
@@ -48,7 +49,7 @@ export const searchService = (deps: ServiceDeps) =>
       const found = withLive(deps.replica.engine, fromBinary(SearchJobsResponseSchema, page));
       shownJobs(call, found.jobs);
       if (request.why) await explainAll(deps, call, found.jobs);
-      return found;
+      return warnOfDamage(call, found);
     },
     countJobs: (request, context) => countJobs(deps, callOf(context), request),
     async searchFulltext({ q, limit, minIndex }, context) {
@@ -59,7 +60,7 @@ export const searchService = (deps: ServiceDeps) =>
       );
       const response = fromBinary(SearchFulltextResponseSchema, found);
       shownJobs(call, response.results);
-      return response;
+      return warnOfDamage(call, response);
     },
     async rebuildView() {
       const view = viewOf(deps);

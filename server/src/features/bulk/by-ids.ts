@@ -17,6 +17,8 @@ export interface Chosen {
   times: ArrayLike<number>;
   /** Number of IDs without a job. They are reported as not found. */
   unknown: number;
+  /** The jobs that the filter could not test, because their payloads are damaged. */
+  damagedJobIds?: string[];
   /** Their states in a preview. Undefined: jobs that have changed are not skipped. */
   states?: Uint8Array;
   /** When that preview was made. */

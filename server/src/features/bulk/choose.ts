@@ -56,7 +56,13 @@ async function chooseJobs(deps: BulkContext, call: Call, request: BulkRequest): 
   }
   if (request.filter === undefined) return { seqs: [], times: [], unknown: 0 };
   const selection = await select(deps, call, request.filter);
-  return { seqs: selection.seqs, times: selection.created, unknown: 0, filter: selection.filter };
+  return {
+    seqs: selection.seqs,
+    times: selection.created,
+    unknown: 0,
+    filter: selection.filter,
+    damagedJobIds: selection.damagedJobIds,
+  };
 }
 
 export async function select(deps: BulkContext, call: Call, given: SearchFilter, minIndex = 0) {

@@ -42,8 +42,15 @@ export interface BulkWork {
   since?: BulkTaskRecord["since"];
   note: string;
   log: Pick<Log, "warn">;
+  /** Receives the IDs of the jobs that are skipped because of a damaged record. */
+  damagedJobIds?: string[];
   /** For whom it runs. The engine runs a task for the caller who started it. */
   caller: Caller & { client?: string };
+  /**
+   * Makes work without a task safe to repeat. Its commands get this ID and a consecutive number, so a retry first receives
+   * the outcomes of the commands that have already run, and then continues with the other jobs.
+   */
+  request?: { id: string; hash: Uint8Array };
 }
 
 /**
@@ -58,6 +65,7 @@ export async function runChunk(
 ): Promise<Map<number, number>> {
   const outcomes = new Map<number, number>();
   let left = work.places;
+  let commands = 0;
   for (let tries = 0; left.length > 0 && tries < triesMax; ) {
     const items = await ((left === work.places && prepared) || itemsOf(replica, archive, work, left));
     const known = outcomes.size;
@@ -65,16 +73,19 @@ export async function runChunk(
       let to = from;
       for (let bytes = 0; to < items.length && (to === from || bytes + items[to].body.length <= chunkBytesMax); to++)
         bytes += items[to].body.length;
-      const part = items.slice(from, to);
-      const results = await send(replica, work, part);
-      part.forEach((item, i) => {
-        if (results[i] !== Outcome.again) outcomes.set(item.at, results[i] ?? Outcome.waiting);
-        if (item.isDamaged && results[i] === Outcome.refused)
-          work.log.warn("a bulk operation has skipped a job, because its record or that of a dependency is damaged", {
-            job_id: formatJobId(work.times[item.at], work.seqs[item.at]),
-          });
-      });
+      const part = items.slice(from, to).filter(({ at }) => !outcomes.has(at));
       from = to;
+      if (part.length === 0) continue;
+      for (const [at, outcome] of await send(replica, work, part, commands++))
+        if (outcome !== Outcome.again) outcomes.set(at, outcome);
+      for (const item of part)
+        if (item.isDamaged && outcomes.get(item.at) === Outcome.refused) {
+          const id = formatJobId(work.times[item.at], work.seqs[item.at]);
+          work.damagedJobIds?.push(id);
+          work.log.warn("a bulk operation has skipped a job, because its record or that of a dependency is damaged", {
+            job_id: id,
+          });
+        }
     }
     if (outcomes.size === known) tries++;
     left = left.filter((place) => !outcomes.has(place));
@@ -163,7 +174,13 @@ async function someRecords(
   return { records, isAll: size < readBytesMax };
 }
 
-async function send(replica: ChunkLog, work: BulkWork, items: readonly Item[]): Promise<Uint8Array> {
+/** Logs one command, and returns outcomes by position. If an earlier try has used its number, they can be those of other items. */
+async function send(
+  replica: ChunkLog,
+  work: BulkWork,
+  items: readonly Item[],
+  number: number,
+): Promise<[at: number, outcome: number][]> {
   const w = new Writer(64 * 1024);
   encodeBulkChunkCommand(w, {
     task: work.task,
@@ -174,14 +191,18 @@ async function send(replica: ChunkLog, work: BulkWork, items: readonly Item[]): 
     unchangedSinceFence: work.since?.fence,
     unchangedSinceIndex: work.since?.index,
     note: work.note,
+    requestId: work.request && `${work.request.id}/${number}`,
   });
   const response = await replica.call({
     verb: Verb.BULK_CHUNK,
     ...work.caller,
-    requestHash: undefined,
+    requestHash: work.request?.hash,
     body: w.copy(),
   });
   if (isRefusal(response)) throw toRpcError(response);
   const r = new BulkChunkDoneReader().read(response, 0, response.length);
-  return response.subarray(r.outcomesStart, r.outcomesEnd);
+  const outcomes = response.subarray(r.outcomesStart, r.outcomesEnd);
+  if (work.request === undefined) return items.map(({ at }, i) => [at, outcomes[i] ?? Outcome.waiting]);
+  const positions = Buffer.from(response.subarray(r.positionsStart, r.positionsEnd));
+  return Array.from(outcomes, (outcome, i) => [positions.readInt32LE(4 * i), outcome]);
 }

@@ -8,7 +8,6 @@ import { type Call, type ClientNames, rejected } from "@corvo/transport";
 import {
   BadCondition,
   BadCursor,
-  DamagedPayload,
   type JobFilter,
   type Requester,
   TooSlow,
@@ -86,7 +85,6 @@ export function refusal(cause: unknown): unknown {
       "The search took too long. Narrow it down by queue, state or time range, or search for jobs with allow_partial and follow the cursors. To search many payloads, turn on the queue's text index.",
     );
   if (cause instanceof BadCursor) return rejected("INVALID_VALUE", cause.message, { field: "cursor" });
-  if (cause instanceof DamagedPayload) return rejected("INTERNAL", cause.message);
   if (cause instanceof ViewUnavailable) return rejected("VIEW_UNAVAILABLE", cause.message, { retryAfterMs: 500 });
   return cause;
 }

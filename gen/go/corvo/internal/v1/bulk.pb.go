@@ -49,6 +49,8 @@ type BulkStartCommand struct {
 	UnchangedSinceIndex uint64 `protobuf:"varint,10,opt,name=unchanged_since_index,json=unchangedSinceIndex,proto3" json:"unchanged_since_index,omitempty"`
 	// Whether a cancellation stops jobs with steps at once.
 	Force bool `protobuf:"varint,165,opt,name=force,proto3" json:"force,omitempty"`
+	// If this is set, no task is started. The response repeats it, so that it is stored under the request ID.
+	Immediate *BulkSelection `protobuf:"bytes,11,opt,name=immediate,proto3" json:"immediate,omitempty"`
 	// Idempotency key of the public request.
 	RequestId     string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -162,6 +164,13 @@ func (x *BulkStartCommand) GetForce() bool {
 	return false
 }
 
+func (x *BulkStartCommand) GetImmediate() *BulkSelection {
+	if x != nil {
+		return x.Immediate
+	}
+	return nil
+}
+
 func (x *BulkStartCommand) GetRequestId() string {
 	if x != nil {
 		return x.RequestId
@@ -175,7 +184,9 @@ type BulkStarted struct {
 	// ID of the task.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// Log index at which the task started.
-	LogIndex      uint64 `protobuf:"varint,2,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	LogIndex uint64 `protobuf:"varint,2,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	// See BulkStartCommand. If this is set, there is no task.
+	Immediate     *BulkSelection `protobuf:"bytes,3,opt,name=immediate,proto3" json:"immediate,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -224,6 +235,95 @@ func (x *BulkStarted) GetLogIndex() uint64 {
 	return 0
 }
 
+func (x *BulkStarted) GetImmediate() *BulkSelection {
+	if x != nil {
+		return x.Immediate
+	}
+	return nil
+}
+
+// The jobs of an action that runs while its caller waits. Every retry of the request acts on these jobs.
+type BulkSelection struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// All jobs, as one BulkBlock.
+	Jobs []byte `protobuf:"bytes,1,opt,name=jobs,proto3" json:"jobs,omitempty"`
+	// The number of IDs that belong to no job.
+	UnknownIds uint32 `protobuf:"varint,2,opt,name=unknown_ids,json=unknownIds,proto3" json:"unknown_ids,omitempty"`
+	// See BulkStartCommand.
+	UnchangedSinceFence uint64 `protobuf:"varint,3,opt,name=unchanged_since_fence,json=unchangedSinceFence,proto3" json:"unchanged_since_fence,omitempty"`
+	// See BulkStartCommand.
+	UnchangedSinceIndex uint64 `protobuf:"varint,4,opt,name=unchanged_since_index,json=unchangedSinceIndex,proto3" json:"unchanged_since_index,omitempty"`
+	// The jobs whose payloads the filter could not read.
+	DamagedJobIds []string `protobuf:"bytes,5,rep,name=damaged_job_ids,json=damagedJobIds,proto3" json:"damaged_job_ids,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BulkSelection) Reset() {
+	*x = BulkSelection{}
+	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BulkSelection) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BulkSelection) ProtoMessage() {}
+
+func (x *BulkSelection) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BulkSelection.ProtoReflect.Descriptor instead.
+func (*BulkSelection) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_bulk_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *BulkSelection) GetJobs() []byte {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *BulkSelection) GetUnknownIds() uint32 {
+	if x != nil {
+		return x.UnknownIds
+	}
+	return 0
+}
+
+func (x *BulkSelection) GetUnchangedSinceFence() uint64 {
+	if x != nil {
+		return x.UnchangedSinceFence
+	}
+	return 0
+}
+
+func (x *BulkSelection) GetUnchangedSinceIndex() uint64 {
+	if x != nil {
+		return x.UnchangedSinceIndex
+	}
+	return 0
+}
+
+func (x *BulkSelection) GetDamagedJobIds() []string {
+	if x != nil {
+		return x.DamagedJobIds
+	}
+	return nil
+}
+
 // Text of a task. Its numbers: processed, affected, not found, wrong state, refused, next block, ended (ms), last step
 // (ms). Its byte: 1 running, 2 completed, 3 cancelled.
 type BulkTaskText struct {
@@ -260,7 +360,7 @@ type BulkTaskText struct {
 
 func (x *BulkTaskText) Reset() {
 	*x = BulkTaskText{}
-	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -272,7 +372,7 @@ func (x *BulkTaskText) String() string {
 func (*BulkTaskText) ProtoMessage() {}
 
 func (x *BulkTaskText) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -285,7 +385,7 @@ func (x *BulkTaskText) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkTaskText.ProtoReflect.Descriptor instead.
 func (*BulkTaskText) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_bulk_proto_rawDescGZIP(), []int{2}
+	return file_corvo_internal_v1_bulk_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *BulkTaskText) GetAction() string {
@@ -398,7 +498,7 @@ type BulkBlock struct {
 
 func (x *BulkBlock) Reset() {
 	*x = BulkBlock{}
-	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -410,7 +510,7 @@ func (x *BulkBlock) String() string {
 func (*BulkBlock) ProtoMessage() {}
 
 func (x *BulkBlock) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -423,7 +523,7 @@ func (x *BulkBlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkBlock.ProtoReflect.Descriptor instead.
 func (*BulkBlock) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_bulk_proto_rawDescGZIP(), []int{3}
+	return file_corvo_internal_v1_bulk_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *BulkBlock) GetSeqs() []byte {
@@ -481,13 +581,15 @@ type BulkChunkCommand struct {
 	Note string `protobuf:"bytes,7,opt,name=note,proto3" json:"note,omitempty"`
 	// See BulkStartCommand.
 	UnchangedSinceIndex uint64 `protobuf:"varint,8,opt,name=unchanged_since_index,json=unchangedSinceIndex,proto3" json:"unchanged_since_index,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// Without a task, this makes a retry get the outcomes of the first command with this ID, whatever its own items are.
+	RequestId     string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BulkChunkCommand) Reset() {
 	*x = BulkChunkCommand{}
-	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[4]
+	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -499,7 +601,7 @@ func (x *BulkChunkCommand) String() string {
 func (*BulkChunkCommand) ProtoMessage() {}
 
 func (x *BulkChunkCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[4]
+	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -512,7 +614,7 @@ func (x *BulkChunkCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkChunkCommand.ProtoReflect.Descriptor instead.
 func (*BulkChunkCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_bulk_proto_rawDescGZIP(), []int{4}
+	return file_corvo_internal_v1_bulk_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *BulkChunkCommand) GetTask() uint64 {
@@ -571,6 +673,13 @@ func (x *BulkChunkCommand) GetUnchangedSinceIndex() uint64 {
 	return 0
 }
 
+func (x *BulkChunkCommand) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
 // One job of a BulkChunkCommand.
 type BulkItem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -588,7 +697,7 @@ type BulkItem struct {
 
 func (x *BulkItem) Reset() {
 	*x = BulkItem{}
-	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -600,7 +709,7 @@ func (x *BulkItem) String() string {
 func (*BulkItem) ProtoMessage() {}
 
 func (x *BulkItem) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -613,7 +722,7 @@ func (x *BulkItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkItem.ProtoReflect.Descriptor instead.
 func (*BulkItem) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_bulk_proto_rawDescGZIP(), []int{5}
+	return file_corvo_internal_v1_bulk_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *BulkItem) GetAt() uint32 {
@@ -649,14 +758,16 @@ type BulkChunkDone struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One byte per item: 1 done, 2 not found, 3 wrong state, 4 refused for another reason, 5 the leader must read the
 	// archive again.
-	Outcomes      []byte `protobuf:"bytes,1,opt,name=outcomes,proto3" json:"outcomes,omitempty"`
+	Outcomes []byte `protobuf:"bytes,1,opt,name=outcomes,proto3" json:"outcomes,omitempty"`
+	// The position of each item, as a little-endian integer of four bytes. It is set if the command has a request ID.
+	Positions     []byte `protobuf:"bytes,2,opt,name=positions,proto3" json:"positions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BulkChunkDone) Reset() {
 	*x = BulkChunkDone{}
-	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -668,7 +779,7 @@ func (x *BulkChunkDone) String() string {
 func (*BulkChunkDone) ProtoMessage() {}
 
 func (x *BulkChunkDone) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_bulk_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -681,7 +792,7 @@ func (x *BulkChunkDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkChunkDone.ProtoReflect.Descriptor instead.
 func (*BulkChunkDone) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_bulk_proto_rawDescGZIP(), []int{6}
+	return file_corvo_internal_v1_bulk_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *BulkChunkDone) GetOutcomes() []byte {
@@ -691,11 +802,18 @@ func (x *BulkChunkDone) GetOutcomes() []byte {
 	return nil
 }
 
+func (x *BulkChunkDone) GetPositions() []byte {
+	if x != nil {
+		return x.Positions
+	}
+	return nil
+}
+
 var File_corvo_internal_v1_bulk_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_bulk_proto_rawDesc = "" +
 	"\n" +
-	"\x1ccorvo/internal/v1/bulk.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\x89\x03\n" +
+	"\x1ccorvo/internal/v1/bulk.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xc9\x03\n" +
 	"\x10BulkStartCommand\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x1a\n" +
@@ -708,12 +826,21 @@ const file_corvo_internal_v1_bulk_proto_rawDesc = "" +
 	"\x04note\x18\t \x01(\tR\x04note\x122\n" +
 	"\x15unchanged_since_index\x18\n" +
 	" \x01(\x04R\x13unchangedSinceIndex\x12\x15\n" +
-	"\x05force\x18\xa5\x01 \x01(\bR\x05force\x12\x1d\n" +
+	"\x05force\x18\xa5\x01 \x01(\bR\x05force\x12>\n" +
+	"\timmediate\x18\v \x01(\v2 .corvo.internal.v1.BulkSelectionR\timmediate\x12\x1d\n" +
 	"\n" +
-	"request_id\x18n \x01(\tR\trequestId:\x06\x9a\xb5\x18\x02\b\x01\":\n" +
+	"request_id\x18n \x01(\tR\trequestId:\x06\x9a\xb5\x18\x02\b\x01\"z\n" +
 	"\vBulkStarted\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1b\n" +
-	"\tlog_index\x18\x02 \x01(\x04R\blogIndex\"\xa8\x03\n" +
+	"\tlog_index\x18\x02 \x01(\x04R\blogIndex\x12>\n" +
+	"\timmediate\x18\x03 \x01(\v2 .corvo.internal.v1.BulkSelectionR\timmediate\"\xdc\x01\n" +
+	"\rBulkSelection\x12\x12\n" +
+	"\x04jobs\x18\x01 \x01(\fR\x04jobs\x12\x1f\n" +
+	"\vunknown_ids\x18\x02 \x01(\rR\n" +
+	"unknownIds\x122\n" +
+	"\x15unchanged_since_fence\x18\x03 \x01(\x04R\x13unchangedSinceFence\x122\n" +
+	"\x15unchanged_since_index\x18\x04 \x01(\x04R\x13unchangedSinceIndex\x12&\n" +
+	"\x0fdamaged_job_ids\x18\x05 \x03(\tR\rdamagedJobIds:\x06\x9a\xb5\x18\x02\b\x01\"\xa8\x03\n" +
 	"\fBulkTaskText\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x1a\n" +
@@ -736,7 +863,7 @@ const file_corvo_internal_v1_bulk_proto_rawDesc = "" +
 	"\x05times\x18\x02 \x01(\fR\x05times\x12\x14\n" +
 	"\x05count\x18\x03 \x01(\rR\x05count\x12\x1a\n" +
 	"\boutcomes\x18\x04 \x01(\fR\boutcomes\x12\x16\n" +
-	"\x06states\x18\x05 \x01(\fR\x06states:\x06\x9a\xb5\x18\x02\b\x01\"\x9b\x02\n" +
+	"\x06states\x18\x05 \x01(\fR\x06states:\x06\x9a\xb5\x18\x02\b\x01\"\xba\x02\n" +
 	"\x10BulkChunkCommand\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\x04R\x04task\x12\x14\n" +
 	"\x05block\x18\x02 \x01(\rR\x05block\x12\x12\n" +
@@ -745,14 +872,17 @@ const file_corvo_internal_v1_bulk_proto_rawDesc = "" +
 	"\x04once\x18\x05 \x01(\bR\x04once\x122\n" +
 	"\x15unchanged_since_fence\x18\x06 \x01(\x04R\x13unchangedSinceFence\x12\x12\n" +
 	"\x04note\x18\a \x01(\tR\x04note\x122\n" +
-	"\x15unchanged_since_index\x18\b \x01(\x04R\x13unchangedSinceIndex:\x06\x9a\xb5\x18\x02\b\x01\"b\n" +
+	"\x15unchanged_since_index\x18\b \x01(\x04R\x13unchangedSinceIndex\x12\x1d\n" +
+	"\n" +
+	"request_id\x18n \x01(\tR\trequestId:\x06\x9a\xb5\x18\x02\b\x01\"b\n" +
 	"\bBulkItem\x12\x0e\n" +
 	"\x02at\x18\x01 \x01(\rR\x02at\x12\x14\n" +
 	"\x05flags\x18\x02 \x01(\rR\x05flags\x12\x12\n" +
 	"\x04body\x18\x03 \x01(\fR\x04body\x12\x14\n" +
-	"\x05state\x18\x04 \x01(\rR\x05state:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
+	"\x05state\x18\x04 \x01(\rR\x05state:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
 	"\rBulkChunkDone\x12\x1a\n" +
-	"\boutcomes\x18\x01 \x01(\fR\boutcomes:\x06\x9a\xb5\x18\x02\b\x01B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\boutcomes\x18\x01 \x01(\fR\boutcomes\x12\x1c\n" +
+	"\tpositions\x18\x02 \x01(\fR\tpositions:\x06\x9a\xb5\x18\x02\b\x01B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_bulk_proto_rawDescOnce sync.Once
@@ -766,23 +896,26 @@ func file_corvo_internal_v1_bulk_proto_rawDescGZIP() []byte {
 	return file_corvo_internal_v1_bulk_proto_rawDescData
 }
 
-var file_corvo_internal_v1_bulk_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_corvo_internal_v1_bulk_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_corvo_internal_v1_bulk_proto_goTypes = []any{
 	(*BulkStartCommand)(nil), // 0: corvo.internal.v1.BulkStartCommand
 	(*BulkStarted)(nil),      // 1: corvo.internal.v1.BulkStarted
-	(*BulkTaskText)(nil),     // 2: corvo.internal.v1.BulkTaskText
-	(*BulkBlock)(nil),        // 3: corvo.internal.v1.BulkBlock
-	(*BulkChunkCommand)(nil), // 4: corvo.internal.v1.BulkChunkCommand
-	(*BulkItem)(nil),         // 5: corvo.internal.v1.BulkItem
-	(*BulkChunkDone)(nil),    // 6: corvo.internal.v1.BulkChunkDone
+	(*BulkSelection)(nil),    // 2: corvo.internal.v1.BulkSelection
+	(*BulkTaskText)(nil),     // 3: corvo.internal.v1.BulkTaskText
+	(*BulkBlock)(nil),        // 4: corvo.internal.v1.BulkBlock
+	(*BulkChunkCommand)(nil), // 5: corvo.internal.v1.BulkChunkCommand
+	(*BulkItem)(nil),         // 6: corvo.internal.v1.BulkItem
+	(*BulkChunkDone)(nil),    // 7: corvo.internal.v1.BulkChunkDone
 }
 var file_corvo_internal_v1_bulk_proto_depIdxs = []int32{
-	5, // 0: corvo.internal.v1.BulkChunkCommand.items:type_name -> corvo.internal.v1.BulkItem
-	1, // [1:1] is the sub-list for method output_type
-	1, // [1:1] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	2, // 0: corvo.internal.v1.BulkStartCommand.immediate:type_name -> corvo.internal.v1.BulkSelection
+	2, // 1: corvo.internal.v1.BulkStarted.immediate:type_name -> corvo.internal.v1.BulkSelection
+	6, // 2: corvo.internal.v1.BulkChunkCommand.items:type_name -> corvo.internal.v1.BulkItem
+	3, // [3:3] is the sub-list for method output_type
+	3, // [3:3] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_bulk_proto_init() }
@@ -796,7 +929,7 @@ func file_corvo_internal_v1_bulk_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_bulk_proto_rawDesc), len(file_corvo_internal_v1_bulk_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -25,7 +25,7 @@ _sym_db = _symbol_database.Default()
 from corvo.options.v1 import options_pb2 as corvo_dot_options_dot_v1_dot_options__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1c\x63orvo/internal/v1/bulk.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\x89\x03\n\x10\x42ulkStartCommand\x12\x16\n\x06\x61\x63tion\x18\x01 \x01(\tR\x06\x61\x63tion\x12\x14\n\x05queue\x18\x02 \x01(\tR\x05queue\x12\x1a\n\x08priority\x18\x03 \x01(\tR\x08priority\x12\x14\n\x05total\x18\x04 \x01(\x04R\x05total\x12\x16\n\x06\x62locks\x18\x05 \x03(\x0cR\x06\x62locks\x12\x1c\n\tprincipal\x18\x06 \x01(\tR\tprincipal\x12\x32\n\x15unchanged_since_fence\x18\x07 \x01(\x04R\x13unchangedSinceFence\x12%\n\tspread_ms\x18\x08 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x08spreadMs\x12\x12\n\x04note\x18\t \x01(\tR\x04note\x12\x32\n\x15unchanged_since_index\x18\n \x01(\x04R\x13unchangedSinceIndex\x12\x15\n\x05\x66orce\x18\xa5\x01 \x01(\x08R\x05\x66orce\x12\x1d\n\nrequest_id\x18n \x01(\tR\trequestId:\x06\x9a\xb5\x18\x02\x08\x01\":\n\x0b\x42ulkStarted\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x12\x1b\n\tlog_index\x18\x02 \x01(\x04R\x08logIndex\"\xa8\x03\n\x0c\x42ulkTaskText\x12\x16\n\x06\x61\x63tion\x18\x01 \x01(\tR\x06\x61\x63tion\x12\x14\n\x05queue\x18\x02 \x01(\tR\x05queue\x12\x1a\n\x08priority\x18\x03 \x01(\tR\x08priority\x12\x14\n\x05total\x18\x04 \x01(\x04R\x05total\x12\'\n\ncreated_ms\x18\x05 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\tcreatedMs\x12\x1c\n\tprincipal\x18\x06 \x01(\tR\tprincipal\x12\x16\n\x06\x62locks\x18\x07 \x01(\rR\x06\x62locks\x12\x1f\n\x0bqueue_scope\x18\x08 \x01(\tR\nqueueScope\x12\x32\n\x15unchanged_since_fence\x18\t \x01(\x04R\x13unchangedSinceFence\x12%\n\tspread_ms\x18\n \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x08spreadMs\x12\x12\n\x04note\x18\x0b \x01(\tR\x04note\x12\x32\n\x15unchanged_since_index\x18\x0c \x01(\x04R\x13unchangedSinceIndex\x12\x15\n\x05\x66orce\x18\xa5\x01 \x01(\x08R\x05\x66orce\"\x87\x01\n\tBulkBlock\x12\x12\n\x04seqs\x18\x01 \x01(\x0cR\x04seqs\x12\x14\n\x05times\x18\x02 \x01(\x0cR\x05times\x12\x14\n\x05\x63ount\x18\x03 \x01(\rR\x05\x63ount\x12\x1a\n\x08outcomes\x18\x04 \x01(\x0cR\x08outcomes\x12\x16\n\x06states\x18\x05 \x01(\x0cR\x06states:\x06\x9a\xb5\x18\x02\x08\x01\"\x9b\x02\n\x10\x42ulkChunkCommand\x12\x12\n\x04task\x18\x01 \x01(\x04R\x04task\x12\x14\n\x05\x62lock\x18\x02 \x01(\rR\x05\x62lock\x12\x12\n\x04verb\x18\x03 \x01(\rR\x04verb\x12\x31\n\x05items\x18\x04 \x03(\x0b\x32\x1b.corvo.internal.v1.BulkItemR\x05items\x12\x12\n\x04once\x18\x05 \x01(\x08R\x04once\x12\x32\n\x15unchanged_since_fence\x18\x06 \x01(\x04R\x13unchangedSinceFence\x12\x12\n\x04note\x18\x07 \x01(\tR\x04note\x12\x32\n\x15unchanged_since_index\x18\x08 \x01(\x04R\x13unchangedSinceIndex:\x06\x9a\xb5\x18\x02\x08\x01\"b\n\x08\x42ulkItem\x12\x0e\n\x02\x61t\x18\x01 \x01(\rR\x02\x61t\x12\x14\n\x05\x66lags\x18\x02 \x01(\rR\x05\x66lags\x12\x12\n\x04\x62ody\x18\x03 \x01(\x0cR\x04\x62ody\x12\x14\n\x05state\x18\x04 \x01(\rR\x05state:\x06\x9a\xb5\x18\x02\x08\x01\"3\n\rBulkChunkDone\x12\x1a\n\x08outcomes\x18\x01 \x01(\x0cR\x08outcomes:\x06\x9a\xb5\x18\x02\x08\x01\x42\x35Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1c\x63orvo/internal/v1/bulk.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\xc9\x03\n\x10\x42ulkStartCommand\x12\x16\n\x06\x61\x63tion\x18\x01 \x01(\tR\x06\x61\x63tion\x12\x14\n\x05queue\x18\x02 \x01(\tR\x05queue\x12\x1a\n\x08priority\x18\x03 \x01(\tR\x08priority\x12\x14\n\x05total\x18\x04 \x01(\x04R\x05total\x12\x16\n\x06\x62locks\x18\x05 \x03(\x0cR\x06\x62locks\x12\x1c\n\tprincipal\x18\x06 \x01(\tR\tprincipal\x12\x32\n\x15unchanged_since_fence\x18\x07 \x01(\x04R\x13unchangedSinceFence\x12%\n\tspread_ms\x18\x08 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x08spreadMs\x12\x12\n\x04note\x18\t \x01(\tR\x04note\x12\x32\n\x15unchanged_since_index\x18\n \x01(\x04R\x13unchangedSinceIndex\x12\x15\n\x05\x66orce\x18\xa5\x01 \x01(\x08R\x05\x66orce\x12>\n\timmediate\x18\x0b \x01(\x0b\x32 .corvo.internal.v1.BulkSelectionR\timmediate\x12\x1d\n\nrequest_id\x18n \x01(\tR\trequestId:\x06\x9a\xb5\x18\x02\x08\x01\"z\n\x0b\x42ulkStarted\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x12\x1b\n\tlog_index\x18\x02 \x01(\x04R\x08logIndex\x12>\n\timmediate\x18\x03 \x01(\x0b\x32 .corvo.internal.v1.BulkSelectionR\timmediate\"\xdc\x01\n\rBulkSelection\x12\x12\n\x04jobs\x18\x01 \x01(\x0cR\x04jobs\x12\x1f\n\x0bunknown_ids\x18\x02 \x01(\rR\nunknownIds\x12\x32\n\x15unchanged_since_fence\x18\x03 \x01(\x04R\x13unchangedSinceFence\x12\x32\n\x15unchanged_since_index\x18\x04 \x01(\x04R\x13unchangedSinceIndex\x12&\n\x0f\x64\x61maged_job_ids\x18\x05 \x03(\tR\rdamagedJobIds:\x06\x9a\xb5\x18\x02\x08\x01\"\xa8\x03\n\x0c\x42ulkTaskText\x12\x16\n\x06\x61\x63tion\x18\x01 \x01(\tR\x06\x61\x63tion\x12\x14\n\x05queue\x18\x02 \x01(\tR\x05queue\x12\x1a\n\x08priority\x18\x03 \x01(\tR\x08priority\x12\x14\n\x05total\x18\x04 \x01(\x04R\x05total\x12\'\n\ncreated_ms\x18\x05 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\tcreatedMs\x12\x1c\n\tprincipal\x18\x06 \x01(\tR\tprincipal\x12\x16\n\x06\x62locks\x18\x07 \x01(\rR\x06\x62locks\x12\x1f\n\x0bqueue_scope\x18\x08 \x01(\tR\nqueueScope\x12\x32\n\x15unchanged_since_fence\x18\t \x01(\x04R\x13unchangedSinceFence\x12%\n\tspread_ms\x18\n \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x08spreadMs\x12\x12\n\x04note\x18\x0b \x01(\tR\x04note\x12\x32\n\x15unchanged_since_index\x18\x0c \x01(\x04R\x13unchangedSinceIndex\x12\x15\n\x05\x66orce\x18\xa5\x01 \x01(\x08R\x05\x66orce\"\x87\x01\n\tBulkBlock\x12\x12\n\x04seqs\x18\x01 \x01(\x0cR\x04seqs\x12\x14\n\x05times\x18\x02 \x01(\x0cR\x05times\x12\x14\n\x05\x63ount\x18\x03 \x01(\rR\x05\x63ount\x12\x1a\n\x08outcomes\x18\x04 \x01(\x0cR\x08outcomes\x12\x16\n\x06states\x18\x05 \x01(\x0cR\x06states:\x06\x9a\xb5\x18\x02\x08\x01\"\xba\x02\n\x10\x42ulkChunkCommand\x12\x12\n\x04task\x18\x01 \x01(\x04R\x04task\x12\x14\n\x05\x62lock\x18\x02 \x01(\rR\x05\x62lock\x12\x12\n\x04verb\x18\x03 \x01(\rR\x04verb\x12\x31\n\x05items\x18\x04 \x03(\x0b\x32\x1b.corvo.internal.v1.BulkItemR\x05items\x12\x12\n\x04once\x18\x05 \x01(\x08R\x04once\x12\x32\n\x15unchanged_since_fence\x18\x06 \x01(\x04R\x13unchangedSinceFence\x12\x12\n\x04note\x18\x07 \x01(\tR\x04note\x12\x32\n\x15unchanged_since_index\x18\x08 \x01(\x04R\x13unchangedSinceIndex\x12\x1d\n\nrequest_id\x18n \x01(\tR\trequestId:\x06\x9a\xb5\x18\x02\x08\x01\"b\n\x08\x42ulkItem\x12\x0e\n\x02\x61t\x18\x01 \x01(\rR\x02\x61t\x12\x14\n\x05\x66lags\x18\x02 \x01(\rR\x05\x66lags\x12\x12\n\x04\x62ody\x18\x03 \x01(\x0cR\x04\x62ody\x12\x14\n\x05state\x18\x04 \x01(\rR\x05state:\x06\x9a\xb5\x18\x02\x08\x01\"Q\n\rBulkChunkDone\x12\x1a\n\x08outcomes\x18\x01 \x01(\x0cR\x08outcomes\x12\x1c\n\tpositions\x18\x02 \x01(\x0cR\tpositions:\x06\x9a\xb5\x18\x02\x08\x01\x42\x35Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -37,6 +37,8 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_BULKSTARTCOMMAND'].fields_by_name['spread_ms']._serialized_options = b'\212\265\030\0042\002ms'
   _globals['_BULKSTARTCOMMAND']._loaded_options = None
   _globals['_BULKSTARTCOMMAND']._serialized_options = b'\232\265\030\002\010\001'
+  _globals['_BULKSELECTION']._loaded_options = None
+  _globals['_BULKSELECTION']._serialized_options = b'\232\265\030\002\010\001'
   _globals['_BULKTASKTEXT'].fields_by_name['created_ms']._loaded_options = None
   _globals['_BULKTASKTEXT'].fields_by_name['created_ms']._serialized_options = b'\212\265\030\0042\002ms'
   _globals['_BULKTASKTEXT'].fields_by_name['spread_ms']._loaded_options = None
@@ -50,17 +52,19 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_BULKCHUNKDONE']._loaded_options = None
   _globals['_BULKCHUNKDONE']._serialized_options = b'\232\265\030\002\010\001'
   _globals['_BULKSTARTCOMMAND']._serialized_start=84
-  _globals['_BULKSTARTCOMMAND']._serialized_end=477
-  _globals['_BULKSTARTED']._serialized_start=479
-  _globals['_BULKSTARTED']._serialized_end=537
-  _globals['_BULKTASKTEXT']._serialized_start=540
-  _globals['_BULKTASKTEXT']._serialized_end=964
-  _globals['_BULKBLOCK']._serialized_start=967
-  _globals['_BULKBLOCK']._serialized_end=1102
-  _globals['_BULKCHUNKCOMMAND']._serialized_start=1105
-  _globals['_BULKCHUNKCOMMAND']._serialized_end=1388
-  _globals['_BULKITEM']._serialized_start=1390
-  _globals['_BULKITEM']._serialized_end=1488
-  _globals['_BULKCHUNKDONE']._serialized_start=1490
-  _globals['_BULKCHUNKDONE']._serialized_end=1541
+  _globals['_BULKSTARTCOMMAND']._serialized_end=541
+  _globals['_BULKSTARTED']._serialized_start=543
+  _globals['_BULKSTARTED']._serialized_end=665
+  _globals['_BULKSELECTION']._serialized_start=668
+  _globals['_BULKSELECTION']._serialized_end=888
+  _globals['_BULKTASKTEXT']._serialized_start=891
+  _globals['_BULKTASKTEXT']._serialized_end=1315
+  _globals['_BULKBLOCK']._serialized_start=1318
+  _globals['_BULKBLOCK']._serialized_end=1453
+  _globals['_BULKCHUNKCOMMAND']._serialized_start=1456
+  _globals['_BULKCHUNKCOMMAND']._serialized_end=1770
+  _globals['_BULKITEM']._serialized_start=1772
+  _globals['_BULKITEM']._serialized_end=1870
+  _globals['_BULKCHUNKDONE']._serialized_start=1872
+  _globals['_BULKCHUNKDONE']._serialized_end=1953
 # @@protoc_insertion_point(module_scope)

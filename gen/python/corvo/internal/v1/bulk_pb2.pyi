@@ -20,6 +20,7 @@ class BulkStartCommand(_message.Message):
     NOTE_FIELD_NUMBER: _ClassVar[int]
     UNCHANGED_SINCE_INDEX_FIELD_NUMBER: _ClassVar[int]
     FORCE_FIELD_NUMBER: _ClassVar[int]
+    IMMEDIATE_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     action: str
     queue: str
@@ -32,16 +33,33 @@ class BulkStartCommand(_message.Message):
     note: str
     unchanged_since_index: int
     force: bool
+    immediate: BulkSelection
     request_id: str
-    def __init__(self, action: _Optional[str] = ..., queue: _Optional[str] = ..., priority: _Optional[str] = ..., total: _Optional[int] = ..., blocks: _Optional[_Iterable[bytes]] = ..., principal: _Optional[str] = ..., unchanged_since_fence: _Optional[int] = ..., spread_ms: _Optional[int] = ..., note: _Optional[str] = ..., unchanged_since_index: _Optional[int] = ..., force: _Optional[bool] = ..., request_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, action: _Optional[str] = ..., queue: _Optional[str] = ..., priority: _Optional[str] = ..., total: _Optional[int] = ..., blocks: _Optional[_Iterable[bytes]] = ..., principal: _Optional[str] = ..., unchanged_since_fence: _Optional[int] = ..., spread_ms: _Optional[int] = ..., note: _Optional[str] = ..., unchanged_since_index: _Optional[int] = ..., force: _Optional[bool] = ..., immediate: _Optional[_Union[BulkSelection, _Mapping]] = ..., request_id: _Optional[str] = ...) -> None: ...
 
 class BulkStarted(_message.Message):
     __slots__ = ()
     ID_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    IMMEDIATE_FIELD_NUMBER: _ClassVar[int]
     id: str
     log_index: int
-    def __init__(self, id: _Optional[str] = ..., log_index: _Optional[int] = ...) -> None: ...
+    immediate: BulkSelection
+    def __init__(self, id: _Optional[str] = ..., log_index: _Optional[int] = ..., immediate: _Optional[_Union[BulkSelection, _Mapping]] = ...) -> None: ...
+
+class BulkSelection(_message.Message):
+    __slots__ = ()
+    JOBS_FIELD_NUMBER: _ClassVar[int]
+    UNKNOWN_IDS_FIELD_NUMBER: _ClassVar[int]
+    UNCHANGED_SINCE_FENCE_FIELD_NUMBER: _ClassVar[int]
+    UNCHANGED_SINCE_INDEX_FIELD_NUMBER: _ClassVar[int]
+    DAMAGED_JOB_IDS_FIELD_NUMBER: _ClassVar[int]
+    jobs: bytes
+    unknown_ids: int
+    unchanged_since_fence: int
+    unchanged_since_index: int
+    damaged_job_ids: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, jobs: _Optional[bytes] = ..., unknown_ids: _Optional[int] = ..., unchanged_since_fence: _Optional[int] = ..., unchanged_since_index: _Optional[int] = ..., damaged_job_ids: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class BulkTaskText(_message.Message):
     __slots__ = ()
@@ -97,6 +115,7 @@ class BulkChunkCommand(_message.Message):
     UNCHANGED_SINCE_FENCE_FIELD_NUMBER: _ClassVar[int]
     NOTE_FIELD_NUMBER: _ClassVar[int]
     UNCHANGED_SINCE_INDEX_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     task: int
     block: int
     verb: int
@@ -105,7 +124,8 @@ class BulkChunkCommand(_message.Message):
     unchanged_since_fence: int
     note: str
     unchanged_since_index: int
-    def __init__(self, task: _Optional[int] = ..., block: _Optional[int] = ..., verb: _Optional[int] = ..., items: _Optional[_Iterable[_Union[BulkItem, _Mapping]]] = ..., once: _Optional[bool] = ..., unchanged_since_fence: _Optional[int] = ..., note: _Optional[str] = ..., unchanged_since_index: _Optional[int] = ...) -> None: ...
+    request_id: str
+    def __init__(self, task: _Optional[int] = ..., block: _Optional[int] = ..., verb: _Optional[int] = ..., items: _Optional[_Iterable[_Union[BulkItem, _Mapping]]] = ..., once: _Optional[bool] = ..., unchanged_since_fence: _Optional[int] = ..., note: _Optional[str] = ..., unchanged_since_index: _Optional[int] = ..., request_id: _Optional[str] = ...) -> None: ...
 
 class BulkItem(_message.Message):
     __slots__ = ()
@@ -122,5 +142,7 @@ class BulkItem(_message.Message):
 class BulkChunkDone(_message.Message):
     __slots__ = ()
     OUTCOMES_FIELD_NUMBER: _ClassVar[int]
+    POSITIONS_FIELD_NUMBER: _ClassVar[int]
     outcomes: bytes
-    def __init__(self, outcomes: _Optional[bytes] = ...) -> None: ...
+    positions: bytes
+    def __init__(self, outcomes: _Optional[bytes] = ..., positions: _Optional[bytes] = ...) -> None: ...

@@ -6,6 +6,7 @@ import { type JobSummary, SearchFilterSchema } from "@corvo/gen/corvo/v1/search_
 import { whereFilter } from "@corvo/sdk/where";
 import { useMemo, useRef, useState } from "react";
 import { serverNow } from "../../api/server-status.js";
+import { DamagedJobs } from "../../components/damaged-jobs.js";
 import { Dialog } from "../../components/dialog.js";
 import { Failed } from "../../components/panel-state.js";
 import { Link } from "../../router/link.js";
@@ -140,6 +141,7 @@ function Counted({ preview, action, query }: { preview: PreviewBulkResponse; act
           )}
         </ul>
       )}
+      <DamagedJobs ids={preview.damagedJobIds} />
       <p className="muted">
         Only these jobs are affected. Jobs that change before you confirm are skipped.{" "}
         <Link className="link" to={jobsWhere(query)}>

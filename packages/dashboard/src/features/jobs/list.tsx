@@ -4,6 +4,7 @@ import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
 import { useEffect, useRef, useState } from "react";
 import { useNow } from "../../api/server-status.js";
 import { Button } from "../../components/button.js";
+import { DamagedJobs } from "../../components/damaged-jobs.js";
 import { StateMark } from "../../components/data.js";
 import { Dialog } from "../../components/dialog.js";
 import { Icon } from "../../components/icon.js";
@@ -46,6 +47,7 @@ export function JobList({ jobs: found, query, nowMs, columns }: Props) {
   return (
     <div className="job-list">
       <NewJobsButton found={found} />
+      <DamagedJobs className="list-end" ids={list.data?.pages.flatMap((page) => page.damagedJobIds) ?? []} />
       <Loaded query={{ ...list, data: jobs }}>
         {(rows) =>
           rows.length === 0 && !list.hasNextPage ? (
@@ -154,7 +156,7 @@ function NoJobs({ query }: { query: string }) {
   );
 }
 
-/** A search of many payloads stops early several times a second. After this many times, the user decides to go on. */
+/** A search of many jobs stops early several times a second. After this many times, the user decides to go on. */
 const partialPagesMax = 8;
 
 /** Loads the next page when the user scrolls near the bottom of the list. */

@@ -1,5 +1,6 @@
 // Bulk operations. A task stores the selected jobs in blocks, and the leader logs one command for each block. Each job is
 // handled by the command for the single action. The outcomes are stored with the block, so a new leader can continue.
+// A small operation has no task. Its selection and its outcomes are stored only as the responses to request IDs.
 
 import { BulkChunkCommandReader, BulkItemReader } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
 import {
@@ -7,6 +8,7 @@ import {
   BulkChunkDoneSchema,
   type BulkStartCommand,
   BulkStartCommandSchema,
+  type BulkStarted,
   BulkStartedSchema,
   BulkTaskTextSchema,
 } from "@corvo/gen/corvo/internal/v1/bulk_pb.js";
@@ -180,11 +182,10 @@ export const bulk = defineFeature({
       const task = findVisible(s, tasks, id, tenant);
       return task && readTask(s, tenant, task);
     },
-    /** Returns the task that a request with this ID and hash has started, for as long as request IDs are remembered. */
-    bulkTaskOfRequest(s, tenant, requestId: string, hash: Uint8Array): { id: string; logIndex: number } | undefined {
+    /** Returns what a request with this ID and hash has started, for as long as request IDs are remembered. */
+    bulkStartOfRequest(s, tenant, requestId: string, hash: Uint8Array): BulkStarted | undefined {
       const response = rememberedAnswer(s, tenant.namespace, Verb.BULK_START, requestId, hash);
-      const started = response && decode(BulkStartedSchema, response);
-      return started && { id: started.id, logIndex: Number(started.logIndex) };
+      return response && decode(BulkStartedSchema, new Uint8Array(response));
     },
     /** Reports whether the holds of a job allow the bulk action `cancel`, `hold`, `approve` or `reject`. */
     holdsAllow(s, _tenant, seq: number, action: string): boolean {
@@ -213,8 +214,12 @@ export const bulk = defineFeature({
 });
 
 function startTask(s: State, request: BulkStartCommand): Refusal | undefined {
-  const { $typeName: _, blocks: given, ...settings } = request;
+  const { $typeName: _, blocks: given, immediate, ...settings } = request;
   if (!Object.hasOwn(bulkActions, request.action)) return unknownAction(request.action);
+  if (immediate !== undefined) {
+    respond(s, BulkStartedSchema, { immediate, logIndex: BigInt(s.appliedIndex) });
+    return undefined;
+  }
   const { namespace, allNamespaces, queueScope } = s.tenant;
   const refusal = foreignNameRefusal(s, "queue", request.queue, "move_to_queue") ?? runningRefusal(s, namespace);
   if (refusal !== undefined) return refusal;
@@ -313,7 +318,8 @@ function runChunk(s: State, c: Command): Refusal | undefined {
     if (!known.includes(BulkOutcome.waiting) && ++task.nextBlock === task.load().blocks)
       endTask(s, task, BulkState.completed);
   }
-  respond(s, BulkChunkDoneSchema, { outcomes });
+  const isRemembered = r.requestIdEnd > r.requestIdStart;
+  respond(s, BulkChunkDoneSchema, { outcomes, positions: isRemembered ? new Uint8Array(positions.buffer) : noBytes });
   return undefined;
 }
 

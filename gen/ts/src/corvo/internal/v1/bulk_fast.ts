@@ -36,6 +36,9 @@ export class BulkStartCommandReader extends Reader {
   unchangedSinceIndexLo = -0;
   unchangedSinceIndexHi = -0;
   force = false;
+  immediateStart = 0;
+  immediateEnd = 0;
+  hasImmediate = false;
   requestIdStart = 0;
   requestIdEnd = 0;
 
@@ -68,6 +71,9 @@ export class BulkStartCommandReader extends Reader {
     this.unchangedSinceIndexLo = 0;
     this.unchangedSinceIndexHi = 0;
     this.force = false;
+    this.immediateStart = 0;
+    this.immediateEnd = 0;
+    this.hasImmediate = false;
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     let seen = 0;
@@ -275,6 +281,25 @@ export class BulkStartCommandReader extends Reader {
           }
           break;
         }
+        case 11: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.immediateEnd !== 0) this.hasUnknown = true;
+          this.immediateStart = pos;
+          this.immediateEnd = pos += n;
+          this.hasImmediate = true;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -336,6 +361,7 @@ export const BulkStartCommandTag = {
   note: 74,
   unchangedSinceIndex: 80,
   force: 1320,
+  immediate: 90,
   requestId: 882,
 } as const;
 
@@ -352,9 +378,11 @@ export interface BulkStartCommandInit {
   note?: string | Uint8Array;
   unchangedSinceIndex?: number | bigint;
   force?: boolean;
+  immediate?: BulkSelectionInit;
   requestId?: string | Uint8Array;
 }
 
+let immediateOfBulkStartCommand = 0;
 /** Writes the fields of corvo.internal.v1.BulkStartCommand, without a length before them. */
 export function encodeBulkStartCommand(w: Writer, init: BulkStartCommandInit): void {
   if (init.action !== undefined && init.action.length > 0) putStringOrBytes(w, 10, init.action);
@@ -367,8 +395,187 @@ export function encodeBulkStartCommand(w: Writer, init: BulkStartCommandInit): v
   if (init.spreadMs !== undefined && init.spreadMs != 0) putInt64OrBigInt(w, 64, init.spreadMs);
   if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 74, init.note);
   if (init.unchangedSinceIndex !== undefined && init.unchangedSinceIndex != 0) putInt64OrBigInt(w, 80, init.unchangedSinceIndex);
+  if (init.immediate !== undefined) {
+    const at = beginMessage(w, 90, immediateOfBulkStartCommand);
+    encodeBulkSelection(w, init.immediate);
+    immediateOfBulkStartCommand = endMessage(w, at);
+  }
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.force !== undefined && init.force) putBool(w, 1320, init.force);
+}
+
+/** Reads corvo.internal.v1.BulkSelection. */
+export class BulkSelectionReader extends Reader {
+  jobsStart = 0;
+  jobsEnd = 0;
+  unknownIds = -0;
+  unchangedSinceFence = -0;
+  unchangedSinceFenceLo = -0;
+  unchangedSinceFenceHi = -0;
+  unchangedSinceIndex = -0;
+  unchangedSinceIndexLo = -0;
+  unchangedSinceIndexHi = -0;
+  damagedJobIdsCount = 0;
+  damagedJobIdsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  damagedJobIdsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.jobsStart = 0;
+    this.jobsEnd = 0;
+    this.unknownIds = 0;
+    this.unchangedSinceFence = 0;
+    this.unchangedSinceFenceLo = 0;
+    this.unchangedSinceFenceHi = 0;
+    this.unchangedSinceIndex = 0;
+    this.unchangedSinceIndexLo = 0;
+    this.unchangedSinceIndexHi = 0;
+    this.damagedJobIdsCount = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.jobsEnd !== 0) this.hasUnknown = true;
+          this.jobsStart = pos;
+          this.jobsEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.unknownIds = b;
+          } else {
+            this.pos = pos;
+            this.unknownIds = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.unchangedSinceFence = this.unchangedSinceFenceLo = short >> 2;
+            this.unchangedSinceFenceHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.unchangedSinceFence = this.hi * 4294967296 + this.lo;
+            this.unchangedSinceFenceLo = this.lo;
+            this.unchangedSinceFenceHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.unchangedSinceIndex = this.unchangedSinceIndexLo = short >> 2;
+            this.unchangedSinceIndexHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.unchangedSinceIndex = this.hi * 4294967296 + this.lo;
+            this.unchangedSinceIndexLo = this.lo;
+            this.unchangedSinceIndexHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.damagedJobIdsCount++;
+          if (i === this.damagedJobIdsStart.length) {
+            this.damagedJobIdsStart = grown(this.damagedJobIdsStart);
+            this.damagedJobIdsEnd = grown(this.damagedJobIdsEnd);
+          }
+          this.damagedJobIdsStart[i] = pos;
+          this.damagedJobIdsEnd[i] = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.BulkSelection for the put functions. */
+export const BulkSelectionTag = {
+  jobs: 10,
+  unknownIds: 16,
+  unchangedSinceFence: 24,
+  unchangedSinceIndex: 32,
+  damagedJobIds: 42,
+} as const;
+
+/** What `encodeBulkSelection` writes. What is absent or zero is not written. */
+export interface BulkSelectionInit {
+  jobs?: string | Uint8Array;
+  unknownIds?: number;
+  unchangedSinceFence?: number | bigint;
+  unchangedSinceIndex?: number | bigint;
+  damagedJobIds?: readonly (string | Uint8Array)[];
+}
+
+/** Writes the fields of corvo.internal.v1.BulkSelection, without a length before them. */
+export function encodeBulkSelection(w: Writer, init: BulkSelectionInit): void {
+  if (init.jobs !== undefined && init.jobs.length > 0) putStringOrBytes(w, 10, init.jobs);
+  if (init.unknownIds !== undefined && init.unknownIds !== 0) putUint32(w, 16, init.unknownIds);
+  if (init.unchangedSinceFence !== undefined && init.unchangedSinceFence != 0) putInt64OrBigInt(w, 24, init.unchangedSinceFence);
+  if (init.unchangedSinceIndex !== undefined && init.unchangedSinceIndex != 0) putInt64OrBigInt(w, 32, init.unchangedSinceIndex);
+  if (init.damagedJobIds !== undefined) for (const one of init.damagedJobIds) putStringOrBytes(w, 42, one);
 }
 
 /** Reads corvo.internal.v1.BulkBlock. */
@@ -554,6 +761,8 @@ export class BulkChunkCommandReader extends Reader {
   unchangedSinceIndex = -0;
   unchangedSinceIndexLo = -0;
   unchangedSinceIndexHi = -0;
+  requestIdStart = 0;
+  requestIdEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -575,6 +784,8 @@ export class BulkChunkCommandReader extends Reader {
     this.unchangedSinceIndex = 0;
     this.unchangedSinceIndexLo = 0;
     this.unchangedSinceIndexHi = 0;
+    this.requestIdStart = 0;
+    this.requestIdEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -590,6 +801,7 @@ export class BulkChunkCommandReader extends Reader {
           pos = this.pos;
         }
       }
+      if (tag < 128) {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
@@ -737,6 +949,30 @@ export class BulkChunkCommandReader extends Reader {
         default:
           pos = this.unknown(tag, pos);
       }
+      } else {
+      switch (tag >>> 3) {
+        case 110: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.requestIdEnd !== 0) this.hasUnknown = true;
+          this.requestIdStart = pos;
+          this.requestIdEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
     }
     return this;
   }
@@ -752,6 +988,7 @@ export const BulkChunkCommandTag = {
   unchangedSinceFence: 48,
   note: 58,
   unchangedSinceIndex: 64,
+  requestId: 882,
 } as const;
 
 /** What `encodeBulkChunkCommand` writes. What is absent or zero is not written. */
@@ -764,6 +1001,7 @@ export interface BulkChunkCommandInit {
   unchangedSinceFence?: number | bigint;
   note?: string | Uint8Array;
   unchangedSinceIndex?: number | bigint;
+  requestId?: string | Uint8Array;
 }
 
 let itemsOfBulkChunkCommand = 0;
@@ -783,6 +1021,7 @@ export function encodeBulkChunkCommand(w: Writer, init: BulkChunkCommandInit): v
   if (init.unchangedSinceFence !== undefined && init.unchangedSinceFence != 0) putInt64OrBigInt(w, 48, init.unchangedSinceFence);
   if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 58, init.note);
   if (init.unchangedSinceIndex !== undefined && init.unchangedSinceIndex != 0) putInt64OrBigInt(w, 64, init.unchangedSinceIndex);
+  if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
 }
 
 /** Reads corvo.internal.v1.BulkItem. */
@@ -918,6 +1157,8 @@ export function encodeBulkItem(w: Writer, init: BulkItemInit): void {
 export class BulkChunkDoneReader extends Reader {
   outcomesStart = 0;
   outcomesEnd = 0;
+  positionsStart = 0;
+  positionsEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -926,6 +1167,8 @@ export class BulkChunkDoneReader extends Reader {
     this.hasUnknown = false;
     this.outcomesStart = 0;
     this.outcomesEnd = 0;
+    this.positionsStart = 0;
+    this.positionsEnd = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -959,6 +1202,24 @@ export class BulkChunkDoneReader extends Reader {
           this.outcomesEnd = pos += n;
           break;
         }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.positionsEnd !== 0) this.hasUnknown = true;
+          this.positionsStart = pos;
+          this.positionsEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -970,14 +1231,17 @@ export class BulkChunkDoneReader extends Reader {
 /** Tags of corvo.internal.v1.BulkChunkDone for the put functions. */
 export const BulkChunkDoneTag = {
   outcomes: 10,
+  positions: 18,
 } as const;
 
 /** What `encodeBulkChunkDone` writes. What is absent or zero is not written. */
 export interface BulkChunkDoneInit {
   outcomes?: string | Uint8Array;
+  positions?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.internal.v1.BulkChunkDone, without a length before them. */
 export function encodeBulkChunkDone(w: Writer, init: BulkChunkDoneInit): void {
   if (init.outcomes !== undefined && init.outcomes.length > 0) putStringOrBytes(w, 10, init.outcomes);
+  if (init.positions !== undefined && init.positions.length > 0) putStringOrBytes(w, 18, init.positions);
 }

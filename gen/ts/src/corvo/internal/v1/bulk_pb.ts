@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/bulk.proto.
  */
 export const file_corvo_internal_v1_bulk: GenFile = /*@__PURE__*/
-  fileDesc("Chxjb3J2by9pbnRlcm5hbC92MS9idWxrLnByb3RvEhFjb3J2by5pbnRlcm5hbC52MSKKAgoQQnVsa1N0YXJ0Q29tbWFuZBIOCgZhY3Rpb24YASABKAkSDQoFcXVldWUYAiABKAkSEAoIcHJpb3JpdHkYAyABKAkSDQoFdG90YWwYBCABKAQSDgoGYmxvY2tzGAUgAygMEhEKCXByaW5jaXBhbBgGIAEoCRIdChV1bmNoYW5nZWRfc2luY2VfZmVuY2UYByABKAQSGwoJc3ByZWFkX21zGAggASgEQgiKtRgEMgJtcxIMCgRub3RlGAkgASgJEh0KFXVuY2hhbmdlZF9zaW5jZV9pbmRleBgKIAEoBBIOCgVmb3JjZRilASABKAgSEgoKcmVxdWVzdF9pZBhuIAEoCToGmrUYAggBIiwKC0J1bGtTdGFydGVkEgoKAmlkGAEgASgJEhEKCWxvZ19pbmRleBgCIAEoBCKdAgoMQnVsa1Rhc2tUZXh0Eg4KBmFjdGlvbhgBIAEoCRINCgVxdWV1ZRgCIAEoCRIQCghwcmlvcml0eRgDIAEoCRINCgV0b3RhbBgEIAEoBBIcCgpjcmVhdGVkX21zGAUgASgEQgiKtRgEMgJtcxIRCglwcmluY2lwYWwYBiABKAkSDgoGYmxvY2tzGAcgASgNEhMKC3F1ZXVlX3Njb3BlGAggASgJEh0KFXVuY2hhbmdlZF9zaW5jZV9mZW5jZRgJIAEoBBIbCglzcHJlYWRfbXMYCiABKARCCIq1GAQyAm1zEgwKBG5vdGUYCyABKAkSHQoVdW5jaGFuZ2VkX3NpbmNlX2luZGV4GAwgASgEEg4KBWZvcmNlGKUBIAEoCCJhCglCdWxrQmxvY2sSDAoEc2VxcxgBIAEoDBINCgV0aW1lcxgCIAEoDBINCgVjb3VudBgDIAEoDRIQCghvdXRjb21lcxgEIAEoDBIOCgZzdGF0ZXMYBSABKAw6Bpq1GAIIASLLAQoQQnVsa0NodW5rQ29tbWFuZBIMCgR0YXNrGAEgASgEEg0KBWJsb2NrGAIgASgNEgwKBHZlcmIYAyABKA0SKgoFaXRlbXMYBCADKAsyGy5jb3J2by5pbnRlcm5hbC52MS5CdWxrSXRlbRIMCgRvbmNlGAUgASgIEh0KFXVuY2hhbmdlZF9zaW5jZV9mZW5jZRgGIAEoBBIMCgRub3RlGAcgASgJEh0KFXVuY2hhbmdlZF9zaW5jZV9pbmRleBgIIAEoBDoGmrUYAggBIkoKCEJ1bGtJdGVtEgoKAmF0GAEgASgNEg0KBWZsYWdzGAIgASgNEgwKBGJvZHkYAyABKAwSDQoFc3RhdGUYBCABKA06Bpq1GAIIASIpCg1CdWxrQ2h1bmtEb25lEhAKCG91dGNvbWVzGAEgASgMOgaatRgCCAFCNVozY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by9pbnRlcm5hbC92MTtpbnRlcm5hbHYxYgZwcm90bzM", [file_corvo_options_v1_options]);
+  fileDesc("Chxjb3J2by9pbnRlcm5hbC92MS9idWxrLnByb3RvEhFjb3J2by5pbnRlcm5hbC52MSK/AgoQQnVsa1N0YXJ0Q29tbWFuZBIOCgZhY3Rpb24YASABKAkSDQoFcXVldWUYAiABKAkSEAoIcHJpb3JpdHkYAyABKAkSDQoFdG90YWwYBCABKAQSDgoGYmxvY2tzGAUgAygMEhEKCXByaW5jaXBhbBgGIAEoCRIdChV1bmNoYW5nZWRfc2luY2VfZmVuY2UYByABKAQSGwoJc3ByZWFkX21zGAggASgEQgiKtRgEMgJtcxIMCgRub3RlGAkgASgJEh0KFXVuY2hhbmdlZF9zaW5jZV9pbmRleBgKIAEoBBIOCgVmb3JjZRilASABKAgSMwoJaW1tZWRpYXRlGAsgASgLMiAuY29ydm8uaW50ZXJuYWwudjEuQnVsa1NlbGVjdGlvbhISCgpyZXF1ZXN0X2lkGG4gASgJOgaatRgCCAEiYQoLQnVsa1N0YXJ0ZWQSCgoCaWQYASABKAkSEQoJbG9nX2luZGV4GAIgASgEEjMKCWltbWVkaWF0ZRgDIAEoCzIgLmNvcnZvLmludGVybmFsLnYxLkJ1bGtTZWxlY3Rpb24ikQEKDUJ1bGtTZWxlY3Rpb24SDAoEam9icxgBIAEoDBITCgt1bmtub3duX2lkcxgCIAEoDRIdChV1bmNoYW5nZWRfc2luY2VfZmVuY2UYAyABKAQSHQoVdW5jaGFuZ2VkX3NpbmNlX2luZGV4GAQgASgEEhcKD2RhbWFnZWRfam9iX2lkcxgFIAMoCToGmrUYAggBIp0CCgxCdWxrVGFza1RleHQSDgoGYWN0aW9uGAEgASgJEg0KBXF1ZXVlGAIgASgJEhAKCHByaW9yaXR5GAMgASgJEg0KBXRvdGFsGAQgASgEEhwKCmNyZWF0ZWRfbXMYBSABKARCCIq1GAQyAm1zEhEKCXByaW5jaXBhbBgGIAEoCRIOCgZibG9ja3MYByABKA0SEwoLcXVldWVfc2NvcGUYCCABKAkSHQoVdW5jaGFuZ2VkX3NpbmNlX2ZlbmNlGAkgASgEEhsKCXNwcmVhZF9tcxgKIAEoBEIIirUYBDICbXMSDAoEbm90ZRgLIAEoCRIdChV1bmNoYW5nZWRfc2luY2VfaW5kZXgYDCABKAQSDgoFZm9yY2UYpQEgASgIImEKCUJ1bGtCbG9jaxIMCgRzZXFzGAEgASgMEg0KBXRpbWVzGAIgASgMEg0KBWNvdW50GAMgASgNEhAKCG91dGNvbWVzGAQgASgMEg4KBnN0YXRlcxgFIAEoDDoGmrUYAggBIt8BChBCdWxrQ2h1bmtDb21tYW5kEgwKBHRhc2sYASABKAQSDQoFYmxvY2sYAiABKA0SDAoEdmVyYhgDIAEoDRIqCgVpdGVtcxgEIAMoCzIbLmNvcnZvLmludGVybmFsLnYxLkJ1bGtJdGVtEgwKBG9uY2UYBSABKAgSHQoVdW5jaGFuZ2VkX3NpbmNlX2ZlbmNlGAYgASgEEgwKBG5vdGUYByABKAkSHQoVdW5jaGFuZ2VkX3NpbmNlX2luZGV4GAggASgEEhIKCnJlcXVlc3RfaWQYbiABKAk6Bpq1GAIIASJKCghCdWxrSXRlbRIKCgJhdBgBIAEoDRINCgVmbGFncxgCIAEoDRIMCgRib2R5GAMgASgMEg0KBXN0YXRlGAQgASgNOgaatRgCCAEiPAoNQnVsa0NodW5rRG9uZRIQCghvdXRjb21lcxgBIAEoDBIRCglwb3NpdGlvbnMYAiABKAw6Bpq1GAIIAUI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options]);
 
 /**
  * Starts a task. Its jobs are already selected.
@@ -99,6 +99,13 @@ export type BulkStartCommand = Message<"corvo.internal.v1.BulkStartCommand"> & {
   force: boolean;
 
   /**
+   * If this is set, no task is started. The response repeats it, so that it is stored under the request ID.
+   *
+   * @generated from field: corvo.internal.v1.BulkSelection immediate = 11;
+   */
+  immediate?: BulkSelection | undefined;
+
+  /**
    * Idempotency key of the public request.
    *
    * @generated from field: string request_id = 110;
@@ -132,6 +139,13 @@ export type BulkStarted = Message<"corvo.internal.v1.BulkStarted"> & {
    * @generated from field: uint64 log_index = 2;
    */
   logIndex: bigint;
+
+  /**
+   * See BulkStartCommand. If this is set, there is no task.
+   *
+   * @generated from field: corvo.internal.v1.BulkSelection immediate = 3;
+   */
+  immediate?: BulkSelection | undefined;
 };
 
 /**
@@ -140,6 +154,55 @@ export type BulkStarted = Message<"corvo.internal.v1.BulkStarted"> & {
  */
 export const BulkStartedSchema: GenMessage<BulkStarted> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_bulk, 1);
+
+/**
+ * The jobs of an action that runs while its caller waits. Every retry of the request acts on these jobs.
+ *
+ * @generated from message corvo.internal.v1.BulkSelection
+ */
+export type BulkSelection = Message<"corvo.internal.v1.BulkSelection"> & {
+  /**
+   * All jobs, as one BulkBlock.
+   *
+   * @generated from field: bytes jobs = 1;
+   */
+  jobs: Uint8Array;
+
+  /**
+   * The number of IDs that belong to no job.
+   *
+   * @generated from field: uint32 unknown_ids = 2;
+   */
+  unknownIds: number;
+
+  /**
+   * See BulkStartCommand.
+   *
+   * @generated from field: uint64 unchanged_since_fence = 3;
+   */
+  unchangedSinceFence: bigint;
+
+  /**
+   * See BulkStartCommand.
+   *
+   * @generated from field: uint64 unchanged_since_index = 4;
+   */
+  unchangedSinceIndex: bigint;
+
+  /**
+   * The jobs whose payloads the filter could not read.
+   *
+   * @generated from field: repeated string damaged_job_ids = 5;
+   */
+  damagedJobIds: string[];
+};
+
+/**
+ * Describes the message corvo.internal.v1.BulkSelection.
+ * Use `create(BulkSelectionSchema)` to create a new message.
+ */
+export const BulkSelectionSchema: GenMessage<BulkSelection> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_bulk, 2);
 
 /**
  * Text of a task. Its numbers: processed, affected, not found, wrong state, refused, next block, ended (ms), last step
@@ -245,7 +308,7 @@ export type BulkTaskText = Message<"corvo.internal.v1.BulkTaskText"> & {
  * Use `create(BulkTaskTextSchema)` to create a new message.
  */
 export const BulkTaskTextSchema: GenMessage<BulkTaskText> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_bulk, 2);
+  messageDesc(file_corvo_internal_v1_bulk, 3);
 
 /**
  * Some jobs of a task, in the order of their creation.
@@ -294,7 +357,7 @@ export type BulkBlock = Message<"corvo.internal.v1.BulkBlock"> & {
  * Use `create(BulkBlockSchema)` to create a new message.
  */
 export const BulkBlockSchema: GenMessage<BulkBlock> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_bulk, 3);
+  messageDesc(file_corvo_internal_v1_bulk, 4);
 
 /**
  * Executes the action on some jobs.
@@ -358,6 +421,13 @@ export type BulkChunkCommand = Message<"corvo.internal.v1.BulkChunkCommand"> & {
    * @generated from field: uint64 unchanged_since_index = 8;
    */
   unchangedSinceIndex: bigint;
+
+  /**
+   * Without a task, this makes a retry get the outcomes of the first command with this ID, whatever its own items are.
+   *
+   * @generated from field: string request_id = 110;
+   */
+  requestId: string;
 };
 
 /**
@@ -365,7 +435,7 @@ export type BulkChunkCommand = Message<"corvo.internal.v1.BulkChunkCommand"> & {
  * Use `create(BulkChunkCommandSchema)` to create a new message.
  */
 export const BulkChunkCommandSchema: GenMessage<BulkChunkCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_bulk, 4);
+  messageDesc(file_corvo_internal_v1_bulk, 5);
 
 /**
  * One job of a BulkChunkCommand.
@@ -407,7 +477,7 @@ export type BulkItem = Message<"corvo.internal.v1.BulkItem"> & {
  * Use `create(BulkItemSchema)` to create a new message.
  */
 export const BulkItemSchema: GenMessage<BulkItem> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_bulk, 5);
+  messageDesc(file_corvo_internal_v1_bulk, 6);
 
 /**
  * Result of a BulkChunkCommand.
@@ -422,6 +492,13 @@ export type BulkChunkDone = Message<"corvo.internal.v1.BulkChunkDone"> & {
    * @generated from field: bytes outcomes = 1;
    */
   outcomes: Uint8Array;
+
+  /**
+   * The position of each item, as a little-endian integer of four bytes. It is set if the command has a request ID.
+   *
+   * @generated from field: bytes positions = 2;
+   */
+  positions: Uint8Array;
 };
 
 /**
@@ -429,5 +506,5 @@ export type BulkChunkDone = Message<"corvo.internal.v1.BulkChunkDone"> & {
  * Use `create(BulkChunkDoneSchema)` to create a new message.
  */
 export const BulkChunkDoneSchema: GenMessage<BulkChunkDone> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_bulk, 6);
+  messageDesc(file_corvo_internal_v1_bulk, 7);
 
