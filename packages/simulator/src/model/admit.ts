@@ -20,11 +20,17 @@ function full(state: State, given: NewJob): Refused | undefined {
   return noRoom(state, given, new Admitted());
 }
 
+function cancellingHolder(state: State, { queue, uniqueKey }: NewJob): Refused | undefined {
+  const lock = uniqueKey && lockName(queue, uniqueKey);
+  if (!lock || state.holder(lock) === state.blocker(lock)) return undefined;
+  return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
+}
+
 /** Returns an error if a single job cannot be added. */
 export function refusalOf(state: State, given: NewJob): Refused | undefined {
   return isRepeated(state, given)
     ? undefined
-    : (full(state, given) ?? cannotJoin(state, given) ?? unknownLimit(state, given));
+    : (full(state, given) ?? cancellingHolder(state, given) ?? cannotJoin(state, given) ?? unknownLimit(state, given));
 }
 
 /**
@@ -85,7 +91,7 @@ export function refusalOfAll(state: State, jobs: readonly NewJob[], ignoresDepth
         : ({ kind: "refused", code: "invalid_argument", reason: "REQUIRED", message: "queue is required" } as const)) ??
       ((came && came === requestId.hash) || isRepeated(state, given)
         ? undefined
-        : (cannotJoin(state, given) ?? unknownLimit(state, given))) ??
+        : (cancellingHolder(state, given) ?? cannotJoin(state, given) ?? unknownLimit(state, given))) ??
       (came && came !== requestId.hash ? reused : undefined) ??
       (came || ignoresDepth || isRepeated(state, given) ? undefined : noRoom(state, given, before));
     if (refusal) return { ...refusal, message: refusal.message && `job ${i}: ${refusal.message}` };

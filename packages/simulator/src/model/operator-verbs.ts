@@ -77,7 +77,7 @@ function jobVerb(state: State, command: CommandOf<PlainVerb>): Outcome {
 }
 
 export function retryFinishedJob(state: State, job: Job, command: CommandOf<PlainVerb>): Outcome {
-  const holder = state.blocker(job.lock);
+  const holder = state.holder(job.lock);
   if (holder && holder !== job.id)
     return { kind: "refused", code: "already_exists", reason: "ALREADY_EXISTS", message: undefined };
   const unknown = unknownLimit(state, job);

@@ -9,7 +9,7 @@
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { formatJobId, quoted, refuse } from "@corvo/protocol";
+import { formatJobId, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { defineFeature, jobFlag } from "../../core/feature.js";
 import type { JobRef } from "../../core/hooks.js";
 import { forgetMax } from "../../core/limits.js";
@@ -47,6 +47,7 @@ export const uniqueKeys = defineFeature({
       const scope = namespaceScope(namespace);
       return holderOf(s, scope, idempotencyKey(r)) ?? holderOf(s, scope, keyInQueue(s, namespace, r));
     },
+    admit: (s, r, isUnattended) => (isUnattended ? undefined : cancellingHolderRefusal(s, r)),
     findDuplicate: (s, r, queue) => uniqueKeyHolder(s, queue, r),
     absorbed: (s, job, r, queue) => takeIdempotencyKey(s, job, queue.namespace, r),
     created(s, row, r, queue) {
@@ -67,7 +68,7 @@ export const uniqueKeys = defineFeature({
     },
     admitRetry(s, job, r, action) {
       const queue = originalQueue(s, job, r);
-      const holder = queue && uniqueKeyHolder(s, queue, r);
+      const holder = queue && holderOfKey(s, queue, uniqueKey(r));
       if (holder === undefined || holder.seq === job.seq) return undefined;
       const [id, holderId] = [job, holder].map(({ createdMs, seq }) => formatJobId(createdMs, seq));
       const message = `Job "${id}" cannot be ${action}, because job "${holderId}" now holds its unique key ${quoted(textOf(uniqueKey(r)))}. Wait until the key is released, or delete that job.`;
@@ -113,11 +114,24 @@ export const uniqueKeys = defineFeature({
   },
 });
 
-/** Returns the job that keeps a request from taking its unique key in this queue. A cancelling job gives way. */
+function isCancelling(s: State, job: JobRef): boolean {
+  const row = liveJobRow(s, job.seq);
+  return row !== -1 && s.jobs.hasFlag(row, cancellingFlag);
+}
+
+/** A new job cannot be a duplicate of one that will not do its work, and must not run beside that job's undo either. */
+function cancellingHolderRefusal(s: State, r: EnqueueRequestReader): Refusal | undefined {
+  const queue = r.uniqueKeyEnd === r.uniqueKeyStart ? undefined : findQueue(s, r.buf, r.queueStart, r.queueEnd);
+  const holder = queue && holderOfKey(s, queue, uniqueKey(r));
+  if (holder === undefined || !isCancelling(s, holder)) return undefined;
+  const message = `The unique key ${quoted(textOf(uniqueKey(r)))} belongs to job "${formatJobId(holder.createdMs, holder.seq)}", which is being cancelled and may still complete or undo its steps. Wait until that job has finished, and then enqueue this one again.`;
+  return refuse("WRONG_STATE", message, { field: "unique_key" });
+}
+
+/** Returns the job of which a request is a duplicate. A cancelling job gives way to a job that the server adds by itself. */
 export function uniqueKeyHolder(s: State, queue: Queue, r: EnqueueRequestReader): JobRef | undefined {
   const holder = r.uniqueKeyEnd === r.uniqueKeyStart ? undefined : holderOf(s, queue.serial, uniqueKey(r));
-  const row = holder === undefined ? -1 : liveJobRow(s, holder.seq);
-  return row !== -1 && s.jobs.hasFlag(row, cancellingFlag) ? undefined : holder;
+  return holder && !isCancelling(s, holder) ? holder : undefined;
 }
 
 /** Returns the job that holds a unique key in this queue. The job may have completed or moved to another queue. */
