@@ -232,6 +232,13 @@ export function awaitUndoingChildren(state: State, job: Job): "suspended" | { er
     suspend(state, job, { steps, count: steps.length });
     return "suspended";
   }
+  const cancelled = inOrderOfChange(job.steps).filter(isJobCancelled);
+  const added = cancelled.find((step) => step.kind === "run" && step.inserted);
+  const call = cancelled.find((step) => added && step.childJobId && step.createdVersion > added.afterVersion);
+  if (!failed && added && call && unhandled(job))
+    return {
+      error: `The cancellation stopped the handler at the new step "${added.name}", so it has not undone step "${call.name}". If there is something to undo, move the new step into the same try block, and retry the job.`,
+    };
   return (
     failed && {
       error: `The child job of step ${JSON.stringify(failed.name)} could not undo its steps. Retry this job to continue it. Its error was: ${failed.childError}`,

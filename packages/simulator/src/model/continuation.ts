@@ -41,7 +41,8 @@ export function continueCall(state: State, { jobId, parentId, step }: CommandOf<
   if (!parent || !call?.dormant || call.childJobId !== jobId) return { kind: "silent" };
   const child = state.jobs.get(jobId);
   if (!child) finishStep(state, parent, call, { state: "failed", errorReason: "CHILD_DELETED" });
-  else if (child.state === "completed") finishStep(state, parent, call, { result: child.result });
+  else if (child.state === "completed")
+    finishStep(state, parent, call, { result: child.result, childUndoUnfinished: unfinishedUndos(child).length > 0 });
   else {
     const outcome = retryFinishedJob(state, child, { verb: "retry", jobId });
     const errorReason = outcome === deadlock ? "DEADLOCK" : "CHILD_DEAD";
@@ -86,7 +87,7 @@ export function mayRetryAlone(
   const origin = originOf(state, job);
   if (origin?.[0].holds.some(({ kind }) => kind !== "question")) return false;
   const from = findStep(job, fromStep);
-  if (keepSteps && from && unfinishedUndos(job).includes(from)) return true;
+  if (keepSteps && from && from.state !== "completed" && unfinishedUndos(job).includes(from)) return true;
   if (job.state === "completed") return false;
   const wasUndoing = job.state === "dead" && handledAt(job) < Infinity;
   if (wasUndoing && (from || !fromStep) && staysCancelling(job, from, fromStart, keepSteps)) return true;

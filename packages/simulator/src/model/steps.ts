@@ -166,7 +166,7 @@ const wasLeftOpen = (step: Step): boolean => step.state === "cancelled" && step.
 /** Writes the outcome of a child into the step that called it, unless that step has finished. */
 export function reportToParent(state: State, child: Job, outcome: JobOutcome, result: string, error = ""): void {
   const wasUndoing = outcome === "failed" && isUndoing(child);
-  const childUndoUnfinished = outcome === "failed" && unfinishedUndos(child).length > 0;
+  const childUndoUnfinished = outcome !== "deleted" && unfinishedUndos(child).length > 0;
   const errorReason = { failed: "CHILD_DEAD", cancelled: "CHILD_CANCELLED", deleted: "CHILD_DELETED" }[
     outcome as string
   ];
@@ -174,6 +174,7 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
     const parent = state.jobs.get(child.parentId);
     const step = parent?.steps.find((one) => one.childJobId === child.id && isOpen(one));
     if (!parent || !step) return;
+    step.childUndoUnfinished = childUndoUnfinished;
     if (outcome === "cancelled" && parent.cancellation?.calls.includes(step)) cancelWithJob(state, parent, step);
     else if (wasUndoing && parent.cancellation?.calls.includes(step)) {
       const childError = error.slice(0, 1024) || "The child job is dead.";
@@ -183,8 +184,7 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
         childError,
         childUndoUnfinished: true,
       });
-    } else
-      finishStep(state, parent, step, errorReason ? { state: "failed", errorReason, childUndoUnfinished } : { result });
+    } else finishStep(state, parent, step, errorReason ? { state: "failed", errorReason } : { result });
   });
 }
 

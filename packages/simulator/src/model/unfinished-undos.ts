@@ -6,10 +6,11 @@ import { findStep, follows, type Step } from "./steps.js";
 
 export function unfinishedUndos(job: Job): Step[] {
   return job.steps.filter((step) => {
+    if (step.childUndoUnfinished) return true;
     if (step.kind !== "run" && step.kind !== "call") return false;
     if (step.state === "completed" || isJobCancelled(step) || (step.detached && step.state !== "failed")) return false;
     const setbacks = job.steps.filter((one) => setbackVersion(one) > 0);
-    return step.childUndoUnfinished || step.uncancellable || setbacks.some((one) => follows(step, one));
+    return step.uncancellable || setbacks.some((one) => follows(step, one));
   });
 }
 

@@ -126,12 +126,12 @@ export function reportToParent(
   const seq = s.jobs.seq(row);
   const text = change === undefined ? noBytes : resultOrError(state, change);
   const wasUndoing = state === JobState.dead && isUndoing(s, row);
-  const childUndoUnfinished = state === JobState.dead && unfinishedUndosOf(s, row).length > 0;
+  const childUndoUnfinished = state !== 0 && unfinishedUndosOf(s, row).length > 0;
   const finishCall = (): void => {
     const step = stepTable.bySerial(s, serial);
     if (step === undefined) return; // The parent has finished in the same command.
     const run = findRun(s, liveJobRow(s, step.jobSeq))!;
-    if (state === JobState.cancelled && step.isCancelling) cancelWithJob(run, step);
+    if (state === JobState.cancelled && step.isCancelling) cancelWithJob(run, step, { childUndoUnfinished });
     else if (wasUndoing && step.isCancelling)
       finishStep(run, step, {
         ...outcomeOfChild(run, state, text),

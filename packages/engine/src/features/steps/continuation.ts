@@ -135,7 +135,8 @@ export function continueCall(s: State, { jobId, parentId, step }: ContinueCallCo
   else if (child.state === JobState.completed) {
     const result = s.command.resolve(resultOf(archivedJob));
     if (result === undefined) return staleLookup;
-    finishStep(run, call, outcomeOfChild(run, JobState.completed, result));
+    const childUndoUnfinished = unfinishedUndos(archivedOwnedRecords(stepTable, archivedJob)).length > 0;
+    finishStep(run, call, { ...outcomeOfChild(run, JobState.completed, result), childUndoUnfinished });
   } else {
     const refusal = revivalRefusal(s, "retried");
     if (refusal === staleLookup || refusal?.reason === "MEMORY_FULL") return refusal;

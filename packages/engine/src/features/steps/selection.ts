@@ -187,7 +187,8 @@ export function staysCancelling(job: ArchivedJobReader, steps: Uint8Array[], opt
 /** Reports whether a job has not finished undoing its steps, and a retry only goes on with that. */
 export function continuesUndoing(job: ArchivedJobReader, options: RetryOptions): boolean {
   const steps = archivedOwnedRecords(stepTable, job);
-  if (options.keepSteps && findRecord(unfinishedUndos(steps), options.fromStep)) return true;
+  const undo = options.keepSteps ? findRecord(unfinishedUndos(steps), options.fromStep) : undefined;
+  if (undo !== undefined && record.read(undo).state !== StepState.COMPLETED) return true;
   if (job.state !== JobState.dead) return false;
   if (options.fromStep !== "" && !findRecord(steps, options.fromStep)) return false;
   return cancellationHandledVersion(steps) < Infinity && staysCancelling(job, steps, options);

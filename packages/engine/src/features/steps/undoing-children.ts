@@ -2,12 +2,13 @@
 // The job waits for such a child even if its handler does not, both before it undoes its own steps and before it ends. It
 // is dead if the child has died.
 
+import { StepKind } from "@corvo/gen/corvo/v1/step_pb.js";
 import { quoted } from "@corvo/protocol";
 import type { State } from "../../core/state.js";
 import { encodeUtf8 } from "../../core/tables/bytes.js";
 import { allSteps, endsWithChild, findCancellation, findUnhandled } from "./cancellation.js";
 import { nameOf, readStep } from "./records.js";
-import { isFailedUndo } from "./selection.js";
+import { hasChild, isFailedUndo, isJobCancelled } from "./selection.js";
 import { findRun, type Run, type Step } from "./tables.js";
 import { suspendRun } from "./write.js";
 
@@ -41,7 +42,22 @@ function outstandingCalls(steps: Step[]): Step[] {
   });
 }
 
-/** Suspends a cancelling job whose handler has ended before its children, or returns the error of a child that has died. */
+/**
+ * A step that new code has added before a call can receive the cancellation outside of the `try` block that would undo that call.
+ * The server cannot let the step run instead, because a step that follows a removed call looks the same.
+ */
+function describeUnreachedCall(steps: Step[]): Uint8Array | undefined {
+  const cancelled = steps.filter((step) => isJobCancelled(readStep(step)));
+  const added = cancelled.find((step) => step.kind === StepKind.RUN && readStep(step).inserted)?.load();
+  const call =
+    added && cancelled.find((step) => hasChild(readStep(step)) && readStep(step).createdVersion > added.afterVersion);
+  if (added === undefined || call === undefined) return undefined;
+  return encodeUtf8(
+    `The cancellation stopped the handler at the new step ${quoted(added.name)}, so it has not undone step ${quoted(nameOf(readStep(call)))}. If there is something to undo, move the new step into the same try block, and retry the job.`,
+  );
+}
+
+/** Suspends a cancelling job whose handler has ended before its children, or returns why a child's work may not have been undone. */
 export function awaitUndoingChildren(s: State, row: number): "suspended" | Uint8Array | undefined {
   const run = findRun(s, row)!;
   const steps = allSteps(run);
@@ -52,7 +68,7 @@ export function awaitUndoingChildren(s: State, row: number): "suspended" | Uint8
     suspendRun(run, calls);
     return "suspended";
   }
-  if (failed === undefined) return undefined;
+  if (failed === undefined) return findUnhandled(run) && describeUnreachedCall(steps);
   const { name, error } = failed.load();
   return encodeUtf8(
     `The child job of step ${quoted(name)} could not undo its steps. Retry this job to continue it. Its error was: ${error}`,

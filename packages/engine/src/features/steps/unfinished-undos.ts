@@ -21,10 +21,11 @@ export function unfinishedUndos(steps: Uint8Array[]): Uint8Array[] {
   const firstSetback = steps.reduce((min, bytes) => Math.min(min, setbackVersion(record.read(bytes)) || min), Infinity);
   return sortedBy("createdVersion", steps).filter((bytes) => {
     const r = record.read(bytes);
+    if (r.childUndoUnfinished) return true;
     if (r.kind === StepKind.WAIT || r.kind === StepKind.QUESTION) return false;
     if (r.state === StepState.COMPLETED || isJobCancelled(r) || (r.detached && r.state !== StepState.FAILED))
       return false;
-    return r.childUndoUnfinished || r.uncancellable || r.afterVersion >= firstSetback;
+    return r.uncancellable || r.afterVersion >= firstSetback;
   });
 }
 

@@ -81,6 +81,8 @@ interface Update {
   lateMs: number;
   /** Set when the update is applied, if a budget makes the job wait. */
   snoozeMs?: number;
+  /** Set when the update is applied, if the handler is stopped until the job's children have finished. */
+  isAheadOfChildren?: boolean;
 }
 
 const requestReader = new WriteStepsRequestReader();
@@ -373,6 +375,7 @@ function applyUpdate(s: State, update: Update): void {
   if (run === undefined) return;
   const inheritance = writes.some(({ call }) => call) ? new Inheritance(s, row) : undefined;
   const calls = reactsToCancellation(run, update) ? cancellingCalls(run) : [];
+  update.isAheadOfChildren = calls.length > 0;
   // A handler that is ahead of its children is stopped as if by a crash, except that the work of its functions is kept.
   const applied = calls.length > 0 ? writes.filter(({ outcome, usage }) => outcome ?? usage) : writes;
   for (const write of applied) applyWrite(run, write, spending, inheritance);
@@ -463,6 +466,7 @@ function putResult(s: State, update: Update | Refusal): void {
 }
 
 /** A worker that has given up its lease needs no advice. */
-function actionWithoutLease({ suspension, lateMs }: Update): StepAction | undefined {
-  return suspension === undefined && lateMs === 0 ? StepAction.LEASE_LOST : undefined;
+function actionWithoutLease({ suspension, lateMs, isAheadOfChildren }: Update): StepAction | undefined {
+  if (suspension !== undefined || lateMs > 0) return undefined;
+  return isAheadOfChildren ? StepAction.SUSPENDED : StepAction.LEASE_LOST;
 }
