@@ -9,11 +9,13 @@ package corvo
 // other step is busy, because an errgroup would otherwise cancel functions whose work could still be recorded.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
@@ -38,6 +40,9 @@ type execution struct {
 	reporting sync.Mutex
 	// drained is closed when the execution has halted and no step is busy.
 	drained chan struct{}
+	// mayBeSuspended is true if the server has suspended the job in response to an update, or may be doing so. The job can be
+	// delivered again before that response arrives.
+	mayBeSuspended atomic.Bool
 
 	mu           sync.Mutex // guards all the following fields
 	records      *stepRecords
@@ -55,6 +60,7 @@ type execution struct {
 	replay
 	deliveryOrder
 	idleState
+	groups
 }
 
 func newExecution(d *Delivery, records *stepRecords) *execution {
@@ -109,14 +115,18 @@ func (e *execution) finish(returned error) error {
 	if problem := e.undecidedPatch(); problem != nil && own.kind != outcomeFail {
 		e.haltLocked(problem)
 	}
-	e.haltLocked(own)
+	abandonment := e.abandonment(own)
+	e.haltLocked(cmp.Or(abandonment, own))
 	e.mu.Unlock()
 	<-e.drained
+	if abandonment != nil {
+		e.recordAbandonment(abandonment)
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.timer.Stop()
 	e.writeKeptLogs()
-	if !e.outcome.isFailure() || e.outcome == own { // otherwise the replay was cut short, and the next one gets further
+	if !e.outcome.isFailure() || e.outcome == cmp.Or(abandonment, own) { // otherwise the replay was cut short, and the next one gets further
 		e.job.rewriteOutput()
 	}
 	isValid := e.lease.Err() == nil // otherwise a response may still change the records

@@ -5,6 +5,7 @@ package corvo
 import (
 	"bytes"
 	"runtime"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"sync"
@@ -43,6 +44,13 @@ func stepCaller() callerKind {
 func goroutineID() uint64 {
 	var header [32]byte
 	return max(1, numberAfterGoroutine(header[:runtime.Stack(header[:], false)]))
+}
+
+// parentGoroutineID returns the number of the goroutine that has started the calling one, which is never 0.
+func parentGoroutineID() uint64 {
+	_, origin, _ := bytes.Cut(debug.Stack(), []byte("\ncreated by "))
+	origin, _, _ = bytes.Cut(origin, []byte("\n"))
+	return max(1, numberAfterGoroutine(origin))
 }
 
 // numberAfterGoroutine returns the 7 of "goroutine 7 [select]:" or "created by main.f in goroutine 7", and otherwise 0.

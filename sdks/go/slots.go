@@ -135,9 +135,13 @@ func (w *Worker) lose(d *Delivery) {
 	w.mu.Unlock()
 	if isOpen {
 		reason := d.lossReason()
+		event := WorkerEvent{Type: EventLeaseLost, Job: d, Err: reason}
+		if e := d.currentExecution(); e != nil && e.mayBeSuspended.Load() {
+			event = WorkerEvent{Type: EventSuspended, Job: d}
+		}
 		w.interrupt(d, reason)
 		w.forget(d)
-		w.emit(WorkerEvent{Type: EventLeaseLost, Job: d, Err: reason})
+		w.emit(event)
 	}
 }
 

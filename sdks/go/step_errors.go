@@ -15,14 +15,15 @@ var ErrSuspended = errors.New("corvo: the job is suspended until a step finishes
 
 // These reasons appear in the errors of durable steps.
 const (
-	StepFailed      Reason = "STEP_FAILED"    // The step has failed permanently. The error is a *StepError.
-	StepChanged     Reason = "STEP_CHANGED"   // The step's record does not fit what the code asks for now.
-	NestedStep      Reason = "NESTED_STEP"    // A step was called inside the function of another step.
-	DuplicateStep   Reason = "DUPLICATE_STEP" // The handler used a step's name twice.
-	CannotSuspend   Reason = "CANNOT_SUSPEND" // A suspension would have cancelled a goroutine that is busy outside of steps.
-	JobCancelled    Reason = "JOB_CANCELLED"  // The job was asked to cancel. The error is a *CancelledError.
-	StepTimedOut    Reason = "TIMED_OUT"      // The step's function has exceeded its WithStepTimeout.
-	StepInterrupted Reason = "INTERRUPTED"    // The step's last attempt has ended without an outcome, for example in a crash.
+	StepFailed      Reason = "STEP_FAILED"      // The step has failed permanently. The error is a *StepError.
+	StepChanged     Reason = "STEP_CHANGED"     // The step's record does not fit what the code asks for now.
+	NestedStep      Reason = "NESTED_STEP"      // A step was called inside the function of another step.
+	DuplicateStep   Reason = "DUPLICATE_STEP"   // The handler used a step's name twice.
+	CannotSuspend   Reason = "CANNOT_SUSPEND"   // A suspension would have cancelled a goroutine that is busy outside of steps.
+	BranchAbandoned Reason = "BRANCH_ABANDONED" // An errgroup has cancelled a step that may have been meant to undo work.
+	JobCancelled    Reason = "JOB_CANCELLED"    // The job was asked to cancel. The error is a *CancelledError.
+	StepTimedOut    Reason = "TIMED_OUT"        // The step's function has exceeded its WithStepTimeout.
+	StepInterrupted Reason = "INTERRUPTED"      // The step's last attempt has ended without an outcome, for example in a crash.
 )
 
 // StepError is the recorded failure of a step: its function has no attempts left or returned [Discard], its child job

@@ -333,6 +333,9 @@ func (c *stepCall) accept() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	delete(e.calls, c)
+	if !c.hasSucceeded() {
+		e.noteSetback(c, false)
+	}
 	e.offered, e.progressAt = nil, time.Now()
 	switch {
 	case c.hasSucceeded():

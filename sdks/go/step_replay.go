@@ -34,7 +34,7 @@ func (e *execution) beginReplay() {
 	e.received, e.generations = make(map[uint32]bool), e.records.generations
 	for _, r := range e.records.byName {
 		e.received[r.AfterVersion], e.received[r.ReceivedVersion] = true, true
-		if isWithdrawn(r) { // its branch may be cancelled before it gets there
+		if isWithdrawn(r) || Reason(r.ErrorReason) == BranchAbandoned { // its branch may be cancelled before it gets there
 			continue
 		}
 		e.expected = append(e.expected, r)

@@ -42,6 +42,8 @@ type stepCall struct {
 	after    uint32 // the handler's position when it made the call
 	inserted bool   // the call has started a step during the replay
 	isBusy   bool
+	// followsError is what the execution's method of that name said when the call was made.
+	followsError bool
 	// isOvertaken is true if the handler has cancelled the call and started another step while the call was busy.
 	isOvertaken bool
 	open        int                   // how many of its steps it still waits for
@@ -117,6 +119,7 @@ func (c *stepCall) whileBusy(work func() *outcome) {
 func (e *execution) enter(c *stepCall) (isNew bool, patches []*corvov1.StepWrite, _ *outcome) {
 	e.withdrawCancelledCalls()
 	e.arrive(c)
+	c.followsError = e.followsError(c)
 	var isReplayed, isMissing, isOpen bool
 	for i, name := range c.names {
 		record := e.records.byName[name]
@@ -223,6 +226,11 @@ func (c *stepCall) awaitTurn() error {
 			if e.haltedWith() != nil {
 				return c.awaitHalt()
 			}
+			if err != nil && hasFailedGroup(c.ctx) {
+				e.mu.Lock()
+				e.noteSetback(c, true)
+				e.mu.Unlock()
+			}
 			return err
 		case <-c.afterDeadline():
 			e.refreshIfBusy()
@@ -323,6 +331,9 @@ func (e *execution) reportCancelled(c *stepCall) {
 	}
 	for _, name := range c.names {
 		r := e.records.byName[name]
+		if r == nil && e.setbacks[c.goroutine].wasCancelled && hasFailedGroup(c.ctx) {
+			continue // every replay skips this step too, and corrected code must be able to run it
+		}
 		if !isFinished(r) || r.State == corvov1.StepState_STEP_STATE_FAILED || r.Trigger == corvov1.WaitTrigger_WAIT_TRIGGER_SIGNAL {
 			e.reports = append(e.reports, c.placed(&corvov1.StepWrite{Name: name, Cancel: true}))
 		}

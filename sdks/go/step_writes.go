@@ -17,6 +17,7 @@ const (
 	actionSnooze    = corvov1.StepAction_STEP_ACTION_SNOOZE
 	actionDiscard   = corvov1.StepAction_STEP_ACTION_DISCARD
 	actionLeaseLost = corvov1.StepAction_STEP_ACTION_LEASE_LOST
+	actionSuspended = corvov1.StepAction_STEP_ACTION_SUSPENDED
 	actionFailStep  = corvov1.StepAction_STEP_ACTION_FAIL_STEP
 )
 
@@ -173,8 +174,11 @@ func (e *execution) send(parts []stepWrites) ([]struct{}, *Error) {
 	}
 	update.Cursor, update.HasRunningSteps = e.records.cursor, running > 0
 	e.mu.Unlock()
+	e.mayBeSuspended.Store(slices.ContainsFunc(update.Steps, func(write *corvov1.StepWrite) bool { return write.Handled || write.Cancel }))
 	result, err := d.worker.updateSteps(e.lease, update)
-	if (err != nil && err.stepAction == actionLeaseLost) || result.GetAction() == actionLeaseLost {
+	isSuspended := result.GetAction() == actionSuspended
+	e.mayBeSuspended.Store(isSuspended)
+	if (err != nil && err.stepAction == actionLeaseLost) || result.GetAction() == actionLeaseLost || isSuspended {
 		d.worker.lose(d)
 		err = leaseLost()
 	}

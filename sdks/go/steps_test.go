@@ -214,3 +214,17 @@ func TestAGoroutineThatOutlivesASuspendedHandlerWakesTheJob(t *testing.T) {
 	close(suspended)
 	receive(t, sent)
 }
+
+func TestAJobThatHasToWaitForItsChildrenCountsAsSuspended(t *testing.T) {
+	client, _ := connect(t)
+	child := queueName(t) + "-child"
+	id, events, _ := startFlow(t, client, func(ctx context.Context) error {
+		_, _ = corvo.Start[any](ctx, "flight", corvo.To(child, nil))
+		_ = runStep(ctx, "hotel", func(context.Context) error { return errors.New("no rooms") })
+		return runStep(ctx, "undo", func(context.Context) error { return nil })
+	})
+	if event := receive(t, events); event != corvo.EventSuspended {
+		t.Fatal(event)
+	}
+	expectJob(t, client, id, corvo.StateScheduled, 2)
+}
