@@ -430,3 +430,20 @@ async def test_a_step_that_started_during_a_replay_does_not_overtake_a_slow_bran
 
     await run(handler)
     assert firsts == ["slow"] * 3
+
+
+async def test_a_step_that_is_cancelled_before_it_starts_does_not_hold_back_earlier_results() -> None:
+    delays = []
+
+    async def handler(_: None, job: corvo.Job) -> None:
+        started_at = time.monotonic()
+        await job.step("first", lambda: 1)
+        delays.append(time.monotonic() - started_at)  # The virtual clock moves only if the SDK waits for a timer.
+        with suppress(corvo.StepFailed):
+            await job.step("optional", broken, max_attempts=1)
+        loser = asyncio.create_task(job.step("loser", lambda: 1))
+        await asyncio.sleep(0)
+        loser.cancel()
+        await job.sleep("replay", 1)
+
+    assert ((await run(handler)).steps["loser"].state, delays) == ("cancelled", [0, 0])

@@ -257,3 +257,18 @@ async def test_a_process_writes_its_text_once(client: corvo.Client) -> None:
         added = await client.enqueue(definition, None)
         entries = [one async for one in client.output(added.id) if one.kind == "text"]
     assert ("".join(one.text for one in entries), sum(one.reset for one in entries)) == ("ABC", 1)
+
+
+async def test_a_job_that_has_to_wait_for_its_children_counts_as_suspended(client: corvo.Client, queue: str) -> None:
+    @corvo.job(queue)
+    async def handler(_: None, job: corvo.Job) -> None:
+        await job.start("flight", f"{queue}-child", 1)
+        with suppress(corvo.StepFailed):
+            await job.step("hotel", lambda: 1 / 0, max_attempts=1)
+        await job.step("undo", lambda: None)
+
+    events: asyncio.Queue[str] = asyncio.Queue()
+    async with asyncio.timeout(80), corvo.Worker(client, [handler], on_event=lambda one: events.put_nowait(one.type)):
+        await client.enqueue(handler, None)
+        assert [await events.get(), await events.get()] == ["started", "suspended"]
+    assert events.empty()

@@ -25,7 +25,7 @@ from .flow import encode_reports
 from .frames import FrameLoop
 from .heartbeats import Held
 from .job import JobDefinition, OnError
-from .outcome import Continue, Discard, Done, Failed, Hold, Outcome, Release
+from .outcome import Continue, Discard, Done, Failed, Hold, Outcome, Release, Suspend
 from .prefetch import WAIT_MAX_S, Prefetch
 from .process import Processes
 from .queue_order import QueueOrder
@@ -350,7 +350,11 @@ class Deliveries:
         limit = delivery.job.time_limit
         is_overdue = limit and time.monotonic() - delivery.received_at >= limit - _EARLY_NOTICE_S
         detail = f"it has exceeded its time limit of {limit:g} s" if is_overdue else None
-        self._options.tell(WorkerEvent("lease_lost", job=delivery.job, detail=detail))
+        execution = delivery.job._context.execution
+        if execution and execution.may_be_suspended and not is_overdue:
+            self._options.tell(WorkerEvent("suspended", job=delivery.job, detail=str(Suspend([], 0, ""))))
+        else:
+            self._options.tell(WorkerEvent("lease_lost", job=delivery.job, detail=detail))
         self._cancel(delivery, "TIMEOUT" if is_overdue else "LEASE_LOST")
         if delivery in self._ready:
             self._ready.remove(delivery)

@@ -46,6 +46,7 @@ class _Factory:
         task.add_done_callback(lambda _: work.close())  # cancelled before its start, it would be "never awaited"
         if branches:
             branches.has_tasks = True
+            branches.joins.add(task, asyncio.current_task(loop))
             task.add_done_callback(branches.on_task_end)
         return task
 

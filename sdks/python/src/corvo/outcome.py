@@ -193,12 +193,14 @@ class Suspend(Outcome):
     """The outcome of a handler that has to wait until `count` of `steps` have finished. Only the SDK creates it.
 
     `late_ms` is set if a branch of the handler calls a step afterwards, and `is_reported` once the job is suspended.
+    Without `steps`, the server has suspended the job by itself until its children have finished.
     """
 
     def __init__(self, steps: list[str], count: int, cursor: str) -> None:
         self.late_ms, self.is_reported = 0, False
         self.steps, self.count, self.cursor = steps, count, cursor
-        super().__init__(f'waiting for step "{steps[0]}"' + (f" and {len(steps) - 1} more" if steps[1:] else ""))
+        subject = f'step "{steps[0]}"' if steps else "its children"
+        super().__init__(f"waiting for {subject}" + (f" and {len(steps) - 1} more" if steps[1:] else ""))
 
 
 def text_of(error: object) -> str:

@@ -49,6 +49,8 @@ async def report(client: Client, job: Job[Any, Any], outcome: Outcome) -> Worker
 
 
 async def _suspend(job: Job[Any, Any], outcome: Suspend) -> WorkerEvent:
+    if not outcome.steps:
+        return WorkerEvent("suspended", job=job, detail=str(outcome))
     until = Suspension(steps=outcome.steps, count=outcome.count, limits=encode_reports(job._limit_reports()))
     update = StepUpdate(job_id=job.id, fence=job.fence, cursor=outcome.cursor, suspend=until, late_ms=outcome.late_ms)
     try:

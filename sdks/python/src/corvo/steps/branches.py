@@ -8,12 +8,13 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Coroutine, Generator
+from collections.abc import Coroutine, Generator, Iterable
 from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Any
 
 from . import stacks
+from .joins import Joins
 
 Caller = asyncio.Task[Any] | int | None
 """The task or the ID of the thread that calls a step."""
@@ -54,6 +55,7 @@ class Branches:
         self.in_steps: set[Caller] = set()
         self.has_tasks = self.has_threads = False
         self.unrest = 0
+        self.joins = Joins()
         self._busy: tuple[asyncio.Future[Any], Obstacle] | None = None
         """The future that a busy branch was last seen waiting for, which saves looking at all branches again."""
 
@@ -61,9 +63,40 @@ class Branches:
         """Notes that something has happened which may let a branch continue."""
         self.unrest = max(self.unrest, turns)
 
-    def on_task_end(self, _: object) -> None:
+    def on_task_end(self, task: object) -> None:
         """Gives a task's result the time to reach the task that is waiting for it."""
         self.stir(_TURNS_AFTER_END)
+        self.joins.remove(task)
+
+    def on_failure(self, task: Caller) -> None:
+        """Notes what becomes of the siblings of a task that is ending with an exception."""
+        self.joins.remove(task)
+        for join in stacks.failing_with(task):
+            if isinstance(join, asyncio.TaskGroup):
+                self.joins.note_failed_group(join._tasks)
+            else:
+                self.abandon(join)
+
+    def abandon(self, gather: object) -> None:
+        """Abandons the unfinished tasks of a failed `gather`, and those that they are waiting for."""
+        tasks = (one for one in stacks.left_by(gather) if one in self.joins.members and one not in self.joins.abandoned)
+        if left := self._with_awaited(tasks):
+            self.joins.abandon(left)
+
+    def reclaim(self) -> None:
+        """Lets the abandoned tasks go on that another task is waiting for. The handler must be at rest."""
+        for task in self._with_awaited(self.by_task.keys() - self.joins.abandoned.keys()):
+            self.joins.abandoned.pop(task, None)
+
+    def _with_awaited(self, tasks: Iterable[Caller]) -> set[Caller]:
+        found = set(tasks)
+        left = list(found)
+        for task in left:
+            if (branch := self.by_task.get(task)) and task not in self.in_steps:
+                more = set(stacks.joined_by(stacks.chain_of(branch.work), branch.awaited) or ()) - found
+                found |= more
+                left.extend(more)
+        return found
 
     def obstacle(self) -> Obstacle | None:
         """Returns a branch that is busy outside of steps, or else the branch whose asyncio timeout expires first."""
@@ -122,12 +155,19 @@ class Branch:
                     self.awaited = resume(value)
                 except StopIteration as stop:
                     return stop.value
+                except Exception:
+                    branches.on_failure(task)
+                    raise
+                if branches.joins.has_error and branches.has_tasks and task not in branches.in_steps:
+                    branches.joins.note_failed_group(stacks.cancelled_by_body(stacks.chain_of(self.work)))
                 if not (was_in_step and task in branches.in_steps):
                     branches.stir()
                 try:
                     resume, value = self.work.send, (yield self.awaited)
                 except BaseException as error:  # noqa: BLE001 - it belongs to the coroutine
                     resume, value = self.work.throw, error
+                    if isinstance(error, Exception):  # The failure may have come from a future that is not followed.
+                        branches.abandon(self.awaited)
         finally:
             value = None
             branches.stir()

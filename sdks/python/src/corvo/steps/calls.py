@@ -354,6 +354,7 @@ class Steps:
         if outer := context.step:
             problem = f'is used inside the function of step "{outer.name}". Move it out into the handler.'
             await self._on_loop(execution.halt(step_error("NESTED_STEP", name, problem, is_final=True), abort=True))
+        context.track().joins.admit(self._caller, name, sys.exception())
         return execution
 
     async def _slow_down_endless_loop(self) -> None:
@@ -371,6 +372,8 @@ class Steps:
         try:
             return await self._context.call(work, blocking=self._blocking)
         except Interrupted:
+            if self._context.execution and (failure := self._context.execution.failure_if_abandoned(self._caller)):
+                self._completed(failure)
             if not is_unwinding:
                 self._note_refusal()
             raise
@@ -427,6 +430,7 @@ class Steps:
     def _completed(self, record: pb.StepRecord) -> pb.StepRecord:
         if not is_failure(record):
             return record
+        self._context.track().joins.note_error(self._caller)
         key = self._context.key_of(record.name)
         if record.error_reason == "JOB_CANCELLED":
             raise JobCancelled(record.name, key)

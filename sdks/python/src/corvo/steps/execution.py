@@ -20,13 +20,14 @@ from corvo.v1.worker_pb2 import FetchBatchJob, UsageReport
 
 from ..connection import fill
 from ..errors import CorvoError, Interrupted, JobCancelledError
+from ..failures import described
 from ..outcome import Continue, Discard, Done, Failed, Hold, Outcome, Release, Retry, Snooze, Suspend
 from ..threads import post
 from .branches import Branches, Caller, Obstacle
 from .host import Rejection, StepHost
 from .journal import Journal
 from .output import Output
-from .records import Records, is_finished, is_withdrawn
+from .records import Records, failure_among, is_finished, is_withdrawn
 from .replay import CHANGED_LIST, UNDECIDED_PATCH, Replay, change_in, match_children
 from .scheduler import BRANCH_WAIT_MAX_S, Misfit, Scheduler
 
@@ -36,6 +37,12 @@ if TYPE_CHECKING:
 
 _WATCH_S = 3.0
 """How often a handler's process, which sees no heartbeats, looks for a cancellation while a function is running."""
+_LAST_CALL_S = 1.0
+"""How long abandoned tasks get to reach an undo step, or to end, after their calls have failed."""
+_ABANDONED = (
+    "belongs to a branch that gather or a TaskGroup has stopped after an error in another branch. Some work may not "
+    "have been undone. Wait for all branches with asyncio.gather(..., return_exceptions=True)."
+)
 
 Cancels = Literal["always", "on_timeout", "never"]
 """Whether cancelling a call also cancels its steps. `on_timeout` spares the loser of a race between steps."""
@@ -81,6 +88,7 @@ class Execution:
     ) -> None:
         self._host, self._job, self._lease, self._cancel_handler = host, job, lease, cancel_handler
         self._branches, self.loop = branches, host.loop
+        self._joins = branches.joins
         self.output = Output(host, job)
         self.replay = Replay(has_records=bool(job.steps_cursor))
         self._journal = Journal(host, job, self.output, self)
@@ -138,6 +146,7 @@ class Execution:
         write = pb.StepWrite(name=step.name, max_attempts=max_attempts, uncancellable=uncancellable)
         if is_finished(record := await self._claim(write, caller)):
             return (await self.receive([step.name], caller, "always"))[0]
+        fill(write, after_version=self._order.position)  # It may be cancelled before it gets its final position.
         function = _Function(step, write, caller)
         try:
             await self._prepare([write], caller)
@@ -276,6 +285,8 @@ class Execution:
         self, writes: Sequence[pb.StepWrite], caller: Caller, *, is_start: bool = False, misfit: Misfit | None = None
     ) -> list[pb.StepRecord]:
         """Starts the waits or child jobs that are not recorded yet, and returns the records when it is their turn."""
+        if caller in self._joins.spared and any(one.wait.signals or one.wait.question for one in writes):
+            self._joins.stop(caller, writes[0].name)  # Its failed group could otherwise wait for ever.
         recorded = self._journal.records.by_name
         new = [write for write in writes if write.name not in recorded]
         for write in [*(one for one in writes if one.name in recorded), *new]:
@@ -315,15 +326,26 @@ class Execution:
         misfit: Misfit | None = None,
     ) -> list[pb.StepRecord]:
         """Waits until these steps have finished and it is their turn, and returns their records."""
+        if member := self._joins.members.get(caller):
+            member.records = names
         await self._check_active()
         if names:
             try:
                 await self._scheduler.receive(names, caller, is_start=is_start, misfit=misfit)
             except asyncio.CancelledError:
-                self._note_cancellation([pb.StepWrite(name=name, cancel=True) for name in names], cancels)
-                raise
+                if self._is_halted or is_start or not (self._failure_of(names) and self._joins.spare(caller)):
+                    self._note_cancellation([pb.StepWrite(name=name, cancel=True) for name in names], cancels)
+                    raise
+                if member and member.is_cancelled:  # Its group waits for it, so the error can wait for its turn.
+                    member.task.uncancel()
+                    return await self.receive(names, caller, cancels)
             await self._check_active()
         return [self._record(name) for name in names]
+
+    def _failure_of(self, names: Sequence[str]) -> pb.StepRecord | None:
+        """Returns the error that a call is going to raise, if its steps have finished."""
+        records = [self._record(name) for name in names]
+        return failure_among(records) if all(is_finished(one) and not is_withdrawn(one) for one in records) else None
 
     # Starting a step.
 
@@ -359,6 +381,7 @@ class Execution:
 
     async def _prepare(self, writes: Iterable[pb.StepWrite], caller: Caller) -> None:
         """Waits until new steps may start, and gives them the handler's position."""
+        await self._scheduler.park(caller)
         self._starting += 1
         try:
             if self._order.unhandled:  # A failure may be about to cancel this branch, which then has not handled it.
@@ -372,6 +395,8 @@ class Execution:
             self._starting -= 1
             self._review()
         await self._check_active()
+        if caller in self._joins.abandoned:
+            await self._prepare(writes, caller)
 
     async def _await_reports(self) -> None:
         """Waits until the server knows which failures the handler has received and which steps it has cancelled."""
@@ -437,12 +462,20 @@ class Execution:
         is_writing = self._journal.is_busy and not self.replay.is_over
         return is_writing or any(one.write.inserted for one in self._functions.values())
 
+    @property
+    def may_be_suspended(self) -> bool:
+        """Whether the server has suspended the job, or may be doing so. A new delivery can overtake that response."""
+        return not self.verdict.steps if isinstance(self.verdict, Suspend) else bool(self._reports and not self.verdict)
+
     def on_change(self, records: Iterable[pb.StepRecord]) -> None:
         self._scheduler.on_change(records)
         self._review()
 
     def on_result(self, result: pb.StepUpdateResult, writes: list[pb.StepWrite]) -> None:
         if result.action == pb.STEP_ACTION_LEASE_LOST:
+            self._lose_lease()
+        elif result.action == pb.STEP_ACTION_SUSPENDED:
+            self.verdict = Suspend([], 0, "")
             self._lose_lease()
         elif result.action == pb.STEP_ACTION_SNOOZE:
             name = next((write.name for write in writes if write.reserve_usd), None)
@@ -545,7 +578,10 @@ class Execution:
 
     async def finish(self, outcome: Outcome) -> Outcome:
         """Waits for the steps that the handler has left running, sends the output, and returns the final outcome."""
+        is_final = not (self._is_halted or self._lease.acknowledged or isinstance(outcome, (Snooze, Release)))
         self._is_finishing = True
+        if is_final and (self._joins.abandoned or self._joins.unfinished):
+            outcome = await self._end_abandoned(outcome)
         if self._is_aborted:
             self._cancel_functions()
         self._review()
@@ -564,6 +600,50 @@ class Execution:
             self._host.cache.put(self._job.job_id, self._journal.records)
         self._journal.records = Records()
         return outcome
+
+    async def _end_abandoned(self, outcome: Outcome) -> Outcome:
+        """Fails the calls of abandoned tasks, and then the job if an undo may be missing."""
+        joins, tasks, suspects = self._joins, [], []
+        for task, calls in joins.abandoned.items():
+            member, has_gone_on = joins.members[task], calls < joins.calls
+            if member.step and (joins.has_error or has_gone_on) and not task.done():
+                tasks.append(task)
+                if member.may_be_undoing or (has_gone_on and self._is_at_work(task, member.records)):
+                    suspects.append(member.step)
+        joins.is_ending = bool(tasks)
+        self._review()
+        await self.interrupted.wait()
+        if tasks:
+            await asyncio.wait(tasks, timeout=_LAST_CALL_S)
+        step = next(iter([*joins.unfinished.values(), *suspects]), None)
+        if not step or self.verdict or self._lease.cancelled:
+            return outcome
+        cause = f" The handler's error was: {described(outcome)[0]}" if isinstance(outcome, (Failed, Discard)) else ""
+        outcome = step_error("BRANCH_ABANDONED", step, _ABANDONED + cause, is_final=True)
+        if name := next((one for one in (step, f"after-{step[:60]}") if not self._record(one).name), None):
+            run = pb.StepOutcome(error=described(outcome)[0], error_reason="BRANCH_ABANDONED")
+            await self._journal.confirm(pb.StepWrite(name=name, inserted=True, uncancellable=True, run=run))
+        return outcome
+
+    def _is_at_work(self, task: Caller, names: Sequence[str]) -> bool:
+        """Whether a task is running a function, or has yet to get the result of a function or a child."""
+        if task not in self._branches.in_steps or self._failure_of(names):
+            return False
+        if not names:
+            return any(one.caller is task for one in self._functions.values())
+        records = [self._record(name) for name in names]
+        if records[0].kind == pb.STEP_KIND_CALL and not all(map(is_finished, records)):
+            # The server makes a cancelled job wait for its children, which a retry may have sent back to their undo.
+            return not any(self._record(name).error_reason == "JOB_CANCELLED" for name in self._used)
+        return records[0].kind in (pb.STEP_KIND_RUN, pb.STEP_KIND_CALL)
+
+    def failure_if_abandoned(self, caller: Caller) -> pb.StepRecord | None:
+        """Returns the failure that an abandoned task's call raises after the handler has ended."""
+        if self.verdict or not (self._joins.is_ending and caller in self._joins.abandoned):
+            return None
+        member = self._joins.members[caller]
+        cancelled = pb.StepRecord(name=member.step, state=pb.STEP_STATE_CANCELLED, error_reason="STEP_CANCELLED")
+        return self._failure_of(member.records) or cancelled
 
     def close(self) -> None:
         """Stops whatever is left of the execution, even if `finish` was cancelled."""

@@ -121,6 +121,7 @@ class InMemorySteps:
         records = self.records.values()
         later = [one for one in records if 0 < self._handled_cancellation < one.created_version]
         has_failed = isinstance(outcome, Discard) and any(one.state == pb.STEP_STATE_FAILED for one in later)
+        has_failed |= any(one.error_reason == "BRANCH_ABANDONED" for one in records)
         is_cancelled = any(one.error_reason == "JOB_CANCELLED" for one in records)
         return (
             Cancel(f'the job was cancelled at step "{self._cancel_at}"') if is_cancelled and not has_failed else outcome

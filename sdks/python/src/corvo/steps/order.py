@@ -64,7 +64,8 @@ class Order:
     def load(self, records: Iterable[pb.StepRecord]) -> None:
         """Takes the records of earlier executions."""
         for record in sorted(records, key=lambda one: one.after_version):
-            self._ahead[record.name] = (record.after_version, record.finished_version)
+            if record.error_reason != "BRANCH_ABANDONED":  # No execution has reached it at that position.
+                self._ahead[record.name] = (record.after_version, record.finished_version)
 
     def reach(self, name: str) -> None:
         """Notes that the handler has called a step."""

@@ -64,6 +64,7 @@ class _Call:
     caller: Caller
     is_start: bool
     misfit: Misfit | None
+    is_abandoned: bool = False
 
 
 class Scheduler:
@@ -81,6 +82,7 @@ class Scheduler:
         self.is_catching_up = False
         self._starts: list[asyncio.Future[None]] = []
         self._calls: dict[asyncio.Future[None], _Call] = {}
+        self._parked: dict[Caller, asyncio.Future[None]] = {}
         self._open: dict[str, list[_Call]] = {}
         self._turn: asyncio.Handle | None = None
         self._timer: asyncio.TimerHandle | None = None
@@ -102,6 +104,9 @@ class Scheduler:
         self, names: Sequence[str], caller: Caller, *, is_start: bool = False, misfit: Misfit | None = None
     ) -> None:
         """Returns when it is the turn of these steps' result, or when the scheduler has been stopped."""
+        await self.park(caller)
+        if self._is_stopped:
+            return
         call = _Call(names, set(names), self._loop.create_future(), caller, is_start, misfit)
         self._calls[call.taken] = call
         self._branches.in_steps.add(caller)
@@ -125,6 +130,35 @@ class Scheduler:
                 self._thread_turn = (caller, time.monotonic() + _THREAD_TURN_S)
             self._stalled_at = None
             self.review()
+        if call.is_abandoned:
+            await self.receive(names, caller, is_start=is_start, misfit=misfit)
+
+    async def park(self, caller: Caller) -> None:
+        """Waits for as long as a task is abandoned, or until the scheduler has been stopped."""
+        if caller not in self._branches.joins.abandoned or self._is_stopped:
+            return
+        self._parked[caller] = self._loop.create_future()
+        self._branches.in_steps.add(caller)
+        self.review()
+        try:
+            await self._parked[caller]
+        finally:
+            del self._parked[caller]
+            self._branches.in_steps.discard(caller)
+
+    def _update_parked(self) -> bool:
+        """Takes the calls of abandoned tasks out of the order, and puts others back. Returns True after a change."""
+        abandoned = self._branches.joins.abandoned
+        if not (abandoned or self._parked):
+            return False
+        self._branches.reclaim()
+        moved = [turn for caller, turn in self._parked.items() if caller not in abandoned]
+        for call in self._calls.values():
+            if call.caller in abandoned and not call.taken.done():
+                call.is_abandoned = True
+                moved.append(call.taken)
+        _wake(moved)
+        return bool(moved)
 
     async def catch_up(self, caller: Caller) -> None:
         """Lets the other branches replay their results before a step starts, which may already have lost a race."""
@@ -183,7 +217,7 @@ class Scheduler:
 
     def wake_all(self) -> None:
         """Wakes every caller without a result, after `stop`."""
-        _wake([*self._calls, *self._starts])
+        _wake([*self._calls, *self._starts, *self._parked.values()])
 
     # Deciding what happens next.
 
@@ -201,7 +235,10 @@ class Scheduler:
         if self._timer:
             self._timer.cancel()
         now = time.monotonic()
-        if now < self._thread_turn[1]:
+        if self._update_parked():
+            self._branches.stir()
+            self.review()
+        elif now < self._thread_turn[1]:
             self._review_in(self._thread_turn[1] - now)
         elif self._awaits_slow_branch(now):
             self._review_in(0.01)
@@ -258,11 +295,13 @@ class Scheduler:
     def _stall(self, waited: float) -> None:
         """Acts when there has been no result to deliver for `waited` seconds."""
         held, withdrawn = self.order.held(), self.order.withdrawn()
-        if not (held or (self._steps.is_idle and (withdrawn or self._open))):
+        is_blocked = not self._open and (self._parked or self._branches.joins.spared)
+        if not (held or (self._steps.is_idle and (withdrawn or self._open or is_blocked))):
             return
         if held and self._steps.is_adding_step:  # Its branch may reach the missing step afterwards.
             return
-        least = _OVERDUE_S if held or withdrawn else _THREAD_GRACE_S if self._branches.has_threads else 0
+        grace = _THREAD_GRACE_S if self._branches.has_threads else 0
+        least = _OVERDUE_S if held or withdrawn or is_blocked else grace
         least += self._journal.records.linger_ms / 1000
         if waited < least:
             self._review_in(least - waited)
@@ -285,6 +324,10 @@ class Scheduler:
             self.review()
         elif withdrawn:
             withdrawn.taken.set_result(None)
+        elif is_blocked:
+            self._branches.joins.unblock()
+            self._stalled_at = None
+            self.review()
         elif obstacle:
             self._steps.refuse_suspension(next(iter(self._open)), obstacle)
         else:

@@ -74,6 +74,31 @@ def joined_by(chain: Chain, awaited: object) -> list[Any] | None:
     return _leaves([awaited])
 
 
+def left_by(awaited: object) -> list[Any]:
+    """Returns the unfinished tasks of a `gather`, and nothing for any other future."""
+    return _leaves(getattr(awaited, "_children", ()))
+
+
+def failing_with(future: Any) -> Iterator[Any]:
+    """Returns each `gather` and `TaskGroup` that is going to fail, because this future ends with an exception."""
+    for callback, _ in getattr(future, "_callbacks", None) or ():
+        group: Any = getattr(callback, "__self__", None)
+        if getattr(callback, "__qualname__", "") == "gather.<locals>._done_callback":
+            cells = dict(zip(callback.__code__.co_freevars, callback.__closure__, strict=True))
+            outer = cells["outer"].cell_contents
+            if not (cells["return_exceptions"].cell_contents or outer.done()):
+                yield outer
+                yield from failing_with(outer)
+        elif isinstance(group, asyncio.TaskGroup) and not vars(group)["_aborting"]:
+            yield group
+
+
+def cancelled_by_body(chain: Chain) -> Iterable[Any]:
+    """Returns the tasks of the `TaskGroup` whose block a coroutine is leaving with an exception."""
+    values = chain[-1][1].f_locals if chain and chain[-1][1].f_code.co_qualname.startswith("TaskGroup.") else {}
+    return values["self"]._tasks if isinstance(values.get("exc"), Exception) else ()
+
+
 def timeouts_of(chain: Chain) -> list[float]:
     """Returns the loop's times at which the asyncio timeouts around a coroutine's wait expire."""
     owners = [work for work, frame in chain if _module(frame) == "asyncio.tasks"]
@@ -104,7 +129,7 @@ def _leaves(futures: Iterable[Any]) -> list[Any]:
     leaves, left = [], list(futures)
     while left:
         future = left.pop()
-        inside = getattr(future, "_children", None) or _shielded(future)
+        inside = [] if future.done() else getattr(future, "_children", None) or _shielded(future)
         left.extend(inside)
         if not (inside or future.done()):
             leaves.append(future)
