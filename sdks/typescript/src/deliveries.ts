@@ -348,7 +348,8 @@ export class Deliveries {
       this.forget(delivery);
       this.loop.wake();
     }
-    this.worker.emit({ type: "lease_lost", job: delivery.job, timedOut: delivery.timedOut });
+    const { job, timedOut, isSuspendedByServer } = delivery;
+    this.worker.emit(isSuspendedByServer ? { type: "suspended", job } : { type: "lease_lost", job, timedOut });
   };
 
   /** Removes a job that needs no further report to the server. */

@@ -98,11 +98,14 @@ export class Delivery implements JobContext {
   reports: Set<Promise<unknown>> | undefined;
   /** Resolves the promise that `run` has returned. */
   private resolveRun: ((result: unknown) => void) | undefined;
+  private handlerEnd: Promise<void> | undefined;
   private abort: AbortController | undefined;
   /** Why its signal has fired. */
   stoppedBy: CorvoError | undefined;
   /** Why nothing more can be reported about it. */
   lostBy: CorvoError | undefined;
+  /** True if the lease has ended only because the job has to wait for its children. */
+  isSuspendedByServer = false;
 
   constructor(
     readonly job: FetchedJob,
@@ -133,11 +136,21 @@ export class Delivery implements JobContext {
       this.resolveRun = resolve;
       const onError = (thrown: unknown) => this.afterHandler(reject, thrown);
       try {
-        Promise.resolve(handler(this.job.payload, this)).then((result) => this.afterHandler(resolve, result), onError);
+        this.handlerEnd = Promise.resolve(handler(this.job.payload, this)).then(
+          (result) => this.afterHandler(resolve, result),
+          onError,
+        );
       } catch (thrown) {
         onError(thrown);
       }
     });
+  }
+
+  /** Gives the handler's async stack traces a last frame, even if the handler returns a promise without awaiting it. */
+  async awaitHandler(): Promise<void> {
+    const { handlerEnd } = this;
+    this.handlerEnd = undefined;
+    await handlerEnd;
   }
 
   private afterHandler(settle: (value: unknown) => void, value: unknown): void {

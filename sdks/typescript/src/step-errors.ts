@@ -45,3 +45,13 @@ export function stepChanged(
 ): CorvoError {
   return new CorvoError(`${difference} ${remedy}`, { code: "failed_precondition", reason: "STEP_CHANGED" });
 }
+
+/** Returns the error for a step of a branch that the handler has not waited for. `ending` is what the handler has thrown. */
+export function branchAbandoned(wasSkipped: boolean, ending: unknown): CorvoError {
+  const problem = wasSkipped ? "The step did not run" : "The step's branch did not finish";
+  const cause = ending instanceof Error ? ` The handler's error was: ${ending.message}` : "";
+  return misuse(
+    "BRANCH_ABANDONED",
+    `${problem}, because Promise.all stopped waiting after an error in another branch. Some work may not have been undone. Wait for all branches with Promise.allSettled.${cause}`,
+  );
+}

@@ -4,7 +4,7 @@
 // is fixed. Once no step is running, so that no finished work is lost, the handler is unwound, which means that its open
 // and later calls reject with `Interrupted`.
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
-import { type StepKind, type StepRecord, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepKind, type StepRecord, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import type { Delivery } from "./delivery.js";
 import type { CorvoError } from "./errors.js";
 import { currentStep } from "./job-scope.js";
@@ -12,11 +12,13 @@ import { afterMicrotasks } from "./microtasks.js";
 import type { Verdict } from "./outcome.js";
 import { Interrupted, JobCancelled, StepFailed } from "./step-api.js";
 import { SlowBranches } from "./step-branches.js";
-import { misuse, stepChanged, verdictOnCallError } from "./step-errors.js";
+import { branchAbandoned, misuse, stepChanged, verdictOnCallError } from "./step-errors.js";
 import type { RunningStep } from "./step-function.js";
 import { ignoreUnhandledInterruptions, isInterruption } from "./step-interruption.js";
+import { type Abandoned, Joins, type OpenCall, reviveIfAwaited } from "./step-joins.js";
 import { Journal } from "./step-journal.js";
 import { isNewFailure, Order, type Place, type Result } from "./step-order.js";
+import { StepPromise } from "./step-promise.js";
 import { Replay } from "./step-replay.js";
 import { type Waiter, Waiters } from "./step-waiters.js";
 
@@ -24,6 +26,8 @@ import { type Waiter, Waiters } from "./step-waiters.js";
 const overdueMs = 1_000;
 /** An inserted result waits less, because the recorded steps usually come after it in the same branch. */
 const insertedOverdueMs = 100;
+/** How long a handler may be busy outside of steps before its abandoned branches go on. */
+const abandonedMs = 30_000;
 
 /** Why an execution has halted. */
 interface Halt {
@@ -40,24 +44,6 @@ export interface Call {
   until(names: readonly string[]): Promise<void> | undefined;
   /** The body sets this to the place of its result in the order. A result without a place is delivered at once. */
   place?: Place;
-}
-
-/** The result of a step call. Only if it is awaited is it delivered, and may its wait suspend the job. */
-class StepPromise<T> extends Promise<T> {
-  static override readonly [Symbol.species] = Promise;
-  isAwaited = false;
-  onAwaited: (() => void) | undefined;
-
-  // biome-ignore lint/suspicious/noThenProperty: this is a promise
-  override then<A = T, B = never>(
-    onValue?: ((value: T) => A | PromiseLike<A>) | null,
-    onError?: ((error: unknown) => B | PromiseLike<B>) | null,
-  ): Promise<A | B> {
-    const wasAwaited = this.isAwaited;
-    this.isAwaited = true;
-    if (!wasAwaited) this.onAwaited?.();
-    return super.then(onValue, onError);
-  }
 }
 
 export class Execution {
@@ -86,8 +72,14 @@ export class Execution {
   private isRefreshing = false;
   /** Set when the handler has returned or thrown. */
   private onIdle: (() => void) | undefined;
-  /** The functions that reject the calls which have not settled. */
-  private readonly unsettled = new Set<(error: unknown) => void>();
+  /** What the handler has returned or thrown. */
+  private ending: unknown;
+  private readonly unsettled = new Set<OpenCall>();
+  private readonly joins = new Joins(this.unsettled);
+  /** The calls of abandoned branches, each with the call that was the latest when that happened. */
+  private readonly abandoned = new Map<OpenCall, Abandoned & { latestCall: OpenCall | undefined }>();
+  private latestCall: OpenCall | undefined;
+  private hasDeliveredError = false;
   /** Set when the handler is unwound. */
   private interruption: Interrupted | undefined;
   /** How many more calls are rejected after that. A handler that needs more is catching them in an endless loop. */
@@ -136,28 +128,34 @@ export class Execution {
       Promise.prototype.then.call(promise, undefined, () => {});
       rejectNow(error);
     };
-    this.unsettled.add(reject);
+    const open: OpenCall = (this.latestCall = { name, promise, reject });
+    this.unsettled.add(open);
     if (!isAdmitted) {
-      if (this.interruption) this.refuse(name, reject);
+      if (this.interruption) this.refuse(open);
       else if (this.isOver) this.unwind();
       return promise;
     }
     let offer: (() => void) | undefined;
     promise.onAwaited = () => {
       if (this.interruption) return this.noteActivity();
+      if (this.abandoned.delete(open)) this.branches.stopWaiting();
+      this.joins.untraced.add(open);
       offer?.();
       this.proceed();
     };
     const call: Call = { execution: this, name, until: (names) => this.wait(names, promise) };
     const finish = (settle: () => void, failure?: StepRecord) => {
       const deliver = () => {
-        if (this.isClosing || !this.unsettled.delete(reject)) return;
+        if (this.isClosing || !this.unsettled.delete(open)) return;
+        this.hasDeliveredError ||= failure !== undefined;
+        if (this.unsettled.size > 0 && place) void this.inBackground(name, this.hold(this.findAbandoned(open)));
+        else this.joins.untraced.delete(open);
         if (failure?.handledVersion === 0 && !this.received.has(failure.name))
           this.received.set(failure.name, { afterVersion: this.order.position });
         settle();
       };
       const { place } = call;
-      offer = place ? () => this.order.add({ place, failure, deliver }) : deliver;
+      offer = place ? () => this.order.add((open.result = { place, failure, deliver })) : deliver;
       if (promise.isAwaited) offer();
       this.leave();
     };
@@ -166,13 +164,54 @@ export class Execution {
     body(call).then(
       (value) => finish(() => resolve(value)),
       (thrown) => {
-        if (thrown instanceof StepFailed || thrown instanceof JobCancelled)
+        if (thrown instanceof StepFailed || thrown instanceof JobCancelled) {
+          open.error = thrown;
           return finish(() => reject(thrown), this.journal.records.byName.get(thrown.step));
+        }
         this.fail(name, thrown);
         this.leave();
       },
     );
     return promise;
+  }
+
+  /** Takes the calls of the branches that a delivery abandons out of the order, as if nobody had awaited them. */
+  private async findAbandoned(settling: OpenCall): Promise<void> {
+    const { latestCall } = this;
+    void this.delivery.awaitHandler();
+    for (const one of await this.joins.follow(settling)) {
+      one.call.promise.isAwaited = false;
+      if (one.call.result) this.order.remove(one.call.result);
+      this.abandoned.set(one.call, { ...one, latestCall });
+    }
+  }
+
+  /** Fails the calls of abandoned branches when the handler has ended, and then the job if an undo may be missing. */
+  private async endAbandoned(): Promise<void> {
+    const { latestCall, journal } = this;
+    const all = [...this.abandoned.values()].filter((one) => this.hasDeliveredError || one.latestCall !== latestCall);
+    this.abandoned.clear();
+    // A cancelled job waits for its children by itself, also if a retry has let one of them continue its undo.
+    const isCancelled = [...journal.records.byName.values()].some(({ errorReason }) => errorReason === "JOB_CANCELLED");
+    const isWork = ({ name, error }: OpenCall) =>
+      !error &&
+      !(isCancelled && !journal.records.isFinished(name)) &&
+      ![StepKind.WAIT, StepKind.QUESTION].some((kind) => journal.records.byName.get(name)?.kind === kind);
+    const unfinished = all.find((one) => one.hadError || (one.latestCall !== latestCall && isWork(one.call)))?.call;
+    const cancelled = { error: "", errorReason: "STEP_CANCELLED", childJobId: "" };
+    for (const { call } of all) {
+      this.unsettled.delete(call);
+      call.reject(call.error ?? new StepFailed({ ...cancelled, name: call.name }, this.keyOf(call.name)));
+    }
+    await new Promise<void>(afterMicrotasks);
+    const next = this.latestCall === latestCall ? undefined : this.latestCall;
+    const call = next ?? unfinished;
+    if (!call) return;
+    const name = next?.name ?? `after-${[...call.name].slice(0, 60).join("")}`;
+    const error = branchAbandoned(next !== undefined, this.ending);
+    const run = { error: error.message, errorReason: error.reason };
+    if (!journal.records.byName.has(name)) await journal.write({ name, inserted: true, uncancellable: true, run });
+    this.fail(call.name, error);
   }
 
   /** Returns whether a new call may start. */
@@ -266,10 +305,10 @@ export class Execution {
   }
 
   /** Rejects a call of an unwound handler in the next turn, so that a loop around it cannot block the event loop. */
-  private refuse(name: string, reject: (error: unknown) => void): void {
+  private refuse(call: OpenCall): void {
     if (this.rejectionsLeft-- <= 0) {
-      this.unsettled.delete(reject);
-      return this.abandon(`it keeps calling steps such as "${name}"`);
+      this.unsettled.delete(call);
+      return this.abandon(`it keeps calling steps such as "${call.name}"`);
     }
     this.noteActivity();
     setImmediate(() => this.rejectCalls());
@@ -285,7 +324,7 @@ export class Execution {
     ignoreUnhandledInterruptions();
     this.isRejecting = true;
     afterMicrotasks(() => (this.isRejecting = false));
-    for (const reject of this.unsettled) reject(this.interruption);
+    for (const { reject } of this.unsettled) reject(this.interruption);
     this.unsettled.clear();
   }
 
@@ -375,6 +414,7 @@ export class Execution {
     if (!isInterruption(ending)) this.noteActivity();
     this.failOpenPatch();
     this.onIdle = onIdle;
+    this.ending = ending;
     this.check();
   }
 
@@ -403,15 +443,25 @@ export class Execution {
     this.proceed();
   }
 
+  /** Schedules a decision that depends on which calls the handler awaits. */
+  private decideLater(schedule: (callback: () => void) => void, decide: () => void): void {
+    schedule(() => {
+      if (this.abandoned.size === 0 || this.isClosing) return decide();
+      for (const one of this.abandoned.values()) void reviveIfAwaited(one);
+      afterMicrotasks(decide);
+    });
+  }
+
   /** Delivers the next result as soon as every branch has run up to its next step call. */
   private proceed(): void {
     if (this.isDeliveryScheduled) return;
     this.isDeliveryScheduled = true;
-    afterMicrotasks(() => {
+    this.decideLater(afterMicrotasks, () => {
       this.isDeliveryScheduled = false;
       const { next } = this.order;
       if (next && !this.isClosing && !isNewFailure(next)) this.deliver();
-      else if (this.busy === 0 && (next || this.isClosing || !this.waiters.isEmpty)) this.scheduleCheck();
+      else if (this.busy === 0 && (next || this.isClosing || !this.waiters.isEmpty || this.abandoned.size > 0))
+        this.scheduleCheck();
     });
   }
 
@@ -446,7 +496,7 @@ export class Execution {
   private scheduleCheck(): void {
     if (this.isCheckScheduled) return;
     this.isCheckScheduled = true;
-    setImmediate(() => {
+    this.decideLater(setImmediate, () => {
       this.isCheckScheduled = false;
       this.check();
     });
@@ -459,6 +509,8 @@ export class Execution {
     if (reports?.size && !lostBy) return void Promise.allSettled(reports).then(() => this.scheduleCheck());
     if (!this.isClosing) this.halt = this.suspension();
     if (!this.isClosing) return;
+    if (this.abandoned.size > 0 && !this.halt && !this.delivery.acknowledged)
+      return void this.inBackground(this.latestCall!.name, this.endAbandoned());
     // Most handlers return with all their calls settled, and need not pay for an error.
     if (this.halt || this.unsettled.size > 0) this.unwind();
     if (this.onIdle) return this.end();
@@ -470,7 +522,11 @@ export class Execution {
 
   private suspension(): Halt | undefined {
     const awaited = this.waiters.awaited();
-    if (!awaited || this.branches.mayArrive(this.journal.records.lingerMs)) return undefined;
+    const { lingerMs } = this.journal.records;
+    // A handler that has nothing else to wait for needs its abandoned branches after all, for example to get their lock.
+    if (!awaited && this.abandoned.size > 0 && !this.branches.mayArrive(abandonedMs + lingerMs))
+      for (const { promise } of this.abandoned.keys()) promise.markAwaited();
+    if (!awaited || this.branches.mayArrive(lingerMs)) return undefined;
     return { verdict: { call: "suspend", ...awaited } };
   }
 }

@@ -120,7 +120,11 @@ export class Journal {
   private obey({ action, retryAfterMs, attemptsLeft, cancelling, lingerMs }: StepUpdateResult): void {
     const { execution } = this;
     if (action === StepAction.LEASE_LOST)
-      throw new CorvoError("The server has stopped or suspended the job.", { code: "aborted", reason: "WRONG_STATE" });
+      throw new CorvoError("The server has stopped the job.", { code: "aborted", reason: "WRONG_STATE" });
+    if (action === StepAction.SUSPENDED) {
+      execution.delivery.isSuspendedByServer = true;
+      throw new CorvoError("The job has to wait for its children.", { code: "aborted", reason: "WRONG_STATE" });
+    }
     if (action === StepAction.SNOOZE) {
       const reason = "The job has to wait for room in a budget.";
       execution.stop({ verdict: { call: "release", how: { delayMs: retryAfterMs, reason } } });

@@ -40,7 +40,9 @@ export class Order {
 
   /** The caller removes each record from `unreached` when the handler reaches it. */
   constructor(private readonly unreached: ReadonlyMap<string, StepRecord>) {
-    this.ahead = [...unreached.values()].sort((a, b) => b.afterVersion - a.afterVersion);
+    this.ahead = [...unreached.values()]
+      .filter(({ errorReason }) => errorReason !== "BRANCH_ABANDONED")
+      .sort((a, b) => b.afterVersion - a.afterVersion);
   }
 
   get next(): Result | undefined {
@@ -57,8 +59,14 @@ export class Order {
     this.results.splice(low, 0, result);
   }
 
+  remove(result: Result): void {
+    const index = this.results.lastIndexOf(result);
+    if (index >= 0) this.results.splice(index, 1);
+  }
+
   deliver(result: Result): void {
-    const [{ place, failure, deliver }] = this.results.splice(this.results.lastIndexOf(result), 1);
+    const { place, failure, deliver } = result;
+    this.remove(result);
     deliver();
     this.advanceTo(failure ? failure.handledVersion : place.finishedVersion);
   }

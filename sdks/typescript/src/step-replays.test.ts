@@ -105,7 +105,7 @@ test.each<[string, (step: StepRun) => unknown]>([
   ["INVALID_JSON", () => new Response("ok")],
   ["TIMED_OUT", ({ signal }) => setTimeout(60_000, 1, { signal })],
 ])("the handler can catch %s, and parallel steps are recorded", async (reason, ship) => {
-  const options = { maxAttempts: 1, timeoutMs: 10 };
+  const options = { maxAttempts: 1, timeoutMs: reason === "TIMED_OUT" ? 10 : undefined };
   const { result, steps } = await run((job) =>
     Promise.all([job.step("ship", ship, options), job.step("mail", () => 1)]).catch((error) => [
       error.reason,

@@ -1,4 +1,5 @@
 // The step calls and the output of a handler, run by `work` without a server.
+import { syncBuiltinESMExports } from "node:module";
 import { setImmediate, setTimeout } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "../type-tests/zod.js";
@@ -237,6 +238,13 @@ test.each<[string, Program]>([
 ])("a job is suspended although its handler never returns: %s", async (warning, program) => {
   const spy = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
   onTestFinished(() => spy.mockRestore());
+  // The grace period must not end before the calls are used up, however slow the machine is.
+  if (warning === "keeps calling steps") vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    vi.useRealTimers();
+    syncBuiltinESMExports();
+  });
   expect(await run(program)).toMatchObject({ outcome: "suspend" });
   expect(spy.mock.calls).toEqual([[expect.stringContaining(warning), "CorvoWarning"]]);
 });
