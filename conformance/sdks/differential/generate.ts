@@ -72,6 +72,7 @@ class Generator {
   scenario(): Scenario {
     const { seed, theme } = this;
     const program = this.sequence({ depth: 0 }, 2, 4);
+    if (seed % 10 === 9) program.unshift(this.booking());
     // A last wait makes sure that the whole program is replayed.
     if (this.chance(0.6)) program.push(this.chance(0.5) ? this.sleep() : this.wait("later"), this.plainStep());
     const maxAttempts = theme !== "change" && this.chance(0.2) ? 2 : 12;
@@ -146,6 +147,16 @@ class Generator {
     const body = this.sequence({ ...place, guarded: place.guarded || clause === "finally" });
     if (clause !== "finally" && this.chance(0.4)) body.push(this.failing(this.step()));
     return { kind: "try", body, clause, handler: this.cleanup(clause !== "finally") };
+  }
+
+  /** One branch fails while the others are still on their way to a step. Few random programs have this shape. */
+  private booking(): Node {
+    const call = (): Node => ({ kind: "call", label: this.label("call"), child: this.child({ depth: 3 }) });
+    const delays = [call, () => this.sleep(), () => this.wait("later")];
+    const branches = [...this.some(() => [this.pick(delays)(), this.plainStep()]), [this.failing(this.plainStep())]];
+    const body = [{ kind: this.pick(["parallel", "group"]), branches }];
+    const handler = [this.plainStep(), this.sleep(), this.plainStep()];
+    return { kind: "try", body, clause: this.pick(["catch", "undo"]), handler };
   }
 
   /** Starts with a step, so that it is visible whether the handler has entered the block. */

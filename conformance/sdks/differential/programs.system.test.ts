@@ -6,7 +6,7 @@ import { generateScenario } from "./generate.js";
 import { runInHelper } from "./runner.js";
 
 /** Add every later seed that has found a bug. */
-const seeds = [...seedsFrom(0, 151), 163, 164, 220, 352, 1506, 1715, 7115, 7203, 747924, 748711];
+const seeds = [...seedsFrom(0, 151), 163, 164, 220, 352, 1506, 1715, 7115, 7203, 345110, 346346, 747924, 748711];
 
 test.each(targets)("no program is silently wrong or stuck with $sdk on $place", { timeout: 600_000 }, (target) =>
   checkPrograms(target, seeds),

@@ -21,7 +21,7 @@ export const planned = "planned";
 export function judge(scenario: Scenario, history: History, platform: Platform): Verdict {
   const { job, changedAt, cancelledAt } = history;
   const program = changedAt === undefined ? scenario.program : scenario.change!.program;
-  const fault = findRepeatedWork(history) ?? findRepeatedText(history);
+  const fault = findRepeatedWork(history) ?? findRepeatedText(history) ?? findWorkAfterUndo(program, history);
   if (fault) return { kind: "wrong", reason: fault };
   if (job.state === "cancelled" && cancelledAt === undefined)
     return { kind: "wrong", reason: "The job is cancelled, although nobody has cancelled it." };
@@ -60,6 +60,24 @@ function findRepeatedWork({ runs, retriedAt }: History): string | undefined {
       if (!execution.lost && (outcome === "returned" || (outcome === "final error" && !wasRetried)))
         return `${label} ran again although it had finished and nothing had crashed.`;
     }
+  }
+  return undefined;
+}
+
+/**
+ * The languages let a branch run on after its join has failed, but Corvo does not start its functions once a `catch` block has
+ * begun. That does not cover children, the losers of races, or a branch that is busy outside of steps.
+ */
+function findWorkAfterUndo(program: Program, history: History): string | undefined {
+  if (history.changedAt !== undefined) return undefined;
+  const startOf = (node: Node) => (node.kind === "step" && history.runsOf(node.label)[0]?.at) || Number.NaN;
+  for (const node of allNodes(program)) {
+    if (node.kind !== "try" || node.clause === "finally") continue;
+    if (ownNodes(node.body).some(({ kind }) => kind === "race" || kind === "pause" || kind === "gap")) continue;
+    const undoneAt = startOf(node.handler[0]);
+    if (history.retriedAt.some((time) => time > undoneAt)) continue;
+    const late = ownNodes(node.body).find((step): step is Step => startOf(step) > undoneAt);
+    if (late) return `${late.label} started after the catch block around it.`;
   }
   return undefined;
 }
@@ -138,6 +156,13 @@ function cleanupSteps(program: Program): string[] {
 
 /** Returns an error without its names if it names a step, and neither the program nor the runner has caused it. */
 function namedFailure(error: string | undefined, { program, change }: Scenario): string | undefined {
+  // This error quotes the handler's own. It needs a branch with a `try` block of its own, or with a child.
+  if (error?.includes("BRANCH_ABANDONED"))
+    return allNodes(program).some(
+      (node) => "branches" in node && ownNodes([node]).some(({ kind }) => ["try", "call", "callAll"].includes(kind)),
+    )
+      ? "BRANCH_ABANDONED"
+      : undefined;
   if (!error || new RegExp(`${planned}|lease|child job|was cancelled`, "i").test(error)) return undefined;
   const labels = allNodes([...program, ...(change?.program ?? [])]).flatMap((node) =>
     "label" in node ? node.label : [],
