@@ -403,3 +403,16 @@ test("a restore without one segment of a shared ledger keeps the jobs in its oth
     [1, 3],
   ]);
 });
+
+test("garbage that a ledger cannot place does not make every purge start a segment", () => {
+  const server = new Server(shared);
+  server.cancelled("q");
+  for (let i = 0; i < 12; i++) server.cancelled("gone", text(600));
+  server.send(Verb.DESTROY_QUEUE, QueueService.method.destroyQueue.input, { name: "gone" });
+  const { segment } = server.engine.archiveEnd;
+  for (let i = 0; i < 5; i++) {
+    server.cancelled("q");
+    server.expire(1000);
+  }
+  expect(server.engine.archiveEnd.segment).toBeLessThanOrEqual(segment + 1);
+});

@@ -573,7 +573,10 @@ export class JobReads {
       const { serial, completed, dead, cancelled, finishedBytes: bytes, retention } = queue;
       const jobs = completed + dead + cancelled;
       if (jobs === 0) return [];
-      const sumMs = [completed, dead, cancelled].reduce((sum, count, i) => sum + count * archive.keepMs(queue, i), 0);
+      const sumMs =
+        completed * archive.keepMs(queue, JobState.completed) +
+        dead * archive.keepMs(queue, JobState.dead) +
+        cancelled * archive.keepMs(queue, JobState.cancelled);
       return { serial, bytes, keepMs: sumMs / jobs, maxBytes: retention.maxBytes };
     });
   }

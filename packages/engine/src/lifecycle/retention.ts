@@ -130,8 +130,9 @@ function enforceShardLimit(s: State, deletion: Deletion, maxBytes: number): void
 /** Seals the open segment if that lets the nodes reclaim its garbage, and drops the segments that were pinned so far. */
 function releaseSegments(s: State, mustErase: boolean): void {
   const { archive } = s;
-  const garbage = archive.openGarbageBytes;
-  const { offset } = archive.next;
+  const { segment, offset } = archive.next;
+  // Only an erasure acts on possible garbage, because an open ledger can make every new segment look like garbage.
+  const garbage = mustErase ? archive.openGarbageBytes : offset - (archive.usageOf(segment)?.bytesMax ?? 0);
   const isWorthwhile = garbage === offset || garbage >= Math.max(offset / 2, archive.segmentBytesMax / 4);
   if (garbage > 0 && (mustErase || isWorthwhile)) {
     s.change();

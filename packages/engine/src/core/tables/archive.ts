@@ -395,7 +395,7 @@ export class Archive {
   }
 
   /** Returns how long a queue keeps its jobs in a state. */
-  private keepMs(queue: Queue, state: FinishedState): number {
+  keepMs(queue: Queue, state: FinishedState): number {
     const index = finishedIndex(state);
     const own = queue.retention.keepMs[index];
     return Math.max(keepMsMin, own === useDefault ? this.defaults.keepMs[index] : own);
