@@ -111,3 +111,13 @@ it("does not let an application compute an amount again while a later step keeps
   expect(await admin.job(id)).toMatchObject({ state: "cancelled" });
   expect((await admin.post(`jobs/${id}/retry`, options)).status).toBe(200);
 });
+
+it("does not let an application charge again after a failed refund", async () => {
+  await app.add("order");
+  const refund = { name: "refund", uncancellable: true, run: { error: "the bank is down" } };
+  const id = await run("order", { name: "charge", run: { result: 5 } }, refund);
+  await app.post(`jobs/${id}/cancel`, { force: true });
+  const options = { from_start: true, force: true };
+  expect((await app.post(`jobs/${id}/retry`, options)).status).toBe(403);
+  expect((await admin.post(`jobs/${id}/retry`, options)).status).toBe(200);
+});

@@ -2515,6 +2515,7 @@ export interface RetryJobOptions extends ChangeOptions {
    * Lets `fromStart` or `fromStep` repeat work although a step that may have been meant to undo it has not
    * completed. By default such a retry is rejected, so that a charge whose refund has failed is not made a
    * second time. Set this field only if those steps undo nothing, or if their work has been done in another way.
+   * You need the permission `jobs:approve`.
    */
   force?: boolean;
 }

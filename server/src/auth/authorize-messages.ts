@@ -55,14 +55,15 @@ export function authorizeMessages(access: Access, handler: Handler, checks: Chec
         return served.finally(checks.watch(principal, access, (why) => out.end(why)));
       },
     };
-  const part = guardedFields.get(access.method.input);
+  const parts = guardedFields.filter(({ message }) => message === access.method.input);
   const inner = access.cost === undefined ? handler : batch(access, access.cost, handler, checks.limits);
   return {
     kind: "unary",
     handle(call, request) {
       checkAgain(call);
-      if (part && principalOf(call)?.identity.may(part.access) === false && part.count(request) !== 0)
-        throw checks.denyPart(call, part.access);
+      for (const part of parts)
+        if (principalOf(call)?.identity.may(part.access) === false && part.count(request) !== 0)
+          throw checks.denyPart(call, part.access);
       return inner.handle(call, request);
     },
   };
@@ -117,15 +118,15 @@ function eachMessage(access: Access, inner: BidiHandler, checks: Checks): BidiHa
 const accessTo = (method: DescMethod): Access => accessOf(method, restExtensions);
 
 /** A request with one of these fields also needs the permission of another method, because it has that method's effect. */
-const guardedFields = new Map(
-  [
-    { field: StepRequestSchema.field.jobs, needs: WorkerService.method.enqueue },
-    { field: RejectJobRequestSchema.field.revise, needs: JobService.method.approveJob },
-    // Like a revision, this can leave a job with records that contradict each other, such as two different amounts.
-    { field: RetryJobRequestSchema.field.keepSteps, needs: JobService.method.approveJob },
-    { field: DeclareSchedulesRequestSchema.field.takeOver, needs: ScheduleService.method.putSchedule },
-  ].map(({ field, needs }) => [field.parent, { count: countOf(field), access: accessTo(needs) }]),
-);
+const guardedFields = [
+  { field: StepRequestSchema.field.jobs, needs: WorkerService.method.enqueue },
+  { field: RejectJobRequestSchema.field.revise, needs: JobService.method.approveJob },
+  // Like a revision, this can leave a job with records that contradict each other, such as two different amounts.
+  { field: RetryJobRequestSchema.field.keepSteps, needs: JobService.method.approveJob },
+  // This can charge a second time although the first charge was not refunded.
+  { field: RetryJobRequestSchema.field.force, needs: JobService.method.approveJob },
+  { field: DeclareSchedulesRequestSchema.field.takeOver, needs: ScheduleService.method.putSchedule },
+].map(({ field, needs }) => ({ message: field.parent, count: countOf(field), access: accessTo(needs) }));
 
 const workerParts = [
   { count: countOf(LifecycleStreamRequestSchema.field.acks), access: accessTo(WorkerService.method.ackBatch) },

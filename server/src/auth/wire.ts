@@ -47,6 +47,7 @@ const counters = new Map<DescField, Count>([
   [pb.StepRequestSchema.field.jobs, counter(fast.StepRequestReader, (r) => r.jobsCount)],
   [RejectJobRequestSchema.field.revise, decoding(RejectJobRequestSchema, (r) => Number(r.revise))],
   [RetryJobRequestSchema.field.keepSteps, decoding(RetryJobRequestSchema, (r) => Number(r.keepSteps))],
+  [RetryJobRequestSchema.field.force, decoding(RetryJobRequestSchema, (r) => Number(r.force))],
   [DeclareSchedulesRequestSchema.field.takeOver, decoding(DeclareSchedulesRequestSchema, (r) => Number(r.takeOver))],
   [WriteStepsRequestSchema.field.updates, counter(WriteStepsRequestReader, (r) => r.updatesCount)],
   [pb.LifecycleStreamRequestSchema.field.acks, counter(fast.LifecycleStreamRequestReader, (r) => r.acksCount)],

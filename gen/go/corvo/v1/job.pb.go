@@ -1063,7 +1063,8 @@ type RetryJobRequest struct {
 	KeepSteps bool `protobuf:"varint,122,opt,name=keep_steps,json=keepSteps,proto3" json:"keep_steps,omitempty"`
 	// Lets `from_start` or `from_step` repeat work although a step that may have been meant to undo it has not completed.
 	// By default such a retry is rejected, so that a charge whose refund has failed is not made a second time. Set this
-	// field only if those steps undo nothing, or if their work has been done in another way.
+	// field only if those steps undo nothing, or if their work has been done in another way. You need the permission
+	// `jobs:approve`.
 	Force         bool `protobuf:"varint,124,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -227,6 +227,9 @@ const (
 	StepAction_STEP_ACTION_LEASE_LOST StepAction = 5
 	// The function's result cannot be stored. Record the step as failed, with the error's message and the reason `TOO_LARGE`.
 	StepAction_STEP_ACTION_FAIL_STEP StepAction = 6
+	// Stop the handler, and report nothing. This is not an error: the server has suspended the job, because its children must
+	// finish their cancellation before the handler undoes its own steps.
+	StepAction_STEP_ACTION_SUSPENDED StepAction = 7
 )
 
 // Enum value maps for StepAction.
@@ -239,6 +242,7 @@ var (
 		4: "STEP_ACTION_DISCARD",
 		5: "STEP_ACTION_LEASE_LOST",
 		6: "STEP_ACTION_FAIL_STEP",
+		7: "STEP_ACTION_SUSPENDED",
 	}
 	StepAction_value = map[string]int32{
 		"STEP_ACTION_UNSPECIFIED": 0,
@@ -248,6 +252,7 @@ var (
 		"STEP_ACTION_DISCARD":     4,
 		"STEP_ACTION_LEASE_LOST":  5,
 		"STEP_ACTION_FAIL_STEP":   6,
+		"STEP_ACTION_SUSPENDED":   7,
 	}
 )
 
@@ -294,8 +299,9 @@ type StepRecord struct {
 	Error string `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
 	// Why the step failed: `CHILD_DEAD`, `CHILD_UNDO_FAILED` (the child died while it was undoing its steps after this
 	// job's cancellation), `CHILD_CANCELLED`, `CHILD_DELETED`, `DEADLOCK`, `TOO_LARGE`, `INVALID_JSON`,
-	// `TIMED_OUT`, `INTERRUPTED` or `BUDGET_EXCEEDED`. It is empty if the step's function threw an error. A cancelled step
-	// has `JOB_CANCELLED` if its job was asked to cancel, and `STEP_CANCELLED` if the handler no longer wanted it.
+	// `TIMED_OUT`, `INTERRUPTED`, `BUDGET_EXCEEDED` or `BRANCH_ABANDONED`. It is empty if the step's function threw an error.
+	// A cancelled step has `JOB_CANCELLED` if its job was asked to cancel, and `STEP_CANCELLED` if the handler no longer
+	// wanted it.
 	ErrorReason string `protobuf:"bytes,6,opt,name=error_reason,json=errorReason,proto3" json:"error_reason,omitempty"`
 	// The highest version among the results that the handler had received when it started this step. This step
 	// follows every completed step whose `finished_version`, and every failed step whose `handled_version`, is between 1
@@ -360,7 +366,7 @@ type StepRecord struct {
 	SkippedSignals uint32 `protobuf:"varint,36,opt,name=skipped_signals,json=skippedSignals,proto3" json:"skipped_signals,omitempty"`
 	// True if only a forced cancellation of the job stops this function or child.
 	Uncancellable bool `protobuf:"varint,37,opt,name=uncancellable,proto3" json:"uncancellable,omitempty"`
-	// True if the call has failed, and its child has not completed a step that may have been meant to undo earlier work.
+	// True if the call's child has finished without completing a step that may have been meant to undo earlier work.
 	ChildUndoUnfinished bool `protobuf:"varint,38,opt,name=child_undo_unfinished,json=childUndoUnfinished,proto3" json:"child_undo_unfinished,omitempty"`
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
@@ -672,7 +678,7 @@ type StepWrite struct {
 	Settle *UsageReport `protobuf:"bytes,7,opt,name=settle,proto3" json:"settle,omitempty"`
 	// Reports that the handler has received this step's failure, and is about to start another step. Wait for the
 	// response before you start that step. If this step has not failed, the update fails with `STEP_CHANGED`.
-	// If children are still being cancelled with the job, the job is suspended instead, and the action is `lease_lost`.
+	// If children are still being cancelled with the job, nothing is marked, and the action is `suspended`.
 	Handled bool `protobuf:"varint,10,opt,name=handled,proto3" json:"handled,omitempty"`
 	// Reports that the step's function is about to run. Run it only if the step's record is then open. If the attempt fails
 	// or its lease expires before the function's outcome is recorded, that counts as a failed attempt of the step.
@@ -840,6 +846,7 @@ type StepOutcome struct {
 	// job's attempt with the same error. Only the first such report for a step counts under each lease.
 	Retryable bool `protobuf:"varint,5,opt,name=retryable,proto3" json:"retryable,omitempty"`
 	// Why the function failed, if it did not throw the error itself: `TIMED_OUT`, `TOO_LARGE` or `INVALID_JSON`.
+	// `BRANCH_ABANDONED` means that the step never ran, because the handler ended without waiting for its branch.
 	ErrorReason   string `protobuf:"bytes,6,opt,name=error_reason,json=errorReason,proto3" json:"error_reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1321,9 +1328,9 @@ type StepUpdateResult struct {
 	AttemptsLeft int32 `protobuf:"varint,7,opt,name=attempts_left,json=attemptsLeft,proto3" json:"attempts_left,omitempty"`
 	// How many milliseconds to wait for the actions `resend` and `snooze`.
 	RetryAfterMs uint32 `protobuf:"varint,8,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
-	// What the worker has to do. Without an `error`, it is `snooze` if a budget makes the job wait, and `lease_lost` if a
-	// budget has stopped the job or the job has to wait for its cancelled children. The outcomes of functions were recorded
-	// in both cases.
+	// What the worker has to do. Without an `error`, it is `snooze` if a budget makes the job wait, `lease_lost` if a
+	// budget has stopped the job, and `suspended` if the job has to wait for its children. The outcomes of functions were
+	// recorded in all three cases.
 	Action StepAction `protobuf:"varint,9,opt,name=action,proto3,enum=corvo.v1.StepAction" json:"action,omitempty"`
 	// True if the job has been asked to cancel. Send `begin` before you run a function.
 	Cancelling bool `protobuf:"varint,10,opt,name=cancelling,proto3" json:"cancelling,omitempty"`
@@ -2311,7 +2318,7 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"skipSignal\x120\n" +
 	"\fmax_attempts\x18\x0e \x01(\rB\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x00@\x8f@R\vmaxAttempts\x12\x1a\n" +
 	"\binserted\x18\x0f \x01(\bR\binserted\x12$\n" +
-	"\runcancellable\x18\x10 \x01(\bR\runcancellable\"\xb6\x02\n" +
+	"\runcancellable\x18\x10 \x01(\bR\runcancellable\"\xc9\x02\n" +
 	"\vStepOutcome\x12,\n" +
 	"\vresult_json\x18\x01 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\n" +
 	"resultJson\x12!\n" +
@@ -2319,8 +2326,8 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\vduration_ms\x18\x03 \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dBR\n" +
 	"durationMs\x12+\n" +
 	"\x05usage\x18\x04 \x01(\v2\x15.corvo.v1.UsageReportR\x05usage\x12\x1c\n" +
-	"\tretryable\x18\x05 \x01(\bR\tretryable\x12N\n" +
-	"\ferror_reason\x18\x06 \x01(\tB+\x8a\xb5\x18'\x8a\x01\tTIMED_OUT\x8a\x01\tTOO_LARGE\x8a\x01\fINVALID_JSONR\verrorReason\"\x8a\x02\n" +
+	"\tretryable\x18\x05 \x01(\bR\tretryable\x12a\n" +
+	"\ferror_reason\x18\x06 \x01(\tB>\x8a\xb5\x18:\x8a\x01\tTIMED_OUT\x8a\x01\tTOO_LARGE\x8a\x01\fINVALID_JSON\x8a\x01\x10BRANCH_ABANDONEDR\verrorReason\"\x8a\x02\n" +
 	"\bStepWait\x12(\n" +
 	"\asignals\x18\x01 \x03(\tB\x0e\x8a\xb5\x18\n" +
 	"hd\xa2\x01\x05X\x01`\xff\x01R\asignals\x12%\n" +
@@ -2451,7 +2458,7 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x13WAIT_TRIGGER_SIGNAL\x10\x01\x12\x15\n" +
 	"\x11WAIT_TRIGGER_STEP\x10\x02\x12\x17\n" +
 	"\x13WAIT_TRIGGER_ANSWER\x10\x03\x12\x18\n" +
-	"\x14WAIT_TRIGGER_TIMEOUT\x10\x04*\xbf\x01\n" +
+	"\x14WAIT_TRIGGER_TIMEOUT\x10\x04*\xda\x01\n" +
 	"\n" +
 	"StepAction\x12\x1b\n" +
 	"\x17STEP_ACTION_UNSPECIFIED\x10\x00\x12\x16\n" +
@@ -2460,7 +2467,8 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x10STEP_ACTION_FAIL\x10\x03\x12\x17\n" +
 	"\x13STEP_ACTION_DISCARD\x10\x04\x12\x1a\n" +
 	"\x16STEP_ACTION_LEASE_LOST\x10\x05\x12\x19\n" +
-	"\x15STEP_ACTION_FAIL_STEP\x10\x062\x90\x06\n" +
+	"\x15STEP_ACTION_FAIL_STEP\x10\x06\x12\x19\n" +
+	"\x15STEP_ACTION_SUSPENDED\x10\a2\x90\x06\n" +
 	"\vStepService\x12\x96\x01\n" +
 	"\n" +
 	"WriteSteps\x12\x1b.corvo.v1.WriteStepsRequest\x1a\x1c.corvo.v1.WriteStepsResponse\"M\x92\xb5\x18\f2\n" +

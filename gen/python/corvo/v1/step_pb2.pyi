@@ -47,6 +47,7 @@ class StepAction(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     STEP_ACTION_DISCARD: _ClassVar[StepAction]
     STEP_ACTION_LEASE_LOST: _ClassVar[StepAction]
     STEP_ACTION_FAIL_STEP: _ClassVar[StepAction]
+    STEP_ACTION_SUSPENDED: _ClassVar[StepAction]
 STEP_KIND_UNSPECIFIED: StepKind
 STEP_KIND_RUN: StepKind
 STEP_KIND_WAIT: StepKind
@@ -69,6 +70,7 @@ STEP_ACTION_FAIL: StepAction
 STEP_ACTION_DISCARD: StepAction
 STEP_ACTION_LEASE_LOST: StepAction
 STEP_ACTION_FAIL_STEP: StepAction
+STEP_ACTION_SUSPENDED: StepAction
 
 class StepRecord(_message.Message):
     __slots__ = ()

@@ -962,7 +962,7 @@ export const StepOutcomeRules = /*@__PURE__*/ (() => ({
   resultJson: { ...noRules, payload: true, jsonText: true },
   error: { ...noRules, truncateBytes: 4096 },
   durationMs: { ...noRules, min: 0, max: 31622400000 },
-  errorReason: { ...noRules, words: ["TIMED_OUT","TOO_LARGE","INVALID_JSON"] },
+  errorReason: { ...noRules, words: ["TIMED_OUT","TOO_LARGE","INVALID_JSON","BRANCH_ABANDONED"] },
 }))();
 
 export const StepWaitRules = /*@__PURE__*/ (() => ({

@@ -1886,7 +1886,7 @@ class ClientBase(Calls):
             force: Lets `from_start` or `from_step` repeat work although a step that may have been meant to
                 undo it has not completed. By default such a retry is rejected, so that a charge whose refund has
                 failed is not made a second time. Set this field only if those steps undo nothing, or if their
-                work has been done in another way.
+                work has been done in another way. You need the permission `jobs:approve`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -3466,7 +3466,7 @@ class SyncClientBase(SyncCalls):
             force: Lets `from_start` or `from_step` repeat work although a step that may have been meant to
                 undo it has not completed. By default such a retry is rejected, so that a charge whose refund has
                 failed is not made a second time. Set this field only if those steps undo nothing, or if their
-                work has been done in another way.
+                work has been done in another way. You need the permission `jobs:approve`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
