@@ -3,22 +3,70 @@ import { expect, onTestFinished, test } from "vitest";
 import { removePatch, writePatch } from "../plants.js";
 import { checkPrograms, seedsFrom, targets } from "./check.js";
 import { generateScenario } from "./generate.js";
+import type { Program } from "./programs.js";
 import { runInHelper } from "./runner.js";
 
+const bookings = seedsFrom(0, 10).map((i) => 1009 + 10 * i);
 /** Add every later seed that has found a bug. */
-const seeds = [...seedsFrom(0, 151), 163, 164, 220, 352, 1506, 1715, 7115, 7203, 345110, 346346, 747924, 748711];
+const seeds = [
+  ...seedsFrom(0, 151),
+  ...bookings,
+  163,
+  164,
+  220,
+  352,
+  1506,
+  1715,
+  7115,
+  7203,
+  345110,
+  346346,
+  747924,
+  748711,
+];
 
 test.each(targets)("no program is silently wrong or stuck with $sdk on $place", { timeout: 600_000 }, (target) =>
   checkPrograms(target, seeds),
 );
 
-test("the programs notice an SDK that replays results in the order in which their steps started", async () => {
-  const patch = writePatch({
+/** The sleep that starts first ends last, whatever the timing. Random programs depend on that order only by chance. */
+const overtakenSleep: Program = [
+  {
+    kind: "parallel",
+    branches: [
+      [
+        { kind: "sleep", label: "sleep1", ms: 3_600_000 },
+        { kind: "step", label: "step2", counted: true },
+      ],
+      [
+        { kind: "step", label: "step3" },
+        { kind: "sleep", label: "sleep4", ms: 60_000 },
+        { kind: "step", label: "step5", counted: true },
+      ],
+    ],
+  },
+];
+
+test.each([
+  {
+    fault: "replays results in the order in which their steps started",
     file: "sdks/python/src/corvo/steps/order.py",
     right: "Result(taken, last.finished_version,",
     wrong: "Result(taken, last.after_version,",
-  });
+    scenarios: [{ ...generateScenario(0), program: overtakenSleep }],
+  },
+  {
+    fault: "lets a branch go on during an undo",
+    file: "sdks/python/src/corvo/steps/branches.py",
+    right: "self.joins.abandon(left)",
+    wrong: "pass",
+    scenarios: bookings.map(generateScenario),
+  },
+])("the programs notice an SDK that $fault", async ({ file, right, wrong, scenarios }) => {
+  const patch = writePatch({ file, right, wrong });
   onTestFinished(() => removePatch(patch));
-  const outcomes = await runInHelper("python", seeds.map(generateScenario), { patch });
-  expect(outcomes.map(({ verdict }) => verdict.kind)).toContain("wrong");
+  const verdicts = async (options: { patch?: typeof patch }) =>
+    (await runInHelper("python", scenarios, options)).map(({ verdict }) => verdict.kind);
+  expect(await verdicts({})).not.toContain("wrong");
+  expect(await verdicts({ patch })).toContain("wrong");
 });
