@@ -156,10 +156,12 @@ function cleanupSteps(program: Program): string[] {
 
 /** Returns an error without its names if it names a step, and neither the program nor the runner has caused it. */
 function namedFailure(error: string | undefined, { program, change }: Scenario): string | undefined {
-  // This error quotes the handler's own. It needs a branch with a `try` block of its own, or with a child.
+  // This error quotes the handler's own. It needs a branch that can catch an error, has a child, or is busy outside of steps.
   if (error?.includes("BRANCH_ABANDONED"))
     return allNodes(program).some(
-      (node) => "branches" in node && ownNodes([node]).some(({ kind }) => ["try", "call", "callAll"].includes(kind)),
+      (node) =>
+        "branches" in node &&
+        ownNodes([node]).some(({ kind }) => ["try", "call", "callAll", "settle", "gap", "pause"].includes(kind)),
     )
       ? "BRANCH_ABANDONED"
       : undefined;

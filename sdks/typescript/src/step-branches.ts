@@ -11,6 +11,8 @@ import type { Update } from "./step-backend.js";
 /** Listeners are weak evidence, because `fetch` leaves its own behind, so they add only this much to a wait. */
 const listenerWaitMsMax = 2_000;
 const listenerPollMs = 10;
+/** Nothing announces that the handler awaits an abandoned branch again, so a long wait looks this often. */
+const pollMsMax = 250;
 
 export class SlowBranches {
   /** When the execution began to wait, or undefined if the handler has moved since then. */
@@ -35,7 +37,7 @@ export class SlowBranches {
     const leftMs = this.dueMs - nowMs;
     if (leftMs <= 0 && !this.hasListeners(-leftMs)) return false;
     clearTimeout(this.timer);
-    this.timer = setTimeout(this.onTimeout, leftMs > 0 ? leftMs : listenerPollMs);
+    this.timer = setTimeout(this.onTimeout, leftMs > 0 ? Math.min(leftMs, pollMsMax) : listenerPollMs);
     return true;
   }
 

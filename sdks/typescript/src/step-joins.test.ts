@@ -67,6 +67,16 @@ test("a branch that the handler awaits again can still win a race", async () => 
   expect(worked).toMatchObject({ acts: "log,ship", outcome: "complete" });
 });
 
+test("a join in a loop forgets which branch has failed in an earlier round", async () => {
+  const worked = await run(async ({ job, fail }) => {
+    for (const round of [0, 1]) {
+      const branches = [0, 1].map((i) => (i === round ? fail(`book-${i}`) : job.sleep(`hold-${i}`, 60_000)));
+      await Promise.all(branches).catch(() => {});
+    }
+  });
+  expect(worked.outcome).toBe("complete");
+});
+
 test("a join that is raced again and again keeps its branches", async () => {
   const worked = await run(async ({ job, act, fail }) => {
     const both = Promise.all([90_000, 150_000].map((ms) => job.sleep(`wait-${ms}`, ms).then(() => act(`after-${ms}`))));

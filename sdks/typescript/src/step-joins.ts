@@ -62,7 +62,8 @@ export class Joins {
     await new Promise<void>(afterMicrotasks);
     const abandoned: Abandoned[] = [];
     if (settling.error) for (const { branch } of settling.joins!) this.failedBranches.add(branch);
-    for (const { join } of settling.joins!)
+    for (const { join, branch } of settling.joins!) {
+      const count = abandoned.length;
       for (const call of this.open) {
         const before = call.joins ?? [];
         const depth = before.find((one) => one.join === join)?.depth;
@@ -77,6 +78,9 @@ export class Joins {
             hadError: before.some((one) => one.depth <= depth && this.failedBranches.has(one.branch)),
           });
       }
+      // The next round of a loop has a join with the same identity.
+      if (abandoned.length > count) this.failedBranches.delete(branch);
+    }
     return abandoned;
   }
 }
