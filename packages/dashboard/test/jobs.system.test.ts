@@ -114,7 +114,8 @@ it("works with the keyboard alone", async () => {
 
 it("cannot select all jobs without a condition, and the server refuses it as well", async () => {
   const { page } = await open(`${server.ui}jobs`);
-  await page.getByLabel("Select all loaded jobs").check();
+  // The box does not stay checked if more jobs are loaded.
+  await page.getByLabel("Select all loaded jobs").click();
   await page.getByRole("region", { name: "Selected jobs" }).waitFor();
   expect(await page.getByRole("button", { name: "Select all matching jobs" }).count()).toBe(0);
   expect((await server.rest.post("jobs/bulk", { action: "delete", filter: {} })).status).toBe(400);

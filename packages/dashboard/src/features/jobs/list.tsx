@@ -131,6 +131,7 @@ function selection(
         className="check"
         aria-label="Select all loaded jobs"
         checked={every}
+        disabled={ids.length === 0}
         onChange={() => onChange(new Set(every ? [] : ids))}
       />
     ),
