@@ -218,11 +218,20 @@ func TestAGoroutineThatOutlivesASuspendedHandlerWakesTheJob(t *testing.T) {
 func TestAJobThatHasToWaitForItsChildrenCountsAsSuspended(t *testing.T) {
 	client, _ := connect(t)
 	child := queueName(t) + "-child"
+	started, cancelled := make(chan struct{}), make(chan struct{})
 	id, events, _ := startFlow(t, client, func(ctx context.Context) error {
-		_, _ = corvo.Start[any](ctx, "flight", corvo.To(child, nil))
-		_ = runStep(ctx, "hotel", func(context.Context) error { return errors.New("no rooms") })
+		_, _ = corvo.Start[any](ctx, "flight", corvo.To(child, nil), corvo.WithUncancellableChild())
+		close(started)
+		<-cancelled
+		_ = corvo.Sleep(ctx, "hold", time.Hour)
 		return runStep(ctx, "undo", func(context.Context) error { return nil })
 	})
+	receive(t, started)
+	_, err := client.Cancel(context.Background(), id)
+	close(cancelled)
+	if err != nil {
+		t.Fatal(err)
+	}
 	if event := receive(t, events); event != corvo.EventSuspended {
 		t.Fatal(event)
 	}

@@ -262,9 +262,10 @@ async def test_a_process_writes_its_text_once(client: corvo.Client) -> None:
 async def test_a_job_that_has_to_wait_for_its_children_counts_as_suspended(client: corvo.Client, queue: str) -> None:
     @corvo.job(queue)
     async def handler(_: None, job: corvo.Job) -> None:
-        await job.start("flight", f"{queue}-child", 1)
-        with suppress(corvo.StepFailed):
-            await job.step("hotel", lambda: 1 / 0, max_attempts=1)
+        await job.start("flight", f"{queue}-child", 1, uncancellable=True)
+        await client.cancel(job.id)
+        with suppress(corvo.JobCancelled):
+            await job.sleep("hold", 3600)
         await job.step("undo", lambda: None)
 
     events: asyncio.Queue[str] = asyncio.Queue()
