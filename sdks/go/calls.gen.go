@@ -6152,6 +6152,11 @@ const (
 
 	// The step asks a person a question, and waits for the answer or a deadline.
 	StepKindQuestion StepKind = "question"
+
+	// The record `~rollback`, which the server adds when a job begins to undo its steps. Its `error` is the job's
+	// error, and is empty after a cancellation. From then on, the only steps that can start are the functions
+	// `NAME~undo`.
+	StepKindRollback StepKind = "rollback"
 )
 
 // StepState is the state of a step.

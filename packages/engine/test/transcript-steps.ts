@@ -5,10 +5,10 @@
 //
 //   run:NAME:RESULT:USD   failed:NAME   sleep:NAME:MS   wait:NAME:SIGNALS:MS   first:NAME:STEPS:SIGNALS   ask:NAME:QUESTION:MS
 //   call:NAME:QUEUE:SEQUENCE   detach:NAME:QUEUE   later:NAME:QUEUE:MS   reserve:NAME:USD   settle:NAME:USD   handled:NAME
-//   replace:NAME:QUEUE:SEQUENCE
+//   replace:NAME:QUEUE:SEQUENCE   undo:NAME:KEY
 //   begin:NAME:ATTEMPTS   throw:NAME:ATTEMPTS   cancel:NAME   skip:NAME:VERSION   payload:NAME:QUEUE:FINGERPRINT
 //
-// `after=VERSION`, `inserted=1`, `uncancellable=1`, `running=1`, `further=COUNT` and `late=MS` set the fields with similar names.
+// `after=VERSION`, `inserted=1`, `uncancellable=1`, `undo=KEY`, `running=1`, `further=COUNT` and `late=MS` set the fields with similar names.
 //
 // `continue-calls` does what the leader does by itself after a retried job has got its lease.
 
@@ -61,6 +61,7 @@ export function stepLine(
       afterVersion: Number(args.get("after") ?? page?.version ?? 0),
       inserted: args.has("inserted"),
       uncancellable: args.has("uncancellable"),
+      undoKey: args.get("undo"),
       ...parseWrite(word),
     })),
     hasRunningSteps: args.has("running"),
@@ -112,6 +113,7 @@ export function parseWrite(word: string): StepWriteInit {
     begin: { begin: true, maxAttempts: Number(first ?? 0) },
     throw: { run: { error: "boom", retryable: true }, maxAttempts: Number(first ?? 0) },
     cancel: { cancel: true },
+    undo: { undoKey: first },
     skip: { skipSignal: "it is not a number", afterVersion: Number(first) },
     payload: { call: { job: { queue: first }, fingerprint: second } },
     sleep: { wait: { timeoutMs: Number(first) } },
@@ -156,7 +158,15 @@ function showStep(step: StepRecord): string {
     usage && `cost=${usage.costUsd}`,
     costEstimated && "estimated",
   ];
-  return [...parts, resultJson, errorReason, error, step.handledVersion && "(handled)", ...costs]
+  return [
+    ...parts,
+    resultJson,
+    errorReason,
+    error,
+    step.handledVersion && "(handled)",
+    step.undoKey && "(undo)",
+    ...costs,
+  ]
     .filter(Boolean)
     .join(" ");
 }

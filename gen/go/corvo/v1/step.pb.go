@@ -40,6 +40,9 @@ const (
 	StepKind_STEP_KIND_CALL StepKind = 3
 	// The step asks a person a question, and waits for the answer or a deadline.
 	StepKind_STEP_KIND_QUESTION StepKind = 4
+	// The record `~rollback`, which the server adds when a job begins to undo its steps. Its `error` is the job's error, and
+	// is empty after a cancellation. From then on, the only steps that can start are the functions `NAME~undo`.
+	StepKind_STEP_KIND_ROLLBACK StepKind = 5
 )
 
 // Enum value maps for StepKind.
@@ -50,6 +53,7 @@ var (
 		2: "STEP_KIND_WAIT",
 		3: "STEP_KIND_CALL",
 		4: "STEP_KIND_QUESTION",
+		5: "STEP_KIND_ROLLBACK",
 	}
 	StepKind_value = map[string]int32{
 		"STEP_KIND_UNSPECIFIED": 0,
@@ -57,6 +61,7 @@ var (
 		"STEP_KIND_WAIT":        2,
 		"STEP_KIND_CALL":        3,
 		"STEP_KIND_QUESTION":    4,
+		"STEP_KIND_ROLLBACK":    5,
 	}
 )
 
@@ -297,8 +302,8 @@ type StepRecord struct {
 	// The error message of a failed step. An open function has the error of its latest attempt here, and a wait has the
 	// reason why it skipped a signal.
 	Error string `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
-	// Why the step failed: `CHILD_DEAD`, `CHILD_UNDO_FAILED` (the child died while it was undoing its steps after this
-	// job's cancellation), `CHILD_CANCELLED`, `CHILD_DELETED`, `DEADLOCK`, `TOO_LARGE`, `INVALID_JSON`,
+	// Why the step failed: `CHILD_DEAD`, `CHILD_UNDO_FAILED` (the child died while it was undoing its steps),
+	// `CHILD_CANCELLED`, `CHILD_DELETED`, `DEADLOCK`, `TOO_LARGE`, `INVALID_JSON`,
 	// `TIMED_OUT`, `INTERRUPTED`, `BUDGET_EXCEEDED` or `BRANCH_ABANDONED`. It is empty if the step's function threw an error.
 	// A cancelled step has `JOB_CANCELLED` if its job was asked to cancel, and `STEP_CANCELLED` if the handler no longer
 	// wanted it.
@@ -368,8 +373,12 @@ type StepRecord struct {
 	Uncancellable bool `protobuf:"varint,37,opt,name=uncancellable,proto3" json:"uncancellable,omitempty"`
 	// True if the call's child has finished without completing a step that may have been meant to undo earlier work.
 	ChildUndoUnfinished bool `protobuf:"varint,38,opt,name=child_undo_unfinished,json=childUndoUnfinished,proto3" json:"child_undo_unfinished,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// The step's idempotency key if the step has an undo, which runs if the job fails for good or is cancelled.
+	UndoKey string `protobuf:"bytes,39,opt,name=undo_key,json=undoKey,proto3" json:"undo_key,omitempty"`
+	// The version at which `undo_key` was set.
+	UndoVersion   uint32 `protobuf:"varint,40,opt,name=undo_version,json=undoVersion,proto3" json:"undo_version,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StepRecord) Reset() {
@@ -654,11 +663,25 @@ func (x *StepRecord) GetChildUndoUnfinished() bool {
 	return false
 }
 
+func (x *StepRecord) GetUndoKey() string {
+	if x != nil {
+		return x.UndoKey
+	}
+	return ""
+}
+
+func (x *StepRecord) GetUndoVersion() uint32 {
+	if x != nil {
+		return x.UndoVersion
+	}
+	return 0
+}
+
 // A change to one step. Set exactly one of `begin`, `run`, `wait`, `call`, `reserve_usd`, `settle`, `handled`, `cancel`
-// and `skip_signal`.
+// and `skip_signal`, or only `undo_key`.
 type StepWrite struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The step's name, which must be unique within its job.
+	// The step's name, which must be unique within its job. `~rollback` and names that end with `~undo` are reserved.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The highest version among the results that the handler had received when it started the step. With `handled`, it is
 	// that version when the handler got the failure. With `skip_signal`, it is the wait's `finished_version`.
@@ -698,6 +721,10 @@ type StepWrite struct {
 	// Lets a function or a call start and finish although its job has been asked to cancel, for example because it is a
 	// refund. A forced cancellation still stops it. Send `begin` for such a function. A wait cannot have this field.
 	Uncancellable bool `protobuf:"varint,16,opt,name=uncancellable,proto3" json:"uncancellable,omitempty"`
+	// Declares that the step has an undo, which gets this idempotency key of the step. Send it with `begin`, `reserve_usd` or
+	// `call`, or by itself for a step that was recorded without it. A step that never starts has nothing to undo, so its
+	// record does not get the key. The step's name can have up to 250 bytes, and its child cannot be detached.
+	UndoKey       string `protobuf:"bytes,17,opt,name=undo_key,json=undoKey,proto3" json:"undo_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -828,6 +855,13 @@ func (x *StepWrite) GetUncancellable() bool {
 		return x.Uncancellable
 	}
 	return false
+}
+
+func (x *StepWrite) GetUndoKey() string {
+	if x != nil {
+		return x.UndoKey
+	}
+	return ""
 }
 
 // The outcome of a step's function.
@@ -2256,7 +2290,7 @@ var File_corvo_v1_step_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_step_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc0\n" +
+	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfe\n" +
 	"\n" +
 	"\n" +
 	"StepRecord\x12\x1a\n" +
@@ -2300,7 +2334,9 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\binserted\x18# \x01(\bR\binserted\x12'\n" +
 	"\x0fskipped_signals\x18$ \x01(\rR\x0eskippedSignals\x12$\n" +
 	"\runcancellable\x18% \x01(\bR\runcancellable\x122\n" +
-	"\x15child_undo_unfinished\x18& \x01(\bR\x13childUndoUnfinished\"\x9a\x04\n" +
+	"\x15child_undo_unfinished\x18& \x01(\bR\x13childUndoUnfinished\x12\x19\n" +
+	"\bundo_key\x18' \x01(\tR\aundoKey\x12!\n" +
+	"\fundo_version\x18( \x01(\rR\vundoVersion\"\xbe\x04\n" +
 	"\tStepWrite\x12\x1d\n" +
 	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12#\n" +
 	"\rafter_version\x18\x02 \x01(\rR\fafterVersion\x12'\n" +
@@ -2318,7 +2354,8 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"skipSignal\x120\n" +
 	"\fmax_attempts\x18\x0e \x01(\rB\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x00@\x8f@R\vmaxAttempts\x12\x1a\n" +
 	"\binserted\x18\x0f \x01(\bR\binserted\x12$\n" +
-	"\runcancellable\x18\x10 \x01(\bR\runcancellable\"\xc9\x02\n" +
+	"\runcancellable\x18\x10 \x01(\bR\runcancellable\x12\"\n" +
+	"\bundo_key\x18\x11 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x04R\aundoKey\"\xc9\x02\n" +
 	"\vStepOutcome\x12,\n" +
 	"\vresult_json\x18\x01 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\n" +
 	"resultJson\x12!\n" +
@@ -2440,13 +2477,14 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"9\n" +
 	"\x15DeleteSignalsResponse\x12 \n" +
-	"\adeleted\x18\x01 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\adeleted*x\n" +
+	"\adeleted\x18\x01 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\adeleted*\x90\x01\n" +
 	"\bStepKind\x12\x19\n" +
 	"\x15STEP_KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rSTEP_KIND_RUN\x10\x01\x12\x12\n" +
 	"\x0eSTEP_KIND_WAIT\x10\x02\x12\x12\n" +
 	"\x0eSTEP_KIND_CALL\x10\x03\x12\x16\n" +
-	"\x12STEP_KIND_QUESTION\x10\x04*\x87\x01\n" +
+	"\x12STEP_KIND_QUESTION\x10\x04\x12\x16\n" +
+	"\x12STEP_KIND_ROLLBACK\x10\x05*\x87\x01\n" +
 	"\tStepState\x12\x1a\n" +
 	"\x16STEP_STATE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fSTEP_STATE_OPEN\x10\x01\x12\x18\n" +

@@ -21,6 +21,7 @@ class StepKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     STEP_KIND_WAIT: _ClassVar[StepKind]
     STEP_KIND_CALL: _ClassVar[StepKind]
     STEP_KIND_QUESTION: _ClassVar[StepKind]
+    STEP_KIND_ROLLBACK: _ClassVar[StepKind]
 
 class StepState(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -53,6 +54,7 @@ STEP_KIND_RUN: StepKind
 STEP_KIND_WAIT: StepKind
 STEP_KIND_CALL: StepKind
 STEP_KIND_QUESTION: StepKind
+STEP_KIND_ROLLBACK: StepKind
 STEP_STATE_UNSPECIFIED: StepState
 STEP_STATE_OPEN: StepState
 STEP_STATE_COMPLETED: StepState
@@ -110,6 +112,8 @@ class StepRecord(_message.Message):
     SKIPPED_SIGNALS_FIELD_NUMBER: _ClassVar[int]
     UNCANCELLABLE_FIELD_NUMBER: _ClassVar[int]
     CHILD_UNDO_UNFINISHED_FIELD_NUMBER: _ClassVar[int]
+    UNDO_KEY_FIELD_NUMBER: _ClassVar[int]
+    UNDO_VERSION_FIELD_NUMBER: _ClassVar[int]
     name: str
     kind: StepKind
     state: StepState
@@ -146,7 +150,9 @@ class StepRecord(_message.Message):
     skipped_signals: int
     uncancellable: bool
     child_undo_unfinished: bool
-    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., error_reason: _Optional[str] = ..., after_version: _Optional[int] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., signals: _Optional[_Iterable[str]] = ..., steps: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., trigger: _Optional[_Union[WaitTrigger, str]] = ..., trigger_name: _Optional[str] = ..., approved: _Optional[bool] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ..., handled_version: _Optional[int] = ..., received_version: _Optional[int] = ..., fingerprint: _Optional[str] = ..., failures: _Optional[int] = ..., max_attempts: _Optional[int] = ..., inserted: _Optional[bool] = ..., skipped_signals: _Optional[int] = ..., uncancellable: _Optional[bool] = ..., child_undo_unfinished: _Optional[bool] = ...) -> None: ...
+    undo_key: str
+    undo_version: int
+    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., error_reason: _Optional[str] = ..., after_version: _Optional[int] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., signals: _Optional[_Iterable[str]] = ..., steps: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., trigger: _Optional[_Union[WaitTrigger, str]] = ..., trigger_name: _Optional[str] = ..., approved: _Optional[bool] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ..., handled_version: _Optional[int] = ..., received_version: _Optional[int] = ..., fingerprint: _Optional[str] = ..., failures: _Optional[int] = ..., max_attempts: _Optional[int] = ..., inserted: _Optional[bool] = ..., skipped_signals: _Optional[int] = ..., uncancellable: _Optional[bool] = ..., child_undo_unfinished: _Optional[bool] = ..., undo_key: _Optional[str] = ..., undo_version: _Optional[int] = ...) -> None: ...
 
 class StepWrite(_message.Message):
     __slots__ = ()
@@ -164,6 +170,7 @@ class StepWrite(_message.Message):
     MAX_ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
     INSERTED_FIELD_NUMBER: _ClassVar[int]
     UNCANCELLABLE_FIELD_NUMBER: _ClassVar[int]
+    UNDO_KEY_FIELD_NUMBER: _ClassVar[int]
     name: str
     after_version: int
     run: StepOutcome
@@ -178,7 +185,8 @@ class StepWrite(_message.Message):
     max_attempts: int
     inserted: bool
     uncancellable: bool
-    def __init__(self, name: _Optional[str] = ..., after_version: _Optional[int] = ..., run: _Optional[_Union[StepOutcome, _Mapping]] = ..., wait: _Optional[_Union[StepWait, _Mapping]] = ..., call: _Optional[_Union[StepCall, _Mapping]] = ..., reserve_usd: _Optional[float] = ..., settle: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., handled: _Optional[bool] = ..., begin: _Optional[bool] = ..., cancel: _Optional[bool] = ..., skip_signal: _Optional[str] = ..., max_attempts: _Optional[int] = ..., inserted: _Optional[bool] = ..., uncancellable: _Optional[bool] = ...) -> None: ...
+    undo_key: str
+    def __init__(self, name: _Optional[str] = ..., after_version: _Optional[int] = ..., run: _Optional[_Union[StepOutcome, _Mapping]] = ..., wait: _Optional[_Union[StepWait, _Mapping]] = ..., call: _Optional[_Union[StepCall, _Mapping]] = ..., reserve_usd: _Optional[float] = ..., settle: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., handled: _Optional[bool] = ..., begin: _Optional[bool] = ..., cancel: _Optional[bool] = ..., skip_signal: _Optional[str] = ..., max_attempts: _Optional[int] = ..., inserted: _Optional[bool] = ..., uncancellable: _Optional[bool] = ..., undo_key: _Optional[str] = ...) -> None: ...
 
 class StepOutcome(_message.Message):
     __slots__ = ()

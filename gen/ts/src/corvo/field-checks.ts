@@ -483,6 +483,7 @@ export function checkStepWrite<O, V>(r: StepWriteReader, c: FieldChecker<O, V>, 
   if (r.hasSettle && (v = checkUsageReport(sharedUsageReport.read(buf, r.settleStart, r.settleEnd), c, o)) !== undefined) return c.within("settle", v);
   if (r.skipSignalEnd > r.skipSignalStart && (v = c.text(buf, r.skipSignalStart, r.skipSignalEnd, "skip_signal", StepWriteRules.skipSignal, o)) !== undefined) return v;
   if (r.maxAttempts !== 0 && (v = c.number(r.maxAttempts, "max_attempts", StepWriteRules.maxAttempts)) !== undefined) return v;
+  if (r.undoKeyEnd > r.undoKeyStart && (v = c.text(buf, r.undoKeyStart, r.undoKeyEnd, "undo_key", StepWriteRules.undoKey, o)) !== undefined) return v;
   return undefined;
 }
 

@@ -943,6 +943,7 @@ export const StepWriteRules = /*@__PURE__*/ (() => ({
   reserveUsd: { ...noRules, min: 0, max: 1000000 },
   skipSignal: { ...noRules, truncateBytes: 1024 },
   maxAttempts: { ...noRules, max: 1000 },
+  undoKey: { ...noRules, maxLength: 512 },
 }))();
 
 export const SuspensionRules = /*@__PURE__*/ (() => ({

@@ -1297,6 +1297,8 @@ export interface StepRecord {
   skipped_signals?: number;
   uncancellable?: boolean;
   child_undo_unfinished?: boolean;
+  undo_key?: string;
+  undo_version?: number;
 }
 
 export interface UnreadSignal {

@@ -65,6 +65,8 @@ export interface Revision {
 
 /** Why and how a job is to be cancelled. */
 export interface CancelRequest {
+  /** Lets a running job keep its lease even if it has no steps. */
+  readonly letsAttemptFinish?: boolean;
   /** The text to store with the job and in its event. */
   readonly reason?: string;
   /** Whether the job and its children stop at once. */
@@ -152,6 +154,11 @@ export interface JobHooks {
   awaitUndoingChildren(s: State, row: number): "suspended" | Uint8Array | undefined;
   /** The handler of a cancelling job has returned, or has failed for good. Returns true if the job ends as cancelled. */
   isCancellationDone(s: State, row: number, hasFailed: boolean): boolean | undefined;
+  /**
+   * A running job is about to die with this error, or to end as cancelled if there is none. If a feature starts a rollback
+   * instead, the caller must put the job back into its queue.
+   */
+  startRollback(s: State, row: number, error: Uint8Array | undefined): RollbackStart | undefined;
   /** An ack has asked for another iteration. Returns true if the feature has removed records of the previous one. */
   iterationEnded(s: State, row: number): true | undefined;
   /** Adds fields to a fetched job. Add `tagShift` to the tags of `FetchBatchJob` that are below that of `fence`. */
@@ -168,8 +175,11 @@ export interface JobHooks {
   handleAck(s: State, row: number, ack: Acknowledgement, change: DocumentEdit): Acknowledged | undefined;
   /** An attempt that could be retried is about to fail. Returns the job's number of attempts, if it is not the usual one. */
   attemptFailing(s: State, row: number, error: Uint8Array): number | undefined;
-  /** The job has failed for good. Returns a longer error if this one leaves out something that an operator must know. */
-  extendFinalError(s: State, row: number, error: Uint8Array): Uint8Array | undefined;
+  /**
+   * The job has failed for good, or was rejected and has no error. Returns another error if this one leaves out something that
+   * an operator must know.
+   */
+  extendFinalError(s: State, row: number, error: Uint8Array | undefined): Uint8Array | undefined;
   /** The job has failed for good. Returns a hold if the job is to be held instead of dying. */
   holdFailedJob(s: State, row: number): Pick<Hold, "kind" | "reason"> | undefined;
   /** A job that was held instead of dying is going to run again. */
@@ -327,6 +337,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   deferCancellation: "job",
   awaitUndoingChildren: "job",
   isCancellationDone: "job",
+  startRollback: "job",
   iterationEnded: "job",
   describeLease: "job",
   describeRenewal: "job",
@@ -427,3 +438,6 @@ export interface NeededRecord extends ArchivePlace {
   queue: Queue | undefined;
   state: number;
 }
+
+/** Says whether a rollback has just started, or had started before. */
+export type RollbackStart = "started" | "under way";

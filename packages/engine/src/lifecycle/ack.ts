@@ -17,7 +17,7 @@ import type { State } from "../core/state.js";
 import { noBytes, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState } from "../core/tables/job-table.js";
-import { awaitUndoingChildren, cancellingFlag, endsAsCancelled } from "./cancellation.js";
+import { awaitUndoingChildren, cancellingFlag, endsAsCancelled, rollBackCancelled } from "./cancellation.js";
 import { failAttempt } from "./fail.js";
 import { finish } from "./finish.js";
 import { applyReports, isStaleLease, staleFence } from "./leases.js";
@@ -147,7 +147,9 @@ export function acknowledge(
   const change = documentEdit(r, flags);
   if (mask !== 0) {
     hooks.recordAck.each(mask, s, row, r, change);
-    if (mayReplay && s.jobs.hasFlag(row, cancellingFlag) && isKeptByChildren(s, row, change)) return completed;
+    if (s.jobs.hasFlag(row, cancellingFlag)) {
+      if ((mayReplay && isKeptByChildren(s, row, change)) || isKeptByRollback(s, row, change)) return completed;
+    }
     const handled = hooks.handleAck.first(mask, s, row, r, change);
     if (handled !== undefined) return handled;
   }
@@ -163,6 +165,13 @@ function isKeptByChildren(s: State, row: number, { facts }: DocumentEdit): boole
   if (ofChildren !== "suspended")
     failAttempt(s, row, Object.assign(edit.clear(noBytes), { error: ofChildren }), { final: true });
   return true;
+}
+
+/** Starts the rollback of a job whose handler has caught its cancellation and returned. Its result is then discarded. */
+function isKeptByRollback(s: State, row: number, { facts }: DocumentEdit): boolean {
+  if (!endsAsCancelled(s, row, JobState.completed)) return false;
+  if (facts !== undefined) updateFacts(s, row, facts);
+  return rollBackCancelled(s, row) === "started";
 }
 
 /** Collects the result, checkpoint and artifacts of an ack. A missing result becomes `{}` in RPC, but not in REST. */

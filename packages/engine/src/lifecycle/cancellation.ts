@@ -1,12 +1,15 @@
 // Every cause of a cancellation comes through here. A job normally finishes at once. A feature can instead keep it
 // unfinished, so that its handler can undo its work. Such a job is "cancelling", whatever its state.
 
+import { updateFacts } from "../core/document.js";
 import { jobFlag } from "../core/feature.js";
-import type { CancelRequest } from "../core/hooks.js";
+import type { CancelRequest, RollbackStart } from "../core/hooks.js";
 import type { State } from "../core/state.js";
+import { EventType } from "../core/tables/event-types.js";
 import { type FinishedState, JobState } from "../core/tables/job-table.js";
 import { cancelJob } from "./finish.js";
 import { mayCancel } from "./holds.js";
+import { returnToQueue } from "./release.js";
 
 export const cancellingFlag = jobFlag(26);
 
@@ -31,4 +34,16 @@ export function awaitUndoingChildren(s: State, row: number): "suspended" | Uint8
 export function endsAsCancelled(s: State, row: number, state: FinishedState): boolean {
   if (!s.jobs.hasFlag(row, cancellingFlag)) return false;
   return s.hooks.isCancellationDone.first(s.jobs.flags(row), s, row, state === JobState.dead) === true;
+}
+
+/** Call this when a running job is about to end as cancelled. If that starts a rollback, the job is back in its queue. */
+export function rollBackCancelled(s: State, row: number): RollbackStart | undefined {
+  const wasCancelling = s.jobs.hasFlag(row, cancellingFlag);
+  const start = s.hooks.startRollback.first(s.jobs.flags(row), s, row, undefined);
+  if (start !== "started") return start;
+  returnToQueue(s, row, undefined, { delayMs: 0, countAttempt: false });
+  updateFacts(s, row, { attemptsBefore: s.jobs.attempt(row) });
+  if (!wasCancelling) s.emitJobEvent(EventType.cancelling, row);
+  s.emitJobEvent(EventType.released, row);
+  return start;
 }

@@ -146,6 +146,9 @@ function reject(s: State, row: number, hold: Hold, note: Uint8Array): void {
   announceDecision(s, row, hold, "rejected", note);
   const change = edit.clear(note);
   if (note.length > 0) change.facts = { ...readFacts(s, row), revisionNote: note };
+  const error = s.hooks.extendFinalError.first(s.jobs.flags(row), s, row, undefined);
+  if (error !== undefined)
+    Object.assign(change, { error, failure: true, attempt: s.jobs.attempt(row), atMs: s.logTimeMs });
   s.jobs.touch(row);
   s.jobs.setFailedMs(row, s.logTimeMs);
   s.events.add(EventType.dead, seq, createdMs, finish(s, row, JobState.dead, change), s.logTimeMs);

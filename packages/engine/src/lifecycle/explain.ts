@@ -197,9 +197,12 @@ function cancelling({ s, row, id }: ExplainSubject, found: Reason[]): void {
     : s.jobs.state(row) === JobState.active
       ? ` A running step is not interrupted, so only its timeout and the job's time limit bound the wait. To stop the job at once without undoing its steps, run \`corvo cancel ${id} --force\`.`
       : "";
+  const position = found.findIndex(({ code }) => code === ReasonCode.cancelling);
+  const ofFeature = position === -1 ? undefined : found.splice(position, 1)[0];
   found.unshift({
+    ...ofFeature,
     code: ReasonCode.cancelling,
-    message: `The job is being cancelled, and its handler has yet to undo its steps.${advice}`,
+    message: (ofFeature?.message ?? "The job is being cancelled, and its handler has yet to undo its steps.") + advice,
     remedy: isStuck ? `corvo cancel ${id} --force` : undefined,
   });
 }

@@ -24,7 +24,7 @@ import { EventType } from "../core/tables/event-types.js";
 import { hashNumber } from "../core/tables/hash-index.js";
 import { JobState, jobStateNames, Suspicion } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
-import { awaitUndoingChildren, endsAsCancelled } from "./cancellation.js";
+import { awaitUndoingChildren, endsAsCancelled, rollBackCancelled } from "./cancellation.js";
 import { suspicionAfterExpiry } from "./crash-isolation.js";
 import { finish } from "./finish.js";
 import { archivedState } from "./finished-jobs.js";
@@ -63,6 +63,10 @@ export function fail(s: State, c: Command): Refusal | undefined {
     return undefined;
   }
   if (r.final && ofChildren === undefined && endsAsCancelled(s, row, JobState.dead)) {
+    if (rollBackCancelled(s, row) === "started") {
+      if (s.needsResponse) putText(s.out, FailResponseTag.status, "scheduled");
+      return undefined;
+    }
     // This is how a handler that lets its cancellation propagate ends, so it is not counted as a failure.
     const [seq, createdMs] = [jobs.seq(row), jobs.createdMs(row)];
     s.events.add(EventType.cancelled, seq, createdMs, finish(s, row, JobState.cancelled, undefined), s.logTimeMs);
@@ -117,8 +121,12 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   const attempts = final
     ? 0
     : (s.hooks.attemptFailing.first(jobs.flags(row), s, row, errorOf(change)) ?? jobs.maxRetries(row));
-  if (leaseLost) change.facts = { ...readFacts(s, row), leaseLost: 1 };
   const attempt = jobs.attempt(row);
+  const isLast = attempt - readDocument(s, row).attemptsBefore >= attempts;
+  // A rollback begins at once, and has attempts of its own.
+  const rollsBack = isLast && s.hooks.startRollback.first(jobs.flags(row), s, row, errorOf(change)) === "started";
+  if (rollsBack) updateFacts(s, row, { attemptsBefore: attempt });
+  if (leaseLost) change.facts = { ...readFacts(s, row), leaseLost: 1 };
   change.failure = true;
   change.attempt = attempt;
   change.atMs = s.logTimeMs;
@@ -127,7 +135,7 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   change.worker = s.workers.byNumber[jobs.worker(row)];
   change.startedMs = jobs.startedMs(row);
   const counted = attempt - readDocument(s, row).attemptsBefore;
-  const remaining = Math.max(0, attempts - counted);
+  const remaining = rollsBack ? Math.max(1, jobs.maxRetries(row)) : Math.max(0, attempts - counted);
   const nextMs = s.logTimeMs + (remaining > 0 && counted > 0 ? (afterMs ?? backoffMs(s, row, counted)) : 0);
   jobs.touch(row);
   jobs.setFailedMs(row, s.logTimeMs);

@@ -8,14 +8,17 @@ import { noteBytesMax } from "../core/limits.js";
 import { assign, enter, enterFirst, leave } from "../core/lists.js";
 import { findClaimedJob, notFound } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { cutText, textOf } from "../core/tables/bytes.js";
+import { cutText, encodeUtf8, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
+import { rollBackCancelled } from "./cancellation.js";
+import { failAttempt } from "./fail.js";
 import { finish } from "./finish.js";
 import { announceInterruption, applyReports, isStaleLease, staleFence } from "./leases.js";
 
 const reader = new ReleaseRequestReader();
+const cancelledUndo = encodeUtf8("An undo has asked to cancel its job.");
 
 /**
  * Returns an active job to the front of its priority, or delays it by `delay_ms`, without counting the attempt. With
@@ -36,7 +39,14 @@ export function release(s: State, c: Command): Refusal | undefined {
   if (!r.unstarted && !r.betweenSteps && !r.cancel && r.delayMs <= 0) announceInterruption(s, row);
   const seq = jobs.seq(row);
   const createdMs = jobs.createdMs(row);
+  const rollback = r.cancel ? rollBackCancelled(s, row) : undefined;
   const change = changeOf(s, row, r);
+  if (rollback !== undefined) {
+    if (rollback === "started") changeDocument(s, row, change);
+    else failAttempt(s, row, Object.assign(change, { error: cancelledUndo }), { final: true });
+    if (s.needsResponse) respondWithStatus(s.out, "released");
+    return undefined;
+  }
   const queue = r.cancel ? finish(s, row, JobState.cancelled, change) : returnToQueue(s, row, change, r);
   s.events.add(r.cancel ? EventType.cancelled : EventType.released, seq, createdMs, queue, s.logTimeMs);
   s.events.setReason(change.facts!.releaseReason);

@@ -9,6 +9,7 @@ import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { limits } from "../limits.js";
 import { manyPartsRefusal } from "../message-guard.js";
 import { quoted } from "../refusal.js";
+import { undoSuffix } from "../step-names.js";
 import { textOf } from "../utf8.js";
 import { listedJobViolation } from "./enqueue.js";
 import { checker } from "./fields.js";
@@ -74,7 +75,12 @@ function ofStep(name: string, found: Violation): Violation {
 function writeViolation(r: readers.StepWriteReader, options: ValidationOptions): Violation | undefined {
   const { buf } = r;
   const verbs = +r.begin + +r.handled + +r.cancel + Math.sign(r.skipSignalEnd - r.skipSignalStart);
-  if (+r.hasRun + +r.hasWait + +r.hasCall + +r.hasSettle + verbs + Math.sign(r.reserveUsd) !== 1)
+  const count = +r.hasRun + +r.hasWait + +r.hasCall + +r.hasSettle + verbs + Math.sign(r.reserveUsd);
+  if (r.undoKeyEnd > r.undoKeyStart) {
+    const wrong = undoViolation(r, count);
+    if (wrong !== undefined || count === 0) return wrong;
+  }
+  if (count !== 1)
     return aboutField(
       "INVALID_VALUE",
       "",
@@ -92,6 +98,27 @@ function writeViolation(r: readers.StepWriteReader, options: ValidationOptions):
   if (!call.read(buf, r.callStart, r.callEnd).hasJob) return missing("call.job");
   const found = childViolation(child.read(buf, call.jobStart, call.jobEnd)) ?? listedJobViolation(child, 0, options);
   return found && within("call.job", found);
+}
+
+/** `count` is the number of changes that the write has besides its undo. */
+function undoViolation(r: readers.StepWriteReader, count: number): Violation | undefined {
+  const nameBytesMax = 255 - undoSuffix.length;
+  if (r.nameEnd - r.nameStart > nameBytesMax)
+    return aboutField(
+      "TOO_LARGE",
+      "name",
+      `can have at most ${nameBytesMax} bytes if the step has an undo. Shorten it.`,
+    );
+  if (textOf(r.buf, r.nameStart, r.nameEnd).endsWith(undoSuffix))
+    return aboutField("INVALID_VALUE", "undo_key", "is not allowed, because an undo cannot have an undo. Remove it.");
+  if (r.hasCall && call.read(r.buf, r.callStart, r.callEnd).detached)
+    return aboutField(
+      "INVALID_VALUE",
+      "call.detached",
+      "is not allowed with an undo, because the child could act after it. Remove one of the two options.",
+    );
+  if (count === 0 || r.begin || r.hasCall || r.reserveUsd > 0) return undefined;
+  return aboutField("INVALID_VALUE", "undo_key", 'must be sent with "begin", "reserve_usd" or "call", or by itself.');
 }
 
 function waitViolation(r: readers.StepWaitReader): Violation | undefined {

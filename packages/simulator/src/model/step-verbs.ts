@@ -148,6 +148,8 @@ export function suspend(state: State, job: Job, { steps, count }: NonNullable<St
 /** Adds an open step. The caller must pass it to `changeStep` or `finishStep`. */
 function addStep(state: State, job: Job, write: StepWrite, asks = true): Step {
   const step: Step = {
+    undoKey: "",
+    undoVersion: 0,
     name: write.name,
     kind: kindOf(write),
     state: "open",

@@ -128,7 +128,7 @@ __all__ = [
 
 Result = TypeVar("Result", default=Any)
 
-StepKind = Literal["run", "wait", "call", "question"]
+StepKind = Literal["run", "wait", "call", "question", "rollback"]
 """What a step does."""
 StepState = Literal["open", "completed", "failed", "cancelled"]
 """The state of a step."""

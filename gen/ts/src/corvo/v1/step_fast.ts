@@ -75,6 +75,9 @@ export class StepRecordReader extends Reader {
   skippedSignals = -0;
   uncancellable = false;
   childUndoUnfinished = false;
+  undoKeyStart = 0;
+  undoKeyEnd = 0;
+  undoVersion = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -136,6 +139,9 @@ export class StepRecordReader extends Reader {
     this.skippedSignals = 0;
     this.uncancellable = false;
     this.childUndoUnfinished = false;
+    this.undoKeyStart = 0;
+    this.undoKeyEnd = 0;
+    this.undoVersion = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -761,6 +767,39 @@ export class StepRecordReader extends Reader {
           }
           break;
         }
+        case 39: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.undoKeyEnd !== 0) this.hasUnknown = true;
+          this.undoKeyStart = pos;
+          this.undoKeyEnd = pos += n;
+          break;
+        }
+        case 40: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 524288) !== 0) this.hasUnknown = true;
+          seen |= 524288;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.undoVersion = b;
+          } else {
+            this.pos = pos;
+            this.undoVersion = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -808,6 +847,8 @@ export const StepRecordTag = {
   skippedSignals: 288,
   uncancellable: 296,
   childUndoUnfinished: 304,
+  undoKey: 314,
+  undoVersion: 320,
 } as const;
 
 /** What `encodeStepRecord` writes. What is absent or zero is not written. */
@@ -848,6 +889,8 @@ export interface StepRecordInit {
   skippedSignals?: number;
   uncancellable?: boolean;
   childUndoUnfinished?: boolean;
+  undoKey?: string | Uint8Array;
+  undoVersion?: number;
 }
 
 let startedAtOfStepRecord = 0;
@@ -908,6 +951,8 @@ export function encodeStepRecord(w: Writer, init: StepRecordInit): void {
   if (init.skippedSignals !== undefined && init.skippedSignals !== 0) putUint32(w, 288, init.skippedSignals);
   if (init.uncancellable !== undefined && init.uncancellable) putBool(w, 296, init.uncancellable);
   if (init.childUndoUnfinished !== undefined && init.childUndoUnfinished) putBool(w, 304, init.childUndoUnfinished);
+  if (init.undoKey !== undefined && init.undoKey.length > 0) putStringOrBytes(w, 314, init.undoKey);
+  if (init.undoVersion !== undefined && init.undoVersion !== 0) putUint32(w, 320, init.undoVersion);
 }
 
 /** Reads corvo.v1.StepWrite. */
@@ -936,6 +981,8 @@ export class StepWriteReader extends Reader {
   maxAttempts = -0;
   inserted = false;
   uncancellable = false;
+  undoKeyStart = 0;
+  undoKeyEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -966,6 +1013,8 @@ export class StepWriteReader extends Reader {
     this.maxAttempts = 0;
     this.inserted = false;
     this.uncancellable = false;
+    this.undoKeyStart = 0;
+    this.undoKeyEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1219,6 +1268,24 @@ export class StepWriteReader extends Reader {
           }
           break;
         }
+        case 17: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.undoKeyEnd !== 0) this.hasUnknown = true;
+          this.undoKeyStart = pos;
+          this.undoKeyEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1244,6 +1311,7 @@ export const StepWriteTag = {
   maxAttempts: 112,
   inserted: 120,
   uncancellable: 128,
+  undoKey: 138,
 } as const;
 
 /** What `encodeStepWrite` writes. What is absent or zero is not written. */
@@ -1262,6 +1330,7 @@ export interface StepWriteInit {
   maxAttempts?: number;
   inserted?: boolean;
   uncancellable?: boolean;
+  undoKey?: string | Uint8Array;
 }
 
 let runOfStepWrite = 0;
@@ -1300,6 +1369,7 @@ export function encodeStepWrite(w: Writer, init: StepWriteInit): void {
   if (init.maxAttempts !== undefined && init.maxAttempts !== 0) putUint32(w, 112, init.maxAttempts);
   if (init.inserted !== undefined && init.inserted) putBool(w, 120, init.inserted);
   if (init.uncancellable !== undefined && init.uncancellable) putBool(w, 128, init.uncancellable);
+  if (init.undoKey !== undefined && init.undoKey.length > 0) putStringOrBytes(w, 138, init.undoKey);
 }
 
 /** Reads corvo.v1.StepOutcome. */

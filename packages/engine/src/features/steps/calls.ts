@@ -33,9 +33,10 @@ import { failIfDeadlocked } from "./deadlocks.js";
 import { finishStep } from "./finish.js";
 import { stopListening } from "./listeners.js";
 import { addStep, changeStep, countedSize, findStep, hasRoom, readStep, workOfRow } from "./records.js";
+import { isRollbackUnfinished, stepsToUndo } from "./rollback-records.js";
 import { findJournal, findRun, orphanTable, type Run, type Step, stepsOf, stepTable, usesSteps } from "./tables.js";
 import { isUndoing } from "./undoing-children.js";
-import { unfinishedUndosOf } from "./unfinished-undos.js";
+import { recordsOf, unfinishedUndos } from "./unfinished-undos.js";
 
 export interface Call {
   /** The child's encoded `EnqueueRequest`. */
@@ -105,13 +106,19 @@ export function failed(errorReason: string, error: string | Uint8Array): StepRec
 
 /** Returns the open step that will get a job's outcome, if there is one. */
 export function findCall(s: State, child: number): Step | undefined {
+  const step = findOrigin(s, child);
+  return step?.isOpen ? step : undefined;
+}
+
+/** Returns the step that has enqueued a job, if its parent is unfinished. */
+function findOrigin(s: State, child: number): Step | undefined {
   const d = readDocument(s, child);
   if (d.parentStepEnd === 0) return undefined;
   const { buf, parentIdStart, parentIdEnd } = s.readRequest(child, request);
   const parent = findJob(s, buf, parentIdStart, parentIdEnd, tenantOfJob(s, child));
   const step = parent < 0 ? undefined : findStep(findRun(s, parent), textOf(d.buf, d.parentStepStart, d.parentStepEnd));
   // After a retry of the parent from a step, a step with the same name can have another child.
-  return step?.isOpen && step.childSeq === s.jobs.seq(child) ? step : undefined;
+  return step?.childSeq === s.jobs.seq(child) ? step : undefined;
 }
 
 /** Passes the outcome of a job that is finishing, or being deleted, to the step that enqueued it, if there is one. */
@@ -126,13 +133,16 @@ export function reportToParent(
   const seq = s.jobs.seq(row);
   const text = change === undefined ? noBytes : resultOrError(state, change);
   const wasUndoing = state === JobState.dead && isUndoing(s, row);
-  const childUndoUnfinished = state !== 0 && unfinishedUndosOf(s, row).length > 0;
+  const steps = state === 0 ? [] : recordsOf(s, row);
+  const wasRollingBack = state === JobState.dead && isRollbackUnfinished(steps);
+  const hasSkippedUndos = state !== JobState.completed && stepsToUndo(steps).length > 0;
+  const childUndoUnfinished = hasSkippedUndos || unfinishedUndos(steps).length > 0;
   const finishCall = (): void => {
     const step = stepTable.bySerial(s, serial);
     if (step === undefined) return; // The parent has finished in the same command.
     const run = findRun(s, liveJobRow(s, step.jobSeq))!;
     if (state === JobState.cancelled && step.isCancelling) cancelWithJob(run, step, { childUndoUnfinished });
-    else if (wasUndoing && step.isCancelling)
+    else if (wasRollingBack || (wasUndoing && step.isCancelling))
       finishStep(run, step, {
         ...outcomeOfChild(run, state, text),
         errorReason: "CHILD_UNDO_FAILED",
@@ -209,8 +219,13 @@ function wasMovedOutOfReach(s: State, row: number, caller: Tenant): boolean {
 export function alignChild(s: State, seq: number, force: boolean): void {
   const row = liveJobRow(s, seq);
   if (row === -1 || !isVisible(s, row)) return;
-  const call = findCall(s, row);
-  if (call === undefined) requestCancellation(s, row, { reason: "its parent no longer waits for it", force });
-  else if (call.isCancelling) requestCancellation(s, row, { reason: "its parent is being cancelled" });
+  const call = findOrigin(s, row);
+  // A handler that has only lost its lease could still act after its parent's undo.
+  const letsAttemptFinish =
+    s.jobs.state(row) === JobState.active && call && findJournal(s, liveJobRow(s, call.jobSeq))!.hadUndo;
+  if (!call?.isOpen)
+    requestCancellation(s, row, { reason: "its parent no longer waits for it", force, letsAttemptFinish });
+  else if (call.isCancelling)
+    requestCancellation(s, row, { reason: "its parent is being cancelled", letsAttemptFinish });
   else withdrawCancellation(s, row);
 }

@@ -30,9 +30,19 @@ import { hasAttemptsLeft, type Outcome } from "./functions.js";
 import { listening } from "./listeners.js";
 import { addStep, findStep, readStep, toTimestamp, workOfRow } from "./records.js";
 import { repeatSteps } from "./retry.js";
+import { continueRollback, hasRolledBackCancellation } from "./rollback.js";
 import { hasChild, isJobCancelled, type Selection } from "./selection.js";
 import { hasWaitedInVain, setbackVersion } from "./setbacks.js";
-import { type Cancellation, cancellationTable, findRun, type Run, type Step, stepsOf, stepTable } from "./tables.js";
+import {
+  type Cancellation,
+  cancellationTable,
+  findOrAddRun,
+  findRun,
+  type Run,
+  type Step,
+  stepsOf,
+  stepTable,
+} from "./tables.js";
 import type { Wait } from "./waits.js";
 
 /** After the request, at most this many further failures protect the steps that follow them. */
@@ -67,16 +77,17 @@ export function countOpenChildren(run: Run, names: string[]): number {
 
 /** Returns true if the job's handler gets to undo its steps. Otherwise the caller cancels the job at once. */
 export function deferCancellation(s: State, row: number, request: CancelRequest): true | undefined {
-  const run = findRun(s, row);
+  const run = request.letsAttemptFinish ? findOrAddRun(s, row) : findRun(s, row);
   if (run === undefined) return undefined;
   if (request.force) {
     run.journal.isForced = true;
     return undefined;
   }
-  if (s.jobs.hasFlag(row, cancellingFlag)) return !request.isOverBudget || isAboutToReceive(run) || undefined;
   // A job that is held instead of dying has already shown its handler the failure.
   const hasFailed = holdsOf(s, row).some(({ kind }) => kind === HoldKind.FAILED_SEQUENCE) && mayCancel(s, row);
-  if (run.journal.steps === 0 || hasFailed) return undefined;
+  if (run.journal.hasRollback) return !hasFailed || undefined;
+  if (s.jobs.hasFlag(row, cancellingFlag)) return !request.isOverBudget || isAboutToReceive(run) || undefined;
+  if ((run.journal.steps === 0 && !request.letsAttemptFinish) || hasFailed) return undefined;
   const reason = request.reason === undefined ? undefined : encodeUtf8(request.reason);
   if (reason !== undefined) updateFacts(s, row, { releaseReason: reason });
   const wasSuspended = s.jobs.hasFlag(row, suspendedFlag);
@@ -91,6 +102,7 @@ export function deferCancellation(s: State, row: number, request: CancelRequest)
 /** Makes a job cancelling. After a retry, the records say how far the cancellation had come. */
 export function startCancelling(run: Run): void {
   const { s, row, journal } = run;
+  if (journal.hasRollback) return continueRollback(run);
   const steps = allSteps(run);
   const cancelled = steps.filter((step) => isJobCancelled(readStep(step)));
   const handledVersion = cancelled.reduce((min, step) => Math.min(min, readStep(step).handledVersion || min), Infinity);
@@ -333,11 +345,11 @@ export function forgetInterruption({ s, row }: Run, uncertainBefore = 0): void {
   if (readDocument(s, row).uncertainBefore > uncertainBefore) updateFacts(s, row, { uncertainBefore });
 }
 
-/** The iteration had no more steps to cancel, and the next one has nothing to undo. */
-export function cancelAfterIteration(s: State, row: number): void {
+/** Cancels a cancelling job at the end of the command if it has no steps by then, because it has nothing to undo. */
+export function cancelIfWithoutSteps(s: State, row: number): void {
   const seq = s.jobs.seq(row);
   const run = (): void => {
-    if (liveJobRow(s, seq) === row) cancelJob(s, row);
+    if (liveJobRow(s, seq) === row && findRun(s, row)!.journal.steps === 0) cancelJob(s, row);
   };
   if (s.jobs.hasFlag(row, cancellingFlag)) defer(s, { namespace: s.queueOfJob(row).namespace, run });
 }
@@ -345,6 +357,7 @@ export function cancelAfterIteration(s: State, row: number): void {
 /** A job whose handler has failed ends as cancelled only if nothing has gone wrong that somebody should look at. */
 export function isCancellationDone(s: State, row: number, hasFailed: boolean): boolean {
   const run = findRun(s, row)!;
+  if (run.journal.hasRollback) return hasRolledBackCancellation(run);
   const { isRaised, version, handledVersion } = findCancellation(run)!;
   if (!isRaised || !hasFailed) return isRaised;
   const steps = allSteps(run);

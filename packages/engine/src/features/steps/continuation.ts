@@ -24,13 +24,14 @@ import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { dueOf, expiryOf } from "../../lifecycle/enqueue.js";
 import { archivedJob, revivalRefusal, revive } from "../../lifecycle/finished-jobs.js";
 import { isHeldForReview } from "../../lifecycle/holds.js";
-import { findTargetJob, type RetryOptions } from "../../lifecycle/job-commands.js";
+import { findTargetJob, type RetryOptions, retryOptions } from "../../lifecycle/job-commands.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
 import { alignChildLater, failed, outcomeOfChild } from "./calls.js";
 import { cancelWithJob } from "./cancellation.js";
 import { failLaterIfDeadlocked, needsChild } from "./deadlocks.js";
 import { finishStep, isAwaited } from "./finish.js";
 import { changeStep, findStep, nameOf, readStep, workOfRow } from "./records.js";
+import { stepsToUndo } from "./rollback-records.js";
 import { continuesUndoing, isFailedUndo } from "./selection.js";
 import {
   continuationTable,
@@ -137,6 +138,10 @@ export function continueCall(s: State, { jobId, parentId, step }: ContinueCallCo
     if (result === undefined) return staleLookup;
     const childUndoUnfinished = unfinishedUndos(archivedOwnedRecords(stepTable, archivedJob)).length > 0;
     finishStep(run, call, { ...outcomeOfChild(run, JobState.completed, result), childUndoUnfinished });
+  } else if (run.journal.hasRollback && !continuesUndoing(archivedJob, retryOptions(s.command))) {
+    // A rollback wants no more work from a child.
+    const steps = archivedOwnedRecords(stepTable, archivedJob);
+    cancelWithJob(run, call, { childUndoUnfinished: stepsToUndo(steps).length + unfinishedUndos(steps).length > 0 });
   } else {
     const refusal = revivalRefusal(s, "retried");
     if (refusal === staleLookup || refusal?.reason === "MEMORY_FULL") return refusal;

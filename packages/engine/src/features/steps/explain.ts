@@ -18,12 +18,15 @@ import { isAwaited } from "./finish.js";
 import { listening, waitForSignal } from "./listeners.js";
 import { awaitedQuestion } from "./questions.js";
 import { findStep, nameOf, readStep, timestampMs } from "./records.js";
-import { findRun, type Run, type Step, stepsOf } from "./tables.js";
+import { stepsToUndo } from "./rollback-records.js";
+import { findJournal, findRun, type Run, type Step, stepsOf } from "./tables.js";
+import { recordsOf } from "./unfinished-undos.js";
 
 const code = ReasonCode.waitsForStep;
 
 /** Gives one reason for each wait, starting with the question that holds the job, and one reason for all children. */
 export function explainSteps({ s, row }: ExplainSubject, reasons: Reason[]): void {
+  if (findJournal(s, row)?.hasRollback) reasons.push(explainRollback(recordsOf(s, row)));
   if (!s.jobs.hasFlag(row, suspendedFlag)) return nameRunningStep(findRun(s, row), reasons);
   const run = findRun(s, row)!;
   const steps = stepsOf(s, run.journal);
@@ -36,6 +39,14 @@ export function explainSteps({ s, row }: ExplainSubject, reasons: Reason[]): voi
   if (calls.length > 0) reasons.push(explainCalls(calls));
   const taken = waits.slice(0, listedMax).flatMap((wait) => explainTakenSignal(run, wait, steps));
   reasons.push(...new Map(taken.map((reason) => [reason.message, reason])).values());
+}
+
+function explainRollback(steps: Uint8Array[]): Reason {
+  const [name] = stepsToUndo(steps);
+  const message = name
+    ? `The job is rolling back its steps, and undoes step ${quoted(name)} next.`
+    : "The job has rolled back its steps.";
+  return { code: ReasonCode.cancelling, message, name };
 }
 
 /** The server knows of a running function only if the worker has announced it. */

@@ -19,7 +19,7 @@ import { countReservation, uncountReservation } from "../budgets/reservations.js
 import { outputPosition } from "../output/entries.js";
 import { alignChild, cancelOpenSteps, reportToParent } from "./calls.js";
 import {
-  cancelAfterIteration,
+  cancelIfWithoutSteps,
   deferCancellation,
   findCancellation,
   isCancellationDone,
@@ -43,6 +43,7 @@ import { questionRules } from "./questions.js";
 import { archivedSteps, currentCursor, liveSteps } from "./read.js";
 import { explainRepetition } from "./repetition.js";
 import { clearSteps, removeUnhandledFailures, reviseSteps, revisionRefusal, reviveSteps } from "./retry.js";
+import { rollbackAckRefusal, startRollback } from "./rollback.js";
 import { previewRetry, retryRefusal } from "./selection.js";
 import {
   cancellationTable,
@@ -123,13 +124,18 @@ export const steps = defineFeature({
     leased: requestContinuation,
     attemptFailing: interruptFunctions,
     extendFinalError: revealUnfinishedUndos,
-    leaseEnded: forfeitReservations,
+    leaseEnded(s, row, change) {
+      forfeitReservations(s, row, change);
+      cancelIfWithoutSteps(s, row);
+    },
     interrupted: noteInterruption,
     deferCancellation,
     awaitUndoingChildren,
     isCancellationDone,
+    startRollback,
+    admitAck: rollbackAckRefusal,
     iterationEnded(s, row) {
-      cancelAfterIteration(s, row);
+      cancelIfWithoutSteps(s, row);
       const run = findRun(s, row);
       if (!run?.journal.steps && !run?.journal.lastCarryOver) return undefined;
       clearSteps(run);

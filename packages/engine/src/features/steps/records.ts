@@ -9,7 +9,7 @@ import {
   StepRecordReader,
   StepRecordTag,
 } from "@corvo/gen/corvo/v1/step_fast.js";
-import { StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
 import { limits } from "@corvo/protocol";
 import { fieldEnd, textOf, varintAt } from "../../core/tables/bytes.js";
@@ -49,7 +49,7 @@ export function nameOf(r: StepRecordReader): string {
 
 /** Returns the version of a finished step's latest change. */
 export function versionOf(r: StepRecordReader): number {
-  return r.handledVersion || r.finishedVersion;
+  return Math.max(r.handledVersion, r.finishedVersion, r.undoVersion);
 }
 
 export function toTimestamp(ms: number): { seconds: number; nanos: number } {
@@ -97,6 +97,7 @@ export function insertStep(run: Run, name: string, bytes: Uint8Array): Step {
   step.jobSeq = s.jobs.seq(row);
   if (journal.steps++ === 0) markStartedWorkflow(s, row);
   append(run, step);
+  if (step.kind === StepKind.ROLLBACK) journal.hasRollback = true;
   return step;
 }
 
@@ -132,6 +133,7 @@ function append(run: Run, step: Step): void {
   const { s, journal } = run;
   const r = readStep(step);
   step.kind = r.kind;
+  if (r.undoVersion > 0) journal.hadUndo = true;
   step.isOpen = r.state === StepState.OPEN;
   if (!step.isOpen) endDormancy(run, step);
   step.version = journal.version;

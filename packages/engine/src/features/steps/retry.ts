@@ -33,6 +33,8 @@ import {
   workOfRow,
 } from "./records.js";
 import { holdForRetry, holdForRevision } from "./repetition.js";
+import { forgetRollback } from "./rollback.js";
+import { rollbackRetryRefusal, startsOver, stepsToUndo } from "./rollback-records.js";
 import {
   continuesChild,
   hasChild,
@@ -64,7 +66,7 @@ import {
   unlink,
   usesSteps,
 } from "./tables.js";
-import { abandonedUndos, describeUndos } from "./unfinished-undos.js";
+import { abandonedUndos, describeUndos, recordsOf } from "./unfinished-undos.js";
 
 const record = new StepRecordReader();
 const unread = new UnreadSignalReader();
@@ -72,9 +74,13 @@ const unread = new UnreadSignalReader();
 export function revisionRefusal(s: State, row: number, revision: Revision): Refusal | undefined {
   const { hasNewInput, fromStep, fromStart, keepSteps } = revision;
   const run = findRun(s, row);
-  const refusal = cancellingRefusal(s, row, revision);
+  // A job that is held instead of dying can start over once it has rolled back.
+  const hasRolledBack = run?.journal.hasRollback && startsOver(revision) && stepsToUndo(recordsOf(s, row)).length === 0;
+  const refusal = hasRolledBack ? undefined : cancellingRefusal(s, row, revision);
   if (refusal !== undefined) return refusal;
   if (fromStep !== "" && !findStep(run, fromStep)) return noSuchStep(s.jobId(row), fromStep);
+  const ofRollback = hasRolledBack ? rollbackRetryRefusal(s.jobId(row), recordsOf(s, row), revision) : undefined;
+  if (ofRollback !== undefined) return ofRollback;
   const undoRefusal = run && abandonedUndoRefusal(run, revision);
   if (undoRefusal !== undefined) return undoRefusal;
   if (!hasNewInput || fromStart || !run?.journal.steps) return undefined;
@@ -256,8 +262,10 @@ export function clearSteps(run: Run): void {
 }
 
 /** Removes finished steps, and invalidates the job's cursors. */
-function removeSteps({ s, row, journal }: Run, steps: Step[]): void {
+function removeSteps(run: Run, steps: Step[]): void {
+  const { s, row, journal } = run;
   for (const step of steps) {
+    if (step.kind === StepKind.ROLLBACK) forgetRollback(run);
     releaseValues(s, row, referencesOfOwnedRecord(stepTable, step));
     journal.lastStep = unlink(s, stepTable, journal.lastStep, step);
     journal.size -= step.size;

@@ -15,6 +15,15 @@ import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import type { RetryOptions } from "../../lifecycle/job-commands.js";
 import { childRetryRefusal } from "./continuation.js";
 import { nameOf } from "./records.js";
+import {
+  blocksRollback,
+  findRollback,
+  isPartOfRollback,
+  isRollbackUnfinished,
+  isUndo,
+  rollbackRetryRefusal,
+  startsOver,
+} from "./rollback-records.js";
 import { setbackVersion } from "./setbacks.js";
 import { stepTable } from "./tables.js";
 import { abandonedUndos, adviceOnUndos, describeOvertakenChild, unfinishedUndos } from "./unfinished-undos.js";
@@ -32,7 +41,9 @@ export function retryRefusal(job: ArchivedJobReader, options: RetryOptions): Ref
   const steps = archivedOwnedRecords(stepTable, job);
   const id = formatJobId(job.createdMs, job.seq);
   if (fromStep !== "" && !findRecord(steps, fromStep)) return noSuchStep(id, fromStep);
-  if (keepSteps || force) return undefined;
+  const hasRollback = findRollback(steps) !== undefined;
+  const ofRollback = hasRollback || job.state === JobState.dead ? rollbackRetryRefusal(id, steps, options) : undefined;
+  if (ofRollback !== undefined || keepSteps || force || continuesRollback(steps, options)) return ofRollback;
   if (fromStep !== "" || fromStart) {
     const isRepeated = selectRepeated(steps, options);
     const undos = abandonedUndos(steps, isRepeated, fromStep);
@@ -40,6 +51,10 @@ export function retryRefusal(job: ArchivedJobReader, options: RetryOptions): Ref
   }
   const refusal = plainRetryRefusal(job, id, steps);
   return refusal && (undoRefusal([adviceOnUndos(id, unfinishedUndos(steps))], "from_step") ?? refusal);
+}
+
+function continuesRollback(steps: Uint8Array[], options: RetryOptions): boolean {
+  return !startsOver(options) && findRollback(steps) !== undefined;
 }
 
 function undoRefusal(warnings: (string | undefined)[], field: string): Refusal | undefined {
@@ -118,11 +133,12 @@ export function selectRepeated(steps: Uint8Array[], { fromStep, fromStart, keepS
 export function selectFrom(steps: Uint8Array[], name: string): Selection {
   const { state, handledVersion, finishedVersion } = record.read(findRecord(steps, name)!);
   const from = (state === StepState.COMPLETED ? finishedVersion : handledVersion) || Infinity;
-  return withLostRaces(steps, (r) => r.afterVersion >= from || nameOf(r) === name);
+  return withLostRaces(steps, (r) => r.afterVersion >= from || nameOf(r) === name || isPartOfRollback(r));
 }
 
 /** A step that started before the last handled failure stays failed, because the handler may have undone what it needs. */
 export function selectUnhandledFailures(steps: Uint8Array[]): Selection {
+  if (findRollback(steps)) return (r) => (isUndo(r) && r.state === StepState.FAILED) || blocksRollback(r);
   const handled = lastHandledVersion(steps);
   return withLostRaces(steps, (r) => (r.state === StepState.FAILED && r.afterVersion >= handled) || isFailedUndo(r));
 }
@@ -149,7 +165,12 @@ export function hasLostWinner(r: StepRecordReader, removed: ReadonlySet<string>)
 
 /** Reports whether a step was cancelled with its job, so that a retry continues it. One that the handler has cancelled stays so. */
 function wasLeftOpen(r: StepRecordReader): boolean {
-  return r.state === StepState.CANCELLED && !rangeIs(r.buf, r.errorReasonStart, r.errorReasonEnd, "STEP_CANCELLED");
+  return r.state === StepState.CANCELLED && !isWithdrawn(r);
+}
+
+/** Reports whether the handler or a rollback has cancelled a step. */
+export function isWithdrawn(r: StepRecordReader): boolean {
+  return rangeIs(r.buf, r.errorReasonStart, r.errorReasonEnd, "STEP_CANCELLED");
 }
 
 export function isJobCancelled(r: StepRecordReader): boolean {
@@ -176,6 +197,7 @@ function hasUndoneSteps(steps: Uint8Array[]): boolean {
 
 /** Reports whether a retry lets a job go on with its cancellation, instead of with the work that was cancelled. */
 export function staysCancelling(job: ArchivedJobReader, steps: Uint8Array[], options: RetryOptions): boolean {
+  if (findRollback(steps)) return !startsOver(options);
   if (!(job.jobFlags & cancellingFlag) || options.fromStart) return false;
   if (job.state !== JobState.dead && !hasUndoneSteps(steps)) return false;
   if (options.fromStep === "") return true;
@@ -187,6 +209,7 @@ export function staysCancelling(job: ArchivedJobReader, steps: Uint8Array[], opt
 /** Reports whether a job has not finished undoing its steps, and a retry only goes on with that. */
 export function continuesUndoing(job: ArchivedJobReader, options: RetryOptions): boolean {
   const steps = archivedOwnedRecords(stepTable, job);
+  if (findRollback(steps)) return !startsOver(options) && isRollbackUnfinished(steps);
   const undo = options.keepSteps ? findRecord(unfinishedUndos(steps), options.fromStep) : undefined;
   if (undo !== undefined && record.read(undo).state !== StepState.COMPLETED) return true;
   if (job.state !== JobState.dead) return false;
@@ -197,7 +220,8 @@ export function continuesUndoing(job: ArchivedJobReader, options: RetryOptions):
 /** Selects the cancelled steps that a retry continues, unless it repeats them. */
 export function selectContinued(job: ArchivedJobReader, steps: Uint8Array[], options: RetryOptions): Selection {
   if (!staysCancelling(job, steps, options)) return wasLeftOpen;
-  return (r) => (wasLeftOpen(r) && !isJobCancelled(r)) || isFailedUndo(r);
+  const continuesUndo = findRollback(steps) ? blocksRollback : isFailedUndo;
+  return (r) => (wasLeftOpen(r) && !isJobCancelled(r)) || continuesUndo(r);
 }
 
 export function isCompletedFunction(r: StepRecordReader): boolean {
@@ -213,8 +237,11 @@ export function selectNewKeys(steps: Uint8Array[], { fromStep, fromStart, keepSt
   const last = (version: "handledVersion" | "createdVersion"): number =>
     steps.reduce((max, bytes) => Math.max(max, record.read(bytes)[version]), 0);
   const [handled, created] = [last("handledVersion"), last("createdVersion")];
+  const hasRollback = findRollback(steps) !== undefined;
   return (r) => {
-    if (r.kind !== StepKind.RUN || r.state === StepState.OPEN) return false;
+    if (r.kind !== StepKind.RUN) return false;
+    if (hasRollback && (r.undoVersion > 0 || isUndo(r))) return true;
+    if (r.state === StepState.OPEN) return false;
     // A handler that has received one error of a parallel group undoes the whole group. It knows what it has cancelled itself.
     const wentOnAt = r.state === StepState.CANCELLED && !wasLeftOpen(r) ? created : handled;
     return r.state === StepState.COMPLETED || r.finishedVersion < wentOnAt;
@@ -236,7 +263,7 @@ export function repeatsSettledFailure(steps: Uint8Array[], isRepeated: Selection
   const handled = lastHandledVersion(steps);
   return steps.some((bytes) => {
     const r = record.read(bytes);
-    return r.state === StepState.FAILED && r.afterVersion < handled && isRepeated(r) && !isFailedUndo(r);
+    return r.state === StepState.FAILED && r.afterVersion < handled && isRepeated(r) && !isFailedUndo(r) && !isUndo(r);
   });
 }
 
@@ -256,7 +283,7 @@ export function renewsCancelledKey(steps: Uint8Array[], runsAgain: Selection, op
 export function keptUndoneWork(steps: Uint8Array[], runsAgain: Selection, options: RetryOptions): string | undefined {
   if (options.fromStep === "" || options.keepSteps) return undefined;
   const isWork: Selection = (r) => r.state === StepState.COMPLETED && (r.kind === StepKind.RUN || hasChild(r));
-  const removed = steps.filter((bytes) => runsAgain(record.read(bytes)));
+  const removed = steps.filter((bytes) => runsAgain(record.read(bytes)) && !isUndo(record));
   const lastWork = removed.reduce(
     (max, bytes) => (isWork(record.read(bytes)) ? Math.max(max, record.afterVersion) : max),
     0,

@@ -24,13 +24,14 @@ export const usesSteps = jobFlag(16);
  * - `dormant` counts the steps with `isDormant`.
  * - `hasUncheckedCost` is set while a per-job budget has to wait for running steps before it may stop the job.
  * - `isForced` tells a job that is finishing to stop its children at once.
+ * - `hadUndo` is set once a step has an undo, and `hasRollback` while one of the records has the kind `rollback`.
  */
 export const journalTable = defineTable({
   kind: 25,
   owner: "namespace",
   numbers: ["lastStep", "lastSignal", "lastCarryOver", "epochFence", "epochSerial", "size", "suspension", "dormant"],
   integers: ["version", "steps", "signals", "needed"],
-  flags: ["hasUncheckedCost", "isForced"],
+  flags: ["hasUncheckedCost", "isForced", "hadUndo", "hasRollback"],
 });
 export type Journal = RowIn<typeof journalTable>;
 
@@ -104,13 +105,14 @@ export const orphanTable = defineTable({
  * - `isRaised` says that a step has the outcome `JOB_CANCELLED`, and `handledVersion` when the first of them was handled.
  * - `allowance` is how many more steps are protected, if they follow the version `protectedAfter`. `renewals` counts the
  *   failures that have raised it since the request.
+ * - `hasStartedUndos` says that a rollback no longer waits for any child.
  */
 export const cancellationTable = defineTable({
   kind: 59,
   owner: "namespace",
   numbers: ["fence", "version", "handledVersion", "protectedAfter"],
   integers: ["allowance", "renewals"],
-  flags: ["isRaised"],
+  flags: ["isRaised", "hasStartedUndos"],
 });
 export type Cancellation = RowIn<typeof cancellationTable>;
 

@@ -9,7 +9,17 @@ import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { StepRecordReader, StepRecordTag } from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepKind, type StepRecord, StepRecordSchema, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { checkJson, commandFlags, formatJobId, limits, quoted, type Refusal, refuse } from "@corvo/protocol";
+import {
+  checkJson,
+  commandFlags,
+  formatJobId,
+  limits,
+  quoted,
+  type Refusal,
+  refuse,
+  rollbackName,
+  undoSuffix,
+} from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import { readDocument, updateFacts } from "../../core/document.js";
 import type { JobRef } from "../../core/hooks.js";
@@ -147,6 +157,8 @@ const isOpen = ({ state }: StepRecord): boolean => state === StepState.OPEN;
 function isWellFormed(step: StepRecord): boolean {
   const { kind, state, resultJson, signals, steps, question } = step;
   if (!kind || !state || !(kind in StepKind) || !(state in StepState)) return false;
+  // A job that is rolling back is not imported, so these records cannot occur.
+  if (kind === StepKind.ROLLBACK || step.name === rollbackName || step.name.endsWith(undoSuffix)) return false;
   if (!isOpen(step)) return resultJson === "" || isJson(resultJson);
   if (resultJson !== "" || step.finishedVersion + step.handledVersion > 0) return false;
   if ((kind === StepKind.QUESTION) !== (question !== "")) return false;
@@ -157,7 +169,7 @@ function isWellFormed(step: StepRecord): boolean {
 
 /** Returns the version of a step's latest change. The record of an open step only shows how low that can be. */
 function versionAfter(previous: number, step: StepRecord): number {
-  if (isOpen(step)) return Math.max(previous + 1, step.createdVersion);
+  if (isOpen(step)) return Math.max(previous + 1, step.createdVersion, step.undoVersion);
   return versionOf(record.read(encode(StepRecordSchema, { ...step, resultJson: "" })));
 }
 

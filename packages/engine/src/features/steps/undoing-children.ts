@@ -20,6 +20,7 @@ export function isUndoing(s: State, row: number): boolean {
   const run = findRun(s, row);
   const cancellation = run && findCancellation(run);
   if (run === undefined || cancellation === undefined) return false;
+  if (run.journal.hasRollback) return false;
   return allSteps(run).some(
     (step) => isFailedUndo(readStep(step)) || (cancellation.isRaised && readStep(step).handledVersion > 0),
   );
@@ -60,6 +61,7 @@ function describeUnreachedCall(steps: Step[]): Uint8Array | undefined {
 /** Suspends a cancelling job whose handler has ended before its children, or returns why a child's work may not have been undone. */
 export function awaitUndoingChildren(s: State, row: number): "suspended" | Uint8Array | undefined {
   const run = findRun(s, row)!;
+  if (run.journal.hasRollback) return undefined;
   const steps = allSteps(run);
   const failed = steps.find((step) => isFailedUndo(readStep(step)));
   if (failed === undefined && !findCancellation(run)!.isRaised) return undefined;

@@ -10,6 +10,7 @@ import type { State } from "../../core/state.js";
 import { cutText, encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { allSteps } from "./cancellation.js";
 import { nameOf } from "./records.js";
+import { errorAfterRollback, isUndo } from "./rollback-records.js";
 import { hasChild, isJobCancelled, type Selection, sortedBy } from "./selection.js";
 import { setbackVersion } from "./setbacks.js";
 import { findRun } from "./tables.js";
@@ -22,6 +23,7 @@ export function unfinishedUndos(steps: Uint8Array[]): Uint8Array[] {
   return sortedBy("createdVersion", steps).filter((bytes) => {
     const r = record.read(bytes);
     if (r.childUndoUnfinished) return true;
+    if (r.undoVersion > 0 || isUndo(r)) return false; // A rollback keeps track of these.
     if (r.kind === StepKind.WAIT || r.kind === StepKind.QUESTION) return false;
     if (r.state === StepState.COMPLETED || isJobCancelled(r) || (r.detached && r.state !== StepState.FAILED))
       return false;
@@ -29,12 +31,8 @@ export function unfinishedUndos(steps: Uint8Array[]): Uint8Array[] {
   });
 }
 
-/** Returns `unfinishedUndos` for a job that is not in the archive yet. */
-export function unfinishedUndosOf(s: State, row: number): Uint8Array[] {
-  return unfinishedUndos(recordsOf(s, row));
-}
-
-function recordsOf(s: State, row: number): Uint8Array[] {
+/** Returns the step records of a job that is not in the archive yet. */
+export function recordsOf(s: State, row: number): Uint8Array[] {
   const run = findRun(s, row);
   return run ? allSteps(run).map(({ bytes }) => bytes) : [];
 }
@@ -77,6 +75,7 @@ export function describeOvertakenChild(steps: Uint8Array[], among: Selection = (
   const call = sortedBy("createdVersion", steps).find((bytes) => {
     const r = record.read(bytes);
     if (!hasChild(r) || r.detached || r.createdVersion > handled || isJobCancelled(r) || !among(r)) return false;
+    if (r.undoVersion > 0) return false;
     return r.state === StepState.COMPLETED ? r.finishedVersion > handled : r.state !== StepState.FAILED;
   });
   return (
@@ -86,15 +85,16 @@ export function describeOvertakenChild(steps: Uint8Array[], among: Selection = (
 }
 
 /** A handler often throws its first error again after its undo has failed. Returns an error that does not hide that. */
-export function revealUnfinishedUndos(s: State, row: number, error: Uint8Array): Uint8Array | undefined {
+export function revealUnfinishedUndos(s: State, row: number, error: Uint8Array | undefined): Uint8Array | undefined {
   const steps = recordsOf(s, row);
-  const text = textOf(error, 0, error.length);
+  const given = error === undefined ? "" : textOf(error, 0, error.length);
+  const text = errorAfterRollback(steps, given);
   const hidden = unfinishedUndos(steps).filter((bytes) => !text.includes(quoted(nameOf(record.read(bytes)))));
   const warnings = [
     hidden.length > 0 && `Some work may not have been undone, because ${describeUndos(hidden)}.`,
     describeOvertakenChild(steps),
   ].filter(Boolean);
-  if (warnings.length === 0) return undefined;
-  const whole = encodeUtf8(`${warnings.join(" ")} The job's error was: ${text}`);
+  if (text === given && (warnings.length === 0 || error === undefined)) return undefined;
+  const whole = encodeUtf8(warnings.length === 0 ? text : `${warnings.join(" ")} The job's error was: ${text}`);
   return whole.subarray(0, cutText(whole, 0, whole.length, limits.errorBytesMax));
 }

@@ -32,6 +32,8 @@ import { reservedByJob } from "../budgets/reservations.js";
 import { emptyUsage, readUsage } from "../budgets/usage.js";
 import { type Call, callsRefusal, startCall } from "./calls.js";
 import {
+  endsWithChild,
+  findCancellation,
   findUnhandled,
   forgetInterruption,
   noteHandled,
@@ -45,6 +47,8 @@ import { beginFunction, type Outcome, recordOutcome } from "./functions.js";
 import { allowForLateBranch } from "./late-branches.js";
 import { putChanges } from "./read.js";
 import { changeStep, countedSize, findStep, hasRoom, listenerSize, readStep, timestampMs } from "./records.js";
+import { callsBeforeUndos, declareUndo, rollbackWriteRefusal } from "./rollback.js";
+import { isPartOfRollback } from "./rollback-records.js";
 import { findOrAddRun, findRun, type Run, type Step } from "./tables.js";
 import { cancellingCalls } from "./undoing-children.js";
 import { startWait, type Wait } from "./waits.js";
@@ -58,7 +62,9 @@ interface Write extends CostWrite {
   wait?: Wait;
   call?: Call;
   /** Set for the writes that have no message of their own. */
-  verb?: "begin" | "handled" | "cancel" | "skip";
+  verb?: "begin" | "handled" | "cancel" | "skip" | "declare";
+  /** The step's idempotency key, if the write declares an undo. */
+  undoKey?: string;
   /** Why a signal is skipped. */
   why?: string;
 }
@@ -200,6 +206,11 @@ function readWrite(s: State, r: StepWriteReader): Write {
     write.usage = readUsage(buf.subarray(r.settleStart, r.settleEnd)) ?? emptyUsage;
     write.size += countedSize(r.settleEnd - r.settleStart);
   }
+  if (r.undoKeyEnd > r.undoKeyStart) {
+    write.undoKey = textOf(buf, r.undoKeyStart, r.undoKeyEnd);
+    write.size += r.undoKeyEnd - r.undoKeyStart;
+    if (!r.hasCall && reserveUsd === 0) write.verb ??= "declare";
+  }
   return write;
 }
 
@@ -231,6 +242,7 @@ function updateRefusal(s: State, { row, writes, suspension, furtherSteps }: Upda
     const known = lookUp(name);
     const mismatch = mismatchRefusal(run, write);
     if (mismatch !== undefined) return ofStep(name, i, mismatch);
+    if (verb === "declare") continue;
     if (verb === "handled" || verb === "skip" || (known?.kind === kind && !isOpenRun(known))) continue;
     if (verb === "cancel" && known !== undefined) {
       written.set(name, { kind: known.kind, isOpen: false });
@@ -240,7 +252,8 @@ function updateRefusal(s: State, { row, writes, suspension, furtherSteps }: Upda
     size += write.size;
     const refusal =
       writeRefusal(s, write, known?.kind ?? kind, lookUp) ??
-      limitRefusal(run, count, size, outcome) ??
+      // A job that has failed because of these limits must still roll back.
+      (run?.journal.hasRollback && !outcome?.result.length ? undefined : limitRefusal(run, count, size, outcome)) ??
       newValueRefusal(s, row, "steps", outcome?.result.length ?? 0);
     if (refusal !== undefined) return ofStep(name, i, refusal);
     written.set(name, { kind, isOpen: outcome?.isRetryable ?? verb !== "cancel" });
@@ -265,6 +278,9 @@ const resultField = "run.result_json";
 /** Returns an error if a write does not fit the record that its step had before this update. */
 function mismatchRefusal(run: Run | undefined, write: Write): Refusal | undefined {
   const { name, kind, verb, wait, call } = write;
+  if (verb === "declare") return declarationRefusal(findStep(run, name));
+  const ofRollback = rollbackWriteRefusal(run, name, kind === StepKind.RUN && (verb ?? "begin") === "begin");
+  if (ofRollback !== undefined) return ofRollback;
   if (verb === "skip") return skipRefusal(run, write, write.why!);
   if (verb !== "handled" && kind === StepKind.RUN) return undefined;
   const step = findStep(run, name);
@@ -287,6 +303,13 @@ function mismatchRefusal(run: Run | undefined, write: Write): Refusal | undefine
   return changed(
     "it was recorded with another queue or payload. Compute the payload in an earlier step, or give the new call another name.",
   );
+}
+
+function declarationRefusal(step: Step | undefined): Refusal | undefined {
+  if (step !== undefined && !isPartOfRollback(readStep(step)) && (step.kind === StepKind.RUN || endsWithChild(step)))
+    return undefined;
+  const message = "only a recorded function, or a call whose child is not detached, can have an undo. Remove the undo.";
+  return refuse("STEP_CHANGED", message);
 }
 
 function isSameSet(a: string[], b: string[]): boolean {
@@ -374,11 +397,16 @@ function applyUpdate(s: State, update: Update): void {
   const run = writes.length > 0 || suspension !== undefined ? findOrAddRun(s, row) : findRun(s, row);
   if (run === undefined) return;
   const inheritance = writes.some(({ call }) => call) ? new Inheritance(s, row) : undefined;
-  const calls = reactsToCancellation(run, update) ? cancellingCalls(run) : [];
+  const undoes = run.journal.hasRollback && writes.some(({ verb }) => verb !== "declare");
+  const calls = undoes ? callsBeforeUndos(run) : reactsToCancellation(run, update) ? cancellingCalls(run) : [];
+  if (undoes && calls.length === 0) findCancellation(run)!.hasStartedUndos = true;
   update.isAheadOfChildren = calls.length > 0;
   // A handler that is ahead of its children is stopped as if by a crash, except that the work of its functions is kept.
   const applied = calls.length > 0 ? writes.filter(({ outcome, usage }) => outcome ?? usage) : writes;
-  for (const write of applied) applyWrite(run, write, spending, inheritance);
+  for (const write of applied) {
+    if (write.verb !== "declare") applyWrite(run, write, spending, inheritance);
+    if (write.undoKey !== undefined) declareUndo(run, write.name, write.undoKey);
+  }
   if (s.jobs.state(row) === JobState.active) update.snoozeMs = enforceBudgets(run, spending, update.hasRunningSteps);
   if (s.jobs.state(row) === JobState.active) {
     if (calls.length > 0) suspendRun(run, calls);

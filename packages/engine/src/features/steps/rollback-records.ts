@@ -1,0 +1,96 @@
+// What the step records of a job say about its rollback: which undos have yet to run, what its error is, and which retries
+// it allows. Nothing here changes the state, and the records can be those of a finished job.
+
+import { StepRecordReader } from "@corvo/gen/corvo/v1/step_fast.js";
+import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { quoted, type Refusal, refuse, undoSuffix } from "@corvo/protocol";
+import { listedMax } from "../../core/reasons.js";
+import { textOf } from "../../core/tables/bytes.js";
+import type { RetryOptions } from "../../lifecycle/job-commands.js";
+import { nameOf } from "./records.js";
+import { hasChild, isFailedUndo, type Selection, selectFrom, sortedBy } from "./selection.js";
+
+const record = new StepRecordReader();
+
+export function findRollback(steps: Uint8Array[]): Uint8Array | undefined {
+  return steps.find((bytes) => record.read(bytes).kind === StepKind.ROLLBACK);
+}
+
+export const isUndo: Selection = (r) => nameOf(r).endsWith(undoSuffix);
+export const isPartOfRollback: Selection = (r) => r.kind === StepKind.ROLLBACK || isUndo(r);
+
+/** A child's failed undo stops its parent's rollback as one of its own would, unless the handler has gone on without that child. */
+export const blocksRollback: Selection = (r) => isFailedUndo(r) && r.handledVersion === 0 && !r.detached;
+
+/** Returns the names of the steps whose undos have not completed, in the order in which those run. */
+export function stepsToUndo(steps: Uint8Array[]): string[] {
+  const undoable = steps.filter((bytes) => record.read(bytes).undoVersion > 0);
+  if (undoable.length === 0) return [];
+  const namesOf = (some: Uint8Array[]): string[] => some.map((bytes) => nameOf(record.read(bytes)));
+  const completed = new Set(namesOf(steps.filter((bytes) => record.read(bytes).state === StepState.COMPLETED)));
+  return namesOf(sortedBy("createdVersion", undoable).reverse()).filter((name) => !completed.has(name + undoSuffix));
+}
+
+export function isRollbackUnfinished(steps: Uint8Array[]): boolean {
+  return findRollback(steps) !== undefined && stepsToUndo(steps).length > 0;
+}
+
+/** Returns a clause such as `step "charge" has not been undone`. */
+function describeLeft(names: string[]): string {
+  const listed = names.slice(0, listedMax).map((name) => quoted(name));
+  if (names.length > listedMax) listed.push(`${names.length - listedMax} more`);
+  return `${names.length === 1 ? `step ${listed[0]} has` : `the steps ${listed.join(", ")} have`} not been undone`;
+}
+
+/** Tells an operator how to run the undos that a dead job has left. It returns undefined if there are none. */
+function adviceOnRollback(steps: Uint8Array[]): string | undefined {
+  const left = stepsToUndo(steps);
+  if (left.length === 0) return undefined;
+  return findRollback(steps)
+    ? `The rollback has stopped, so ${describeLeft(left)}. Fix the cause, and retry the job to continue the rollback.`
+    : `The job has ended without a rollback, so ${describeLeft(left)}. To roll it back, retry it, cancel it while it is held, and then approve it.`;
+}
+
+/** Returns the error with which a job dies, given that of its last attempt. */
+export function errorAfterRollback(steps: Uint8Array[], lastError: string): string {
+  const advice = adviceOnRollback(steps);
+  if (advice !== undefined) return lastError === "" ? advice : `${advice} The last error was: ${lastError}`;
+  const rollback = findRollback(steps);
+  if (rollback === undefined) return lastError;
+  const { errorStart, errorEnd } = record.read(rollback);
+  return textOf(rollback, errorStart, errorEnd) || "The job was cancelled.";
+}
+
+/** Reports whether a retry repeats some of the job's work, instead of continuing where the job has stopped. */
+export function startsOver({ fromStep, fromStart, keepSteps }: RetryOptions): boolean {
+  return fromStart || (fromStep !== "" && !keepSteps);
+}
+
+/**
+ * Returns why a job that has failed or begun a rollback cannot run again with these options. It can only continue its rollback,
+ * or repeat everything that the rollback has undone or stopped.
+ */
+export function rollbackRetryRefusal(id: string, steps: Uint8Array[], options: RetryOptions): Refusal | undefined {
+  const { fromStep, fromStart, force } = options;
+  const advice = adviceOnRollback(steps);
+  const because = (problem: string, field = "from_step") => refuse("WRONG_STATE", `Job "${id}" ${problem}`, { field });
+  if (advice !== undefined && startsOver(options) && !force)
+    return because(
+      `cannot start again yet. ${advice} If you have undone the work in another way, retry it with "force" (--force).`,
+      "force",
+    );
+  if (findRollback(steps) === undefined || fromStart) return undefined;
+  if (advice !== undefined && !startsOver(options))
+    return fromStep === "" ? undefined : because(`cannot repeat a single step. ${advice}`);
+  const remedy = 'Use "from_start" (--from-start) to run all steps again with new keys.';
+  if (!startsOver(options)) return because(`has rolled back its steps, so there is nothing to continue. ${remedy}`);
+  const isRepeated = selectFrom(steps, fromStep);
+  const { createdVersion } = record.read(findRollback(steps)!);
+  const kept = sortedBy("createdVersion", steps).find((bytes) => {
+    const r = record.read(bytes);
+    const wasStopped = r.state === StepState.CANCELLED && (hasChild(r) || r.finishedVersion > createdVersion);
+    return !isRepeated(r) && (r.undoVersion > 0 || wasStopped);
+  });
+  if (kept === undefined) return undefined;
+  return because(`has rolled back step ${quoted(nameOf(record.read(kept)))}, which this retry would keep. ${remedy}`);
+}

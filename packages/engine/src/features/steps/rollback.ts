@@ -1,0 +1,133 @@
+// A job whose steps have undos does not end when it fails for good or is cancelled. It rolls back first: its waits and
+// children are stopped, and a worker then runs the undos. Meanwhile the job counts as cancelling, with a cancellation that
+// its handler has already handled. The reasons for the rules are in ARCHITECTURE.md, under "Rolling back steps".
+
+import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { quoted, type Refusal, refuse, rollbackName, undoSuffix } from "@corvo/protocol";
+import { defer } from "../../core/command.js";
+import type { RollbackStart } from "../../core/hooks.js";
+import { liveJobRow } from "../../core/resolve.js";
+import type { State } from "../../core/state.js";
+import { numericKey, textOf } from "../../core/tables/bytes.js";
+import { EventType } from "../../core/tables/event-types.js";
+import { JobState } from "../../core/tables/job-table.js";
+import { resumesAttempt } from "../../core/tables/queues.js";
+import { cancellingFlag } from "../../lifecycle/cancellation.js";
+import { suspendedFlag } from "../../lifecycle/suspension.js";
+import { alignChildLater } from "./calls.js";
+import { allSteps, endsWithChild, findCancellation } from "./cancellation.js";
+import { reopenCall, requestContinuation } from "./continuation.js";
+import { chargeExecution } from "./costs.js";
+import { awaitSteps, finishStep, resumeOrWait } from "./finish.js";
+import { addStep, changeStep, findStep, nameOf, readStep } from "./records.js";
+import { blocksRollback, isRollbackUnfinished } from "./rollback-records.js";
+import { hasChild, isWithdrawn } from "./selection.js";
+import { cancellationTable, findRun, type Run, type Step } from "./tables.js";
+
+/** Records that a step has an undo, unless the step has never started. */
+export function declareUndo(run: Run, name: string, undoKey: string): void {
+  const step = findStep(run, name);
+  if (step === undefined) return;
+  const r = readStep(step);
+  const mayHaveRun = step.begunFence > 0 || r.failures > 0 || r.state === StepState.COMPLETED || isWithdrawn(r);
+  // An import changes the key with which an unfinished function runs again.
+  const hasNewKey =
+    step.isOpen && step.kind === StepKind.RUN && textOf(r.buf, r.undoKeyStart, r.undoKeyEnd) !== undoKey;
+  if ((r.undoVersion > 0 && !hasNewKey) || !(step.kind === StepKind.RUN ? mayHaveRun : hasChild(r))) return;
+  changeStep(run, step, { undoKey, undoVersion: run.journal.version + 1 });
+}
+
+/** Starts the rollback of a running job that has undos. `error` is why it has failed, and is undefined if it was cancelled. */
+export function startRollback(s: State, row: number, error: Uint8Array | undefined): RollbackStart | undefined {
+  const run = findRun(s, row);
+  if (!run?.journal.hadUndo) return undefined;
+  if (run.journal.hasRollback) return "under way";
+  const steps = allSteps(run);
+  if (!steps.some((step) => readStep(step).undoVersion > 0)) return undefined;
+  addStep(run, rollbackName, {
+    kind: StepKind.ROLLBACK,
+    state: StepState.COMPLETED,
+    inserted: true,
+    error: error?.length === 0 ? "The job failed without an error message." : error,
+  });
+  const stopped = { state: StepState.CANCELLED, errorReason: "STEP_CANCELLED", error: "The job was rolled back." };
+  // A race starts after its steps, so it is stopped before one of them could win it.
+  for (const step of steps.toReversed())
+    if (step.isOpen && step.kind !== StepKind.CALL)
+      finishStep(run, step, { ...stopped, ...chargeExecution(run, step, undefined, {}) });
+  // The child of a call that the handler has given up may still be running, or may have completed after all.
+  for (const step of steps)
+    if (hasChild(readStep(step)) && isWithdrawn(readStep(step)) && endsWithChild(step)) reopenCall(run, step);
+  s.jobs.setFlag(row, resumesAttempt);
+  continueRollback(run);
+  return "started";
+}
+
+/** Cancels the job's children, and suspends the job for them at the end of the command. A retry comes here too. */
+export function continueRollback(run: Run): void {
+  const { s, row, journal } = run;
+  const seq = s.jobs.seq(row);
+  const cancellation = cancellationTable.findOrAdd(s, journal.namespace, numericKey(seq));
+  Object.assign(cancellation, { isRaised: true, handledVersion: journal.version, hasStartedUndos: false });
+  s.jobs.setFlag(row, cancellingFlag);
+  for (const call of callsBeforeUndos(run)) {
+    call.isCancelling = !readStep(call).uncancellable;
+    if (call.isCancelling) alignChildLater(run, call);
+  }
+  const awaitChildren = (): void => {
+    const state = liveJobRow(s, seq) === row && s.jobs.state(row);
+    const calls = state === JobState.pending || state === JobState.retrying ? callsBeforeUndos(run) : [];
+    if (calls.length === 0) return;
+    s.emitJobEvent(EventType.suspended, row);
+    s.jobs.setFlag(row, suspendedFlag);
+    requestContinuation(s, row);
+    awaitSteps(run, calls, calls.length);
+    resumeOrWait(run);
+  };
+  defer(s, { namespace: journal.namespace, run: awaitChildren });
+}
+
+/** Call this when a revision removes the record of a job's rollback. */
+export function forgetRollback(run: Run): void {
+  findCancellation(run)?.remove();
+  run.s.jobs.clearFlag(run.row, cancellingFlag);
+  run.journal.hasRollback = false;
+}
+
+/** Returns the calls that must finish before the first undo starts. */
+export function callsBeforeUndos(run: Run): Step[] {
+  if (findCancellation(run)?.hasStartedUndos) return [];
+  return allSteps(run).filter((step) => step.isOpen && endsWithChild(step));
+}
+
+/** Returns an error unless a write is for an undo exactly if the job is rolling back, and that undo may run. */
+export function rollbackWriteRefusal(run: Run | undefined, name: string, isFunction: boolean): Refusal | undefined {
+  const isUndo = name.endsWith(undoSuffix);
+  if (!run?.journal.hasRollback) {
+    if (!isUndo && name !== rollbackName) return undefined;
+    const message = `"${rollbackName}" and names that end with "${undoSuffix}" are reserved. Choose another name.`;
+    return refuse("INVALID_VALUE", message);
+  }
+  const undone = isUndo && isFunction ? findStep(run, name.slice(0, -undoSuffix.length)) : undefined;
+  if (undone === undefined || readStep(undone).undoVersion === 0)
+    return refuse("STEP_CHANGED", "the job is rolling back, so only the undos of its steps can run.");
+  if (findCancellation(run)?.hasStartedUndos) return undefined;
+  const failed = allSteps(run).find((step) => blocksRollback(readStep(step)));
+  if (failed === undefined) return undefined;
+  const message = `it cannot run before the child job of step ${quoted(nameOf(readStep(failed)))} has undone its steps.`;
+  return refuse("INVALID_VALUE", message);
+}
+
+export function rollbackAckRefusal(s: State, row: number): Refusal | undefined {
+  if (!findRun(s, row)?.journal.hasRollback) return undefined;
+  const message = `Job "${s.jobId(row)}" is rolling back, so it cannot complete. Run its undos, and then fail it with "final".`;
+  return refuse("WRONG_STATE", message);
+}
+
+/** Reports whether a rollback has undone everything, and a cancellation was its cause. */
+export function hasRolledBackCancellation(run: Run): boolean {
+  const { errorStart, errorEnd } = readStep(findStep(run, rollbackName)!);
+  const steps = allSteps(run);
+  if (errorEnd > errorStart || steps.some((step) => readStep(step).childUndoUnfinished)) return false;
+  return !isRollbackUnfinished(steps.map(({ bytes }) => bytes));
+}
