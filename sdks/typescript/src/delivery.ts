@@ -303,7 +303,7 @@ export class Delivery implements JobContext {
   /** A replay reports nothing, because the job's progress would go backwards. */
   get progress(): JobContext["progress"] {
     return (progress) =>
-      this.execution?.replay.isOver === false && currentStep(this) === ""
+      (this.execution?.replay.isOver === false || this.execution?.rollback) && currentStep(this) === ""
         ? Promise.resolve()
         : this.track(this.update({ progress }));
   }

@@ -15,8 +15,8 @@ import { enumWord, parseJson } from "./conversions.js";
 type PlainFields = Omit<StepRecord, `$${string}` | "resultJson" | keyof ConvertedFields>;
 
 interface ConvertedFields {
-  /** Whether the step runs a function, waits, calls a child job or asks a question. */
-  kind: "run" | "wait" | "call" | "question";
+  /** Whether the step runs a function, waits, calls a child job or asks a question, or marks the start of a rollback. */
+  kind: "run" | "wait" | "call" | "question" | "rollback";
   /** A wait that has timed out and a question that was rejected are `completed` too. */
   state: "open" | "completed" | "failed" | "cancelled";
   /** The function's return value, the signal's value or the child's result. */

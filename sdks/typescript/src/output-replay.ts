@@ -23,6 +23,7 @@ export class OutputReplay {
 
   /** Writes an entry from outside of steps, or keeps it back. */
   add(entry: Entry): void {
+    if (this.delivery.execution?.rollback) return;
     if (entry.kind === OutputKind.LOG)
       return this.delivery.execution?.replay.isOver === false ? void this.logs.push(entry) : this.write(entry);
     // This is the FNV-1a hash, which is cheap enough for every token of a stream.

@@ -11,14 +11,15 @@ import type { StandardSchema } from "./schema.js";
  * failure, the handler runs again from the top, and every finished step returns its stored result.
  *
  * When a job has to wait, it is suspended and frees its worker. The call then rejects with `Interrupted`, so that your
- * `finally` blocks run. When the job is cancelled, a call rejects with `JobCancelled`, so that you can undo earlier steps.
+ * `finally` blocks run. When the job is cancelled, a call rejects with `JobCancelled`. Give a step an `undo` to reverse
+ * it if the job fails or is cancelled.
  *
  * Every run gets the results in the same order, so `Promise.all` and `Promise.race` are safe to use with steps. A failure
  * arrives only after the functions of all parallel steps have finished. Misuse, such as a duplicate name or an invalid option, makes the job dead.
  */
 export interface StepCalls {
   /** Runs a step whose result is parsed by a schema, which can restore types such as `Date`. */
-  step<T>(name: string, run: (step: StepRun) => unknown, options: StepOptions & ParsedBy<T>): Promise<T>;
+  step<T>(name: string, run: (step: StepRun) => unknown, options: StepOptions<NoInfer<T>> & ParsedBy<T>): Promise<T>;
   /**
    * Runs a function and stores its result (up to 256 KiB as JSON), or returns the result that is already stored. The
    * function runs again if the worker crashes before the result is stored, so use `step.key` to make it idempotent.
@@ -27,7 +28,11 @@ export interface StepCalls {
    * If the function throws, the attempt fails and is retried, and the call rejects with `Interrupted`. After the step's
    * last attempt, or if the function throws `outcome.discard()`, the call rejects with `StepFailed`.
    */
-  step<T>(name: string, run: (step: StepRun) => T, options?: StepOptions): Promise<AfterJson<Awaited<T>>>;
+  step<T>(
+    name: string,
+    run: (step: StepRun) => T,
+    options?: StepOptions<AfterJson<Awaited<NoInfer<T>>>>,
+  ): Promise<AfterJson<Awaited<T>>>;
   /** Waits for `ms` milliseconds (up to 366 days), counted from the first time that the job reached this step. A negative duration does not wait. */
   sleep(name: string, ms: number): Promise<void>;
   /**
@@ -51,14 +56,14 @@ export interface StepCalls {
     name: string,
     job: JobDefinition<Payload, Result, unknown> | string,
     payload: NoInfer<Payload>,
-    options?: ChildOptions,
+    options?: NoInfer<ChildOptions<Result, Payload>>,
   ): Promise<Child<Result>>;
   /** Enqueues a child job and returns its result. Rejects with `StepFailed` if the child is dead, cancelled or deleted. */
   call<Payload, Result = unknown>(
     name: string,
     job: JobDefinition<Payload, Result, unknown> | string,
     payload: NoInfer<Payload>,
-    options?: ChildOptions,
+    options?: NoInfer<ChildOptions<Result, Payload>>,
   ): Promise<Result>;
   /**
    * Enqueues a child job for each payload, as the steps `name/0`, `name/1` and so on. When all have finished, it returns
@@ -69,7 +74,7 @@ export interface StepCalls {
     name: string,
     job: JobDefinition<Payload, Result, unknown> | string,
     payloads: readonly NoInfer<Payload>[],
-    options?: ChildOptions,
+    options?: NoInfer<ChildOptions<Result, Payload>>,
   ): Promise<Result[]>;
   /**
    * Waits for the first of several children and signals. Unlike the losers of `Promise.race`, the other signals stay
@@ -112,8 +117,24 @@ export interface StepRun extends OutputCalls {
   usage(usage: Usage): void;
 }
 
+/**
+ * The argument of an undo. Its `key` is the undo's own idempotency key, and `originalKey` is that of the step to undo. If
+ * `completed` is false, that step has failed or was interrupted, so its action may or may not have happened.
+ */
+export type UndoRun<Result = unknown> = StepRun & { readonly originalKey: string } & (
+    | { readonly completed: true; readonly result: Result }
+    | { readonly completed: false; readonly result: undefined }
+  );
+
 /** The options of `job.step`. */
-export interface StepOptions {
+export interface StepOptions<Result = unknown> {
+  /**
+   * Reverses the step's action if the job fails for good or is cancelled, even if this step is the one that has failed.
+   * Undos run after the handler has ended and its children have stopped, one at a time and latest first. Each is recorded
+   * as the step `NAME~undo`, has this step's `timeoutMs` and the job's attempts, and cannot call other steps. If one fails
+   * for good, the job is dead, and a retry continues with that undo.
+   */
+  undo?: (undo: UndoRun<Result>) => unknown;
   /**
    * Reserves this many US dollars in the job's budgets before the function runs, so that parallel jobs cannot overrun
    * them. The cost that you report with `step.usage` then replaces the reservation. If the function reports
@@ -182,8 +203,14 @@ export interface Approval {
 }
 
 /** The options of a child job. A child is always a new job, so it cannot be deduplicated or join a batch or chain. */
-export interface ChildOptions
+export interface ChildOptions<Result = unknown, Payload = unknown>
   extends Omit<EnqueueOptions, "uniqueKey" | "idempotencyKey" | "dependsOn" | "chain" | "batchId" | "parentId"> {
+  /**
+   * Reverses the child's work if this job fails for good or is cancelled, like the `undo` of a step. It runs once for each
+   * child, after that child has finished. A child that has not completed has already run its own undos, if it has any.
+   * You cannot combine it with `detached`.
+   */
+  undo?: (undo: UndoRun<Result> & { readonly childId: string; readonly payload: Payload }) => unknown;
   /** Lets the child keep running when this job finishes. By default, an unfinished child is then cancelled. */
   detached?: boolean;
   /**

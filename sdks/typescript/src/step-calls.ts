@@ -31,6 +31,7 @@ const stepOptionNames = {
   timeoutMs: true,
   uncancellable: true,
   schema: true,
+  undo: true,
 } as const;
 
 export async function step(
@@ -48,7 +49,12 @@ export async function step(
     throw new RangeError(`Invalid reserveUsd ${reserveUsd}: use a number that is 0 or more.`);
   if (maxAttempts !== undefined) checkedInteger("maxAttempts", maxAttempts, 1, 1_000);
   if (timeoutMs !== undefined) checkedMs("timeoutMs", timeoutMs);
-  const backtrace = execution.journal.records.isFinished(name) ? "" : await runStep(call, stored, run, options);
+  checkUndo(options.undo);
+  const isFinished = execution.journal.records.isFinished(name);
+  const declaring = stored && isFinished ? execution.declareUndo(stored, options) : undefined;
+  if (declaring) await declaring;
+  execution.rollback?.requireOutcomes([name]);
+  const backtrace = isFinished ? "" : await runStep(call, stored, run, options);
   const record = (call.place = recordOf(call));
   if (record.state !== StepState.COMPLETED) throw failureOf(call, record, backtrace);
   const result = resultOf(call, record);
@@ -56,6 +62,11 @@ export async function step(
   return execution.hold(validated(schema, result, "result")).catch((error: Error) => {
     throw stepChanged(`Its stored result does not match its schema (${error.message}).`);
   });
+}
+
+export function checkUndo(undo: unknown): void {
+  if (undo !== undefined && typeof undo !== "function")
+    throw new TypeError("Invalid undo: pass a function, such as `() => refund()`.");
 }
 
 export async function patched(call: Call): Promise<boolean> {
@@ -156,6 +167,7 @@ async function fittingSignal(call: Call, schema?: StandardSchema): Promise<{ val
       const value = record.resultJson === "" ? undefined : parseExactly(record.resultJson, "signal");
       return { value: schema ? await execution.hold(validated(schema, value, "signal")) : value };
     } catch (thrown) {
+      if (execution.rollback) throw thrown;
       const skipSignal = describe(thrown).error || "The signal does not match the schema.";
       await execution.journal.write({ name, afterVersion: record.finishedVersion, skipSignal });
     }
@@ -192,7 +204,11 @@ export function resultOf(call: Call, record: StepRecord): unknown {
 }
 
 /** `backtrace` is that of the original error, which only the execution that ran the function has. */
-export function failureOf({ execution }: Call, record: StepRecord, backtrace = ""): StepFailed | JobCancelled {
+export function failureOf(
+  { execution }: Pick<Call, "execution">,
+  record: StepRecord,
+  backtrace = "",
+): StepFailed | JobCancelled {
   const key = execution.keyOf(record.name);
   const error =
     record.errorReason === "JOB_CANCELLED" ? new JobCancelled(record.name, key) : new StepFailed(record, key);

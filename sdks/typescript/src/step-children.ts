@@ -9,12 +9,18 @@ import { enqueueOptionNames, enqueueRequest } from "./job-options.js";
 import { checkOptions } from "./option-names.js";
 import { checked } from "./requests.js";
 import type { Child, ChildOptions } from "./step-api.js";
-import { failureOf, finished, recordOf, resultOf } from "./step-calls.js";
+import { checkUndo, failureOf, finished, recordOf, resultOf } from "./step-calls.js";
 import { stepChanged } from "./step-errors.js";
 import type { Call } from "./step-execution.js";
 import { traced } from "./work-calls.js";
 
-const childOptionNames = { ...enqueueOptionNames, detached: true, payloadMayVary: true, uncancellable: true } as const;
+const childOptionNames = {
+  ...enqueueOptionNames,
+  detached: true,
+  payloadMayVary: true,
+  uncancellable: true,
+  undo: true,
+} as const;
 
 const remedy =
   "Compute changing values in an earlier step, give the step a new name, or set payloadMayVary if the difference does not matter.";
@@ -25,6 +31,8 @@ interface Wanted {
   readonly detached: boolean;
   readonly uncancellable: boolean;
   readonly fingerprint: string;
+  readonly undo: ChildOptions["undo"];
+  readonly payload: unknown;
 }
 
 export async function start(call: Call, job: AnyJob, payload: unknown, options?: ChildOptions): Promise<Child> {
@@ -66,13 +74,15 @@ async function childResult(call: Call): Promise<unknown> {
 
 function wanted(job: AnyJob, payloads: readonly unknown[], given: ChildOptions = {}): Wanted[] {
   checkOptions("a child job", given, childOptionNames);
-  const { detached = false, payloadMayVary = false, uncancellable = false, ...options } = given;
+  const { detached = false, payloadMayVary = false, uncancellable = false, undo, ...options } = given;
+  checkUndo(undo);
   checkedType("detached", detached, "boolean");
   checkedType("payloadMayVary", payloadMayVary, "boolean");
   checkedType("uncancellable", uncancellable, "boolean");
   return Array.from(payloads, (payload) => {
     const request = enqueueRequest(job, payload, options);
-    return { job: request, detached, uncancellable, fingerprint: payloadMayVary ? "" : fingerprintOf(request) };
+    const fingerprint = payloadMayVary ? "" : fingerprintOf(request);
+    return { job: request, detached, uncancellable, fingerprint, undo, payload };
   });
 }
 
@@ -122,18 +132,27 @@ function namesFor({ execution, name }: Call, children: readonly Wanted[]): strin
 /** Enqueues the children that no earlier execution has enqueued. */
 async function enqueue({ execution }: Call, job: AnyJob, names: readonly string[], children: readonly Wanted[]) {
   const missing: { name: string; call: Wanted }[] = [];
+  const declaring: (Promise<void> | undefined)[] = [];
   for (const [i, name] of names.entries()) {
     const record = execution.claim(name, StepKind.CALL);
     if (!record) missing.push({ name, call: children[i] });
     else if (!matches(record, children[i])) throw stepChanged("It was recorded with another queue or payload.", remedy);
+    else declaring.push(execution.declareUndo(record, children[i])?.catch((thrown) => execution.fail(name, thrown)));
   }
+  if (declaring.some(Boolean)) await Promise.all(declaring);
   if (missing.length === 0) return;
   const requests = traced(missing.map(({ call }) => call.job));
   const origin = await execution.startStep();
   await Promise.all(requests.map((request) => checked(job, request)).filter((check) => check !== undefined));
-  const writes = missing.map(({ name, call: { uncancellable, ...call } }, i) =>
+  const writes = missing.map(({ name, call: { uncancellable, undo, detached, fingerprint } }, i) =>
     execution.journal
-      .write({ name, ...origin, uncancellable, call: { ...call, job: requests[i] } })
+      .write({
+        name,
+        ...origin,
+        uncancellable,
+        undoKey: undo && execution.keyOf(name),
+        call: { detached, fingerprint, job: requests[i] },
+      })
       .catch((thrown) => execution.fail(name, thrown)),
   );
   await Promise.all(writes);

@@ -20,6 +20,7 @@ import { Journal } from "./step-journal.js";
 import { isNewFailure, Order, type Place, type Result } from "./step-order.js";
 import { StepPromise } from "./step-promise.js";
 import { Replay } from "./step-replay.js";
+import { parked, Rollback, rollbackName, type Undoable } from "./step-rollback.js";
 import { type Waiter, Waiters } from "./step-waiters.js";
 
 /** How long a result waits for a recorded step that the handler has not reached, in addition to `lingerMs`. */
@@ -28,6 +29,8 @@ const overdueMs = 1_000;
 const insertedOverdueMs = 100;
 /** How long a handler may be busy outside of steps before its abandoned branches go on. */
 const abandonedMs = 30_000;
+/** How much longer a rollback waits for slow branches while it lacks an undo. */
+const missingUndoMs = 5_000;
 
 /** Why an execution has halted. */
 interface Halt {
@@ -55,6 +58,8 @@ export class Execution {
   readonly started: string[] = [];
   replay = new Replay(new Map());
   halt: Halt | undefined;
+  /** Set if the job is rolling back. */
+  rollback: Rollback | undefined;
   private order = new Order(this.replay.unreached);
   private readonly waiters = new Waiters(() => this.refresh());
   /** The failures that the handler has received, with its position at the time, until they are recorded as handled. */
@@ -96,13 +101,20 @@ export class Execution {
 
   async load(): Promise<void> {
     await this.journal.load();
-    this.replay = new Replay(this.journal.records.byName);
+    const { byName } = this.journal.records;
+    if (byName.has(rollbackName)) this.rollback = new Rollback(this, byName.get(rollbackName)!);
+    this.replay = new Replay(this.rollback?.replayed ?? byName);
     this.order = new Order(this.replay.unreached);
   }
 
   /** True if the handler is no longer given results, and can start no more steps. */
   private get isClosing(): boolean {
     return this.halt !== undefined || this.onIdle !== undefined;
+  }
+
+  /** How long to wait for branches that are busy outside of steps. */
+  private get lingerMs(): number {
+    return this.journal.records.lingerMs + (this.rollback?.lacksUndo ? missingUndoMs : 0);
   }
 
   /** True if no function has been left without an outcome, and no other can start. */
@@ -168,7 +180,11 @@ export class Execution {
           open.error = thrown;
           return finish(() => reject(thrown), this.journal.records.byName.get(thrown.step));
         }
-        this.fail(name, thrown);
+        if (this.rollback && !this.journal.failure) {
+          // The other branches may still reach their undos, so an error stops only this one.
+          if (thrown !== parked) this.rollback.obstacle ??= thrown;
+          this.waiters.add({ open: new Set([rollbackName]), promise, resume() {} });
+        } else this.fail(name, thrown);
         this.leave();
       },
     );
@@ -195,6 +211,7 @@ export class Execution {
     const isCancelled = [...journal.records.byName.values()].some(({ errorReason }) => errorReason === "JOB_CANCELLED");
     const isWork = ({ name, error }: OpenCall) =>
       !error &&
+      !(journal.records.byName.get(name) ?? journal.records.byName.get(`${name}/0`))?.undoKey &&
       !(isCancelled && !journal.records.isFinished(name)) &&
       ![StepKind.WAIT, StepKind.QUESTION].some((kind) => journal.records.byName.get(name)?.kind === kind);
     const unfinished = all.find((one) => one.hadError || (one.latestCall !== latestCall && isWork(one.call)))?.call;
@@ -248,9 +265,16 @@ export class Execution {
     return record;
   }
 
+  /** Call it when the handler reaches a recorded step. It returns a promise if the server has yet to learn of the step's undo. */
+  declareUndo({ name, undoKey }: StepRecord, options: Undoable): Promise<void> | undefined {
+    if (!options.undo) return undefined;
+    this.rollback?.collect(name, options);
+    return undoKey ? undefined : this.hold(this.journal.write({ name, undoKey: this.keyOf(name) }));
+  }
+
   /** Notes that `patched` has returned false. */
   skipPatch(name: string): void {
-    this.patches.push({ name, afterVersion: this.order.position });
+    if (!this.rollback) this.patches.push({ name, afterVersion: this.order.position });
   }
 
   /** Halts and returns true if the handler has left the recorded path after `patched` has returned false. */
@@ -269,6 +293,8 @@ export class Execution {
    * the handler has received, and returns the fields that all writes of the step have.
    */
   async startStep(record?: StepRecord): Promise<{ afterVersion: number; inserted: boolean }> {
+    if (this.rollback?.hasStarted) return { afterVersion: 0, inserted: false };
+    if (this.rollback) throw parked;
     if (this.failOpenPatch()) throw new Interrupted(false);
     this.delivery.output?.replay.writeLogs();
     const { position } = this.order;
@@ -342,7 +368,7 @@ export class Execution {
 
   /** Throws if the handler may no longer finish the job or add children to it. */
   checkNotHalted(): void {
-    if (!this.halt) return;
+    if (!this.halt && !this.rollback) return;
     this.noteActivity();
     ignoreUnhandledInterruptions();
     throw this.interruption ?? new Interrupted(false);
@@ -360,10 +386,15 @@ export class Execution {
   }
 
   private end(): void {
-    this.isOver = true;
     clearTimeout(this.graceTimer);
     this.waiters.clear();
     this.branches.stopWaiting();
+    if (this.rollback?.hasStarted === false && (!this.halt || this.halt.verdict.call === "suspend")) {
+      this.halt = undefined;
+      this.onIdle ??= () => {}; // The handler stays closed even if it has not returned.
+      return void this.inBackground(rollbackName, this.rollback.run(this.ending));
+    }
+    this.isOver = true;
     if (this.halt) this.delivery.leaveHalted(this.halt.verdict, this.halt.stepError);
     else this.onIdle?.();
   }
@@ -419,6 +450,7 @@ export class Execution {
   }
 
   private wait(names: readonly string[], promise: Waiter["promise"]) {
+    this.rollback?.requireOutcomes(names);
     const open = new Set(names.filter((name) => !this.journal.records.isFinished(name)));
     if (open.size === 0) return undefined;
     return new Promise<void>((resolve) => {
@@ -478,7 +510,7 @@ export class Execution {
   private deliverable(): Result | undefined {
     const { order, branches } = this;
     if (!order.overtakes(order.next!)) return order.next;
-    const { lingerMs } = this.journal.records;
+    const { lingerMs } = this;
     const inserted = order.findInserted();
     if (inserted) {
       // A function that a crash had interrupted is inserted too, and must not overtake the branch that had beaten it.
@@ -509,7 +541,7 @@ export class Execution {
     if (reports?.size && !lostBy) return void Promise.allSettled(reports).then(() => this.scheduleCheck());
     if (!this.isClosing) this.halt = this.suspension();
     if (!this.isClosing) return;
-    if (this.abandoned.size > 0 && !this.halt && !this.delivery.acknowledged)
+    if (this.abandoned.size > 0 && !this.halt && !this.rollback && !this.delivery.acknowledged)
       return void this.inBackground(this.latestCall!.name, this.endAbandoned());
     // Most handlers return with all their calls settled, and need not pay for an error.
     if (this.halt || this.unsettled.size > 0) this.unwind();
@@ -522,7 +554,7 @@ export class Execution {
 
   private suspension(): Halt | undefined {
     const awaited = this.waiters.awaited();
-    const { lingerMs } = this.journal.records;
+    const { lingerMs } = this;
     // A handler that has nothing else to wait for needs its abandoned branches after all, for example to get their lock.
     if (!awaited && this.abandoned.size > 0 && !this.branches.mayArrive(abandonedMs + lingerMs))
       for (const { promise } of this.abandoned.keys()) promise.markAwaited();

@@ -105,18 +105,19 @@ type StepOutcome = Omit<NonNullable<StepWrite["run"]>, "$typeName">;
  * the execution halts, and this rejects.
  */
 export async function runStep(
-  { execution, name }: Call,
+  { execution, name }: Pick<Call, "execution" | "name">,
   stored: StepRecord | undefined,
   run: (step: StepRun) => unknown,
-  { reserveUsd = 0, maxAttempts, timeoutMs, uncancellable, schema }: StepOptions & { schema?: StandardSchema },
+  { reserveUsd = 0, maxAttempts, timeoutMs, uncancellable, schema, undo }: StepOptions & { schema?: StandardSchema },
 ): Promise<string> {
   const { journal, delivery } = execution;
   execution.releaseIfStopping();
   execution.started.push(name);
   const { afterVersion, inserted } = await execution.startStep(stored);
   const common = { name, maxAttempts, uncancellable, afterVersion, inserted };
-  if (reserveUsd > 0 || maxAttempts !== undefined || uncancellable || journal.needsBegin) {
-    await journal.write(reserveUsd > 0 ? { ...common, reserveUsd } : { ...common, begin: true });
+  if (reserveUsd > 0 || maxAttempts !== undefined || uncancellable || undo || journal.needsBegin) {
+    const undoKey = undo && execution.keyOf(name);
+    await journal.write(reserveUsd > 0 ? { undoKey, reserveUsd, ...common } : { undoKey, begin: true, ...common });
     if (journal.records.isFinished(name)) return "";
     // The response's action has halted the execution if a budget has denied the reservation.
     if (reserveUsd > 0 && !journal.records.byName.get(name)?.reservedUsd) throw new Interrupted(false);

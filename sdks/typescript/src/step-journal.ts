@@ -30,7 +30,7 @@ export class Journal {
   private isSending = false;
   isLoading = false;
   /** The first error. After it, only the outcomes of functions that have already run are still written. */
-  private failure: unknown;
+  failure: unknown;
 
   constructor(private readonly execution: Execution) {
     this.attemptsLeft = execution.delivery.job.attemptsLeft;

@@ -11,6 +11,7 @@ import {
   StepState,
   type StepUpdate,
   type StepWrite,
+  StepWriteSchema,
   type UnreadSignal,
   UnreadSignalSchema,
   WaitTrigger,
@@ -20,6 +21,7 @@ import { checkedList } from "./conversions.js";
 import { decodeSteps, type JobSteps } from "./job-records.js";
 import { jsonText } from "./json.js";
 import { checkedMs } from "./retry.js";
+import { rollbackName } from "./step-rollback.js";
 
 /** What a job under test receives from the outside world. */
 export interface StepInputs {
@@ -119,6 +121,11 @@ export class InMemorySteps {
       return tooLarge(StepAction.FAIL_STEP, `A step's result can have at most ${resultBytesMax} bytes.`);
     if (this.records.size + steps.filter(({ name }) => !this.records.has(name)).length + furtherSteps > stepsMax)
       return tooLarge(StepAction.DISCARD, `A job can have at most ${stepsMax} steps.`);
+    if (steps.some(({ undoKey, call }) => undoKey && call?.detached)) {
+      const message =
+        "A detached child cannot have an undo, because it could act after it. Remove one of the two options.";
+      return { action: StepAction.DISCARD, error: { code: "invalid_argument", reason: "INVALID_VALUE", message } };
+    }
     for (const write of steps) this.write(write);
     if (lateMs > 0 && 2 * lateMs + 1000 > 1.5 * this.lingerMs) {
       this.lingerMs += 2 * lateMs + 1000;
@@ -133,6 +140,17 @@ export class InMemorySteps {
       cancelling: this.inputs.cancelAt !== undefined,
       lingerMs: this.lingerMs,
     };
+  }
+
+  /** Call it when the job would end as dead or cancelled. Returns true if it has to run once more for its undos. */
+  startRollback(error: string): boolean {
+    if (this.records.has(rollbackName) || ![...this.records.values()].some(({ undoKey }) => undoKey)) return false;
+    const start = this.add(create(StepWriteSchema, { name: rollbackName }));
+    this.finish(start, { kind: StepKind.ROLLBACK, state: StepState.COMPLETED, error });
+    const stopped = { state: StepState.CANCELLED, errorReason: "STEP_CANCELLED", error: "The job was rolled back." };
+    for (const record of this.open()) this.finish(record, stopped);
+    if (this.cancellation !== "none") this.cancellation = "handled";
+    return true;
   }
 
   /** Lets things happen until `count` of the named steps have finished. Returns false if they never will. */
@@ -157,14 +175,16 @@ export class InMemorySteps {
   }
 
   private write(write: StepWrite): void {
-    const { name, afterVersion, run, wait, call, reserveUsd, settle, handled, skipSignal } = write;
+    const { name, afterVersion, run, wait, call, reserveUsd, settle, handled, skipSignal, undoKey } = write;
     const known = this.records.get(name);
     if (handled) return this.markHandled(known!, afterVersion);
     if (skipSignal) return this.skipSignal(known!, skipSignal);
+    if (known && undoKey && !write.begin && reserveUsd === 0) return;
     const record = known ?? this.add(write);
     if (!known && this.isCancelled(write)) return this.raiseCancellation(record);
     const usage = run?.usage ?? settle;
     this.change(record, { reservedUsd: reserveUsd, attempt: this.job.attempt, usage: usage ?? record.usage });
+    if (undoKey) this.change(record, { undoKey, undoVersion: this.changes.length + 1 });
     this.host.charge(usage);
     if (run) this.recordOutcome(record, run);
     if (wait) this.poll(record);

@@ -3,7 +3,7 @@
 import type { CallOptions, ChangeOptions } from "./client-options.js";
 
 /** What a step does. */
-export type StepKind = "run" | "wait" | "call" | "question";
+export type StepKind = "run" | "wait" | "call" | "question" | "rollback";
 
 /** The state of a step. */
 export type StepState = "open" | "completed" | "failed" | "cancelled";

@@ -1,4 +1,5 @@
 // Helpers for testing producers and handlers without a server, exported as `@corvo/sdk/testing`.
+
 import { create } from "@bufbuild/protobuf";
 import { createRouterTransport } from "@connectrpc/connect";
 import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
@@ -23,6 +24,7 @@ import { jsonText } from "./json.js";
 import type { LimitReport } from "./limit-reports.js";
 import type { Verdict } from "./outcome.js";
 import { StepBackend } from "./step-backend.js";
+import { isRolledBack } from "./step-rollback.js";
 import { InMemorySteps, type StepInputs } from "./steps-in-memory.js";
 import type { Artifact } from "./types.gen.js";
 import type { Worker } from "./worker.js";
@@ -236,6 +238,8 @@ async function runJob(
   said.steps = steps;
   const backend = new StepBackend(new CorvoClient({ transport: said.transport }));
   const limits: LimitReport[] = [];
+  /** How the job would have ended without its rollback. */
+  let beforeRollback: Pick<Worked, "outcome" | "error"> | undefined;
   for (let suspensions = 0; suspensions <= suspensionsMax; suspensions++) {
     const delivery = new Delivery(new FetchedJob(leased), backend, () => {});
     delivery.state = "running";
@@ -255,7 +259,13 @@ async function runJob(
           { cause: worked.error },
         );
       const isOver = verdict.call === "ack" || (verdict.call === "fail" && verdict.how.final);
-      return isOver && steps.isUndone ? { ...worked, outcome: "cancel" } : worked;
+      if (beforeRollback) return isRolledBack(worked.error) ? { ...worked, ...beforeRollback } : worked;
+      const outcome = isOver && steps.isUndone ? "cancel" : worked.outcome;
+      const hasEndedEarly = outcome === "cancel" || (verdict.call === "fail" && !mayRetry && !said.committed);
+      if (!hasEndedEarly || !steps.startRollback(outcome === "cancel" ? "" : describe(worked.error).error))
+        return { ...worked, outcome };
+      beforeRollback = { outcome, error: worked.error };
+      said.committed = undefined;
     }
     if (leased.stepsCursor !== "") leased.outputPosition = said.outputPosition;
     if (said.checkpoints.length > 0) leased.checkpointJson = JSON.stringify(said.checkpoints.at(-1));

@@ -1,4 +1,5 @@
 // A worker's options with their defaults, and the events that it reports.
+
 import { hostname } from "node:os";
 import type { OnError } from "./attempt.js";
 import type { CorvoError } from "./errors.js";
@@ -7,6 +8,7 @@ import type { FetchedJob, WorkerOrder } from "./fetched-job.js";
 import { type HealthAddress, healthAddress } from "./health.js";
 import { checkedChoice, checkOptions, type OptionNames } from "./option-names.js";
 import { checkedMs } from "./retry.js";
+import { isRolledBack } from "./step-rollback.js";
 import type { FailedStatus } from "./work-calls.js";
 
 /** The options of a `Worker`. The constructor throws if an option is unknown or out of range. */
@@ -204,6 +206,7 @@ function warnings(): (event: WorkerEvent) => void {
 function warningOf(event: WorkerEvent): string | undefined {
   switch (event.type) {
     case "failed":
+      if (isRolledBack(event.error)) return undefined;
       return `Job ${event.job.id} in queue "${event.job.queue}" failed and is now ${event.status}: ${describe(event.error).error}`;
     case "fail_refused":
     case "release_refused":

@@ -9,6 +9,7 @@ import {
   type StandardSchema,
   StepFailed,
   type StepRun,
+  type UndoRun,
 } from "@corvo/sdk";
 import { type Args, optionsOf } from "./client-verbs.js";
 
@@ -46,9 +47,34 @@ const arrivals = new Map<string | undefined, number>();
 
 const branches = (programs: Args[][], env: Environment) => programs.map((program) => execute(program, env));
 
+function undoOf(name: string, { undo, label }: Args, env: Environment) {
+  if (!undo) return undefined;
+  return (step: UndoRun & { childId?: string; payload?: unknown }) => {
+    const { key, originalKey, completed, result = null, childId, payload } = step;
+    env.report({ event: "undid", step: name, label, key, originalKey, completed, result, childId, payload });
+    return execute(undo, { ...env, step });
+  };
+}
+
+function childOptions(name: string, args: Args, env: Environment) {
+  const { options, detached, payloadMayVary, uncancellable } = args;
+  return { ...optionsOf(options), detached, payloadMayVary, uncancellable, undo: undoOf(name, args, env) };
+}
+
 const instructions: Record<string, (args: Args, env: Environment) => unknown> = {
   step(
-    { step: prefix, suffix, label, program, reserveUsd, attempts: maxAttempts, timeoutMs, uncancellable, returns },
+    {
+      step: prefix,
+      suffix,
+      label,
+      program,
+      reserveUsd,
+      attempts: maxAttempts,
+      timeoutMs,
+      uncancellable,
+      returns,
+      undo,
+    },
     env,
   ) {
     const name = suffix ? `${prefix}-${suffix === "counter" ? env.counter.next++ : randomUUID()}` : prefix;
@@ -61,6 +87,7 @@ const instructions: Record<string, (args: Args, env: Environment) => unknown> = 
       maxAttempts,
       timeoutMs,
       uncancellable,
+      undo: undoOf(name, { undo, label }, env),
       ...(returns && { schema: integer }),
     });
   },
@@ -73,28 +100,18 @@ const instructions: Record<string, (args: Args, env: Environment) => unknown> = 
   },
   edge: ({ edge }) => edgeValues[edge],
   approval: ({ approval, question, ...options }, { job }) => job.approval(approval, question, options),
-  async start({ start, queue, payload, options, detached, payloadMayVary, uncancellable }, { job, children }) {
-    const child = await job.start(start, queue, payload, {
-      ...optionsOf(options),
-      detached,
-      payloadMayVary,
-      uncancellable,
-    });
-    children.set(start, child);
+  async start({ start, queue, payload, ...args }, env) {
+    const child = await env.job.start(start, queue, payload, childOptions(start, args, env));
+    env.children.set(start, child);
     return child.id;
   },
   result: ({ result }, { children }) => children.get(result)!.result(),
-  call: ({ call, queue, payload, options, payloadMayVary, uncancellable }, { job }) =>
-    job.call(call, queue, payload, { ...optionsOf(options), payloadMayVary, uncancellable }),
-  async callAll({ callAll, queue, payloads, options, payloadMayVary, uncancellable, shuffle }, { job }) {
+  call: ({ call, queue, payload, ...args }, env) => env.job.call(call, queue, payload, childOptions(call, args, env)),
+  async callAll({ callAll, queue, payloads, shuffle, ...args }, env) {
     const ranks = (payloads as unknown[]).map((_, i) => (shuffle ? Math.random() : i));
     const order = [...ranks.keys()].sort((a, b) => ranks[a] - ranks[b]);
     const shuffled = order.map((i) => payloads[i]);
-    const results = await job.callAll(callAll, queue, shuffled, {
-      ...optionsOf(options),
-      payloadMayVary,
-      uncancellable,
-    });
+    const results = await env.job.callAll(callAll, queue, shuffled, childOptions(callAll, args, env));
     return ranks.map((_, i) => results[order.indexOf(i)]);
   },
   first: ({ first, children, ...options }, env) =>
