@@ -206,3 +206,17 @@ test("workflows and queues show the jobs that are waiting at a step", async () =
   const cell = (title: string) => lines.find((line) => line.startsWith("trials"))![lines[0].indexOf(title) + 8];
   expect([cell("SCHEDULED"), cell("SUSPENDED")]).toEqual(["0", "1"]);
 });
+
+test("an operator sees what a stopped rollback has left, and what a retry would run", async () => {
+  const lease = await runningJob("trips");
+  const id = lease.job_id;
+  const steps = ["hotel", "flight"].map((name) => ({ name, begin: true, undo_key: name }));
+  await server.rest.post("steps", { updates: [{ ...lease, steps }] });
+  await server.rest.post(`fail/${id}`, { error: "no seats", final: true });
+  await corvo(`cancel ${id} --force`);
+  expect(await corvo(`steps ${id}`)).toMatchObject({
+    out: expect.stringMatching(/~rollback +rollback +started .* after this error: no seats/),
+    err: "Not undone yet: hotel, flight\n",
+  });
+  expect((await corvo(`retry ${id} --dry-run`)).out).toMatch(/flight~undo.*hotel~undo/s);
+});

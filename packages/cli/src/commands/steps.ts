@@ -29,7 +29,7 @@ export const steps: CommandSpec = {
       columns: [
         { title: "STEP", value: (step) => step.name },
         { title: "KIND", value: (step) => step.kind },
-        { title: "STATE", value: (step) => step.state },
+        { title: "STATE", value: (step) => (step.kind === "rollback" ? "started" : step.state) },
         { title: "STARTED", value: (step) => session.time(step.started_at), wide: true },
         { title: "DURATION", value: duration, right: true },
         { title: "COST", value: (step) => step.usage?.cost_usd?.toFixed(6), right: true, wide: true },
@@ -43,6 +43,10 @@ export const steps: CommandSpec = {
     });
     for (const { state, hold_id: id, question: reason } of response.body.steps)
       if (state === "open" && id) session.note(describeHold(jobId, { id, kind: "question", reason }));
+    const completed = new Set(response.body.steps.filter(({ state }) => state === "completed").map(({ name }) => name));
+    const left = response.body.steps.filter(({ name, undo_key }) => undo_key && !completed.has(`${name}~undo`));
+    if (left.length > 0 && completed.has("~rollback"))
+      session.note(oneLine(`Not undone yet: ${left.map(({ name }) => name).join(", ")}`));
     const unread = response.body.unread_signals.map(({ name }) => name);
     if (unread.length > 0) session.note(oneLine(`Unread signals: ${unread.join(", ")}`));
   },
@@ -65,6 +69,7 @@ function describeWait(step: StepRecord): string | undefined {
 }
 
 function describeOutcome(step: StepRecord): string | undefined {
+  if (step.kind === "rollback") return `after ${step.error ? `this error: ${step.error}` : "a cancellation"}`;
   const result = JSON.stringify(step.result);
   switch (step.trigger) {
     case "answer":

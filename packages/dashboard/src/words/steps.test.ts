@@ -28,3 +28,9 @@ it("groups numbered children only if they were started together", () => {
   expect(groups.map(({ name }) => name)).toEqual(["all", "loop/0", "loop/1"]);
   expect(predecessorsOf(groups)).toEqual([[], [0], [1]]);
 });
+
+it("puts a rollback and its undos after the job's other steps", () => {
+  const rollback = { ...step("~rollback", 0, 2, StepKind.ROLLBACK), createdVersion: 2 };
+  const undo = { ...step("charge~undo", 0, 4), createdVersion: 3 };
+  expect(predecessorsOf(groupSteps([step("charge", 0, 1), rollback, undo]))).toEqual([[], [0], [1]]);
+});

@@ -8,10 +8,15 @@ import { firstLine, payloadText } from "./why.js";
 export const isOpen = (step: StepRecord): boolean => step.state === StepState.OPEN;
 export const isFailed = (step: StepRecord): boolean => step.state === StepState.FAILED;
 const isWait = ({ kind }: StepRecord): boolean => kind === StepKind.WAIT || kind === StepKind.QUESTION;
+export const isPartOfRollback = ({ kind, name }: StepRecord): boolean =>
+  kind === StepKind.ROLLBACK || name.endsWith("~undo");
 const isOpenQuestion = (step: StepRecord): boolean => isOpen(step) && step.question !== "";
 
 /** Returns the step's kind as the handler's author thinks of it. The server stores the last three as waits. */
-export function kindOf(step: StepRecord): "function" | "child job" | "question" | "race" | "signal" | "sleep" {
+export function kindOf(
+  step: StepRecord,
+): "function" | "child job" | "rollback" | "question" | "race" | "signal" | "sleep" {
+  if (step.kind === StepKind.ROLLBACK) return "rollback";
   if (step.question !== "") return "question";
   if (step.kind !== StepKind.WAIT) return step.kind === StepKind.CALL ? "child job" : "function";
   if (step.steps.length > 0) return "race";
@@ -26,6 +31,7 @@ export interface Status {
 
 export function statusOf(step: StepRecord): Status {
   const kind = kindOf(step);
+  if (kind === "rollback") return { state: "cancelled", word: "started" };
   if (isFailed(step)) return { state: "dead", word: "failed" };
   if (step.state === StepState.CANCELLED) return { state: "cancelled", word: "cancelled" };
   if (isOpen(step)) {
@@ -66,6 +72,8 @@ export function waitText(step: StepRecord, nowMs: number): string {
 
 /** Says in one line what a step is waiting for, or how it finished. */
 export function outcomeText(step: StepRecord, nowMs: number): string {
+  if (step.kind === StepKind.ROLLBACK)
+    return `after ${step.error ? `this error: ${firstLine(step.error)}` : "a cancellation"}`;
   const isSleep = kindOf(step) === "sleep";
   if (isOpen(step)) {
     const deadlineMs = isSleep ? undefined : deadlineOf(step);
@@ -125,9 +133,12 @@ export function suspensionText(open: readonly StepRecord[], nowMs: number): stri
   return `${waitText(main, nowMs)}${others > 0 ? `, and has ${count(others, "other open step")}` : ""}`;
 }
 
+/** Returns the version up to which a step follows others. The steps of a rollback follow everything before them. */
+const positionOf = (step: StepRecord): number => (isPartOfRollback(step) ? step.createdVersion - 1 : step.afterVersion);
+
 /** Returns true if `earlier` had finished when `later` started. */
 const follows = (later: StepRecord, earlier: StepRecord): boolean =>
-  earlier.finishedVersion > 0 && earlier.finishedVersion <= later.afterVersion;
+  earlier.finishedVersion > 0 && earlier.finishedVersion <= positionOf(later);
 
 /** Two wide layers of parallel steps would otherwise have an edge between every pair. */
 const predecessorsMax = 6;
@@ -141,7 +152,7 @@ export function predecessorsOf(groups: readonly StepGroup[]): number[][] {
   return lastSteps.map((step) => {
     if (step.steps.length > 0) return [...new Set(step.steps.flatMap((name) => indexOf.get(name) ?? []))];
     const earlier = lastSteps.filter((other) => follows(step, other));
-    const indirectUpTo = Math.max(0, ...earlier.map(({ afterVersion }) => afterVersion));
+    const indirectUpTo = Math.max(0, ...earlier.map(positionOf));
     return earlier
       .filter(({ finishedVersion }) => finishedVersion > indirectUpTo)
       .sort((a, b) => a.finishedVersion - b.finishedVersion)

@@ -122,6 +122,8 @@ type Steps = readonly Pick<PreviewedStep, "name" | "kind" | "state">[];
 
 /** A cancellation can arrive at a step that no `catch` block covers, or at the refund itself. */
 function describeLeftWork({ repeatedSteps, keptSteps }: { repeatedSteps: Steps; keptSteps: Steps }): string {
+  if (keptSteps.some(({ kind }) => kind === StepKind.ROLLBACK))
+    return " Its rollback was stopped, and a retry continues it.";
   const stopped = repeatedSteps.findLast(({ state }) => state === StepState.CANCELLED);
   const done = keptSteps.findLast(
     ({ kind, state }) => state === StepState.COMPLETED && (kind === StepKind.RUN || kind === StepKind.CALL),

@@ -91,7 +91,7 @@ function Summary({ job }: { job: Job }) {
   return (
     <>
       <StateMark state={stateName(job.state)} chip /> <Link to={at("queues", job.queue)}>{job.queue}</Link>{" "}
-      <span className="faint">·</span> {job.cancelling && "cancelling, "}
+      <span className="faint">·</span> {job.cancelling && "undoing its steps, "}
       {attempt} <span className="faint">·</span>{" "}
       <span>
         enqueued <Ago since={msOf(job.createdAt)} />

@@ -178,7 +178,10 @@ const sentence = (text: string): string => `${capital(text)}${/[.!?]$/.test(text
 const endings: Readonly<Record<string, string>> = { dead: "died", completed: "completed", cancelled: "was cancelled" };
 
 function headline({ summary, state, reasons: [first] }: ExplainJobResponse, nowMs: number): string {
-  if (first?.code === Code.CANCELLING) return "This job is being cancelled, and its handler has yet to undo its steps";
+  if (first?.code === Code.CANCELLING)
+    return first.name
+      ? `This job is rolling back, and undoes “${first.name}” next`
+      : "This job is being cancelled, and its handler has yet to undo its steps";
   if (first?.code === Code.DEADLOCK) return "This job is blocked by jobs that wait for each other";
   if (first?.code === Code.WAITS_FOR_JOBS) return "This job is blocked until its dependencies complete";
   if (first?.code === Code.DEPENDENCY_FAILED) return "This job is blocked by a dependency that did not complete";

@@ -12,7 +12,7 @@ import { JsonView } from "../../components/json-view.js";
 import { LongText } from "../../components/long-text.js";
 import { duration, exact, money } from "../../words/numbers.js";
 import { isFinished } from "../../words/states.js";
-import { deadlineOf, kindOf } from "../../words/steps.js";
+import { deadlineOf, isPartOfRollback, kindOf } from "../../words/steps.js";
 import { clock } from "../../words/time.js";
 import { RetryDialog } from "./retry-dialog.js";
 import type { Row } from "./rows.js";
@@ -57,7 +57,7 @@ export function StepDetails({ job, row, onClose }: StepDetailsProps) {
       <FactList facts={facts} />
       <div className="acts">
         {step && <WaitActions jobId={jobId} step={step} />}
-        {step && jobId === job.id && isFinished(job.state) && (
+        {step && !isPartOfRollback(step) && jobId === job.id && isFinished(job.state) && (
           <ActionButton method={JobService.method.retryJob} icon="retrying" onClick={() => setRetrying(true)}>
             Retry from this step
           </ActionButton>
@@ -80,7 +80,7 @@ export function StepDetails({ job, row, onClose }: StepDetailsProps) {
 function stepFacts(step: StepRecord, nowMs: number): Fact[] {
   const deadlineMs = deadlineOf(step);
   return [
-    ["Kind", `${kindOf(step)}${step.detached ? ", detached" : ""}`],
+    ["Kind", `${kindOf(step)}${step.detached ? ", detached" : ""}${step.undoKey && ", with an undo"}`],
     ["Child job", step.childJobId && <JobLink key="child" id={step.childJobId} />],
     ["Question", step.question],
     ["Waits for", [...step.signals, ...step.steps].join(", ")],

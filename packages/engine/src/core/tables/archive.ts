@@ -372,7 +372,7 @@ export class Archive {
     return canJoin ? open : ledgers.add(id, group, endedMs);
   }
 
-  /** These rules bound the number of cohorts. Only those with a ledger of their own end with their segment. */
+  /** Reports whether the next job needs a new cohort. Few cohorts end with their segment, which keeps their number small. */
   private isComplete(cohort: Cohort, queue: Queue, keepMs: number, endedMs: number): boolean {
     const { bytes } = cohort;
     const ledger = this.ledgerOf(cohort);

@@ -4,7 +4,7 @@
 import { ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { StepRecordReader } from "@corvo/gen/corvo/v1/step_fast.js";
 import { type PreviewedStep, StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
-import { formatJobId, quoted, type Refusal, rangeIs, refuse } from "@corvo/protocol";
+import { formatJobId, quoted, type Refusal, rangeIs, refuse, undoSuffix } from "@corvo/protocol";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { findQueueByFullName } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
@@ -23,6 +23,7 @@ import {
   isUndo,
   rollbackRetryRefusal,
   startsOver,
+  stepsToUndo,
 } from "./rollback-records.js";
 import { setbackVersion } from "./setbacks.js";
 import { stepTable } from "./tables.js";
@@ -333,6 +334,11 @@ export function previewRetry(
     const newKey = runs && (hasChild(r) ? !continuesChild(r, isRepeated, options) : getsNewKey(r));
     const step = { name: nameOf(r), kind: r.kind, state: r.state, newKey };
     (runs ? repeatedSteps : keptSteps).push(step);
+  }
+  if (continuesRollback(steps, options)) {
+    const listed = new Set(repeatedSteps.map(({ name }) => name));
+    for (const name of stepsToUndo(steps).map((step) => step + undoSuffix))
+      if (!listed.has(name)) repeatedSteps.push({ name, kind: StepKind.RUN, state: StepState.OPEN, newKey: false });
   }
   return { repeatedSteps, keptSteps };
 }
