@@ -14,6 +14,7 @@ import type { StepBackend } from "./step-backend.js";
 import * as calls from "./step-calls.js";
 import * as children from "./step-children.js";
 import { type Call, Execution } from "./step-execution.js";
+import { isRolledBack } from "./step-rollback.js";
 
 /** The second argument of a handler: the job's details, its abort signal, and functions that report to the server. */
 export interface JobContext<Payload = unknown> extends StepCalls, OutputCalls {
@@ -165,7 +166,7 @@ export class Delivery implements JobContext {
 
   /** Returns from `run` with the halt of the steps, instead of what the handler has returned or thrown. */
   leaveHalted(verdict: Verdict, stepError: { thrown: unknown } | undefined): void {
-    const failure = stepError ?? (verdict.call === "fail" ? verdict : undefined);
+    const failure = stepError ?? (verdict.call === "fail" && !isRolledBack(verdict.thrown) ? verdict : undefined);
     this.leaveHandler(this.resolveRun, failure && Promise.reject(failure.thrown));
   }
 
