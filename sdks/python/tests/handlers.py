@@ -152,3 +152,20 @@ def text_in_process(_: None, job: corvo.SyncJob) -> None:
     for text in "ABC":
         job.write(text)
         job.sleep(text, 0.02)
+
+
+@corvo.job("undo-in-thread")
+def undo_in_thread(_: None, job: corvo.SyncJob) -> None:
+    job.step("charge", lambda: 5, undo=lambda undo: undo.write(f"refunded {undo.result}"))
+    job.step("charge", lambda: 6)
+
+
+@corvo.job("undo-in-process", process=True)
+def undo_in_process(_: None, job: corvo.SyncJob) -> None:
+    undo_in_thread(None, job)
+
+
+@corvo.job("async-undo-in-process", process=True)
+async def async_undo_in_process(_: None, job: corvo.Job) -> None:
+    await job.step("charge", lambda: 5, undo=lambda undo: undo.write(f"refunded {undo.result}"))
+    await job.step("charge", lambda: 6)

@@ -273,3 +273,16 @@ async def test_a_job_that_has_to_wait_for_its_children_counts_as_suspended(clien
         await client.enqueue(handler, None)
         assert [await events.get(), await events.get()] == ["started", "suspended"]
     assert events.empty()
+
+
+@pytest.mark.parametrize(
+    "definition", [handlers.undo_in_thread, handlers.undo_in_process, handlers.async_undo_in_process]
+)
+async def test_every_kind_of_handler_rolls_back(
+    client: corvo.Client, definition: Any, caplog: pytest.LogCaptureFixture
+) -> None:
+    async with asyncio.timeout(80), corvo.Worker(client, [definition]):
+        added = await client.enqueue(definition, None)
+        entries = [(one.step, one.text or one.state) async for one in client.output(added.id)]
+    assert entries == [("charge~undo", "refunded 5"), (None, "dead")]
+    assert "ROLLED_BACK" not in caplog.text

@@ -13,6 +13,7 @@ from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime
+from functools import partial
 from itertools import count
 from typing import Any
 
@@ -56,6 +57,8 @@ class Interpreter:
         given = keywords({k: v for k, v in instruction.items() if k in _OPTIONS})
         given |= options(instruction.get("options"))
         kind = int if "returns" in instruction else Any
+        if "undo" in instruction:
+            given["undo"] = partial(self._undo, instruction)
         match instruction:
             case {"step": name}:
                 if suffix := instruction.get("suffix"):
@@ -168,6 +171,14 @@ class Interpreter:
                 task.cancel()
         winner = min(map(tasks.index, done))
         return winner, tasks[winner].result()
+
+    async def _undo(self, instruction: Args, undo: corvo.UndoRun) -> Any:
+        name = instruction.get("callAll") or undo.name.removesuffix("~undo")
+        event = {"event": "undid", "step": name, "key": undo.key, "originalKey": undo.original_key}
+        label = {"label": instruction["label"]} if "label" in instruction else {}
+        child = {"childId": undo.child_id, "payload": undo.payload} if undo.child_id else {}
+        self.report({**event, "completed": undo.completed, "result": undo.result, **label, **child})
+        return await self.run(instruction["undo"], undo)
 
     async def _function(self, instruction: Args, step: corvo.StepRun) -> Any:
         label = {"label": instruction["label"]} if "label" in instruction else {}

@@ -80,7 +80,7 @@ from .step_calls import (
 from .steps.calls import Child as Child
 from .steps.log_handler import LogHandler as LogHandler
 from .steps.results import Approval as Approval, Winner as Winner
-from .steps.step_run import StepRun as StepRun
+from .steps.step_run import StepRun as StepRun, UndoRun as UndoRun
 from .steps.sync_calls import SyncChild as SyncChild
 from .sync_client import SyncClient as SyncClient, connect_sync as connect_sync
 from .types_gen import *

@@ -12,11 +12,13 @@ from typing import Any
 from .delivery import Job, SyncJob
 from .errors import JobCancelledError
 from .exits import install_factory
-from .failures import apply_on_error, outcome_in
+from .failures import apply_on_error, described, outcome_in
 from .job import JobDefinition, OnError
 from .outcome import Done, Failed, Outcome
 from .steps.branches import Branch, current_branches
-from .steps.context import current_job
+from .steps.calls import Steps
+from .steps.context import StepContext, current_job
+from .steps.sync_calls import BlockingSteps
 from .trace import in_trace
 
 Next = Callable[[], Awaitable[Any]]
@@ -113,10 +115,27 @@ async def call_handler(definition: JobDefinition[Any, Any], job: Job[Any, Any], 
         try:
             returned = definition(*(job.payload, given)[: definition.takes])
             if definition.is_async and definition.takes == 2:
-                return await _follow(definition, job, returned)
-            return await returned if definition.is_async else returned
+                returned = await _follow(definition, job, returned)
+            elif definition.is_async:
+                returned = await returned
+        except BaseException as error:
+            if not context.rollback or _is_from_outside(error, context):
+                raise
+            if not isinstance(error, asyncio.CancelledError):
+                context.rollback.obstacle = context.rollback.obstacle or described(Failed(error))[0]
         finally:
             context.leave_handler()
+        if not context.rollback:
+            return returned
+        steps: Steps = job if definition.is_async else BlockingSteps(context)
+        return await steps._roll_back(context.rollback)
+
+
+def _is_from_outside(error: BaseException, context: StepContext) -> bool:
+    """Whether an exception comes neither from the handler nor from its steps."""
+    if isinstance(error, asyncio.CancelledError):
+        return not context.verdict and isinstance(context.owner, asyncio.Task) and bool(context.owner.cancelling())
+    return isinstance(error, (KeyboardInterrupt, GeneratorExit))
 
 
 async def _follow(definition: JobDefinition[Any, Any], job: Job[Any, Any], work: Coroutine[Any, Any, Any]) -> Any:

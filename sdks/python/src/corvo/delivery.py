@@ -150,7 +150,8 @@ class _Held(FetchedJob[In], Generic[In, State]):
         return JobCancelledError("LEASE_LOST")
 
     async def _commit(self, **words: Any) -> Committed:
-        if (not words["keep"] or words.get("add")) and self._context.verdict and self._lease_state.is_ours:
+        is_halted = self._context.verdict or self._context.rollback
+        if (not words["keep"] or words.get("add")) and is_halted and self._lease_state.is_ours:
             raise Interrupted  # The job still has steps to run.
         if not words["keep"]:
             if self._context.execution:

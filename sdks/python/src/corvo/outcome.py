@@ -189,6 +189,10 @@ class Failed(Outcome):
         super().__init__(text_of(error))
 
 
+class RolledBack(Discard):
+    """The outcome after the last undo. Only the SDK creates it, and the server gives the job its real error."""
+
+
 class Suspend(Outcome):
     """The outcome of a handler that has to wait until `count` of `steps` have finished. Only the SDK creates it.
 

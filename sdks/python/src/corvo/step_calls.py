@@ -42,7 +42,7 @@ class StepInfo:
     """The stored record of one step. Fields that do not apply are None, false or empty.
 
     Attributes:
-        kind: Whether the step runs a function, waits, calls a child job or asks a question.
+        kind: Whether the step runs a function, waits, calls a child job or asks a question, or starts a rollback.
         state: A wait that timed out and a question that was rejected are `completed`.
         result: The function's return value, the signal's value or the child's result.
         error, error_reason: Why the step failed. See `StepFailed`.
@@ -61,11 +61,12 @@ class StepInfo:
         uncancellable: True if only a forced cancellation of the job stops this function or child.
         child_undo_unfinished: True if the call has failed, and its child has not completed a step that may undo
             earlier work.
+        undo_key: The step's idempotency key, if the step has an undo.
         fingerprint: Identifies the queue and payload of a child job.
     """
 
     name: str
-    kind: Literal["run", "wait", "call", "question"]
+    kind: Literal["run", "wait", "call", "question", "rollback"]
     state: Literal["open", "completed", "failed", "cancelled"]
     result: Any
     error: str | None
@@ -95,6 +96,7 @@ class StepInfo:
     skipped_signals: int
     uncancellable: bool
     child_undo_unfinished: bool
+    undo_key: str | None
     fingerprint: str | None
 
 
@@ -240,6 +242,7 @@ def decode_step(record: step_pb2.StepRecord) -> StepInfo:
         skipped_signals=record.skipped_signals,
         uncancellable=record.uncancellable,
         child_undo_unfinished=record.child_undo_unfinished,
+        undo_key=record.undo_key or None,
         fingerprint=record.fingerprint or None,
     )
 

@@ -296,7 +296,8 @@ async def work(
     """Runs one job through its handler without a server. The payload and the result go through JSON.
 
     Sleeps and timeouts pass at once. After each suspension the handler starts again from the top, as it does in a
-    worker. A failed attempt is not retried.
+    worker. A failed attempt is not retried. If the job fails for good or is cancelled, the undos of its steps run.
+    You then get the outcome that has caused the rollback, unless an undo fails.
 
     Args:
         payload: The handler's payload. For a job that collects items, pass the list of items.
@@ -354,7 +355,9 @@ async def work(
             held: Job[In, Any] = Job(context, job.payload.decode, connection, state)
             outcome = await attempt(job, held, partial(call_handler, around=around_job), middleware, on_error)
             if not (isinstance(outcome, Suspend) and store.resume(outcome)):
-                return _worked(job, held, store.conclude(outcome), wire.record, store)
+                outcome = store.conclude(outcome)
+                if wire.record.ended or not store.start_rollback(outcome):
+                    return _worked(job, held, outcome, wire.record, store)
             fill(message, fence=message.fence + 1)
             if wire.record.checkpoints:
                 fill(message, checkpoint_json=optional_json(wire.record.checkpoints[-1], "checkpoint"))

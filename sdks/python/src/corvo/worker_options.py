@@ -14,6 +14,7 @@ from typing import Any, Literal
 
 from .conversions import Duration, one_of, seconds, short, whole
 from .fetched_job import FetchedJob
+from .outcome import RolledBack
 
 log = logging.getLogger("corvo")
 
@@ -88,7 +89,7 @@ _EVENT_TEXTS = {
 
 def log_event(event: WorkerEvent) -> None:
     """The default `on_event`. It logs problems as warnings to the logger `corvo`, and other events at level DEBUG."""
-    level = logging.DEBUG if event.type in _QUIET else logging.WARNING
+    level = logging.DEBUG if event.type in _QUIET or isinstance(event.error, RolledBack) else logging.WARNING
     if log.isEnabledFor(level):
         text = _EVENT_TEXTS[event.type].format(job=event.job, request=event.detail, order=event.order or "resume")
         details = (None if event.type == "connection_lost" else event.detail, event.error)

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 import sys
 import threading
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import datetime, timedelta
-from functools import partial
-from typing import Any, Generic, Unpack, overload
+from functools import partial, wraps
+from typing import Any, Generic, Unpack, cast, overload
 
 from typing_extensions import TypeVar
 
@@ -21,24 +22,44 @@ from ..errors import Interrupted, JobCancelled, StepFailed
 from ..failures import apply_on_error, described
 from ..job import JobDefinition
 from ..job_options import JobOptions, enqueue_request
-from ..outcome import Discard, Outcome
+from ..outcome import Discard, Outcome, RolledBack
 from ..payload import MISSING, Codec, parsed
 from ..threads import post
 from .branches import Caller
+from .closures import Closure
 from .context import StepContext
 from .execution import Execution, step_error
 from .records import failure_among, is_failure, is_withdrawn
 from .replay import fingerprint
 from .results import Approval, Winner, codec_for, return_type
+from .rollback import Rollback, Undo
 from .scheduler import Misfit
-from .step_run import StepRun
+from .step_run import StepRun, UndoRun
 
 In = TypeVar("In")
 Default = TypeVar("Default")
 T = TypeVar("T", default=Any)
 StepFunction = Callable[[], T] | Callable[[StepRun], T]
+UndoFunction = Callable[[], object] | Callable[[UndoRun], object]
+_Method = TypeVar("_Method", bound=Callable[..., Any])
 _REFUSALS_MAX = 10_000
 """After this many step calls in a stopped handler, each further call takes a second."""
+
+
+def _capturing_undo(method: _Method) -> _Method:
+    """Turns `undo` into a `Closure` at the call, because a coroutine in `gather` starts only after its loop's end."""
+
+    @wraps(method)
+    def call(self: Steps, *arguments: Any, undo: Any = None, **options: Any) -> Any:
+        closure = None if undo is None else self._context.track_closures().capture(undo)
+        return method(self, *arguments, undo=closure, **options)
+
+    # Mocks must still take it for a coroutine function.
+    if sys.version_info >= (3, 12):
+        inspect.markcoroutinefunction(call)
+    else:
+        vars(call)["_is_coroutine"] = vars(asyncio.coroutines)["_is_coroutine"]
+    return cast("_Method", call)
 
 
 class Child(Generic[T]):
@@ -83,6 +104,7 @@ class Steps:
         max_attempts: int | None = None,
         timeout: Duration | None = None,
         uncancellable: bool = False,
+        undo: UndoFunction | None = None,
     ) -> T: ...
     @overload
     async def step(
@@ -95,7 +117,9 @@ class Steps:
         max_attempts: int | None = None,
         timeout: Duration | None = None,
         uncancellable: bool = False,
+        undo: UndoFunction | None = None,
     ) -> T: ...
+    @_capturing_undo
     async def step(
         self,
         name: str,
@@ -106,6 +130,7 @@ class Steps:
         max_attempts: int | None = None,
         timeout: Duration | None = None,
         uncancellable: bool = False,
+        undo: UndoFunction | None = None,
     ) -> Any:
         """Runs a function and stores its result, or returns the stored result if the step has already finished.
 
@@ -125,6 +150,11 @@ class Steps:
                 `stuck_grace`. Default: no limit.
             uncancellable: True lets the function start and finish although the job has been asked to cancel, unless
                 that is forced. Set it for steps that undo work, such as a refund.
+            undo: Reverses the step's action if the job fails for good or is cancelled, even if this step is the one
+                that has failed. It takes an `UndoRun` or no argument, and is called like `function`. Undos run after
+                the handler has ended and its children have stopped, one at a time and latest first. Each is recorded
+                as the step `NAME~undo`, and has this step's `timeout` and the job's attempts. If it reads a variable
+                that is assigned again, as in a loop, the attempt fails with `UNDO_VARIABLE_CHANGED`.
 
         Raises:
             StepFailed: The function failed in its last attempt or raised `Discard`, its result cannot be stored, or a
@@ -139,7 +169,10 @@ class Steps:
             codec = codec_for(return_type(function) if returns is MISSING else returns, keeps_times=True)
             attempts = 0 if max_attempts is None else whole("max_attempts", max_attempts, 1, 1000)
             step = StepRun(self._context, name, None if timeout is None else seconds("timeout", timeout, 0.001))
-        record = await self._on_loop(execution.begin_run(step, self._caller, attempts, reserve_usd, uncancellable))
+        declared = Undo(self._checked(name, undo), codec, step._timeout) if undo else None
+        record = await self._on_loop(
+            execution.begin_run(step, self._caller, attempts, reserve_usd, uncancellable, declared)
+        )
         return await self._decode(record or await self._run(execution, step, function, codec), codec)
 
     async def sleep(self, name: str, duration: Duration) -> None:
@@ -222,6 +255,7 @@ class Steps:
         timed_out = record.trigger == pb.WAIT_TRIGGER_TIMEOUT
         return Approval(record.approved, timed_out, record.actor or None, record.note or None)
 
+    @_capturing_undo
     async def start(
         self,
         name: str,
@@ -231,6 +265,7 @@ class Steps:
         detached: bool = False,
         payload_may_vary: bool = False,
         uncancellable: bool = False,
+        undo: UndoFunction | None = None,
         **options: Unpack[JobOptions],
     ) -> Child[T]:
         """Enqueues a child job exactly once, and returns without waiting for it.
@@ -242,13 +277,17 @@ class Steps:
                 get the recorded child. By default, that fails the attempt with `STEP_CHANGED`.
             uncancellable: True lets the child start and finish although this job has been asked to cancel, unless that
                 is forced. Set it for children that undo work, such as a refund.
+            undo: Reverses the child's work, like the `undo` of `step`. It runs after the child has finished. A child
+                that has not completed has already run its own undos. You cannot combine it with `detached`.
             **options: See `JobOptions`. A child cannot have `unique_key`, `depends_on`, `chain` or `batch_id`.
         """
         execution = await self._enter(name)
         write = _child(name, job, payload, detached, payload_may_vary, uncancellable, options)
-        [record] = await self._on_loop(execution.open([write], self._caller, is_start=True))
+        undos = self._child_undos(name, undo, job, [payload])
+        [record] = await self._on_loop(execution.open([write], self._caller, undos, is_start=True))
         return Child(self, record if record.child_job_id else self._completed(record), _result_codec(job))
 
+    @_capturing_undo
     async def call(
         self,
         name: str,
@@ -258,14 +297,17 @@ class Steps:
         detached: bool = False,
         payload_may_vary: bool = False,
         uncancellable: bool = False,
+        undo: UndoFunction | None = None,
         **options: Unpack[JobOptions],
     ) -> T:
         """Enqueues a child job like `start`, and returns its result. Raises `StepFailed` if it does not complete."""
         execution = await self._enter(name)
         write = _child(name, job, payload, detached, payload_may_vary, uncancellable, options)
-        [record] = await self._on_loop(execution.open([write], self._caller))
+        undos = self._child_undos(name, undo, job, [payload])
+        [record] = await self._on_loop(execution.open([write], self._caller, undos))
         return await self._decode(record, _result_codec(job))
 
+    @_capturing_undo
     async def call_all(
         self,
         name: str,
@@ -275,6 +317,7 @@ class Steps:
         detached: bool = False,
         payload_may_vary: bool = False,
         uncancellable: bool = False,
+        undo: UndoFunction | None = None,
         **options: Unpack[JobOptions],
     ) -> list[T]:
         """Runs one child job for each payload, as the steps `name/0`, `name/1` and so on, and returns their results.
@@ -287,8 +330,10 @@ class Steps:
         child = partial(
             _child, job=job, detached=detached, may_vary=payload_may_vary, uncancellable=uncancellable, options=options
         )
+        payloads = list(payloads)
+        undos = self._child_undos(name, undo, job, payloads)
         writes = [child(f"{name}/{at}", payload=payload) for at, payload in enumerate(payloads)]
-        records = await self._on_loop(execution.open_list(name, writes, self._caller))
+        records = await self._on_loop(execution.open_list(name, writes, self._caller, undos))
         if failure := failure_among(records):
             self._completed(failure)
         return [await self._decode(record, _result_codec(job)) for record in records]
@@ -329,6 +374,51 @@ class Steps:
         record = await self._on_loop(execution.patched(name, self._caller))
         return bool(record and await self._decode(record, codec_for(bool)))
 
+    def _checked(self, name: str, undo: object) -> Closure:
+        closure = cast("Closure", undo)  # See `_capturing_undo`.
+        with _naming(name):
+            if not callable(closure.function):
+                raise TypeError("undo must be a function, for example `lambda: refund(order)`")
+            if self._blocking and inspect.iscoroutinefunction(closure.function):
+                raise TypeError("its undo is an async function, so its handler must be `async def`")
+        return closure
+
+    def _child_undos(
+        self, name: str, undo: object, job: JobDefinition[Any, Any] | str, payloads: list[Any]
+    ) -> list[Undo]:
+        return [Undo(self._checked(name, undo), _result_codec(job), payload=one) for one in payloads if undo]
+
+    async def _roll_back(self, rollback: Rollback) -> Outcome | None:
+        """Runs the undos that the handler's replay has collected, and returns the verdict."""
+        await self._on_loop(self._context.start_undos(rollback))
+        for record in rollback.steps_to_undo():
+            if failure := await self._undo(rollback, record):
+                await self._on_loop(self._context.start().halt(failure))
+        cause = f"this error: {rollback.start.error}" if rollback.start.error else "its cancellation."
+        verdict = RolledBack(f"ROLLED_BACK: The job has undone its steps after {cause}")
+        with suppress(Interrupted):  # An exception would make a transaction in `around_job` discard the undos' work.
+            await self._on_loop(self._context.start().halt(verdict))
+        return self._context.verdict
+
+    async def _undo(self, rollback: Rollback, record: pb.StepRecord) -> Outcome | None:
+        """Runs one step's undo. Returns the attempt's outcome if the rollback cannot go on."""
+        execution, undo = self._context.start(), rollback.undos.get(record.name)
+        if not undo:
+            missing = "must be undone, but the handler has not reached it with an undo."
+            remedy = "Restore the step and its undo, and keep reads of changing data inside steps."
+            cause = rollback.obstacle and f" The handler's error was: {rollback.obstacle}"
+            return step_error("STEP_CHANGED", record.name, f"{missing} {remedy}{cause}")
+        if problem := undo.closure.problem():
+            return step_error("UNDO_VARIABLE_CHANGED", record.name, problem)
+        result = await self._decode(record, undo.codec) if record.state == pb.STEP_STATE_COMPLETED else None
+        step: UndoRun = UndoRun(self._context, record, undo, result)
+        stored = await self._on_loop(execution.begin_run(step, self._caller, 0, 0, uncancellable=False, undo=None))
+        try:
+            self._completed(stored or await self._run(execution, step, undo.closure.function, None))
+        except StepFailed as error:
+            return apply_on_error(error, ())
+        return None
+
     @property
     def _caller(self) -> Caller:
         return threading.get_ident() if self._blocking else asyncio.current_task()
@@ -336,9 +426,10 @@ class Steps:
     async def _enter(self, name: str) -> Execution:
         """Checks that the caller may use a step with this name."""
         context = self._context
-        if context.is_closed or context.verdict:
+        is_over = context.is_closed or (context.rollback and context.rollback.has_started and not context.step)
+        if is_over or context.verdict:
             await self._slow_down_endless_loop()
-        if context.is_closed:
+        if is_over or context.is_closed:
             if not _is_unwinding():
                 self._note_refusal()
             raise Interrupted
@@ -354,6 +445,8 @@ class Steps:
         if outer := context.step:
             problem = f'is used inside the function of step "{outer.name}". Move it out into the handler.'
             await self._on_loop(execution.halt(step_error("NESTED_STEP", name, problem, is_final=True), abort=True))
+        if context.closures:
+            context.closures.note_assignments()
         context.track().joins.admit(self._caller, name, sys.exception())
         return execution
 
@@ -385,14 +478,14 @@ class Steps:
             post(execution.loop, execution.note_refusal, caller)
 
     async def _run(
-        self, execution: Execution, step: StepRun, function: Callable[..., Any], codec: Codec[Any]
+        self, execution: Execution, step: StepRun, function: Callable[..., Any], codec: Codec[Any] | None
     ) -> pb.StepRecord:
         try:
             result = await step._call(function, blocking=self._blocking)
         except BaseException:
             await self._on_loop(execution.cancel_run(step, self._caller))
             raise
-        outcome = result if isinstance(result, Outcome) else self._encode(step, result, codec)
+        outcome = result if isinstance(result, Outcome) else self._encode(step, result, codec) if codec else None
         return await self._on_loop(execution.end_run(step, self._caller, outcome))
 
     def _encode(self, step: StepRun, result: Any, codec: Codec[Any]) -> Outcome | None:
@@ -443,7 +536,9 @@ class Steps:
             return codec.decode(text)
         except ValueError as error:
             problem = f"has a stored value that does not fit the type {codec.type_name}: {error}"
-        return await self._on_loop(self._context.start().halt(step_error("STEP_CHANGED", record.name, problem)))
+        return await self._on_loop(
+            self._context.start().fail_call(self._caller, step_error("STEP_CHANGED", record.name, problem))
+        )
 
 
 def _is_unwinding() -> bool:

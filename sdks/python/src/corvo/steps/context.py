@@ -18,8 +18,10 @@ from ..job import OnError
 from ..outcome import Outcome, Suspend
 from ..threads import post, running_loop
 from .branches import Branches
+from .closures import Closures
 from .execution import Execution
 from .host import StepHost
+from .rollback import Rollback
 
 if TYPE_CHECKING:
     from ..delivery import LeaseState
@@ -39,6 +41,7 @@ class StepContext:
         on_error: The functions that turn an exception into an outcome.
         is_closed: True when the attempt is over.
         branches: The handler's tasks, if it takes the job as an argument.
+        closures: The variables that the handler's undos read, if it has declared any.
         refusals: How many steps were called after the handler had been told to stop.
     """
 
@@ -49,6 +52,7 @@ class StepContext:
     _is_loaded = is_closed = False
     refusals = 0
     branches: Branches | None = None
+    closures: Closures | None = None
 
     def __init__(self, host: StepHost, job: FetchBatchJob, lease: LeaseState) -> None:
         self.host, self.job, self.lease = host, job, lease
@@ -73,8 +77,23 @@ class StepContext:
 
     def key_of(self, name: str) -> str:
         """Returns the idempotency key of a step."""
-        generation = self.start().generation(name)
-        return f"{self.job.job_id}/{self.job.agent.iteration or 1}{f'.{generation}' if generation else ''}/{name}"
+        return self.start().key_of(name)
+
+    def track_closures(self) -> Closures:
+        """Returns `closures`, and creates it on first use."""
+        with _creation:
+            self.closures = self.closures or Closures()
+            return self.closures
+
+    @property
+    def rollback(self) -> Rollback | None:
+        """The job's rollback, if it is rolling back."""
+        return self.execution.rollback if self.execution else None
+
+    async def start_undos(self, rollback: Rollback) -> None:
+        """Replaces the execution that has collected the undos with the one that runs them."""
+        rollback.has_started = True
+        self.execution = await self.start().hand_over()
 
     async def call(self, work: Coroutine[Any, Any, T], *, blocking: bool = False) -> T:
         """Runs a coroutine on the execution's event loop. With `blocking`, this coroutine never suspends."""
@@ -111,12 +130,13 @@ class StepContext:
     @property
     def is_replaying(self) -> bool:
         """Whether the caller is repeating code that an earlier execution has already run."""
-        return not self.step and (not self.execution.replay.is_over if self.execution else bool(self.job.steps_cursor))
+        is_over = self.execution.replay.is_over if self.execution else not self.job.steps_cursor
+        return not self.step and (not is_over or bool(self.rollback))
 
     def emit(self, entries: Sequence[OutputEntry], step: StepRun | None = None) -> None:
         """Adds entries to the job's output, under the given step or else the caller's."""
         step = step or self.step
-        if self.is_closed or not entries:
+        if self.is_closed or not entries or (self.rollback and not step):
             return
         if step and entries[0].kind != OUTPUT_KIND_LOG:
             fill(entries[0], reset=not step._has_streamed)

@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import partial
-from itertools import count
+from itertools import count, zip_longest
 from typing import TYPE_CHECKING, Literal, NoReturn
 
 from corvo.v1 import step_pb2 as pb
@@ -29,6 +29,7 @@ from .journal import Journal
 from .output import Output
 from .records import Records, failure_among, is_finished, is_withdrawn
 from .replay import CHANGED_LIST, UNDECIDED_PATCH, Replay, change_in, match_children
+from .rollback import ROLLBACK, Rollback, Undo
 from .scheduler import BRANCH_WAIT_MAX_S, Misfit, Scheduler
 
 if TYPE_CHECKING:
@@ -42,6 +43,9 @@ _LAST_CALL_S = 1.0
 _ABANDONED = (
     "belongs to a branch that gather or a TaskGroup has stopped after an error in another branch. Some work may not "
     "have been undone. Wait for all branches with asyncio.gather(..., return_exceptions=True)."
+)
+_REPLAY_OVER = (
+    "The job's undos cannot run, because its handler did not start or did not return when it was interrupted."
 )
 
 Cancels = Literal["always", "on_timeout", "never"]
@@ -74,6 +78,7 @@ class Execution:
 
     Attributes:
         verdict: The attempt's outcome, once the steps have decided it.
+        rollback: The job's rollback, if it is rolling back.
         interrupted: Is set when the handler has been told to stop.
         is_between_steps: True once the execution has finished, if it has left no function without an outcome.
     """
@@ -85,11 +90,15 @@ class Execution:
         lease: LeaseState,
         branches: Branches,
         cancel_handler: Callable[[], None],
+        output: Output | None = None,
     ) -> None:
         self._host, self._job, self._lease, self._cancel_handler = host, job, lease, cancel_handler
         self._branches, self.loop = branches, host.loop
         self._joins = branches.joins
-        self.output = Output(host, job)
+        self.output = output or Output(host, job)
+        self.rollback: Rollback | None = None
+        self._replay_over: Outcome | None = None
+        """The verdict that ends the replay of a rollback. It only counts if the undos do not follow."""
         self.replay = Replay(has_records=bool(job.steps_cursor))
         self._journal = Journal(host, job, self.output, self)
         self._scheduler = Scheduler(self, self._journal, branches, self.loop)
@@ -123,6 +132,11 @@ class Execution:
             await self._journal.confirm(None)
         await self._check_active()
         records = [self._record(name) for name in self._journal.records.by_name]
+        if ROLLBACK in self._journal.records.by_name:
+            self.rollback = self._scheduler.collecting = Rollback(self._journal.records)
+            self._replay_over = Failed(_REPLAY_OVER)
+            records = [one for one in records if one.created_version < self.rollback.start.created_version]
+            self.output.drop_logs()
         self._loaded_version = self._journal.records.version
         self._order.load(records)
         self._scheduler.is_catching_up = True
@@ -130,9 +144,10 @@ class Execution:
         if self.replay.is_over:
             self.output.release_logs()
 
-    def generation(self, name: str) -> int:
-        """Returns how often a retry or a revision has repeated a step that had completed."""
-        return self._journal.records.generations.get(name, 0)
+    def key_of(self, name: str) -> str:
+        """Returns the idempotency key of a step."""
+        generation = self._journal.records.generations.get(name, 0)
+        return f"{self._job.job_id}/{self._job.agent.iteration or 1}{f'.{generation}' if generation else ''}/{name}"
 
     def _record(self, name: str) -> pb.StepRecord:
         return self._journal.records.get(name)
@@ -140,11 +155,17 @@ class Execution:
     # Functions.
 
     async def begin_run(
-        self, step: StepRun, caller: Caller, max_attempts: int, reserve_usd: float, uncancellable: bool
+        self,
+        step: StepRun,
+        caller: Caller,
+        max_attempts: int,
+        reserve_usd: float,
+        uncancellable: bool,
+        undo: Undo | None,
     ) -> pb.StepRecord | None:
         """Returns a finished record, or None if the caller must run the function and then report how that went."""
         write = pb.StepWrite(name=step.name, max_attempts=max_attempts, uncancellable=uncancellable)
-        if is_finished(record := await self._claim(write, caller)):
+        if is_finished(record := await self._claim(write, caller, undo)):
             return (await self.receive([step.name], caller, "always"))[0]
         fill(write, after_version=self._order.position)  # It may be cancelled before it gets its final position.
         function = _Function(step, write, caller)
@@ -152,14 +173,18 @@ class Execution:
             await self._prepare([write], caller)
             if self._lease.is_stopping:  # The shutdown timeout could cut the function short.
                 await self.halt(Release())
-            is_announced = bool(reserve_usd or max_attempts or uncancellable) or self._must_announce()
+            is_announced = (
+                bool(reserve_usd or max_attempts or uncancellable or undo or self.rollback) or self._must_announce()
+            )
             self._started.append(step.name)
             self._functions[step.name] = function
             if reserve_usd:
                 self._reserving.add(step.name)
             self._review()
             if is_announced:
-                announcement = pb.StepWrite(reserve_usd=reserve_usd, begin=not reserve_usd)
+                announcement = pb.StepWrite(
+                    reserve_usd=reserve_usd, begin=not reserve_usd, undo_key=step.key if undo else ""
+                )
                 await self._journal.confirm(function.write_of(announcement))
         except asyncio.CancelledError:
             if step.name in self._functions and reserve_usd:
@@ -271,7 +296,8 @@ class Execution:
         record = await self._claim(write, caller, is_patch=is_undecided)
         if is_undecided:
             write.MergeFrom(pb.StepWrite(after_version=self._order.position, run=pb.StepOutcome(result_json="false")))
-            self.replay.patches.append(write)
+            if not self.rollback:
+                self.replay.patches.append(write)
             return None
         if record.result_json == "false":  # It took no place in the order when it was first returned.
             return None
@@ -282,15 +308,23 @@ class Execution:
         return (await self.receive([name], caller, "never"))[0]
 
     async def open(
-        self, writes: Sequence[pb.StepWrite], caller: Caller, *, is_start: bool = False, misfit: Misfit | None = None
+        self,
+        writes: Sequence[pb.StepWrite],
+        caller: Caller,
+        undos: Sequence[Undo] = (),
+        *,
+        is_start: bool = False,
+        misfit: Misfit | None = None,
     ) -> list[pb.StepRecord]:
         """Starts the waits or child jobs that are not recorded yet, and returns the records when it is their turn."""
         if caller in self._joins.spared and any(one.wait.signals or one.wait.question for one in writes):
             self._joins.stop(caller, writes[0].name)  # Its failed group could otherwise wait for ever.
         recorded = self._journal.records.by_name
         new = [write for write in writes if write.name not in recorded]
-        for write in [*(one for one in writes if one.name in recorded), *new]:
-            await self._claim(write, caller)
+        for write, undo in sorted(zip_longest(writes, undos), key=lambda pair: pair[0].name not in recorded):
+            await self._claim(write, caller, undo)
+            if undo:
+                fill(write, undo_key=self.key_of(write.name))
         if new:
             await self._prepare(new, caller)
         for at, write in enumerate(new):
@@ -298,7 +332,9 @@ class Execution:
         names = [write.name for write in writes]
         return await self.receive(names, caller, "never" if is_start else "always", is_start=is_start, misfit=misfit)
 
-    async def open_list(self, name: str, writes: Sequence[pb.StepWrite], caller: Caller) -> list[pb.StepRecord]:
+    async def open_list(
+        self, name: str, writes: Sequence[pb.StepWrite], caller: Caller, undos: Sequence[Undo]
+    ) -> list[pb.StepRecord]:
         """Gives each child of `call_all` the step that has its payload, and continues like `open`."""
         recorded = {}
         for index in count():
@@ -309,12 +345,12 @@ class Execution:
                 break
         indexes = match_children([write.call.fingerprint for write in writes], recorded)
         if indexes is None:
-            await self.halt(step_error("STEP_CHANGED", name, CHANGED_LIST))
+            await self.fail_call(caller, step_error("STEP_CHANGED", name, CHANGED_LIST))
         for index in recorded.keys() - indexes:  # The list has lost these payloads, so no branch will reach them.
             self._reach(f"{name}/{index}")
         for write, index in zip(writes, indexes, strict=True):
             fill(write, name=f"{name}/{index}")
-        return await self.open(writes, caller)
+        return await self.open(writes, caller, undos)
 
     async def receive(
         self,
@@ -345,26 +381,38 @@ class Execution:
     def _failure_of(self, names: Sequence[str]) -> pb.StepRecord | None:
         """Returns the error that a call is going to raise, if its steps have finished."""
         records = [self._record(name) for name in names]
+        if (rollback := self._scheduler.collecting) and any(map(rollback.hides, records)):
+            return None
         return failure_among(records) if all(is_finished(one) and not is_withdrawn(one) for one in records) else None
 
     # Starting a step.
 
-    async def _claim(self, write: pb.StepWrite, caller: Caller, *, is_patch: bool = False) -> pb.StepRecord:
+    async def _claim(
+        self, write: pb.StepWrite, caller: Caller, undo: Undo | None = None, *, is_patch: bool = False
+    ) -> pb.StepRecord:
         """Marks a name as used, and returns its stored record, which is empty for a new step."""
         await self._check_active()
         self._scheduler.on_call(caller)
         if (name := write.name) in self._used:
             remedy = "Give each step its own name, for example by adding the loop's index."
-            await self.halt(step_error("DUPLICATE_STEP", name, f"is used twice in this job. {remedy}", is_final=True))
+            await self.fail_call(
+                caller, step_error("DUPLICATE_STEP", name, f"is used twice in this job. {remedy}", is_final=True)
+            )
+        if undo and (problem := undo.closure.problem()):
+            await self.fail_call(caller, step_error("UNDO_VARIABLE_CHANGED", name, problem))
         self._used.add(name)
         record = self._record(name)
         if record.name:
             if change := change_in(record, write):
-                await self.halt(step_error("STEP_CHANGED", name, change))
+                await self.fail_call(caller, step_error("STEP_CHANGED", name, change))
             self._reach(name)
+            if undo and self.rollback:
+                self.rollback.undos[name] = undo
+            if undo and not record.undo_key and (is_finished(record) or record.kind == pb.STEP_KIND_CALL):
+                self._report(pb.StepWrite(name=name, undo_key=self.key_of(name)))
         elif not is_patch:
             if self.replay.patches:
-                await self.halt(step_error("STEP_CHANGED", self.replay.patches[0].name, UNDECIDED_PATCH))
+                await self.fail_call(caller, step_error("STEP_CHANGED", self.replay.patches[0].name, UNDECIDED_PATCH))
             self.output.write_logs()
         fill(write, inserted=record.inserted if record.name else not self.replay.is_over)
         return record
@@ -381,6 +429,7 @@ class Execution:
 
     async def _prepare(self, writes: Iterable[pb.StepWrite], caller: Caller) -> None:
         """Waits until new steps may start, and gives them the handler's position."""
+        await self._wait_if_collecting(caller)
         await self._scheduler.park(caller)
         self._starting += 1
         try:
@@ -447,6 +496,30 @@ class Execution:
     def _run_again(self, finished_step: str) -> None:
         self._stop(Suspend([finished_step], 1, self._journal.records.cursor))
 
+    # The replay of a rollback.
+
+    async def _wait_if_collecting(self, caller: Caller) -> None:
+        """Keeps the caller waiting until it is interrupted, because the replay never gets this record's outcome."""
+        if self._scheduler.collecting:
+            await self.receive([ROLLBACK], caller, "never")
+
+    async def hand_over(self) -> Execution:
+        """Interrupts what is left of the handler, and returns the execution that runs the undos."""
+        self._is_finishing = True
+        self._review()
+        await self.interrupted.wait()
+        if self.verdict not in (None, self._replay_over):
+            raise Interrupted
+        self._journal.close()
+        following = Execution(self._host, self._job, self._lease, Branches(), self._cancel_handler, self.output)
+        following.rollback, following.replay = self.rollback, Replay(has_records=False)
+        following._journal.records = self._journal.records
+        return following
+
+    def _give_up_if_stuck(self) -> None:
+        if not self._is_finishing:
+            self._host.on_interrupt(self._job, 0)
+
     # What the journal and the scheduler ask and report.
 
     @property
@@ -493,7 +566,9 @@ class Execution:
             self._stop(step_error(error.reason, name, f"was rejected: {error}", is_final=is_final))
 
     def suspend(self, names: list[str], count: int) -> None:
-        if self._cancelled:
+        if self._replay_over:
+            self._stop(self._replay_over)
+        elif self._cancelled:
             self._send_reports()  # Their confirmation leads to another review.
         else:
             self._stop(Suspend(names, count, self._journal.records.cursor))
@@ -506,7 +581,7 @@ class Execution:
             cause = f"an asyncio timeout of more than {BRANCH_WAIT_MAX_S:g} seconds would not survive that"
             remedy = "Use the step's own timeout argument, or job.first with a timeout."
         problem = f"has to wait, but the job cannot be suspended, because {cause} ({obstacle.place}). {remedy}"
-        self._stop(step_error("CANNOT_SUSPEND", name, problem))
+        self._stop(self._replay_over or step_error("CANNOT_SUSPEND", name, problem))
 
     # Stopping the handler.
 
@@ -520,6 +595,13 @@ class Execution:
             await self.halt(Failed(JobCancelledError(self._lease.cancelled or "LEASE_LOST")), abort=True)
         if self.verdict or self._is_finishing:
             await self.halt(None)
+
+    async def fail_call(self, caller: Caller, verdict: Outcome) -> NoReturn:
+        """Halts the execution. In the replay of a rollback, the other branches may still reach their undos."""
+        if self.rollback:
+            self.rollback.obstacle = self.rollback.obstacle or str(verdict)
+        await self._wait_if_collecting(caller)
+        await self.halt(verdict)
 
     async def halt(self, verdict: Outcome | None, *, abort: bool = False) -> NoReturn:
         """Sets the verdict if there is none, and interrupts the caller. `abort` does not let running steps finish."""
@@ -562,7 +644,9 @@ class Execution:
         self._unwound, self._interrupted_at = set(self._branches.in_steps), time.monotonic()
         self._cancel_handler()
         self.interrupted.set()
-        if self.verdict and not self._is_finishing:
+        if self.verdict and self.verdict is self._replay_over:  # The undos may take longer than the grace period.
+            self.loop.call_later(self._host.stuck_grace, self._give_up_if_stuck)
+        elif self.verdict and not self._is_finishing:
             self._host.on_interrupt(self._job, 0 if self._has_stuck_function else self._host.stuck_grace)
         self._scheduler.wake_all()
 
@@ -630,8 +714,10 @@ class Execution:
         if task not in self._branches.in_steps or self._failure_of(names):
             return False
         if not names:
-            return any(one.caller is task for one in self._functions.values())
+            return any(one.caller is task and not self._record(name).undo_key for name, one in self._functions.items())
         records = [self._record(name) for name in names]
+        if records[0].undo_key:
+            return False
         if records[0].kind == pb.STEP_KIND_CALL and not all(map(is_finished, records)):
             # The server makes a cancelled job wait for its children, which a retry may have sent back to their undo.
             return not any(self._record(name).error_reason == "JOB_CANCELLED" for name in self._used)

@@ -11,11 +11,13 @@ from corvo.v1 import output_pb2, step_pb2 as pb
 from corvo.v1.worker_pb2 import EnqueueRequest, FetchBatchJob, FrameError, UsageReport
 
 from ..connection import fill
-from ..outcome import Cancel, Continue, Discard, Done, Outcome, Suspend
+from ..failures import described
+from ..outcome import Cancel, Continue, Discard, Done, Failed, Outcome, Retry, RolledBack, Suspend
 from ..payload import Codec, parsed
 from ..requests import PAYLOAD_BYTES_DEFAULT
 from .records import is_finished
 from .results import Approval
+from .rollback import ROLLBACK
 
 _STEPS_MAX = 10_000
 _JOB_CANCELLED = {"state": pb.STEP_STATE_CANCELLED, "error_reason": "JOB_CANCELLED", "error": "The job was cancelled."}
@@ -51,6 +53,7 @@ class InMemorySteps:
         self._protected: set[str] = set()
         self._allowance = 0
         """How many more steps may undo earlier ones after a failure or timeout, although the job is cancelling."""
+        self._before_rollback: Outcome | None = None
         self._changes: list[pb.StepRecord] = []
         self.records: dict[str, pb.StepRecord] = {}
         self.output: list[output_pb2.OutputEntry] = []
@@ -114,6 +117,8 @@ class InMemorySteps:
 
     def conclude(self, outcome: Outcome) -> Outcome:
         """Returns what the server makes of the handler's outcome. Raises `ValueError` if `cancel_at` was not used."""
+        if self._before_rollback:
+            return self._before_rollback if isinstance(outcome, RolledBack) else outcome
         if not isinstance(outcome, (Done, Continue, Discard)):
             return outcome
         if self._cancel_at is not None and not self._is_cancelling and not isinstance(outcome, Discard):
@@ -126,6 +131,22 @@ class InMemorySteps:
         return (
             Cancel(f'the job was cancelled at step "{self._cancel_at}"') if is_cancelled and not has_failed else outcome
         )
+
+    def start_rollback(self, outcome: Outcome) -> bool:
+        """Takes the result of `conclude`, and returns True if the job has to run once more for its undos."""
+        job, records = self._job, list(self.records.values())
+        is_retried = job.attempt - job.attempts_before < job.max_retries
+        is_retried |= any(one.failures and not is_finished(one) for one in records)
+        has_ended = isinstance(outcome, (Cancel, Discard)) or (isinstance(outcome, (Failed, Retry)) and not is_retried)
+        if self._before_rollback or not (has_ended and any(one.undo_key for one in records)):
+            return False
+        self._before_rollback, self._is_cancelling, self._cancel_at = outcome, False, None
+        error = "" if isinstance(outcome, Cancel) else described(outcome)[0]
+        self._finish(ROLLBACK, kind=pb.STEP_KIND_ROLLBACK, state=pb.STEP_STATE_COMPLETED, error=error)
+        for record in records:
+            if not is_finished(record):
+                self._finish(record.name, **{**_STEP_CANCELLED, "error": "The job was rolled back."})
+        return True
 
     def _deliver(self) -> bool:
         """Finishes the children, questions and waits that can finish now. Returns False if there are none."""
@@ -155,6 +176,8 @@ class InMemorySteps:
             if len(write.run.result_json.encode()) > PAYLOAD_BYTES_DEFAULT:
                 message = f"a result can have at most {PAYLOAD_BYTES_DEFAULT} bytes"
                 return rejected("TOO_LARGE", message, pb.STEP_ACTION_FAIL_STEP)
+            if write.undo_key and write.call.detached:
+                return rejected("INVALID_VALUE", "a detached child cannot have an undo; remove one of the two options")
             for field, _ in write.call.job.ListFields():
                 if field.name in _NOT_FOR_CHILDREN:
                     return rejected("INVALID_VALUE", f"a child job cannot have {field.name}")
@@ -172,6 +195,8 @@ class InMemorySteps:
             self._withdraw(write)
         elif name not in self.records or self._is_open(name):
             self._record(write)
+        if write.undo_key and self.records[name].state != pb.STEP_STATE_CANCELLED:
+            self._change(name, undo_key=write.undo_key)
 
     def _record(self, write: pb.StepWrite) -> None:
         name, wait, call = write.name, write.wait, write.call

@@ -19,6 +19,7 @@ from .branches import Branches, Caller, Obstacle
 from .journal import Journal
 from .order import Order
 from .records import is_finished
+from .rollback import Rollback
 
 BRANCH_WAIT_MAX_S = 30.0
 """How long a job stays on its worker for a branch that is busy outside of steps, or for an asyncio timeout."""
@@ -28,6 +29,8 @@ _THREAD_TURN_S = 0.02
 """How long a thread that has received a result gets to make its next step call."""
 _THREAD_GRACE_S = 0.05
 """How long a handler with several threads must make no step call before it is suspended."""
+_MISSING_UNDO_S = 5.0
+"""The same for the replay of a rollback, while it lacks an undo."""
 _TURNS_MAX = 1_000
 """A branch that never rests must not keep the others from getting their results."""
 _POLL_AT_DEADLINE_S, _POLL_FIRST_S, _POLL_MAX_S = 0.025, 0.1, 5.0
@@ -72,6 +75,7 @@ class Scheduler:
 
     Attributes:
         is_catching_up: True while the handler may still receive results that earlier executions have received.
+        collecting: The rollback for which this execution collects the undos, if any.
         is_reacting: True from a delivery until the handler has come to rest.
     """
 
@@ -80,6 +84,7 @@ class Scheduler:
         self.order = Order()
         self.is_reacting = self._is_stopped = self._has_looked_once = False
         self.is_catching_up = False
+        self.collecting: Rollback | None = None
         self._starts: list[asyncio.Future[None]] = []
         self._calls: dict[asyncio.Future[None], _Call] = {}
         self._parked: dict[Caller, asyncio.Future[None]] = {}
@@ -195,13 +200,16 @@ class Scheduler:
             call.open_steps.clear()
             self.order.add_start(call.taken, record)
             return True
+        if self.collecting and self.collecting.hides(record):
+            return False
         if not is_finished(record):
             if record.kind not in (pb.STEP_KIND_UNSPECIFIED, pb.STEP_KIND_RUN):
                 self._poll_early(record)
             return False
         if call.misfit and record.trigger == pb.WAIT_TRIGGER_SIGNAL and (problem := call.misfit(record)):
             skip = pb.StepWrite(name=record.name, after_version=record.finished_version, skip_signal=problem)
-            self._journal.submit(skip)
+            if not self.collecting:
+                self._journal.submit(skip)
             return False
         call.open_steps.remove(record.name)
         if not call.open_steps:
@@ -302,6 +310,8 @@ class Scheduler:
             return
         grace = _THREAD_GRACE_S if self._branches.has_threads else 0
         least = _OVERDUE_S if held or withdrawn or is_blocked else grace
+        if self._branches.has_threads and self.collecting and self.collecting.lacks_undo:
+            least = _MISSING_UNDO_S
         least += self._journal.records.linger_ms / 1000
         if waited < least:
             self._review_in(least - waited)

@@ -7,7 +7,9 @@ import inspect
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any
+from typing import Any, Generic
+
+from typing_extensions import TypeVar
 
 from corvo.v1 import step_pb2 as pb
 
@@ -20,7 +22,9 @@ from ..threads import post
 from .branches import current_branches
 from .context import StepContext, current_step
 from .output import data_entry, text_entries
+from .rollback import UNDO_SUFFIX, Undo
 
+T = TypeVar("T", default=Any)
 _COUNTERS = ("input_tokens", "output_tokens", "cache_creation_tokens", "cache_read_tokens", "cost_usd")
 
 
@@ -133,6 +137,25 @@ class StepRun:
         if isinstance(result, Outcome):
             fill(self._report, error=described(result)[0] or "the step failed")
         return result
+
+
+class UndoRun(StepRun, Generic[T]):
+    """The optional argument of an undo, typed as `UndoRun[Result]`. Its `key` is the undo's own idempotency key.
+
+    Attributes:
+        original_key: The idempotency key of the step to undo.
+        completed: False if that step has failed or was interrupted, so that its action may or may not have happened.
+        result: The step's result, or None unless it has completed.
+        child_id, payload: The child's job ID and payload, or None if the step is a function.
+    """
+
+    def __init__(self, context: StepContext, record: pb.StepRecord, undo: Undo, result: T | None) -> None:
+        super().__init__(context, record.name + UNDO_SUFFIX, undo.timeout)
+        self.original_key = record.undo_key
+        self.completed = record.state == pb.STEP_STATE_COMPLETED
+        self.result = result
+        self.child_id = record.child_job_id or None
+        self.payload = undo.payload
 
 
 def _needs_argument(function: Callable[..., Any]) -> bool:

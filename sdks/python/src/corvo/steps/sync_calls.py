@@ -11,12 +11,14 @@ from ..job import JobDefinition
 from ..job_options import JobOptions
 from ..payload import MISSING
 from ..threads import run
-from .calls import Child, Default, In, StepFunction, Steps, T
+from .calls import Child, Default, In, StepFunction, Steps, T, UndoFunction
 from .context import StepContext
 from .results import Approval, Winner
 
 
-class _BlockingSteps(Steps):
+class BlockingSteps(Steps):
+    """The coroutines of `Steps` in a form that never suspends."""
+
     _blocking = True
 
     def __init__(self, context: StepContext) -> None:
@@ -42,7 +44,7 @@ class SyncSteps:
 
     @property
     def _steps(self) -> Steps:
-        return _BlockingSteps(self._context)
+        return BlockingSteps(self._context)
 
     def step(
         self,
@@ -54,6 +56,7 @@ class SyncSteps:
         max_attempts: int | None = None,
         timeout: Duration | None = None,
         uncancellable: bool = False,
+        undo: UndoFunction | None = None,
     ) -> T:
         """Runs a function on this thread and stores its result, or returns the stored result. See `Job.step`.
 
@@ -68,6 +71,7 @@ class SyncSteps:
                 max_attempts=max_attempts,
                 timeout=timeout,
                 uncancellable=uncancellable,
+                undo=undo,
             )
         )
 
@@ -128,6 +132,7 @@ class SyncSteps:
         detached: bool = False,
         payload_may_vary: bool = False,
         uncancellable: bool = False,
+        undo: UndoFunction | None = None,
         **options: Unpack[JobOptions],
     ) -> SyncChild[T]:
         """Enqueues a child job exactly once, and returns without waiting for it. See `Job.start`."""
@@ -140,6 +145,7 @@ class SyncSteps:
                     detached=detached,
                     payload_may_vary=payload_may_vary,
                     uncancellable=uncancellable,
+                    undo=undo,
                     **options,
                 )
             )
@@ -154,6 +160,7 @@ class SyncSteps:
         detached: bool = False,
         payload_may_vary: bool = False,
         uncancellable: bool = False,
+        undo: UndoFunction | None = None,
         **options: Unpack[JobOptions],
     ) -> T:
         """Enqueues a child job like `start`, and returns its result. Raises `StepFailed` if it does not complete."""
@@ -165,6 +172,7 @@ class SyncSteps:
                 detached=detached,
                 payload_may_vary=payload_may_vary,
                 uncancellable=uncancellable,
+                undo=undo,
                 **options,
             )
         )
@@ -178,6 +186,7 @@ class SyncSteps:
         detached: bool = False,
         payload_may_vary: bool = False,
         uncancellable: bool = False,
+        undo: UndoFunction | None = None,
         **options: Unpack[JobOptions],
     ) -> list[T]:
         """Runs one child job for each payload, and returns their results. See `Job.call_all`."""
@@ -189,6 +198,7 @@ class SyncSteps:
                 detached=detached,
                 payload_may_vary=payload_may_vary,
                 uncancellable=uncancellable,
+                undo=undo,
                 **options,
             )
         )
