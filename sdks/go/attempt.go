@@ -23,6 +23,9 @@ func (w *Worker) callHandler(ctx context.Context, d *Delivery) error {
 	}
 	return w.applyOnError(h, recoverPanic(func() error {
 		do := h.do
+		if d.currentRollback() != nil {
+			do = withRollback(do)
+		}
 		for i := len(w.middleware) - 1; i >= 0; i-- {
 			do = w.middleware[i](do)
 		}

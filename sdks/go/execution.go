@@ -43,10 +43,12 @@ type execution struct {
 	// mayBeSuspended is true if the server has suspended the job in response to an update, or may be doing so. The job can be
 	// delivered again before that response arrives.
 	mayBeSuspended atomic.Bool
+	// These two fields are set before the handler starts.
+	generations map[string]uint32 // of the keys; unlike the records, it can still be read after the execution
+	rollback    *rollback         // is nil unless the job is rolling back
 
 	mu           sync.Mutex // guards all the following fields
 	records      *stepRecords
-	generations  map[string]uint32 // of the keys; unlike the records, it can still be read after the execution
 	attemptsLeft int
 	calls        map[*stepCall]bool   // the calls that have yet to get their result
 	functions    map[string]*StepRun  // the functions that are running or being recorded
@@ -97,7 +99,13 @@ func (w *Worker) execute(ctx context.Context, d *Delivery) (err error) {
 			err = e.finish(err)
 		}
 	}()
-	return w.callHandler(context.WithValue(ctx, scopeKey{}, &scope{job: d}), d)
+	err = w.callHandler(context.WithValue(ctx, scopeKey{}, &scope{job: d}), d)
+	if d.currentRollback().isCollecting() { // a middleware has not called the handler, and may only postpone the rollback
+		if kind := outcomeOf(err).kind; kind != outcomeSnooze && kind != outcomeRelease && kind != outcomeRateLimited {
+			return e.rollBack(ctx, err)
+		}
+	}
+	return err
 }
 
 // currentExecution returns nil if the job has no steps so far.
@@ -207,8 +215,8 @@ func (e *execution) advance() {
 		if e.timer != nil {
 			e.timer.Stop()
 		}
-		w := e.job.worker
-		e.timer = time.AfterFunc(w.o.stuckGrace, func() { w.abandon(e.job, errHaltIgnored, e.outcome) })
+		w, o := e.job.worker, e.outcome
+		e.timer = time.AfterFunc(w.o.stuckGrace, func() { w.abandon(e.job, errHaltIgnored, o) })
 		close(e.drained)
 	}
 }
@@ -243,7 +251,7 @@ func (e *execution) halt(o *outcome) error {
 
 // haltLocked is like halt for a caller that holds e.mu. If the outcome is nil, it only advances the execution.
 func (e *execution) haltLocked(o *outcome) {
-	if e.outcome == nil {
+	if e.outcome == nil || (e.outcome == replayOver && o != nil) { // the undos that follow a replay can still be halted
 		e.outcome = o
 	}
 	e.advance()

@@ -185,6 +185,9 @@ func (d *Delivery) Checkpoint(ctx context.Context, checkpoint any) error {
 // Progress publishes the job's progress to the dashboard and to event subscribers. The value must encode as a JSON
 // object. It fails with [LeaseLost] if this worker no longer has the job.
 func (d *Delivery) Progress(ctx context.Context, progress any) error {
+	if d.currentRollback().isCollecting() {
+		return nil
+	}
 	_, err := d.beat(ctx, Beat{Progress: progress})
 	return err
 }
@@ -229,6 +232,9 @@ func (d *Delivery) Commit(ctx context.Context, commit Commit) (Committed, error)
 	ctx, cancel := withShutdownGrace(ctx)
 	defer cancel()
 	if e := d.currentExecution(); e != nil && (!commit.Keep || len(commit.Jobs) > 0) {
+		if e.rollback != nil {
+			return Committed{}, &Error{Reason: WrongState, Code: "failed_precondition", Message: "the job is rolling back, so a commit cannot finish it or add jobs"}
+		}
 		if err := e.haltedWith(); err != nil { // the handler has ignored the error of a step
 			return Committed{}, err
 		}

@@ -72,6 +72,9 @@ func (s scope) write(entry *corvov1.OutputEntry) {
 		return
 	}
 	isOwnLog := s.step == nil && entry.Kind == corvov1.OutputKind_OUTPUT_KIND_LOG
+	if r := d.currentRollback(); r != nil && s.step == nil && (r.isCollecting() || !isOwnLog) {
+		return
+	}
 	if e := d.currentExecution(); !isOwnLog || e == nil || !e.keepLog(entry) {
 		d.addOutput(entry, s.step)
 	}
@@ -110,7 +113,7 @@ func (d *Delivery) addOutput(entry *corvov1.OutputEntry, step *StepRun) {
 
 // rewriteOutput replaces the text and data of earlier executions if the handler has ended with less than they wrote.
 func (d *Delivery) rewriteOutput() {
-	if d.outputPosition == "" {
+	if d.outputPosition == "" || d.currentRollback() != nil {
 		return
 	}
 	if b := d.openOutput(); b != nil {

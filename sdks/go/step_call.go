@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"reflect"
 	"slices"
 	"strconv"
 
@@ -78,7 +79,7 @@ func StartDetached[R any](ctx context.Context, name string, payload Payload, opt
 func Call[R any](ctx context.Context, name string, payload Payload, options ...EnqueueOption) (result R, err error) {
 	c, err := newCall(ctx, kindCall, name)
 	if err == nil {
-		err = newChildren([]Payload{payload}, options, false).start(c)
+		err = newChildren[R]([]Payload{payload}, options, false).start(c)
 	}
 	if err == nil {
 		err = c.receive(func() error { return c.decode(c.decisive, &result) })
@@ -97,7 +98,7 @@ func CallAll[R any, P Payload](ctx context.Context, name string, payloads []P, o
 		return nil, err
 	}
 	results := make([]R, len(payloads))
-	list := newChildren(mapList(payloads, func(payload P) Payload { return payload }), options, false)
+	list := newChildren[R](mapList(payloads, func(payload P) Payload { return payload }), options, false)
 	if problem := list.assignNames(c); problem != nil {
 		return nil, c.fail(problem)
 	}
@@ -118,7 +119,7 @@ func CallAll[R any, P Payload](ctx context.Context, name string, payloads []P, o
 
 // startChild returns a handle even after an error, so that a handler that ignores the error does not panic.
 func startChild[R any](ctx context.Context, name string, payload Payload, options []EnqueueOption, detached bool) (*Child[R], error) {
-	child, list := &Child[R]{step: name}, newChildren([]Payload{payload}, options, detached)
+	child, list := &Child[R]{step: name}, newChildren[R]([]Payload{payload}, options, detached)
 	c, err := newCall(ctx, kindCall, name)
 	if err != nil {
 		return child, err
@@ -144,12 +145,25 @@ func awaitChild(ctx context.Context, name string) (*stepCall, error) {
 type children struct {
 	calls           []*corvov1.StepCall
 	isUncancellable bool
+	undo            *declaredUndo
 	problem         string // why one of them is invalid
 }
 
-func newChildren(payloads []Payload, options []EnqueueOption, detached bool) *children {
-	jobOptions := slices.DeleteFunc(slices.Clone(options), func(o EnqueueOption) bool { _, is := o.(callOption); return is })
+func newChildren[R any](payloads []Payload, options []EnqueueOption, detached bool) *children {
 	list := &children{isUncancellable: uncancellableChild.isAmong(options)}
+	var jobOptions []EnqueueOption
+	for _, option := range options {
+		switch option := option.(type) {
+		case callOption:
+		case UndoOption:
+			list.undo = &declaredUndo{UndoOption: option, resultType: reflect.TypeFor[R](), payloads: payloads}
+		default:
+			jobOptions = append(jobOptions, option)
+		}
+	}
+	if detached && list.undo != nil {
+		return &children{problem: "cannot have an undo, because its detached child could act after it; use Start, or remove WithUndo"}
+	}
 	for _, payload := range payloads {
 		job, err := Add(payload, jobOptions...).request()
 		switch {
@@ -181,6 +195,7 @@ func (list *children) start(c *stepCall) error {
 	if list.problem != "" {
 		return c.fail(misuse(InvalidArgument, c.name, list.problem))
 	}
+	c.undo = list.undo
 	c.mismatch = func(i int, record *corvov1.StepRecord) string {
 		if own := list.calls[i].Fingerprint; own == "" || record.Fingerprint == "" || own == record.Fingerprint {
 			return ""
@@ -193,7 +208,9 @@ func (list *children) start(c *stepCall) error {
 		for i, call := range list.calls {
 			if c.e.record(c.names[i]) == nil {
 				call.Job.Traceparent = cmp.Or(call.Job.Traceparent, trace)
-				writes = append(writes, c.placed(&corvov1.StepWrite{Name: c.names[i], Call: call, Uncancellable: list.isUncancellable}))
+				writes = append(writes, c.placed(&corvov1.StepWrite{
+					Name: c.names[i], Call: call, Uncancellable: list.isUncancellable, UndoKey: c.undoKey(c.names[i]),
+				}))
 			}
 		}
 		return c.e.write(c.name, writes...)

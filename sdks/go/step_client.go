@@ -42,7 +42,7 @@ type JobSteps struct {
 // StepInfo is the record of one step.
 type StepInfo struct {
 	Name string
-	// Kind is "run", "wait", "question" or "call".
+	// Kind is "run", "wait", "question" or "call", or "rollback" for the record that starts a rollback.
 	Kind string
 	// State is "open", "completed", "failed" or "cancelled".
 	State string
@@ -86,6 +86,8 @@ type StepInfo struct {
 	SkippedSignals int
 	// Fingerprint identifies the queue and the payload of a call. It is empty after [WithPayloadMayVary].
 	Fingerprint string
+	// UndoKey is the step's idempotency key if it has [WithUndo], and is empty otherwise.
+	UndoKey string
 }
 
 // UnreadSignal is a signal that no step has received yet.
@@ -144,7 +146,7 @@ func stepInfoOf(r *corvov1.StepRecord) StepInfo {
 		TriggerName: r.TriggerName, Approved: r.Approved, Actor: r.Actor, Note: r.Note, ChildJobID: r.ChildJobId,
 		Detached: r.Detached, ReservedUSD: r.ReservedUsd, CostEstimated: r.CostEstimated, HoldID: r.HoldId,
 		Failures: int(r.Failures), MaxAttempts: int(r.MaxAttempts), Inserted: r.Inserted, SkippedSignals: int(r.SkippedSignals),
-		Uncancellable: r.Uncancellable, ChildUndoUnfinished: r.ChildUndoUnfinished, Fingerprint: r.Fingerprint,
+		Uncancellable: r.Uncancellable, ChildUndoUnfinished: r.ChildUndoUnfinished, Fingerprint: r.Fingerprint, UndoKey: r.UndoKey,
 	}
 	if r.Trigger != corvov1.WaitTrigger_WAIT_TRIGGER_UNSPECIFIED {
 		info.Trigger = enumWord("WAIT_TRIGGER_", r.Trigger)

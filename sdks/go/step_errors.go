@@ -24,6 +24,7 @@ const (
 	JobCancelled    Reason = "JOB_CANCELLED"    // The job was asked to cancel. The error is a *CancelledError.
 	StepTimedOut    Reason = "TIMED_OUT"        // The step's function has exceeded its WithStepTimeout.
 	StepInterrupted Reason = "INTERRUPTED"      // The step's last attempt has ended without an outcome, for example in a crash.
+	RolledBack      Reason = "ROLLED_BACK"      // The attempt has run the last undo. Only middleware and worker events see this reason.
 )
 
 // StepError is the recorded failure of a step: its function has no attempts left or returned [Discard], its child job

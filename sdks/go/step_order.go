@@ -117,7 +117,7 @@ func (e *execution) watch(c *stepCall) {
 }
 
 func (c *stepCall) hasOutcome(r *corvov1.StepRecord) bool {
-	return isFinished(r) || (c.isStart && r != nil)
+	return (isFinished(r) && !c.e.rollback.hides(r.FinishedVersion)) || (c.isStart && r != nil)
 }
 
 // hasSucceeded reports whether a call that has its outcome returns a result.
@@ -253,7 +253,7 @@ func (e *execution) timeForSlowBranches(c *stepCall, now time.Time) time.Duratio
 	if c.goroutine == 0 || e.hasWaitedInVain || e.nextExpected() == nil {
 		return 0
 	}
-	left := overdueTime + e.records.linger - now.Sub(e.progressAt)
+	left := overdueTime + e.linger() - now.Sub(e.progressAt)
 	if e.hasWaitedInVain = left <= 0; e.hasWaitedInVain {
 		return 0
 	}
@@ -267,7 +267,7 @@ func (e *execution) timeForExpected(c *stepCall, at place, now time.Time) time.D
 	}
 	own, waited := cmp.Or(c.decisive, e.records.byName[c.names[0]]), now.Sub(e.progressAt)
 	for r := e.nextExpected(); r != nil && (place{r.AfterVersion, 0}).compare(at) < 0; r = e.nextExpected() {
-		wait := overdueTime + e.records.linger - waited
+		wait := overdueTime + e.linger() - waited
 		switch wasEarlier := isFinished(r) && r.FinishedVersion <= own.GetAfterVersion(); {
 		case wasEarlier && c.goroutine == 0: // it has been removed or moved
 			wait = 0
@@ -298,7 +298,7 @@ func (e *execution) timeForChildren(c *stepCall, now time.Time) (wait time.Durat
 		if r := e.records.byName[name]; isFinished(r) && placeOf(r).compare(c.place) < 0 {
 			patience := 2 * batonTime
 			if e.wasReceived(r) {
-				patience = overdueTime + e.records.linger
+				patience = overdueTime + e.linger()
 			}
 			if wait = max(wait, patience-now.Sub(c.calledAt)); wait == 0 && e.wasReceived(r) {
 				delete(e.unawaited, name)

@@ -32,9 +32,14 @@ type replay struct {
 func (e *execution) beginReplay() {
 	var lastVersion uint32
 	e.received, e.generations = make(map[uint32]bool), e.records.generations
+	e.rollback = e.findRollback()
 	for _, r := range e.records.byName {
+		if e.rollback.hides(r.CreatedVersion) {
+			continue
+		}
 		e.received[r.AfterVersion], e.received[r.ReceivedVersion] = true, true
-		if isWithdrawn(r) || Reason(r.ErrorReason) == BranchAbandoned { // its branch may be cancelled before it gets there
+		isNeeded := e.rollback != nil && e.rollback.missing[r.Name]
+		if (isWithdrawn(r) && !isNeeded) || Reason(r.ErrorReason) == BranchAbandoned { // its branch may be cancelled before it gets there
 			continue
 		}
 		e.expected = append(e.expected, r)
@@ -173,6 +178,9 @@ func (c *stepCall) postponePatch() bool {
 	c.skipsTurn = record.GetResultJson() == "false" // the first execution has not waited for it either
 	if record != nil || e.lastRecord == "" || e.claim(c, 0, nil) != nil {
 		return false
+	}
+	if e.rollback != nil {
+		return true
 	}
 	e.patches = append(e.patches, &corvov1.StepWrite{
 		Name: c.name, AfterVersion: e.position, Inserted: true, Run: &corvov1.StepOutcome{ResultJson: "false"},

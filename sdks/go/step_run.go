@@ -15,7 +15,11 @@ import (
 )
 
 // StepOption is an option of [Step].
-type StepOption func(*StepRun)
+type StepOption interface{ applyToStep(*StepRun) }
+
+type stepOption func(*StepRun)
+
+func (set stepOption) applyToStep(s *StepRun) { set(s) }
 
 // WithReserveUSD reserves this many US dollars in every budget that covers the job before the step's function runs, so that
 // parallel jobs cannot overrun a budget. The cost from [StepRun.Usage] replaces the reservation. If the amount does not fit,
@@ -23,20 +27,28 @@ type StepOption func(*StepRun)
 //
 // If the function reports no usage, or tokens without a cost, the whole amount is charged, even if it fails.
 // Report an empty [Usage] if it cost nothing.
-func WithReserveUSD(amount float64) StepOption { return func(s *StepRun) { s.reserveUSD = amount } }
+func WithReserveUSD(amount float64) StepOption {
+	return stepOption(func(s *StepRun) { s.reserveUSD = amount })
+}
 
 // WithStepAttempts sets how many attempts the step's function has in total, 1 to 1,000, which may be more or fewer than the
 // job has. After the last one, the step returns a [*StepError]. Default: as many as the job.
-func WithStepAttempts(n int) StepOption { return func(s *StepRun) { s.maxAttempts = &n } }
+func WithStepAttempts(n int) StepOption {
+	return stepOption(func(s *StepRun) { s.maxAttempts = &n })
+}
 
 // WithStepTimeout limits each attempt of the step's function to a positive duration. After it, the function's context is done,
 // with the cause [StepTimedOut]. If the function then fails, or has not returned after [WithStuckGrace], the attempt has failed
 // with that reason. A result that still arrives in time is recorded, because the action has happened. Default: no limit.
-func WithStepTimeout(d time.Duration) StepOption { return func(s *StepRun) { s.timeout = &d } }
+func WithStepTimeout(d time.Duration) StepOption {
+	return stepOption(func(s *StepRun) { s.timeout = &d })
+}
 
 // WithUncancellableStep lets the step's function start and finish although the job has been asked to cancel. Set it for steps
 // that undo work, such as a refund. A forced cancellation still stops the job, and so does cancelling the step's context.
-func WithUncancellableStep() StepOption { return func(s *StepRun) { s.isUncancellable = true } }
+func WithUncancellableStep() StepOption {
+	return stepOption(func(s *StepRun) { s.isUncancellable = true })
+}
 
 // StepRun is the argument of a step's function. Its methods are safe for concurrent use.
 type StepRun struct {
@@ -92,11 +104,15 @@ func Step[T any](
 	if err != nil {
 		return result, err
 	}
+	step := &StepRun{Name: name, call: c, resultType: reflect.TypeFor[T]()}
+	for _, option := range options {
+		option.applyToStep(step)
+	}
+	if c.undo != nil {
+		c.undo.timeout = step.timeout
+	}
 	err = c.start(func() *outcome {
-		step := &StepRun{Name: name, Key: c.e.stepKey(name), call: c, resultType: reflect.TypeFor[T]()}
-		for _, option := range options {
-			option(step)
-		}
+		step.Key = c.e.stepKey(name)
 		return step.run(func(ctx context.Context) (any, error) { return do(ctx, step) })
 	})
 	if err == nil {
@@ -112,8 +128,6 @@ func (e *execution) stepKey(name string) string {
 	if d.Agent != nil {
 		iteration = max(1, d.Agent.Iteration)
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
 	if generation := e.generations[name]; generation > 0 {
 		return fmt.Sprintf("%s/%d.%d/%s", d.ID, iteration, generation, name)
 	}
@@ -158,11 +172,12 @@ func (s *StepRun) named(write *corvov1.StepWrite) *corvov1.StepWrite {
 // begin tells the server about the function if a crash or a cancellation would depend on that, or makes the reservation. Once
 // the server has agreed, the function runs even if the execution halts, because that attempt counts.
 func (s *StepRun) begin() (mayRun bool, _ *outcome) {
-	e, write := s.call.e, s.named(&corvov1.StepWrite{ReserveUsd: s.reserveUSD})
+	e, write := s.call.e, s.named(&corvov1.StepWrite{ReserveUsd: s.reserveUSD, UndoKey: s.call.undoKey(s.Name)})
 	e.mu.Lock()
 	e.unfinished++
 	if s.reserveUSD == 0 { // a function that a budget may still reject must not delay the hold
-		write.Begin = len(e.records.byName) == 0 || e.attemptsLeft <= 0 || e.records.isCancelling || s.maxAttempts != nil || s.isUncancellable
+		write.Begin = len(e.records.byName) == 0 || e.attemptsLeft <= 0 || e.records.isCancelling || s.maxAttempts != nil ||
+			s.isUncancellable || write.UndoKey != "" || e.rollback != nil
 		e.functions[s.Name] = s
 	}
 	e.mu.Unlock()

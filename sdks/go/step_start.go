@@ -34,6 +34,8 @@ type stepCall struct {
 	goroutine uint64
 	// mismatch, if set, says how a record of the right kind differs from the call, or returns an empty string.
 	mismatch func(i int, record *corvov1.StepRecord) string
+	// undo is nil unless the call has WithUndo.
+	undo *declaredUndo
 	// turn gets nil when the call may return its result, or else the error with which it was withdrawn.
 	turn chan error
 
@@ -68,7 +70,11 @@ func (c *stepCall) start(work func() *outcome) error {
 		e.mu.Unlock()
 		return c.awaitHalt()
 	}
-	isNew, patches, problem := e.enter(c)
+	isNew, writes, problem := e.enter(c)
+	if problem != nil && e.rollback != nil {
+		e.mu.Unlock()
+		return c.fail(problem)
+	}
 	e.busy, c.isBusy = e.busy+1, true
 	e.haltLocked(problem)
 	if isNew {
@@ -77,7 +83,7 @@ func (c *stepCall) start(work func() *outcome) error {
 	}
 	e.mu.Unlock()
 	c.whileBusy(func() *outcome {
-		if o := e.write(c.name, patches...); o != nil || !isNew || c.isCancelled() {
+		if o := e.write(c.name, writes...); o != nil || !isNew || c.isCancelled() {
 			return o
 		}
 		if o := c.report(); o != nil {
@@ -114,12 +120,15 @@ func (c *stepCall) whileBusy(work func() *outcome) {
 	}
 }
 
-// enter registers a call. It returns whether a step has to start, and the patches that the call has decided. The caller
-// holds e.mu.
-func (e *execution) enter(c *stepCall) (isNew bool, patches []*corvov1.StepWrite, _ *outcome) {
+// enter registers a call. It returns whether a step has to start, and the writes for the patches and undos that the call
+// has decided. The caller holds e.mu.
+func (e *execution) enter(c *stepCall) (isNew bool, writes []*corvov1.StepWrite, _ *outcome) {
 	e.withdrawCancelledCalls()
 	e.arrive(c)
 	c.followsError = e.followsError(c)
+	if problem := c.checkUndo(); problem != nil {
+		return false, nil, problem
+	}
 	var isReplayed, isMissing, isOpen bool
 	for i, name := range c.names {
 		record := e.records.byName[name]
@@ -134,12 +143,12 @@ func (e *execution) enter(c *stepCall) (isNew bool, patches []*corvov1.StepWrite
 		return false, nil, misuse(InvalidArgument, c.name, problem)
 	}
 	if isReplayed && !c.isRepeated {
-		patches = e.reachRecord()
+		writes = append(e.reachRecord(), e.collectUndos(c)...)
 	}
 	if !c.skipsTurn {
 		e.watch(c)
 	}
-	return !c.isRepeated && (isMissing || (isOpen && c.kind == kindRun)), patches, nil
+	return e.rollback == nil && !c.isRepeated && (isMissing || (isOpen && c.kind == kindRun)), writes, nil
 }
 
 // claim marks one of a call's names as reached, and checks the call against its record. The caller holds e.mu.
@@ -265,7 +274,11 @@ func (c *stepCall) afterDeadline() <-chan time.Time {
 
 // fail halts the execution from a call that is not busy, and returns the error for the handler.
 func (c *stepCall) fail(o *outcome) error {
-	c.e.halt(o)
+	if c.e.rollback != nil {
+		c.park(o)
+	} else {
+		c.e.halt(o)
+	}
 	return c.awaitHalt()
 }
 

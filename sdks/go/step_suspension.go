@@ -44,7 +44,7 @@ func (e *execution) idle(now time.Time) time.Duration {
 	if e.mayHaveBranches && waited < branchTime {
 		return branchTime - waited
 	}
-	wait := e.records.linger - waited
+	wait := e.linger() - waited
 	var withdrawn, inGroup *stepCall
 	for c := range e.calls {
 		wait = max(wait, e.timeForExpected(c, lastPlace, now))
@@ -59,7 +59,7 @@ func (e *execution) idle(now time.Time) time.Duration {
 		if wait = e.timeForCancellation(withdrawn, waited); wait == 0 {
 			return batonTime
 		}
-	} else if wait == 0 && inGroup != nil {
+	} else if wait == 0 && inGroup != nil && (e.rollback == nil || e.rollback.lacksUndo()) {
 		if wait = e.timeForSiblings(now); wait == 0 && e.siblings == siblingsAtWork && e.lookedAt.After(e.progressAt) {
 			const problem = "cannot suspend the job, because that would cancel a goroutine that has been busy outside of steps for %v; " +
 				"move its work into a step, or wait for the goroutines with a sync.WaitGroup and the handler's context"
@@ -129,6 +129,10 @@ func (e *execution) timeForSiblings(now time.Time) time.Duration {
 // suspend halts the execution until enough steps have finished that one of the waiting calls may be able to continue. The
 // caller holds e.mu.
 func (e *execution) suspend(now time.Time) {
+	if e.rollback != nil {
+		e.outcome = replayOver
+		return
+	}
 	open, fewest := make(map[string]bool), math.MaxInt
 	for c := range e.calls {
 		for _, name := range c.names {

@@ -170,6 +170,9 @@ func waitStep(
 		}
 		if readSignal != nil && c.decisive.Trigger == corvov1.WaitTrigger_WAIT_TRIGGER_SIGNAL {
 			if misfit := readSignal(c.decisive); misfit != nil {
+				if c.e.rollback != nil {
+					return nil, c.fail(stepChanged(name, "has a signal that "+misfit.Error()))
+				}
 				c.skipSignal("it " + misfit.Error())
 				continue
 			}

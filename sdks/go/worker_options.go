@@ -4,6 +4,7 @@ package corvo
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -243,6 +244,10 @@ func logEvent(e WorkerEvent) {
 	switch e.Type {
 	case EventStarted, EventAcked, EventReleased, EventSuspended, EventCancelled:
 		return
+	case EventFailed:
+		if errors.Is(e.Err, RolledBack) {
+			return
+		}
 	case EventOrdered:
 		level = slog.LevelInfo
 	}

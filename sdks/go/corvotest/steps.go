@@ -16,6 +16,7 @@ import (
 	"connectrpc.com/connect"
 	"corvo.dev/corvo"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/bridge"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
@@ -83,6 +84,8 @@ type stepStore struct {
 	phase      cancellationPhase
 	// protected is how many more steps are safe from the cancellation, because they probably undo work after a failure or a timeout.
 	protected int
+	// beforeRollback is how the job would have ended without its rollback. It is nil if there is none.
+	beforeRollback *bridge.Attempt
 }
 
 func newStepStore(script Script, job *corvov1.FetchBatchJob) *stepStore {
@@ -153,15 +156,23 @@ func (s *stepStore) resume() bool {
 	}
 }
 
+// attemptsMax returns the job's number of attempts, or that of an open function if it is higher.
+func (s *stepStore) attemptsMax() int32 {
+	limit := s.job.MaxRetries
+	for _, record := range s.openRecords() {
+		limit = max(limit, int32(record.MaxAttempts))
+	}
+	return limit
+}
+
 // retry counts a failed attempt, also for the functions that it has interrupted. It returns false if no attempt is left.
 func (s *stepStore) retry() bool {
-	limit, hasFailedStep := s.job.MaxRetries, false
+	limit, hasFailedStep := s.attemptsMax(), false
 	for _, record := range s.openRecords() {
 		if s.begun[record.Name] {
 			s.fail(record, &corvov1.StepOutcome{Error: "The step was interrupted.", ErrorReason: string(corvo.StepInterrupted), Retryable: true})
 			hasFailedStep = hasFailedStep || (record.State == stateFailed && !record.Inserted)
 		}
-		limit = max(limit, int32(record.MaxAttempts))
 	}
 	if hasFailedStep { // the handler has yet to receive that failure, so this attempt does not count
 		s.job.AttemptsBefore = s.job.Attempt
@@ -292,6 +303,34 @@ func (s *stepStore) isUndone() bool {
 	return false
 }
 
+// startRollback returns true if an attempt that nothing retries leaves the job dead or cancelled, with steps to undo.
+func (s *stepStore) startRollback(attempt bridge.Attempt) bool {
+	if s.beforeRollback != nil || !slices.ContainsFunc(s.records, func(record *corvov1.StepRecord) bool { return record.UndoKey != "" }) {
+		return false
+	}
+	if (attempt.Outcome == "complete" || attempt.Outcome == "discard") && s.isUndone() {
+		attempt.Outcome = "cancel"
+	}
+	hasFailed := attempt.Outcome == "fail" || attempt.Outcome == "retry"
+	isDead := attempt.Outcome == "discard" || (hasFailed && s.attempts() >= s.attemptsMax())
+	if !isDead && attempt.Outcome != "cancel" {
+		return false
+	}
+	start := s.add(&corvov1.StepWrite{Name: "~rollback"})
+	if start.Kind = corvov1.StepKind_STEP_KIND_ROLLBACK; isDead {
+		start.Error = attempt.Err.Error()
+	}
+	s.finish(start, stateCompleted)
+	for _, record := range s.openRecords() {
+		record.Error, record.ErrorReason = "The job was rolled back.", "STEP_CANCELLED"
+		s.finish(record, stateCancelled)
+	}
+	if s.beforeRollback = &attempt; s.phase == cancellationRequested {
+		s.phase = cancellationHandled
+	}
+	return true
+}
+
 // withdraw records that the handler has cancelled a step. A wait gives back the signal that the handler has not received.
 func (s *stepStore) withdraw(record *corvov1.StepRecord) {
 	if record.Trigger == bySignal {
@@ -347,6 +386,7 @@ func (r *recorder) writeStep(write *corvov1.StepWrite) {
 		s.skipSignal(record, write.SkipSignal)
 	case write.Cancel:
 		s.withdraw(record)
+	case write.UndoKey != "" && !write.Begin && write.ReserveUsd == 0 && write.Call == nil: // a step that has started already has its key
 	case record.State == stateOpen:
 		r.changeOpenStep(record, write)
 	}
@@ -355,6 +395,7 @@ func (r *recorder) writeStep(write *corvov1.StepWrite) {
 func (r *recorder) changeOpenStep(record *corvov1.StepRecord, write *corvov1.StepWrite) {
 	s, usage := r.steps, cmp.Or(write.Run.GetUsage(), write.Settle)
 	record.Attempt, record.MaxAttempts, record.ReservedUsd, record.Usage = s.job.Attempt, write.MaxAttempts, write.ReserveUsd, cmp.Or(usage, record.Usage)
+	record.UndoKey = cmp.Or(write.UndoKey, record.UndoKey)
 	r.report("", "", usage)
 	switch run := write.Run; {
 	case run.GetError() != "":

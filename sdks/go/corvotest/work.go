@@ -64,7 +64,7 @@ const suspensionsMax = 1_000
 
 // WorkWith is like [Work], with a script for the job's durable steps. The handler runs again from the top after each wait, as
 // it does with a server. It stops at the first failed attempt, so set [Script].Retry or pass corvo.WithMaxAttempts(1) to test how
-// it handles a [corvo.StepError].
+// it handles a [corvo.StepError]. A job that fails for good or is cancelled runs its undos, and keeps its outcome if they complete.
 func WorkWith(t testing.TB, worker *corvo.Worker, payload corvo.Payload, script Script, options ...corvo.EnqueueOption) Done {
 	t.Helper()
 	r := recorderOf(t, worker.Client())
@@ -100,7 +100,8 @@ func (r *recorder) runsAgain(t testing.TB, attempt bridge.Attempt) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s, hasFailed := r.steps, attempt.Outcome == "fail" || attempt.Outcome == "retry"
-	runsAgain := r.committed == nil && ((attempt.Outcome == "suspend" && s.resume()) || (hasFailed && s.script.Retry && s.retry()))
+	runsAgain := r.committed == nil && ((attempt.Outcome == "suspend" && s.resume()) || (hasFailed && s.script.Retry && s.retry()) ||
+		s.startRollback(attempt))
 	if s.err != nil {
 		t.Fatal(s.err)
 	}
@@ -144,6 +145,9 @@ func (r *recorder) end(t testing.TB, attempt bridge.Attempt, before int) Done {
 	t.Helper()
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.steps.beforeRollback != nil && errors.Is(attempt.Err, corvo.RolledBack) {
+		attempt = *r.steps.beforeRollback
+	}
 	done := Done{Outcome: attempt.Outcome, Err: attempt.Err, Delay: attempt.Delay, Limit: attempt.Limit, Charges: attempt.Charges}
 	if step := r.committed; step != nil { // what the handler returned does not count
 		done = Done{Outcome: "complete", Result: raw(step.ResultJson), Charges: attempt.Charges}
@@ -157,7 +161,7 @@ func (r *recorder) end(t testing.TB, attempt bridge.Attempt, before int) Done {
 	isOver := done.Outcome == "complete" || done.Outcome == "discard"
 	if s := r.steps; s.script.CancelAt != "" && s.phase == cancellationNone && (isOver || done.Outcome == "suspend") {
 		t.Fatalf("corvotest: the job never reached the step %q in CancelAt; its outcome was %q, with the error %v", s.script.CancelAt, done.Outcome, done.Err)
-	} else if isOver && s.isUndone() {
+	} else if isOver && s.beforeRollback == nil && s.isUndone() {
 		done.Outcome = "cancel"
 	}
 	done.Checkpoints, done.Progress, done.Usage = r.checkpoints, r.progress, r.usage

@@ -26,7 +26,7 @@ type instruction struct {
 	SleepUntilStored, Edge, Returns, Result, Label, Suffix string
 
 	Group, Settle, Race, Then [][]instruction
-	Finally                   []instruction
+	Finally, Undo             []instruction
 	Pause                     *float64
 	Attempts, FailFirst, Text *int
 
@@ -57,8 +57,27 @@ func (i instruction) timeout() time.Duration {
 	return ms(*i.TimeoutMs)
 }
 
-func (i instruction) childOptions() []corvo.EnqueueOption {
+func (p interpreter) undo(i instruction) corvo.UndoOption {
+	return corvo.WithUndo(func(ctx context.Context, undo *corvo.UndoRun[any]) error {
+		event := object{
+			"event": "undid", "worker": p.worker, "step": cmp.Or(i.Step, i.Start, i.Call, i.CallAll), "label": i.Label,
+			"key": undo.Key, "originalKey": undo.OriginalKey, "completed": undo.Completed, "result": undo.Result,
+		}
+		if undo.ChildID != "" {
+			event["childId"], event["payload"] = undo.ChildID, undo.Payload
+		}
+		p.driver.write(event)
+		p.writer = undo.StepRun
+		_, err := p.run(ctx, i.Undo)
+		return err
+	})
+}
+
+func (p interpreter) childOptions(i instruction) []corvo.EnqueueOption {
 	options := i.Options.list()
+	if i.Undo != nil {
+		options = append(options, p.undo(i))
+	}
 	if i.PayloadMayVary {
 		options = append(options, corvo.WithPayloadMayVary())
 	}
@@ -166,9 +185,9 @@ func (p interpreter) execute(ctx context.Context, i instruction) (any, error) {
 	case i.Start != "":
 		return p.start(ctx, i)
 	case i.Call != "":
-		return corvo.Call[any](ctx, i.Call, payload(i.Queue, i.Payload), i.childOptions()...)
+		return corvo.Call[any](ctx, i.Call, payload(i.Queue, i.Payload), p.childOptions(i)...)
 	case i.CallAll != "":
-		return callAll(ctx, i)
+		return p.callAll(ctx, i)
 	case i.First != "":
 		return p.first(ctx, i)
 	case i.Patched != "":
@@ -232,6 +251,9 @@ func (p interpreter) step(ctx context.Context, i instruction) (any, error) {
 	if i.Uncancellable {
 		options = append(options, corvo.WithUncancellableStep())
 	}
+	if i.Undo != nil {
+		options = append(options, p.undo(i))
+	}
 	if i.Attempts != nil {
 		options = append(options, corvo.WithStepAttempts(*i.Attempts))
 	}
@@ -271,7 +293,7 @@ func pause(ctx context.Context, i instruction) error {
 	return ctx.Err()
 }
 
-func callAll(ctx context.Context, i instruction) (any, error) {
+func (p interpreter) callAll(ctx context.Context, i instruction) (any, error) {
 	payloads, places := make([]corvo.Payload, len(i.Payloads)), rand.Perm(len(i.Payloads))
 	for n, one := range i.Payloads {
 		if !i.Shuffle {
@@ -279,7 +301,7 @@ func callAll(ctx context.Context, i instruction) (any, error) {
 		}
 		payloads[places[n]] = payload(i.Queue, one)
 	}
-	results, err := corvo.CallAll[any](ctx, i.CallAll, payloads, i.childOptions()...)
+	results, err := corvo.CallAll[any](ctx, i.CallAll, payloads, p.childOptions(i)...)
 	values := make([]any, len(results))
 	for n := range results {
 		values[n] = results[places[n]]
@@ -292,7 +314,7 @@ func (p interpreter) start(ctx context.Context, i instruction) (any, error) {
 	if i.Detached {
 		start = corvo.StartDetached[any]
 	}
-	child, err := start(ctx, i.Start, payload(i.Queue, i.Payload), i.childOptions()...)
+	child, err := start(ctx, i.Start, payload(i.Queue, i.Payload), p.childOptions(i)...)
 	p.children.Store(i.Start, child)
 	return child.ID, err
 }
