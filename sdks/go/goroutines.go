@@ -4,8 +4,11 @@ package corvo
 
 import (
 	"bytes"
+	"maps"
+	"reflect"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -72,16 +75,11 @@ const (
 // stateOfSiblings says whether a goroutine is at work that the same function has started for the same parent as one of the
 // waiting goroutines or their ancestors, as for the members of an errgroup. Background goroutines of libraries do not count.
 func stateOfSiblings(waiting []uint64) siblingState {
-	all := listGoroutines()
+	all := listGoroutines(patientListShare)
 	if all == nil {
 		return siblingsUnknown
 	}
-	isWaiting, origins := make(map[uint64]bool), make(map[string]bool)
-	for _, id := range waiting {
-		for ; all[id].origin != "" && !all[id].isHandler && !isWaiting[id]; id = all[id].parent {
-			isWaiting[id], origins[all[id].origin] = true, true
-		}
-	}
+	isWaiting, origins := lineageOf(all, waiting)
 	for id, g := range all {
 		if origins[g.origin] && !isWaiting[id] && !g.isBlocked {
 			return siblingsAtWork
@@ -90,19 +88,60 @@ func stateOfSiblings(waiting []uint64) siblingState {
 	return siblingsIdle
 }
 
+// lineageOf returns some goroutines with their ancestors below the handler's goroutine, and the origins of all these.
+func lineageOf(all map[uint64]goroutineInfo, ids []uint64) (lineage map[uint64]bool, origins map[string]bool) {
+	lineage, origins = make(map[uint64]bool), make(map[string]bool)
+	for _, id := range ids {
+		for ; all[id].origin != "" && !all[id].isHandler && !lineage[id]; id = all[id].parent {
+			lineage[id], origins[all[id].origin] = true, true
+		}
+	}
+	return lineage, origins
+}
+
+// isBranchRunning reports whether the holder of a baton is running, or a goroutine to which it may have passed its result:
+// one that it has started, or a sibling or an ancestor of any known branch. It returns false if there are too many to look.
+func isBranchRunning(handler, holder uint64, waiting map[uint64]bool) bool {
+	all := listGoroutines(urgentListShare)
+	lineage, origins := lineageOf(all, append(slices.Collect(maps.Keys(waiting)), holder))
+	for id := range lineage {
+		if parent := all[id].parent; handler == 0 && all[parent].isHandler {
+			handler = parent
+		}
+	}
+	for id, g := range all {
+		isChild := holder != 0 && g.parent == holder && !strings.HasPrefix(g.origin, ownPackage+".")
+		if g.isRunning && !waiting[id] && (id == handler || origins[g.origin] || isChild) {
+			return true
+		}
+	}
+	return false
+}
+
+var ownPackage = reflect.TypeFor[execution]().PkgPath()
+
+// isRunning reports whether a goroutine needs only CPU time to go on. That includes waiting for the runtime's or the SDK's locks.
+func isRunning(header, frames []byte) bool {
+	has := func(state string) bool { return bytes.Contains(header, []byte(state)) }
+	return slices.ContainsFunc([]string{"[running", "[runnable", "[preempted", "[copystack", "[GC ", "[semacquire"}, has) ||
+		(has("[sync.Mutex") && (bytes.Contains(frames, []byte("corvo.newCall(")) || bytes.Contains(frames, []byte("corvo.(*stepCall)."))))
+}
+
 type goroutineInfo struct {
 	origin    string // such as "main.f in goroutine 7"
 	parent    uint64
 	isHandler bool
+	isRunning bool
 	// isBlocked is true if the goroutine waits for a single channel, which is usually that of another branch.
 	isBlocked bool
 }
 
 const (
 	// A list of the goroutines stops the process for a few microseconds for each of them. It is therefore not made beyond
-	// this number, and at most for one part in goroutineListShare of the time.
+	// this number, and at most for one part in 100 of the time, or one in 20 while a result is held back for it.
 	goroutinesListedMax = 2_000
-	goroutineListShare  = 100
+	patientListShare    = 100
+	urgentListShare     = 20
 )
 
 // goroutineList is shared by all the jobs that ask for it before it is made.
@@ -111,14 +150,14 @@ var goroutineList struct {
 	byID   map[uint64]goroutineInfo
 	number int // counts the lists, because times cannot be compared across the virtual clocks of testing/synctest
 	madeAt time.Time
-	pause  time.Duration // from madeAt until the next list
+	took   time.Duration
 }
 
 // listGoroutines describes the goroutines of the process at some time after the call. It returns nil if there are too many.
-func listGoroutines() map[uint64]goroutineInfo {
+func listGoroutines(share time.Duration) map[uint64]goroutineInfo {
 	l := &goroutineList
 	l.Lock()
-	outdated, wait := l.number, l.pause-time.Since(l.madeAt).Abs()
+	outdated, wait := l.number, max(share*l.took, time.Millisecond)-time.Since(l.madeAt).Abs()
 	l.Unlock()
 	time.Sleep(wait)
 	l.Lock()
@@ -134,7 +173,7 @@ func listGoroutines() map[uint64]goroutineInfo {
 	traces := make([]byte, (count+32)*4096)
 	startedAt := time.Now()
 	size := runtime.Stack(traces, true)
-	l.pause = min(max(goroutineListShare*time.Since(startedAt), time.Millisecond), time.Second)
+	l.took = min(time.Since(startedAt), 10*time.Millisecond) // any more was probably spent waiting for a core
 	if size == len(traces) {
 		return nil
 	}
@@ -144,7 +183,7 @@ func listGoroutines() map[uint64]goroutineInfo {
 		_, origin, _ := bytes.Cut(frames, []byte("\ncreated by "))
 		origin, _, _ = bytes.Cut(origin, []byte("\n"))
 		l.byID[numberAfterGoroutine(header)] = goroutineInfo{
-			origin: string(origin), parent: numberAfterGoroutine(origin),
+			origin: string(origin), parent: numberAfterGoroutine(origin), isRunning: isRunning(header, frames),
 			isHandler: bytes.Contains(frames, []byte(handlerFrame)), isBlocked: bytes.Contains(header, []byte("[chan ")),
 		}
 	}

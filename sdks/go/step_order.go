@@ -5,12 +5,14 @@ package corvo
 //
 // Results are delivered one at a time. Go has no event loop that would say when a goroutine has dealt with its result, so a
 // delivery comes with a baton. Its next step call hands it back. The goroutine may also just end, so the baton returns by
-// itself after a short time. A handler with one call at a time never waits for it.
+// itself after a short time, once a look at the goroutines shows that none of them is computing or waiting for a core.
+// A handler with one call at a time never waits for it.
 //
 // All methods expect the caller to hold the execution's mutex, except for accept.
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -19,16 +21,18 @@ import (
 )
 
 const (
-	// batonTime is longer than the time for which a busy operating system usually leaves a thread without a core.
+	// batonTime is how long a holder may block before its next call. Most holders call sooner, which saves a look at the goroutines.
 	batonTime = 20 * time.Millisecond
 	// handoverTime is what remains of that time once another goroutine has called a step. That goroutine may have taken over
 	// the holder's work, or may belong to a branch that has nothing to do with it.
 	handoverTime = time.Millisecond
 	// After this many holders have used up that time, the handler is taken to run a pool, which must not pause at every result.
 	handoversMax = 50
-	// After this many batons have not come back, the results that have piled up are those of a fan-out whose goroutines
-	// just end. They still get their results in order, but without a pause.
+	// After this many batons have not come back, the goroutines are taken to just end, and a baton lasts only for handoverTime.
 	batonsLostMax = 3
+	// If more than this many calls are waiting at that point, a look after each result would be too slow. They still get their
+	// results in order, but without a baton.
+	narrowFanOutMax = 16
 	// branchTime is how long a goroutine gets to reach its next step if nothing says that it has one.
 	branchTime = 20 * time.Millisecond
 	// schedulingTime is how long a goroutine gets to reach a recorded step that may as well come before or after the others.
@@ -49,6 +53,10 @@ type deliveryOrder struct {
 	unawaited            map[string]bool // children that the handler has started, and is not waiting for
 	offered              *stepCall       // has its turn, and has not yet returned
 	batonDueAt           time.Time       // is zero unless a goroutine has the baton
+	isBatonOut           bool            // no call has handed the baton back, although its time may be over
+	isWideFanOut         bool
+	rest                 *restCheck // is nil until the latest delivery needs one
+	handlerGoroutine     uint64     // is 0 until that goroutine has called a step
 	batonHolder          uint64
 	isHandingOver        bool // another goroutine has called a step since the holder got the baton
 	handovers            int
@@ -60,6 +68,12 @@ type deliveryOrder struct {
 	skipped map[string]int
 	// hasWaitedInVain is true once an inserted result has given up waiting for a busy goroutine.
 	hasWaitedInVain bool
+}
+
+// restCheck finds out whether the handler's goroutines have come to rest since a delivery.
+type restCheck struct {
+	startedAt, nextLookAt time.Time
+	isLooking, isAtRest   bool
 }
 
 // place is where an outcome stands in the order of deliveries.
@@ -89,15 +103,17 @@ func (e *execution) arrive(c *stepCall) {
 	c.calledAt, c.after = time.Now(), e.position
 	e.progressAt = c.calledAt
 	if c.goroutine == e.batonHolder || c.goroutine == 0 || e.handovers >= handoversMax {
-		e.batonDueAt = time.Time{}
+		e.batonDueAt, e.isBatonOut = time.Time{}, false
 	} else if !e.batonDueAt.IsZero() && !e.isHandingOver {
 		e.batonDueAt, e.isHandingOver = c.calledAt.Add(handoverTime), true
 	}
 	if c.goroutine == 0 {
-		e.ownCalls++
+		if e.ownCalls++; e.handlerGoroutine == 0 {
+			e.handlerGoroutine = goroutineID()
+		}
 	}
 	if c.goroutine == 0 || len(e.ready) == 0 {
-		e.batonsLost = 0
+		e.batonsLost, e.isWideFanOut = 0, false
 	}
 	e.mayHaveBranches = e.mayHaveBranches || c.goroutine != 0 || c.isCancellable
 }
@@ -190,6 +206,9 @@ func (e *execution) deliverNext(now time.Time) time.Duration {
 		}
 	}
 	for e.offered == nil && len(e.calls) > 0 {
+		if wait := e.timeForRest(now); wait > 0 {
+			return wait
+		}
 		c, wait := e.takeReady(now)
 		switch {
 		case c == nil && e.caughtUp != nil && now.Sub(e.progressAt) < schedulingTime:
@@ -210,6 +229,45 @@ func (e *execution) deliverNext(now time.Time) time.Duration {
 		return batonTime
 	}
 	return 0
+}
+
+// timeForRest returns how long to wait for goroutines that are computing or waiting for a core. That time has passed proves
+// nothing on a busy machine, so this check comes before a result overtakes a baton or a recorded step.
+func (e *execution) timeForRest(now time.Time) time.Duration {
+	isOverdue := e.mayHaveBranches && e.nextExpected() != nil && now.Sub(e.progressAt) >= branchTime
+	if (!e.isBatonOut && !isOverdue) || (len(e.ready)+len(e.readyInserted) == 0 && e.caughtUp == nil) {
+		return 0
+	}
+	if e.rest == nil {
+		e.rest = &restCheck{startedAt: now}
+	}
+	check, holder := e.rest, e.batonHolder
+	switch {
+	case check.isAtRest:
+		return 0
+	case check.isLooking:
+		return overdueTime
+	case now.Before(check.nextLookAt):
+		return check.nextLookAt.Sub(now)
+	}
+	handler, waiting, name := e.handlerGoroutine, make(map[uint64]bool), ""
+	for c := range e.calls {
+		waiting[cmp.Or(c.goroutine, handler)], name = true, c.name
+	}
+	check.isLooking = true
+	go func() {
+		isRunning, waited := isBranchRunning(handler, holder, waiting), now.Sub(check.startedAt)
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		check.isLooking, check.isAtRest, check.nextLookAt = false, !isRunning, time.Now().Add(min(waited/2, time.Second))
+		if isRunning && waited >= branchTimeMax && e.rest == check && e.outcome == nil {
+			const problem = "cannot return in an order that a replay would repeat, because another goroutine has been computing " +
+				"outside of steps for %v; move that work into a step"
+			e.outcome = outcomeOf(stepProblem(StepChanged, name, fmt.Sprintf(problem, branchTimeMax)))
+		}
+		e.advance()
+	}()
+	return overdueTime
 }
 
 // takeReady removes and returns the next call that may have its result. If there is none, it says how soon to try again.
@@ -348,8 +406,12 @@ func (c *stepCall) accept() {
 	default:
 		e.reports = append(e.reports, &corvov1.StepWrite{Name: r.Name, AfterVersion: e.position, Handled: true})
 	}
-	if e.batonsLost < batonsLostMax {
-		e.batonDueAt, e.batonHolder, e.isHandingOver = e.progressAt.Add(batonTime), c.goroutine, false
+	lasts := batonTime
+	if e.batonsLost >= batonsLostMax {
+		lasts, e.isWideFanOut = handoverTime, e.isWideFanOut || len(e.calls) > narrowFanOutMax
+	}
+	if e.rest, e.isBatonOut = nil, !e.isWideFanOut; e.isBatonOut {
+		e.batonDueAt, e.batonHolder, e.isHandingOver = e.progressAt.Add(lasts), c.goroutine, false
 	}
 	e.advance()
 }

@@ -108,6 +108,53 @@ func TestTheCallOfAnotherGoroutineDoesNotOvertakeAResult(t *testing.T) {
 	})
 }
 
+// The clock is real, because a virtual one stands still while a goroutine computes. A slow machine cannot make the test fail.
+func TestAResultDoesNotOvertakeAGoroutineThatIsStillComputing(t *testing.T) {
+	for _, how := range []string{"alone", "after another call", "after three have ended", "in a new goroutine"} {
+		t.Run(how, func(t *testing.T) {
+			started, received, order := make(chan struct{}), make(chan struct{}), make(chan string, 2)
+			compute := func(context.Context) error {
+				close(received)
+				for start := time.Now(); len(order) == 0 && time.Since(start) < 200*time.Millisecond; {
+				}
+				order <- "a"
+				return nil
+			}
+			var called, ended sync.WaitGroup
+			called.Add(1)
+			branches := []func(context.Context) error{func(ctx context.Context) error {
+				<-started
+				err := step(ctx, "a", func(context.Context) error { called.Done(); ended.Wait(); return nil })
+				if how == "in a new goroutine" {
+					return errors.Join(err, group(ctx, compute))
+				}
+				return errors.Join(err, compute(ctx))
+			}, func(ctx context.Context) error {
+				start := sync.OnceFunc(func() { close(started) })
+				if how == "after another call" {
+					start()
+					<-received
+				}
+				err := step(ctx, "b", func(context.Context) error { start(); <-received; return nil })
+				order <- "b"
+				return err
+			}}
+			for i := 0; i < 3 && how == "after three have ended"; i++ {
+				called.Add(1)
+				ended.Add(1)
+				branches = append(branches, func(ctx context.Context) error {
+					defer ended.Done()
+					return step(ctx, fmt.Sprint(i), func(context.Context) error { called.Done(); called.Wait(); return nil })
+				})
+			}
+			done := play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error { return group(ctx, branches...) })
+			if first := <-order; first != "a" || done.Err != nil {
+				t.Fatalf("the handler saw %s first, and returned %v", first, done.Err)
+			}
+		})
+	}
+}
+
 func TestAFunctionThatHasPassedItsContextsDeadlineDoesNotRunAgain(t *testing.T) {
 	withVirtualClock(t, func(t *testing.T) {
 		runs, limit := 0, 100*time.Millisecond
