@@ -214,7 +214,8 @@ const texts = {
   expired: "skipped because the job has expired",
   steps:
     "skipped because the job has steps or belongs to one, and the file has workflows only for unfinished jobs. Restore a full backup to keep its steps, or remove step_count and parent_step from the job to run it from the start",
-  cancelling: "skipped because the job is being cancelled. Let it finish undoing its steps on the old server",
+  cancelling:
+    "skipped because the job is being cancelled or rolled back. Let it finish undoing its steps on the old server",
   tooLarge: "skipped because the job's steps and signals exceed 16 MiB. Restore a full backup instead",
   withoutChild:
     "skipped because the job waits for a child that was not imported. Include the child's state, or stop the workers and export again",

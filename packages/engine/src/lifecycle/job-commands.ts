@@ -137,7 +137,7 @@ function retry(s: State, c: Command): Refusal | undefined {
     const revived = liveJobRow(s, seq);
     if (s.needsResponse && revived !== -1) holdReason = holdsOf(s, revived).at(0)?.reason;
   } else if (s.jobs.hasFlag(row, cancellingFlag) && (state !== JobState.retrying || fromStep !== "" || fromStart)) {
-    const message = `Job "${job.id}" is being cancelled. Retry it when it has finished, or stop it now with "force" (corvo cancel --force).`;
+    const message = `Job "${job.id}" is being cancelled or rolled back. Retry it when it has finished, or stop it now with "force" (corvo cancel --force).`;
     return wrongState(message);
   } else if (fromStep !== "" || fromStart) {
     const message = `Job "${job.id}" is ${jobStateNames[state]}. Only a finished job can repeat its steps, so cancel it first, with --force to keep its handler from undoing them. If it is a child job, that also fails its parent's step.`;

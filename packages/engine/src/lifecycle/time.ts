@@ -94,7 +94,7 @@ function expire(s: State, row: number): void {
   change.failure = true;
   change.attempt = jobs.attempt(row);
   change.atMs = s.logTimeMs;
-  change.error = expiredText;
+  change.error = s.hooks.extendFinalError.first(jobs.flags(row), s, row, expiredText) ?? expiredText;
   const seq = jobs.seq(row);
   const createdMs = jobs.createdMs(row);
   jobs.setFailedMs(row, s.logTimeMs);

@@ -215,17 +215,29 @@ function wasMovedOutOfReach(s: State, row: number, caller: Tenant): boolean {
   return findQueue(s, buf, queueStart, queueEnd, tenantOfJob(s, row)) !== s.queueOfJob(row);
 }
 
+/** Reports whether the job of this call has an undo, or one of the jobs that have called that job in turn. */
+function hasCallerWithUndo(s: State, first: Step | undefined): boolean {
+  for (let call = first; call !== undefined && !readStep(call).detached; ) {
+    const caller = liveJobRow(s, call.jobSeq);
+    if (findJournal(s, caller)!.hadUndo) return true;
+    s.work.archivedBytes += workOfRow;
+    call = findOrigin(s, caller);
+  }
+  return false;
+}
+
 /** Cancels a child whose call has ended or is being cancelled, and lets one continue whose call has been reopened. */
 export function alignChild(s: State, seq: number, force: boolean): void {
   const row = liveJobRow(s, seq);
   if (row === -1 || !isVisible(s, row)) return;
   const call = findOrigin(s, row);
-  // A handler that has only lost its lease could still act after its parent's undo.
-  const letsAttemptFinish =
-    s.jobs.state(row) === JobState.active && call && findJournal(s, liveJobRow(s, call.jobSeq))!.hadUndo;
+  // A handler that has only lost its lease could still act after an ancestor's undo.
+  const letsAttemptFinish = s.jobs.state(row) === JobState.active && hasCallerWithUndo(s, call);
   if (!call?.isOpen)
     requestCancellation(s, row, { reason: "its parent no longer waits for it", force, letsAttemptFinish });
-  else if (call.isCancelling)
-    requestCancellation(s, row, { reason: "its parent is being cancelled", letsAttemptFinish });
-  else withdrawCancellation(s, row);
+  else if (call.isCancelling) {
+    const { hasRollback } = findJournal(s, liveJobRow(s, call.jobSeq))!;
+    const reason = hasRollback ? "its parent is rolling back" : "its parent is being cancelled";
+    requestCancellation(s, row, { reason, letsAttemptFinish });
+  } else withdrawCancellation(s, row);
 }

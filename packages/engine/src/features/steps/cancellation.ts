@@ -16,11 +16,11 @@ import { encodeUtf8, numericKey } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { workOfSkippedRow } from "../../core/wait-links.js";
-import { cancellingFlag } from "../../lifecycle/cancellation.js";
+import { cancellingFlag, rollBackCancelled } from "../../lifecycle/cancellation.js";
 import { cancelJob } from "../../lifecycle/finish.js";
 import { holdsOf, mayCancel, removeHold } from "../../lifecycle/holds.js";
 import { bringForward } from "../../lifecycle/job-commands.js";
-import { interruptWorker } from "../../lifecycle/leases.js";
+import { interruptWorker, revokeLease } from "../../lifecycle/leases.js";
 import { resume, suspendedFlag } from "../../lifecycle/suspension.js";
 import { alignChildLater, type Call } from "./calls.js";
 import { keepDeadline, takeDeadlineMs } from "./carry-over.js";
@@ -31,6 +31,7 @@ import { listening } from "./listeners.js";
 import { addStep, findStep, readStep, toTimestamp, workOfRow } from "./records.js";
 import { repeatSteps } from "./retry.js";
 import { continueRollback, hasRolledBackCancellation } from "./rollback.js";
+import { isUnfinishedWithUndo, stepsToUndo } from "./rollback-records.js";
 import { hasChild, isJobCancelled, type Selection } from "./selection.js";
 import { hasWaitedInVain, setbackVersion } from "./setbacks.js";
 import {
@@ -43,6 +44,7 @@ import {
   stepsOf,
   stepTable,
 } from "./tables.js";
+import { recordsOf } from "./unfinished-undos.js";
 import type { Wait } from "./waits.js";
 
 /** After the request, at most this many further failures protect the steps that follow them. */
@@ -85,8 +87,8 @@ export function deferCancellation(s: State, row: number, request: CancelRequest)
   }
   // A job that is held instead of dying has already shown its handler the failure.
   const hasFailed = holdsOf(s, row).some(({ kind }) => kind === HoldKind.FAILED_SEQUENCE) && mayCancel(s, row);
-  if (run.journal.hasRollback) return !hasFailed || undefined;
-  if (s.jobs.hasFlag(row, cancellingFlag)) return !request.isOverBudget || isAboutToReceive(run) || undefined;
+  if (run.journal.hasRollback) return !hasFailed || stepsToUndo(recordsOf(s, row)).length > 0 || undefined;
+  if (s.jobs.hasFlag(row, cancellingFlag)) return !request.isOverBudget || isAboutToReceive(run) || rollBackNow(run);
   if ((run.journal.steps === 0 && !request.letsAttemptFinish) || hasFailed) return undefined;
   const reason = request.reason === undefined ? undefined : encodeUtf8(request.reason);
   if (reason !== undefined) updateFacts(s, row, { releaseReason: reason });
@@ -96,6 +98,14 @@ export function deferCancellation(s: State, row: number, request: CancelRequest)
   else runSoon(run);
   s.emitJobEvent(EventType.cancelling, row);
   if (reason !== undefined) s.events.setReason(reason);
+  return true;
+}
+
+/** Takes a running job from its worker and starts its rollback, if it has undos. */
+function rollBackNow({ s, row }: Run): true | undefined {
+  if (s.jobs.state(row) !== JobState.active || stepsToUndo(recordsOf(s, row)).length === 0) return undefined;
+  revokeLease(s, row);
+  rollBackCancelled(s, row);
   return true;
 }
 
@@ -393,7 +403,12 @@ export function withdrawCancellation(s: State, row: number): void {
     if (isRaised) bringForward(s, row);
     else interruptWorker(s, row);
   } else if (s.jobs.hasFlag(row, suspendedFlag)) resume(s, row);
-  if (isRaised) repeatSteps(run, () => isRepeated, hasChild);
+  if (isRaised)
+    repeatSteps(
+      run,
+      () => isRepeated,
+      (r) => hasChild(r) || isUnfinishedWithUndo(r),
+    );
   s.emitJobEvent(EventType.retried, row);
   s.events.setReason(encodeUtf8("its parent waits for it again"));
 }
@@ -402,6 +417,6 @@ export function withdrawCancellation(s: State, row: number): void {
 export function cancellingRefusal(s: State, row: number, revision: Revision): Refusal | undefined {
   const { hasNewInput, fromStep, fromStart } = revision;
   if (!s.jobs.hasFlag(row, cancellingFlag) || (!hasNewInput && fromStep === "" && !fromStart)) return undefined;
-  const message = `Job "${s.jobId(row)}" is being cancelled, so its input and its steps cannot change. Approve it to let it undo its steps, or reject it.`;
+  const message = `Job "${s.jobId(row)}" is being cancelled or rolled back, so its input and its steps cannot change. Approve it to let it undo its steps, or reject it.`;
   return refuse("WRONG_STATE", message);
 }

@@ -30,7 +30,7 @@ import { alignChildLater, failed, outcomeOfChild } from "./calls.js";
 import { cancelWithJob } from "./cancellation.js";
 import { failLaterIfDeadlocked, needsChild } from "./deadlocks.js";
 import { finishStep, isAwaited } from "./finish.js";
-import { changeStep, findStep, nameOf, readStep, workOfRow } from "./records.js";
+import { changeStep, findStep, nameOf, readStep, withoutOutcome, workOfRow } from "./records.js";
 import { stepsToUndo } from "./rollback-records.js";
 import { continuesUndoing, isFailedUndo } from "./selection.js";
 import {
@@ -61,14 +61,8 @@ export function reopenCall(run: Run, call: Step): void {
   changeStep(run, call, {
     // A replay must not wait for the steps that followed the failure before it delivers the new outcome.
     inserted: readStep(call).inserted || isFailedUndo(readStep(call)),
-    state: StepState.OPEN,
-    error: "",
-    errorReason: "",
     childUndoUnfinished: false,
-    finishedVersion: 0,
-    handledVersion: 0,
-    receivedVersion: 0,
-    finishedAt: undefined,
+    ...withoutOutcome,
   });
   const { buf, childJobIdStart, childJobIdEnd } = readStep(call);
   call.isDormant = findJob(s, buf, childJobIdStart, childJobIdEnd, tenantOfJob(s, row)) < 0;

@@ -10,8 +10,8 @@ import { cutText, textOf } from "../../core/tables/bytes.js";
 import { storeValue } from "../../core/values.js";
 import { type CostWrite, chargeExecution, isReported, type Spending, saveOpenStep } from "./costs.js";
 import { finishStep, resetAttempts } from "./finish.js";
-import { listening } from "./listeners.js";
-import { addStep, changeStep, readStep, toTimestamp } from "./records.js";
+import { listen, listening } from "./listeners.js";
+import { addStep, changeStep, readStep, toTimestamp, withoutOutcome } from "./records.js";
 import { findRun, type Run, type Step } from "./tables.js";
 
 export interface Outcome {
@@ -26,6 +26,12 @@ export interface Outcome {
 export function beginFunction(run: Run, write: CostWrite, open: Step | undefined): void {
   const isCurrent = open !== undefined && [0, readStep(open).maxAttempts].includes(write.maxAttempts);
   (isCurrent ? open : saveOpenStep(run, write, open, {})).begunFence = run.s.jobs.fence(run.row);
+}
+
+/** Lets a failed or cancelled function run again, with all its attempts. */
+export function reopenFunction(run: Run, step: Step): void {
+  changeStep(run, step, { ...withoutOutcome, failures: 0 });
+  listen(run, step, "attempt");
 }
 
 export function recordOutcome(

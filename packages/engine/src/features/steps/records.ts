@@ -119,6 +119,17 @@ export function changeStep(run: Run, step: Step, fields: StepRecordInit): void {
   append(run, step);
 }
 
+/** The fields that take a finished step's outcome away. */
+export const withoutOutcome: StepRecordInit = {
+  state: StepState.OPEN,
+  error: "",
+  errorReason: "",
+  finishedVersion: 0,
+  handledVersion: 0,
+  receivedVersion: 0,
+  finishedAt: undefined,
+};
+
 function stampFinish({ s, journal }: Run, fields: StepRecordInit): void {
   if ((fields.state ?? StepState.OPEN) === StepState.OPEN) return;
   fields.finishedVersion = journal.version;

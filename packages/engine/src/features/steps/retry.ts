@@ -20,6 +20,7 @@ import { alignChildLater, cancelOpenSteps } from "./calls.js";
 import { cancellingRefusal, findCancellation, forgetInterruption, startCancelling } from "./cancellation.js";
 import { clearCarryOvers, forgetDeadlines, renewKey, reviveCarryOvers } from "./carry-over.js";
 import { reopenCall } from "./continuation.js";
+import { reopenFunction } from "./functions.js";
 import {
   addSignal,
   changeStep,
@@ -34,7 +35,7 @@ import {
 } from "./records.js";
 import { holdForRetry, holdForRevision } from "./repetition.js";
 import { forgetRollback } from "./rollback.js";
-import { rollbackRetryRefusal, startsOver, stepsToUndo } from "./rollback-records.js";
+import { isUnfinishedWithUndo, rollbackRetryRefusal, startsOver, stepsToUndo } from "./rollback-records.js";
 import {
   continuesChild,
   hasChild,
@@ -81,12 +82,23 @@ export function revisionRefusal(s: State, row: number, revision: Revision): Refu
   if (fromStep !== "" && !findStep(run, fromStep)) return noSuchStep(s.jobId(row), fromStep);
   const ofRollback = hasRolledBack ? rollbackRetryRefusal(s.jobId(row), recordsOf(s, row), revision) : undefined;
   if (ofRollback !== undefined) return ofRollback;
-  const undoRefusal = run && abandonedUndoRefusal(run, revision);
+  const undoRefusal = run && (lostUndoRefusal(run, revision) ?? abandonedUndoRefusal(run, revision));
   if (undoRefusal !== undefined) return undoRefusal;
   if (!hasNewInput || fromStart || !run?.journal.steps) return undefined;
   if (fromStep !== "" || keepSteps) return keptCallRefusal(run, fromStep);
   const message = `Job "${s.jobId(row)}" has recorded steps, which may depend on its old payload or checkpoint. Choose which steps run again with "from_step" or "from_start", or set "keep_steps".`;
   return refuse("REQUIRED", message, { field: "from_step" });
+}
+
+/** A step that ran again would get a new key, and nothing could undo its first run any more. */
+function lostUndoRefusal(run: Run, { fromStep, fromStart }: Revision): Refusal | undefined {
+  if (fromStep === "" && !fromStart) return undefined;
+  const steps = recordsOf(run.s, run.row);
+  const isRepeated = selectRepeated(steps, { fromStep, fromStart, keepSteps: false });
+  const lost = stepsToUndo(steps).find((name) => isRepeated(readStep(findStep(run, name)!)));
+  if (lost === undefined) return undefined;
+  const message = `Job "${run.s.jobId(run.row)}" would repeat step ${quoted(lost)} without having undone it. Choose a later step, or roll the job back by cancelling it and then approving it.`;
+  return refuse("WRONG_STATE", message, { field: "from_step" });
 }
 
 /** A job that is held instead of dying must not start over either while one of its undos is unfinished. */
@@ -149,7 +161,7 @@ function restoreSteps(run: Run, job: ArchivedJobReader, steps: Uint8Array[], isR
   for (const bytes of steps) {
     const r = record.read(bytes);
     const isKept = !isContinued(r) && !isRepeated(r);
-    if (isKept || continuesChild(r, isRepeated, options)) {
+    if (isKept || continuesChild(r, isRepeated, options) || (isUnfinishedWithUndo(r) && !startsOver(options))) {
       run.journal.version = versionOf(r);
       const step = insertStep(run, nameOf(r), bytes);
       if (!isKept) continued.push(step);
@@ -162,10 +174,15 @@ function restoreSteps(run: Run, job: ArchivedJobReader, steps: Uint8Array[], isR
   }
   for (const bytes of archivedOwnedRecords(signalTable, job)) restoreSignal(run, bytes);
   forgetInterruption(run, run.journal.version + 1);
-  for (const call of continued) reopenCall(run, call);
+  for (const step of continued) reopen(run, step);
   if (staysCancelling(job, steps, options)) startCancelling(run);
   for (const call of continued) if (!call.isCancelling && !call.isDormant) alignChildLater(run, call);
   return removed;
+}
+
+function reopen(run: Run, step: Step): void {
+  if (step.kind === StepKind.RUN) reopenFunction(run, step);
+  else reopenCall(run, step);
 }
 
 /** Lets a job that was held instead of dying repeat the same steps as a retry. It would otherwise replay its failure. */
@@ -191,7 +208,7 @@ export function reviseSteps(s: State, row: number, { hasNewInput, fromStep, from
 }
 
 /**
- * Removes some steps of a held job, together with the waits that depend on them, and returns their records. The calls that
+ * Removes some steps of a held job, together with the waits that depend on them, and returns their records. The steps that
  * `continues` accepts are reopened instead. The job is then no longer suspended.
  */
 export function repeatSteps(
@@ -220,7 +237,7 @@ export function repeatSteps(
   for (const step of removed) if (getsNewKey(readStep(step))) renewKey(run, nameOf(readStep(step)));
   removeSteps(run, removed);
   forgetInterruption(run, run.journal.version + 1);
-  for (const call of continued) reopenCall(run, call);
+  for (const step of continued) reopen(run, step);
   return records;
 }
 

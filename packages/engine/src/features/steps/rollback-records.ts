@@ -19,6 +19,9 @@ export function findRollback(steps: Uint8Array[]): Uint8Array | undefined {
 export const isUndo: Selection = (r) => nameOf(r).endsWith(undoSuffix);
 export const isPartOfRollback: Selection = (r) => r.kind === StepKind.ROLLBACK || isUndo(r);
 
+/** Such a step may have had its effect. It is reopened to run again, because removing its record would lose its undo. */
+export const isUnfinishedWithUndo: Selection = (r) => r.undoVersion > 0 && r.state !== StepState.COMPLETED;
+
 /** A child's failed undo stops its parent's rollback as one of its own would, unless the handler has gone on without that child. */
 export const blocksRollback: Selection = (r) => isFailedUndo(r) && r.handledVersion === 0 && !r.detached;
 

@@ -124,7 +124,7 @@ function cancellingHolderRefusal(s: State, r: EnqueueRequestReader): Refusal | u
   const queue = r.uniqueKeyEnd === r.uniqueKeyStart ? undefined : findQueue(s, r.buf, r.queueStart, r.queueEnd);
   const holder = queue && holderOfKey(s, queue, uniqueKey(r));
   if (holder === undefined || !isCancelling(s, holder)) return undefined;
-  const message = `The unique key ${quoted(textOf(uniqueKey(r)))} belongs to job "${formatJobId(holder.createdMs, holder.seq)}", which is being cancelled and may still complete or undo its steps. Wait until that job has finished, and then enqueue this one again.`;
+  const message = `The unique key ${quoted(textOf(uniqueKey(r)))} belongs to job "${formatJobId(holder.createdMs, holder.seq)}", which is being cancelled or rolled back, and may still complete or undo its steps. Wait until that job has finished, and then enqueue this one again.`;
   return refuse("WRONG_STATE", message, { field: "unique_key" });
 }
 
