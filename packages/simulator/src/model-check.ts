@@ -9,6 +9,7 @@ import { callsToContinue } from "./model/continuation.js";
 import { findDeadlockedJob } from "./model/deadlocks.js";
 import { allKeys, isRecovering, stateOf } from "./model/limits.js";
 import { Model } from "./model/model.js";
+import { isUndo } from "./model/rollback.js";
 import type { Job } from "./model/state.js";
 import { stepsRecord } from "./model/steps.js";
 import { unpredicted } from "./model/worker-verbs.js";
@@ -182,6 +183,8 @@ export async function checkProgram(
 function countStepOutcomes({ state, steps, suspension, holds }: Job, outcomes: Map<string, number>): void {
   if (suspension) count(outcomes, `suspended and ${state}`);
   if (holds.some(({ kind }) => kind === "reservation")) count(outcomes, "held for a reservation");
+  for (const undo of steps.filter(isUndo)) count(outcomes, `undo ${undo.state}`);
+  if (steps.some(({ kind }) => kind === "rollback")) count(outcomes, `rollback of a ${state} job`);
   for (const step of steps)
     count(
       outcomes,

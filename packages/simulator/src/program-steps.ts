@@ -2,6 +2,7 @@
 // workers write steps and output, and callers send signals, answer questions and retry jobs.
 
 import type { Command, StepUpdate, StepWrite } from "./model/command.js";
+import { rollbackOf, stepsToUndo } from "./model/rollback.js";
 import type { Job } from "./model/state.js";
 import { randomProgram } from "./program.js";
 import { randomFlowProgram } from "./program-flow.js";
@@ -53,6 +54,29 @@ export function randomStepProgram(seed: number, steps: number): Step[] {
     }));
     return { move: rng.oneIn(4) ? move : { byMs: rng.pick([0, 1, 99, 100]) }, specs: [...specs, ...added] };
   });
+}
+
+/** Returns a program of `randomStepProgram` in which many steps have undos, and workers mostly run them in a rollback. */
+export function randomUndoProgram(seed: number, steps: number): Step[] {
+  const rng = new Rng(seed ^ 0x0d0);
+  const program = randomStepProgram(seed, steps);
+  const updates = program.flatMap(({ specs }) => specs).flatMap((spec) => (spec.do === "writeSteps" ? spec.items : []));
+  for (const update of updates) {
+    update.items = update.items.map((write) => {
+      const { name, begin, reserveUsd, call, settle } = write;
+      if (rng.oneIn(3)) return write;
+      if (settle) return { name, afterVersion: 0, undoKey: name };
+      return begin || reserveUsd || call?.detached === false ? { ...write, undoKey: name } : write;
+    });
+    if (!rng.oneIn(8)) update.undos = some(rng, 1, 3, randomUndo);
+  }
+  return program;
+}
+
+function randomUndo(rng: Rng): Omit<StepWrite, "name"> {
+  if (rng.oneIn(6)) return { afterVersion: 0, begin: true };
+  const failure = rng.oneIn(5) ? { error: "boom", retryable: rng.oneIn(2) } : {};
+  return { afterVersion: 0, run: { result: "", usage: randomUsage(rng), ...failure } };
 }
 
 type Mix = Record<"run" | "wait" | "call" | "reserve" | "settle" | "begin" | "cancel" | "skip", number>;
@@ -241,6 +265,11 @@ export function resolveUpdate(
   job: Job | undefined,
   nowMs: number,
 ): Pick<StepUpdate, "steps" | "suspend"> {
+  const { undos } = spec;
+  if (undos && job && rollbackOf(job)) {
+    const next = stepsToUndo(job).slice(0, undos.length);
+    return { steps: next.map(({ name }, i) => ({ ...undos[i], name: `${name}~undo` })) };
+  }
   const recorded = new Set(job?.steps.map(({ name }) => name));
   // An update with an odd number of writes first reports that the handler has received the job's failures.
   const failed =

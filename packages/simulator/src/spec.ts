@@ -84,6 +84,8 @@ export interface UpdateSpec {
   job: JobSpec;
   fence: FenceSpec;
   items: StepWrite[];
+  /** What happens instead to the next undos, if the job is rolling back. */
+  undos?: Omit<StepWrite, "name">[];
   suspend?: StepUpdate["suspend"];
 }
 

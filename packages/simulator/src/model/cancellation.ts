@@ -1,9 +1,10 @@
 // Cancellations that a handler can catch, in the model.
 
 import type { StepWrite } from "./command.js";
-import { reopenCall } from "./continuation.js";
+import { reopenStep } from "./continuation.js";
 import { endHold, isBudgetHold } from "./holds.js";
 import { cancelJob } from "./operator-verbs.js";
+import { rollBackCancelled, rollbackOf, stepsToUndo, stopChildren } from "./rollback.js";
 import type { Job, State } from "./state.js";
 import { suspend } from "./step-verbs.js";
 import {
@@ -16,6 +17,7 @@ import {
   type Step,
   updateSuspension,
 } from "./steps.js";
+import { ended } from "./workflows.js";
 
 export interface Cancellation {
   /** The version of the job's steps, and the fencing token of its latest lease, at the request. */
@@ -28,10 +30,12 @@ export interface Cancellation {
   allowance: number;
   protectedAfter: number;
   renewals: number;
+  /** Whether a rollback has stopped waiting for children. */
+  hasStartedUndos?: boolean;
 }
 
 export const isJobCancelled = (step: Step): boolean => step.errorReason === "JOB_CANCELLED";
-const endsWithChild = (step: Step): boolean => step.kind === "call" && !step.detached;
+export const endsWithChild = (step: Step): boolean => step.kind === "call" && !step.detached;
 const jobCancelled = { state: "cancelled", errorReason: "JOB_CANCELLED" };
 
 /** Returns the version at which the handler went on from its cancellation, or Infinity. */
@@ -39,7 +43,7 @@ export const handledAt = (job: Job): number =>
   Math.min(...job.steps.filter(isJobCancelled).map(({ handledVersion }) => handledVersion || Infinity));
 const undoingSteps = (job: Job): Step[] => job.steps.filter((step) => step.createdVersion > handledAt(job));
 export const unhandled = (job: Job): Cancellation | undefined =>
-  handledAt(job) === Infinity ? job.cancellation : undefined;
+  handledAt(job) === Infinity && !rollbackOf(job) ? job.cancellation : undefined;
 
 export const waitsForChild = (job: Job, step: Step): boolean =>
   endsWithChild(step) || job.steps.some((one) => step.steps.includes(one.name) && isOpen(one) && endsWithChild(one));
@@ -63,12 +67,21 @@ export const allowsCancel = (one: Job["holds"][number]): boolean =>
 export function requestCancellation(
   state: State,
   job: Job,
-  { reason, force = false, isOverBudget = false }: { reason?: string; force?: boolean; isOverBudget?: boolean },
+  { reason = "", force = false, isOverBudget = false, letsAttemptFinish = false },
 ): void {
-  if (job.cancellation && !force && (!isOverBudget || isAboutToReceive(job))) return;
-  if (reason) job.releaseReason = reason;
   const hasFailed = job.holds.some(({ kind }) => kind === "failed_sequence") && job.holds.every(allowsCancel);
-  if (force || job.cancellation || job.steps.length === 0 || hasFailed) {
+  if (job.cancellation && !force) {
+    const hasUndos = stepsToUndo(job).length > 0;
+    if (rollbackOf(job) ? hasUndos || !hasFailed : !isOverBudget || isAboutToReceive(job)) return;
+    if (hasUndos) {
+      noteInterruption(job);
+      job.leaseLost = true;
+      rollBackCancelled(state, job);
+      return;
+    }
+  }
+  if (reason) job.releaseReason = reason;
+  if (force || job.cancellation || (job.steps.length === 0 && !letsAttemptFinish) || hasFailed) {
     job.isForced = force;
     cancelJob(state, job);
     job.isForced = false;
@@ -84,6 +97,14 @@ export function requestCancellation(
   if (job.holds.length === 0) state.makePending(job);
 }
 
+/** Cancels a cancelling job at the end of the command if it has no steps by then. */
+export function cancelIfWithoutSteps(state: State, job: Job): void {
+  if (!job.cancellation) return;
+  state.endings.push(() => {
+    if (state.jobs.has(job.id) && !ended(job) && job.steps.length === 0) cancelJob(state, job);
+  });
+}
+
 export function startCancelling(state: State, job: Job): void {
   const cancellation: Cancellation = {
     version: job.stepsVersion,
@@ -95,6 +116,7 @@ export function startCancelling(state: State, job: Job): void {
     renewals: 0,
   };
   job.cancellation = cancellation;
+  if (rollbackOf(job)) return stopChildren(state, job);
   for (let version = 1; version <= job.stepsVersion; version++)
     for (const step of job.steps) {
       if (step.createdVersion === version) useAllowance(cancellation, step);
@@ -151,7 +173,7 @@ function cancelWaits(state: State, job: Job): void {
 }
 
 export function cancelWithJob(state: State, job: Job, step: Step): void {
-  if (!job.steps.some(isJobCancelled)) cancelWaits(state, job);
+  if (!job.steps.some(isJobCancelled) && !rollbackOf(job)) cancelWaits(state, job);
   if (isOpen(step)) finishStep(state, job, step, jobCancelled);
 }
 
@@ -221,12 +243,13 @@ export const isFailedUndo = (step: Step): boolean => step.errorReason === "CHILD
 /** Reports whether a retry could only let a job go on undoing its steps. */
 export const isUndoing = (job: Job): boolean =>
   job.cancellation !== undefined &&
+  !rollbackOf(job) &&
   job.steps.some((step) => isFailedUndo(step) || (hasReceivedCancellation(job) && step.handledVersion > 0));
 
 /** Suspends a job whose handler has ended before its cancelled children, or returns the error of one that has died. */
 export function awaitUndoingChildren(state: State, job: Job): "suspended" | { error: string } | undefined {
   const failed = inOrderOfChange(job.steps).find(isFailedUndo);
-  if (!job.cancellation || !(failed || hasReceivedCancellation(job))) return undefined;
+  if (!job.cancellation || rollbackOf(job) || !(failed || hasReceivedCancellation(job))) return undefined;
   const steps = outstandingCalls(job).map(({ name }) => name);
   if (steps.length > 0) {
     suspend(state, job, { steps, count: steps.length });
@@ -248,6 +271,8 @@ export function awaitUndoingChildren(state: State, job: Job): "suspended" | { er
 
 /** Reports whether a job whose handler has failed for good ends as cancelled, and not as dead. */
 export function failsAsCancelled(job: Job): boolean {
+  if (rollbackOf(job))
+    return !job.rollbackError && stepsToUndo(job).length === 0 && !job.steps.some((one) => one.childUndoUnfinished);
   if (!hasReceivedCancellation(job)) return false;
   const later = undoingSteps(job);
   if (handledAt(job) < Infinity && later.length === 0) return false;
@@ -260,6 +285,7 @@ export const hasUndoneSteps = (job: Job): boolean => undoingSteps(job).length > 
 
 /** Reports whether a retry lets a finished job go on with its cancellation. */
 export function staysCancelling(job: Job, from: Step | undefined, fromStart: boolean, keepSteps: boolean): boolean {
+  if (rollbackOf(job)) return !fromStart && (!from || keepSteps);
   if (!job.cancellation || fromStart || (job.state !== "dead" && job.state !== "held" && !hasUndoneSteps(job)))
     return false;
   return !from || (keepSteps ? !isJobCancelled(from) : undoingSteps(job).includes(from));
@@ -286,7 +312,7 @@ export function withdrawCancellation(state: State, job: Job): void {
   }
   removeSteps(
     job,
-    cancelled.filter(({ childJobId }) => !childJobId),
+    cancelled.filter((one) => !one.childJobId && !one.undoKey),
   );
-  for (const call of cancelled.filter(({ childJobId }) => childJobId)) reopenCall(state, job, call);
+  for (const step of cancelled.filter((one) => one.childJobId || one.undoKey)) reopenStep(state, job, step);
 }

@@ -156,6 +156,7 @@ export interface StepWrite {
   begin?: boolean;
   cancel?: boolean;
   skipSignal?: string;
+  undoKey?: string;
   maxAttempts?: number;
   inserted?: boolean;
   uncancellable?: boolean;

@@ -2,12 +2,12 @@
 
 import { agentLimits, agentWord, endIteration } from "./agent.js";
 import { charge, isReport, nanos, perJobVerdict } from "./budgets.js";
-import { awaitUndoingChildren, hasReceivedCancellation } from "./cancellation.js";
+import { awaitUndoingChildren, cancelIfWithoutSteps, hasReceivedCancellation } from "./cancellation.js";
 import type { AckItem, AckStatus, Outcome } from "./command.js";
 import { hold } from "./holds.js";
 import { claimStatus } from "./lease.js";
 import { applyReports, strayReport } from "./limits.js";
-import { cancelJob } from "./operator-verbs.js";
+import { rollBackCancelled, rollbackAckRefusal, startRollback } from "./rollback.js";
 import type { Job, State } from "./state.js";
 import { closeSteps, interruptFunctions } from "./steps.js";
 import { finalError } from "./unfinished-undos.js";
@@ -27,7 +27,11 @@ export function failAttempt(
   { retryAfterMs, final }: { retryAfterMs?: number; final?: boolean } = {},
 ): number {
   const attempts = final ? 0 : interruptFunctions(state, job);
-  const remaining = Math.max(0, attempts - (job.attempt - job.attemptsBefore));
+  let remaining = Math.max(0, attempts - (job.attempt - job.attemptsBefore));
+  if (remaining === 0 && startRollback(state, job, reported)) {
+    job.attemptsBefore = job.attempt;
+    remaining = Math.max(1, job.maxRetries);
+  }
   const error = remaining === 0 ? finalError(job, reported) : reported;
   state.noteFailure(job, error, backtrace);
   job.suspicion = undefined;
@@ -94,13 +98,13 @@ export function acknowledge(
       };
     }
   }
-  const stray = strayReport(job, item.limits);
-  if (stray) return { status: "refused", refusal: stray };
+  const refusal = rollbackAckRefusal(job) ?? strayReport(job, item.limits);
+  if (refusal) return { status: "refused", refusal };
   if (isReport(item.usage)) charge(state, job, item.usage, true);
   applyReports(state, job, item.limits);
   const ofChildren = mayReplay ? awaitUndoingChildren(state, job) : undefined;
   if (typeof ofChildren === "object") failAttempt(state, job, ofChildren.error, "", { final: true });
-  if (ofChildren) return { status: "acked" };
+  if (ofChildren || (hasReceivedCancellation(job) && rollBackCancelled(state, job))) return { status: "acked" };
   const { iteration } = job;
   const isCancelled = hasReceivedCancellation(job);
   const wantsMore = word === "continue" || word === "hold";
@@ -120,7 +124,7 @@ export function acknowledge(
     job.completedMs = state.nowMs;
     state.ended(job, "succeeded", { result, sentResult: item.result, exit: stepWord === "exit" });
   }
-  if (continues && word === "continue" && job.cancellation) state.endings.push(() => cancelJob(state, job));
+  if (continues && word === "continue") cancelIfWithoutSteps(state, job);
   if (
     continues &&
     word === "continue" &&

@@ -4,6 +4,7 @@ import { ancestorTotalsToChange, payersOf } from "./ancestors.js";
 import { exceededBy, stillOverBudget } from "./budgets.js";
 import type { CommandOf, Outcome } from "./command.js";
 import { joinLimits, unknownLimit } from "./limits.js";
+import { rollbackOf, stepsToUndo, undosAllowRetry } from "./rollback.js";
 import type { Handlers, Job, State } from "./state.js";
 import {
   findStep,
@@ -16,7 +17,7 @@ import {
   rewindSteps,
   type Step,
 } from "./steps.js";
-import { abandonsUndo } from "./unfinished-undos.js";
+import { abandonsUndo, finalError } from "./unfinished-undos.js";
 import { ended } from "./workflows.js";
 
 export interface Hold {
@@ -194,7 +195,9 @@ function reject(state: State, job: Job, decided: Hold, note: string): void {
     hold(state, job, { kind: "rejected", reason });
   }
   if (note) job.note = note;
-  state.die(job, "job rejected");
+  const error = job.steps.some(({ undoKey }) => undoKey) ? finalError(job, "") : undefined;
+  if (error) state.noteFailure(job, error, "");
+  state.die(job, error ?? "job rejected");
 }
 
 /** Sends a held job back with another payload, another checkpoint or a note. */
@@ -203,14 +206,18 @@ function revise(state: State, job: Job, decided: Hold, command: CommandOf<"revis
   if (!payload && !checkpoint && !note) return { kind: "refused", code: "invalid_argument", reason: "REQUIRED" };
   const refusal = releaseRefusal(state, job, decided);
   if (refusal) return refusal;
-  if (job.cancellation && (payload || checkpoint || fromStep || command.fromStart)) return refused("WRONG_STATE");
+  const hasRolledBack = rollbackOf(job) && (fromStep || command.fromStart) && stepsToUndo(job).length === 0;
+  if (job.cancellation && !hasRolledBack && (payload || checkpoint || fromStep || command.fromStart))
+    return refused("WRONG_STATE");
   if (fromStep && !findStep(job, fromStep)) return refused("NOT_FOUND");
+  if (hasRolledBack && !undosAllowRetry(job, command)) return refused("WRONG_STATE");
   if (job.holds.some(({ kind }) => kind === "failed_sequence") && abandonsUndo(job, command))
     return refused("WRONG_STATE");
   if ((payload || checkpoint) && job.steps.length > 0 && !(fromStep || command.fromStart || command.keepSteps))
     return { kind: "refused", code: "invalid_argument", reason: "REQUIRED" };
   const from = findStep(job, fromStep ?? "");
   const kept = job.steps.filter((step) => step !== from && !(from && follows(step, from)));
+  if (stepsToUndo(job).some((step) => command.fromStart || !kept.includes(step))) return refused("WRONG_STATE");
   const usesOldInput = kept.some(
     (step) =>
       isCall(step) && (step.state === "open" || isUnhandledFailure(job, step) || state.totals.get(job)?.hasApproval),

@@ -10,6 +10,7 @@ import { deadlock, firstWaiter, goAhead, retryWouldDeadlock } from "./deadlocks.
 import { groupOf, groupRecords, joinGroup } from "./groups.js";
 import { type Hold, hold, needsDecision, noteIntervention, repetitionHold, restoreHolds } from "./holds.js";
 import { joinLimits, unknownLimit } from "./limits.js";
+import { undosAllowRetry } from "./rollback.js";
 import { freed } from "./schedules.js";
 import { joinSequence, leaveSequence } from "./sequences.js";
 import type { Handlers } from "./state.js";
@@ -88,7 +89,7 @@ export function retryFinishedJob(state: State, job: Job, command: CommandOf<Plai
     command.fromStep || command.fromStart
       ? abandonsUndo(job, command) || replacesOvertakenChild(job, command)
       : needsFromStep(job);
-  if (isUnsafe && !command.keepSteps && !command.force)
+  if ((isUnsafe && !command.keepSteps && !command.force) || !undosAllowRetry(job, command))
     return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
   if (retryWouldDeadlock(state, job)) return deadlock;
   joinLimits(state, job);

@@ -3,7 +3,7 @@
 import { leaveFamily, type Totals } from "./ancestors.js";
 import type { Bucket, Budget } from "./budgets.js";
 import type { BulkTask } from "./bulk.js";
-import type { Cancellation } from "./cancellation.js";
+import { type Cancellation, cancelIfWithoutSteps } from "./cancellation.js";
 import type {
   Agent,
   ChainSpec,
@@ -77,6 +77,10 @@ export interface Job {
   iterationEndsServingMs?: number;
   /** When a scheduled or retrying job is due. The job keeps this time while it is held. */
   dueMs?: number;
+  /** Whether one of the job's steps has had an undo since the job was enqueued or retried. */
+  hadUndo?: boolean;
+  /** The error that has started the job's rollback. A cancellation has none. */
+  rollbackError?: string;
   /** When the job expires unless it is fetched. */
   expireMs?: number;
   /** Whether the job has been fetched, so that it can no longer expire. */
@@ -391,6 +395,7 @@ export class State {
   endLease(job: Job): void {
     if (job.leaseEndsServingMs !== undefined) job.overruled = false;
     forfeitReservations(this, job);
+    if (job.leaseEndsServingMs !== undefined) cancelIfWithoutSteps(this, job);
     job.leaseEndsServingMs = undefined;
     job.workerId = "";
     job.hostname = "";

@@ -21,6 +21,7 @@ import { newHoldId } from "./holds.js";
 import { addChild, hasBadTags, withInheritance } from "./inheritance.js";
 import { cancelJob } from "./operator-verbs.js";
 import { addOutput } from "./output.js";
+import { callsBeforeUndos, declareUndo, onlyDeclaresUndo, rollbackOf, undoWriteError } from "./rollback.js";
 import { type Handlers, type Job, lockName, type State } from "./state.js";
 import {
   alignChild,
@@ -56,6 +57,9 @@ function updateError(state: State, job: Job, { fence, steps, suspend }: StepUpda
   // Only the worker can finish an open `run` step, so nothing may wait for it.
   const awaitable = new Set(job.steps.filter((step) => step.kind !== "run" || !isOpen(step)).map(({ name }) => name));
   for (const write of steps) {
+    const ofUndos = undoWriteError(job, write);
+    if (ofUndos) return ofUndos;
+    if (onlyDeclaresUndo(write)) continue;
     const recorded = findStep(job, write.name);
     if (write.handled && recorded?.state !== "failed" && recorded?.state !== "cancelled") return "STEP_CHANGED";
     if (write.skipSignal && (recorded?.kind !== "wait" || (hasSignal(recorded, write) && isFollowed(job, recorded))))
@@ -101,19 +105,22 @@ function update(state: State, given: StepUpdate): StepUpdateOutcome {
     if (handled) return step.handledVersion === 0;
     return cancel && hasReceivedCancellation(job) && isCancelledToo(job, step) && isOpen(step);
   });
-  const calls = reacts ? cancellingCalls(job).map(({ name }) => name) : [];
+  const undoes = rollbackOf(job) && !given.steps.every(onlyDeclaresUndo);
+  const calls = (undoes ? callsBeforeUndos(job) : reacts ? cancellingCalls(job) : []).map(({ name }) => name);
+  if (undoes && calls.length === 0) job.cancellation!.hasStartedUndos = true;
   for (const write of given.steps.filter(({ run, settle }) => calls.length === 0 || run || settle)) {
     const known = findStep(job, write.name);
     if (write.handled) markHandled(job, known!, write.afterVersion);
     else if (write.cancel) cancelStep(state, job, known ?? addStep(state, job, write));
     else if (write.skipSignal) skipSignal(state, job, known!, write);
-    else if (!known || (known.kind === "run" && isOpen(known))) {
+    else if (!known || (known.kind === "run" && isOpen(known) && !onlyDeclaresUndo(write))) {
       if (isRefused(job, write, known)) refuseStep(state, job, write, spending);
       else if (write.wait) startWait(state, job, write);
       else if (write.call) startCall(state, job, write);
       else writeRun(state, job, write, spending);
       if (!known) noteNewStep(job, findStep(job, write.name));
     }
+    declareUndo(job, write);
   }
   const attemptsLeft = Math.max(0, job.maxRetries - (job.attempt - job.attemptsBefore));
   enforceBudgets(state, job, spending);
@@ -146,7 +153,7 @@ export function suspend(state: State, job: Job, { steps, count }: NonNullable<St
 }
 
 /** Adds an open step. The caller must pass it to `changeStep` or `finishStep`. */
-function addStep(state: State, job: Job, write: StepWrite, asks = true): Step {
+export function addStep(state: State, job: Job, write: StepWrite, asks = true): Step {
   const step: Step = {
     undoKey: "",
     undoVersion: 0,

@@ -19,8 +19,17 @@ import {
   withdrawCancellation,
 } from "./cancellation.js";
 import type { CommandOf, StepRecord, StepsRecord } from "./command.js";
-import { reopenCall } from "./continuation.js";
+import { reopenStep } from "./continuation.js";
 import { isQuestion, questionHold } from "./holds.js";
+import {
+  blocksRollback,
+  hasCallerWithUndo,
+  isPartOfRollback,
+  isRollbackUnfinished,
+  isUndo,
+  rollbackOf,
+  stepsToUndo,
+} from "./rollback.js";
 import type { Job, State } from "./state.js";
 import { unfinishedUndos } from "./unfinished-undos.js";
 import { ended, type JobOutcome } from "./workflows.js";
@@ -85,7 +94,7 @@ export function hasAttemptsLeft(job: Job, { failures, maxAttempts }: Pick<Step, 
 /** Counts a failing attempt for the functions that were running, and returns how many attempts the job has in total. */
 export function interruptFunctions(state: State, job: Job): number {
   const open = job.steps.filter((step) => step.kind === "run" && isOpen(step));
-  const running = open.filter(({ begunFence }) => begunFence === job.fence);
+  const running = open.filter(({ begunFence }) => begunFence === job.fence).sort((a, b) => a.made - b.made);
   for (const step of running) Object.assign(step, { failures: step.failures + 1, errorReason: "INTERRUPTED" });
   const failed = running.filter((step) => !hasAttemptsLeft(job, step));
   for (const step of running) {
@@ -153,10 +162,11 @@ export function alignChild(state: State, job: Job, step: Step): void {
   state.endings.push(() => {
     const child = state.jobs.get(step.childJobId);
     if (!child || ended(child)) return;
+    const letsAttemptFinish = child.state === "active" && hasCallerWithUndo(state, child);
+    const reason = rollbackOf(job) ? "its parent is rolling back" : "its parent is being cancelled";
     if (!isOpen(step) || !job.steps.includes(step))
-      requestCancellation(state, child, { reason: "its parent no longer waits for it", force });
-    else if (job.cancellation?.calls.includes(step))
-      requestCancellation(state, child, { reason: "its parent is being cancelled" });
+      requestCancellation(state, child, { reason: "its parent no longer waits for it", force, letsAttemptFinish });
+    else if (job.cancellation?.calls.includes(step)) requestCancellation(state, child, { reason, letsAttemptFinish });
     else withdrawCancellation(state, child);
   });
 }
@@ -166,7 +176,9 @@ const wasLeftOpen = (step: Step): boolean => step.state === "cancelled" && step.
 /** Writes the outcome of a child into the step that called it, unless that step has finished. */
 export function reportToParent(state: State, child: Job, outcome: JobOutcome, result: string, error = ""): void {
   const wasUndoing = outcome === "failed" && isUndoing(child);
-  const childUndoUnfinished = outcome !== "deleted" && unfinishedUndos(child).length > 0;
+  const wasRollingBack = outcome === "failed" && isRollbackUnfinished(child);
+  const hasSkippedUndos = outcome !== "succeeded" && stepsToUndo(child).length > 0;
+  const childUndoUnfinished = outcome !== "deleted" && (hasSkippedUndos || unfinishedUndos(child).length > 0);
   const errorReason = { failed: "CHILD_DEAD", cancelled: "CHILD_CANCELLED", deleted: "CHILD_DELETED" }[
     outcome as string
   ];
@@ -176,7 +188,7 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
     if (!parent || !step) return;
     step.childUndoUnfinished = childUndoUnfinished;
     if (outcome === "cancelled" && parent.cancellation?.calls.includes(step)) cancelWithJob(state, parent, step);
-    else if (wasUndoing && parent.cancellation?.calls.includes(step)) {
+    else if (wasRollingBack || (wasUndoing && parent.cancellation?.calls.includes(step))) {
       const childError = error.slice(0, 1024) || "The child job is dead.";
       finishStep(state, parent, step, {
         state: "failed",
@@ -205,6 +217,7 @@ export const isUnhandledFailure = (job: Job, step: Step): boolean =>
 
 /** Reports whether a finished job has completed or compensated, so that a plain retry is rejected. */
 export function needsFromStep(job: Job): boolean {
+  if (rollbackOf(job)) return false;
   if (job.state === "completed") return job.steps.length > 0;
   if (job.state === "dead" && job.steps.some(isFailedUndo)) return false;
   if (job.state === "cancelled" && hasUndoneSteps(job)) return true;
@@ -224,20 +237,23 @@ export function needsFromStep(job: Job): boolean {
 export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart = false, keepSteps = false }) {
   const from = findStep(job, fromStep);
   const isRepeated = (step: Step): boolean => {
+    if (rollbackOf(job) && !from && !fromStart)
+      return (isUndo(step) && step.state === "failed") || blocksRollback(step);
     // A race is decided again if its winner runs again.
     if (fromStart || (step.trigger === "step" && isRepeated(findStep(job, step.triggerName)!))) return true;
-    if (from) return step === from || (!keepSteps && follows(step, from));
+    if (from) return step === from || (!keepSteps && (follows(step, from) || isPartOfRollback(step)));
     return isUnhandledFailure(job, step);
   };
   const isUnfinishedCall = ({ childJobId, state }: Step): boolean => childJobId !== "" && state !== "completed";
   const isCancelling = staysCancelling(job, from, fromStart, keepSteps);
   const work = job.steps.filter(({ kind, state }) => state === "completed" && (kind === "run" || kind === "call"));
+  const continuesUndo = rollbackOf(job) ? blocksRollback : isFailedUndo;
   const isContinued = (step: Step): boolean =>
-    isCancelling ? (wasLeftOpen(step) && !isJobCancelled(step)) || isFailedUndo(step) : wasLeftOpen(step);
+    isCancelling ? (wasLeftOpen(step) && !isJobCancelled(step)) || continuesUndo(step) : wasLeftOpen(step);
   const runsAgain = (step: Step): boolean => isRepeated(step) || isContinued(step);
   const setbacks = (from && !keepSteps ? job.steps.filter(runsAgain) : [])
     .map(setbackVersion)
-    .filter((version) => work.some((one) => runsAgain(one) && one.afterVersion >= version));
+    .filter((version) => work.some((one) => runsAgain(one) && !isUndo(one) && one.afterVersion >= version));
   const startsOver = (fromStart || from !== undefined) && !keepSteps;
   const losesKey = (step: Step): boolean =>
     startsOver && step.kind === "run" && step.state === "cancelled" && runsAgain(step) && mayBeVoided(job, step);
@@ -245,7 +261,8 @@ export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart =
     undoneStep: inOrderOfChange(work).findLast((one) => !runsAgain(one) && one.finishedVersion < Math.max(...setbacks))
       ?.name,
     changesCourse: job.steps.some(
-      (one) => losesKey(one) || (one.state === "failed" && isRepeated(one) && !isUnhandledFailure(job, one)),
+      (one) =>
+        losesKey(one) || (one.state === "failed" && isRepeated(one) && !isUnhandledFailure(job, one) && !isUndo(one)),
     ),
     hasOutdatedChild: keepSteps && job.steps.some((one) => from && isUnfinishedCall(one) && follows(one, from)),
   };
@@ -255,13 +272,18 @@ export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart =
     if (kind === "wait" && !question && deadlineMs) job.keptDeadlines.set(name, deadlineMs);
   const undone = inOrderOfChange(job.steps).filter((step) => isRepeated(step) || cancelled.includes(step));
   const isReplaced = (step: Step): boolean => isRepeated(step) && (fromStart || (from !== undefined && !keepSteps));
-  const continued = undone.filter((step) => isUnfinishedCall(step) && !isReplaced(step));
+  const keepsUndo = (step: Step): boolean => step.undoKey !== "" && step.state !== "completed" && !startsOver;
+  const continued = undone.filter((step) => (isUnfinishedCall(step) && !isReplaced(step)) || keepsUndo(step));
   removeSteps(
     job,
     undone.filter((step) => !continued.includes(step)),
     startsOver,
   );
-  for (const call of continued) reopenCall(state, job, call);
+  for (const call of continued) reopenStep(state, job, call);
+  if (ended(job)) {
+    job.hadUndo = job.steps.some(({ undoKey }) => undoKey);
+    for (const step of job.steps) step.begunFence = 0;
+  }
   job.cancellation = undefined;
   if (isCancelling) startCancelling(state, job);
   const isWanted = (call: Step): boolean => !call.dormant && !job.cancellation?.calls.includes(call);
@@ -280,18 +302,20 @@ export function reviseSteps(
     const needed = isOpen(step) ? step.steps : step.trigger === "step" ? [step.triggerName] : [];
     if (fromStart || needed.some((name) => isRemoved(findStep(job, name)!))) return true;
     if (step.question && (payload || checkpoint)) return true;
-    return step === from || (from !== undefined && follows(step, from));
+    return step === from || (from !== undefined && (follows(step, from) || isPartOfRollback(step)));
   };
   if (from || fromStart) job.keptDeadlines.clear();
   const removed = inOrderOfChange(job.steps).filter(isRemoved);
   if (removed.length === 0) return;
   closeSteps(state, job, removed);
+  if (removed.some(isPartOfRollback)) job.cancellation = undefined;
   job.holds = job.holds.filter((one) => !isQuestion(one));
   removeSteps(job, removed, Boolean(from || fromStart));
 }
 
-/** Reports whether the handler has gone on after a step had failed or was cancelled. */
-function mayBeVoided(job: Job, { errorReason, finishedVersion }: Step): boolean {
+/** Reports whether a rollback covers a failed or cancelled step, or the handler has gone on after it. */
+function mayBeVoided(job: Job, { name, undoKey, errorReason, finishedVersion }: Step): boolean {
+  if (rollbackOf(job) && (undoKey || isUndo({ name }))) return true;
   const version = errorReason === "STEP_CANCELLED" ? "createdVersion" : "handledVersion";
   return job.steps.some((one) => one[version] > finishedVersion);
 }

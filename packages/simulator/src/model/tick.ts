@@ -9,6 +9,7 @@ import { groupOf } from "./groups.js";
 import { scheduleDue, scheduleDueMs } from "./schedules.js";
 import type { Job, State } from "./state.js";
 import { finishStep, isOpen } from "./steps.js";
+import { finalError } from "./unfinished-undos.js";
 
 /**
  * Fires the timers that are due, in the order of their times. At the same time, leases expire first, then delayed jobs
@@ -23,8 +24,9 @@ export function tick(state: State): void {
     if (!next) return tickOthers(state);
     const { job, kind } = next;
     if (kind === "expiry") {
-      state.noteFailure(job, "job expired", "");
-      state.die(job, "job expired");
+      const error = finalError(job, "job expired");
+      state.noteFailure(job, error, "");
+      state.die(job, error);
     } else if (kind === "lease") endLease(state, job);
     else promote(state, job);
   }

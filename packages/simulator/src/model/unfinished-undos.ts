@@ -1,12 +1,14 @@
 // The steps that may have failed to undo earlier work, in the model.
 
 import { isJobCancelled, setbackVersion } from "./cancellation.js";
+import { errorAfterRollback, isUndo } from "./rollback.js";
 import type { Job } from "./state.js";
 import { findStep, follows, type Step } from "./steps.js";
 
 export function unfinishedUndos(job: Job): Step[] {
   return job.steps.filter((step) => {
     if (step.childUndoUnfinished) return true;
+    if (step.undoKey || isUndo(step)) return false;
     if (step.kind !== "run" && step.kind !== "call") return false;
     if (step.state === "completed" || isJobCancelled(step) || (step.detached && step.state !== "failed")) return false;
     const setbacks = job.steps.filter((one) => setbackVersion(one) > 0);
@@ -26,6 +28,7 @@ export function abandonsUndo(job: Job, { fromStep = "", fromStart = false }): bo
 function overtakenCalls(job: Job): Step[] {
   const handled = Math.max(0, ...job.steps.map((one) => (one.state === "failed" ? one.handledVersion : 0)));
   return job.steps
+    .filter((one) => !one.undoKey)
     .filter((one) => one.childJobId && !one.detached && one.createdVersion <= handled && !isJobCancelled(one))
     .filter((one) => (one.state === "completed" ? one.finishedVersion > handled : one.state !== "failed"));
 }
@@ -36,7 +39,8 @@ export function replacesOvertakenChild(job: Job, { fromStep = "", fromStart = fa
 }
 
 /** Returns the error that a job gets when it fails for good. */
-export function finalError(job: Job, error: string): string {
+export function finalError(job: Job, reported: string): string {
+  const error = errorAfterRollback(job, reported);
   const names = unfinishedUndos(job)
     .filter(({ name }) => !error.includes(`"${name}"`))
     .map(({ name, childJobId, childUndoUnfinished }) =>

@@ -13,6 +13,7 @@ import { addChild, hasBadTags, setLineage, withInheritance } from "./inheritance
 import { claimStatus, leaseMsDefault, leaseRefusal, leaseStatus } from "./lease.js";
 import { applyReports, strayReport } from "./limits.js";
 import { addOutput, appendOutput } from "./output.js";
+import { rollBackCancelled, rollbackAckRefusal, rollbackOf } from "./rollback.js";
 import type { Handlers, State } from "./state.js";
 import { completeWhenDone, ended, follow, openBatch } from "./workflows.js";
 
@@ -141,6 +142,7 @@ function fail(state: State, command: CommandOf<"fail">): Outcome {
   const ofChildren = command.final ? awaitUndoingChildren(state, job) : undefined;
   if (ofChildren === "suspended") return { kind: "failed", status: "scheduled", attemptsRemaining: 0 };
   if (command.final && !ofChildren && failsAsCancelled(job)) {
+    if (rollBackCancelled(state, job)) return { kind: "failed", status: "scheduled", attemptsRemaining: 0 };
     endAsCancelled(state, job);
     return { kind: "failed", status: "cancelled", attemptsRemaining: 0 };
   }
@@ -168,7 +170,10 @@ function step(state: State, command: CommandOf<"step">): Outcome {
   if (command.jobs.some((one) => hasBadTags(job, one)))
     return { kind: "refused", code: "invalid_argument", reason: "INVALID_VALUE" };
   const children = command.jobs.map((one) => withInheritance(job, one));
-  const refusal = refusalOfAll(state, children) ?? strayReport(job, command.limits);
+  const refusal =
+    refusalOfAll(state, children) ??
+    (command.keep ? undefined : rollbackAckRefusal(job)) ??
+    strayReport(job, command.limits);
   if (refusal) return refusal;
   applyReports(state, job, command.limits);
   const added = command.jobs.map((one) => addChild(state, job, one));
@@ -218,6 +223,8 @@ function release(state: State, command: CommandOf<"release">): Outcome {
   if (command.checkpoint) job.checkpoint = job.savedCheckpoint = command.checkpoint;
   job.releaseReason = command.reason ?? "";
   if (command.cancel) {
+    if (rollbackOf(job)) failAttempt(state, job, "An undo has asked to cancel its job.", "", { final: true });
+    if (rollbackOf(job) || rollBackCancelled(state, job)) return { kind: "released", status: "released" };
     endAsCancelled(state, job);
     return { kind: "released", status: "cancelled" };
   }

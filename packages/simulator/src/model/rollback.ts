@@ -1,0 +1,144 @@
+// Declared undos in the model, and the rollback that runs them when a job would end as dead or cancelled.
+
+import { chargeStep } from "./budgets.js";
+import { endsWithChild, isFailedUndo, startCancelling } from "./cancellation.js";
+import type { Outcome, StepWrite } from "./command.js";
+import { reopenStep } from "./continuation.js";
+import type { Job, State } from "./state.js";
+import { addStep } from "./step-verbs.js";
+import {
+  alignChild,
+  changeStep,
+  findStep,
+  finishStep,
+  follows,
+  inOrderOfChange,
+  isOpen,
+  type Step,
+  updateSuspension,
+} from "./steps.js";
+import { ended } from "./workflows.js";
+
+export const rollbackOf = (job: Job): Step | undefined => findStep(job, "~rollback");
+export const isUndo = ({ name }: { name: string }): boolean => name.endsWith("~undo");
+export const isPartOfRollback = (step: Step): boolean => step.kind === "rollback" || isUndo(step);
+export const blocksRollback = (step: Step): boolean => isFailedUndo(step) && !step.handledVersion && !step.detached;
+const isWithdrawn = (step: Step): boolean => step.errorReason === "STEP_CANCELLED";
+
+/** Returns the steps whose undos have not completed, latest first. */
+export const stepsToUndo = (job: Job): Step[] =>
+  job.steps.filter(({ name, undoKey }) => undoKey && findStep(job, `${name}~undo`)?.state !== "completed").reverse();
+
+export const isRollbackUnfinished = (job: Job): boolean => rollbackOf(job) !== undefined && stepsToUndo(job).length > 0;
+
+export const onlyDeclaresUndo = ({ undoKey, begin, call, reserveUsd }: StepWrite): boolean =>
+  Boolean(undoKey) && !begin && !call && !reserveUsd;
+
+/** Gives a step its undo, unless the step has never started. */
+export function declareUndo(job: Job, { name, undoKey }: StepWrite): void {
+  const step = findStep(job, name);
+  if (!undoKey || !step || step.undoKey) return;
+  const mayHaveRun = step.begunFence || step.failures > 0 || step.state === "completed" || isWithdrawn(step);
+  if (!(step.kind === "run" ? mayHaveRun : step.childJobId)) return;
+  step.undoKey = undoKey;
+  step.undoVersion = step.version = ++job.stepsVersion;
+  job.hadUndo = true;
+}
+
+/** Returns the reason for which the rules of undos reject a write. */
+export function undoWriteError(job: Job, write: StepWrite): string | undefined {
+  const step = findStep(job, write.name);
+  if (onlyDeclaresUndo(write)) return step && (step.kind === "run" || endsWithChild(step)) ? undefined : "STEP_CHANGED";
+  if (!rollbackOf(job)) return isUndo(write) ? "INVALID_VALUE" : undefined;
+  const isFunction = write.begin || write.run || write.reserveUsd || write.settle;
+  if (!isFunction || !job.steps.some((one) => one.undoKey && `${one.name}~undo` === write.name)) return "STEP_CHANGED";
+  return !job.cancellation!.hasStartedUndos && job.steps.some(blocksRollback) ? "INVALID_VALUE" : undefined;
+}
+
+export function rollbackAckRefusal(job: Job): Outcome | undefined {
+  const message = `Job "${job.id}" is rolling back, so it cannot complete. Run its undos, and then fail it with "final".`;
+  return rollbackOf(job) && { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE", message };
+}
+
+/** Starts a running job's rollback if it needs one, and reports whether it did. A cancelled job has no `error`. */
+export function startRollback(state: State, job: Job, error?: string): boolean {
+  if (rollbackOf(job) || stepsToUndo(job).length === 0) return false;
+  const steps = inOrderOfChange(job.steps);
+  const record = addStep(state, job, { name: "~rollback", afterVersion: 0, inserted: true });
+  changeStep(state, job, record, { kind: "rollback", state: "completed" });
+  job.rollbackError = error === "" ? "The job failed without an error message." : error;
+  for (const step of steps.toReversed()) {
+    if (!isOpen(step) || step.kind === "call") continue;
+    chargeStep(state, job, step, undefined);
+    finishStep(state, job, step, { state: "cancelled", errorReason: "STEP_CANCELLED" });
+  }
+  for (const step of steps) if (step.childJobId && isWithdrawn(step) && !step.detached) reopenStep(state, job, step);
+  job.resumes = true;
+  startCancelling(state, job);
+  return true;
+}
+
+/** Returns a running job to its queue if it has to roll back before it ends as cancelled, and reports whether it did. */
+export function rollBackCancelled(state: State, job: Job): boolean {
+  if (!startRollback(state, job)) return false;
+  job.attemptsBefore = --job.attempt;
+  state.endLease(job);
+  state.makePending(job, "first");
+  return true;
+}
+
+export const callsBeforeUndos = (job: Job): Step[] =>
+  job.cancellation?.hasStartedUndos
+    ? []
+    : inOrderOfChange(job.steps).filter((one) => isOpen(one) && endsWithChild(one));
+
+/** Cancels the children of a job that is rolling back, and suspends the job for them at the end of the command. */
+export function stopChildren(state: State, job: Job): void {
+  job.cancellation!.calls = callsBeforeUndos(job).filter((call) => !call.uncancellable);
+  for (const call of job.cancellation!.calls) alignChild(state, job, call);
+  state.endings.push(() => {
+    const steps = callsBeforeUndos(job);
+    if (steps.length === 0 || (job.state !== "pending" && job.state !== "retrying")) return;
+    state.leaveLine(job);
+    job.dueMs = undefined;
+    job.suspension = { steps, count: steps.length };
+    for (const step of job.steps) step.dormant &&= "requested";
+    updateSuspension(state, job);
+  });
+}
+
+/** Reports whether a job was called, directly or through others, by an unfinished job with an undo. */
+export function hasCallerWithUndo(state: State, job: Job): boolean {
+  const parent = state.jobs.get(job.parentId);
+  if (!parent || ended(parent) || !parent.steps.some((one) => one.childJobId === job.id && !one.detached)) return false;
+  return parent.hadUndo || hasCallerWithUndo(state, parent);
+}
+
+/** Returns the error with which a job dies, given that of its last attempt. */
+export function errorAfterRollback(job: Job, error: string): string {
+  const names = stepsToUndo(job).map(({ name }) => `"${name}"`);
+  if (names.length === 0) return rollbackOf(job) ? (job.rollbackError ?? "The job was cancelled.") : error;
+  if (names.length > 10) names.splice(10, Infinity, `${names.length - 10} more`);
+  const left = names.length === 1 ? `step ${names[0]} has` : `the steps ${names.join(", ")} have`;
+  const advice = rollbackOf(job)
+    ? `The rollback has stopped, so ${left} not been undone. Fix the cause, and retry the job to continue the rollback.`
+    : `The job has ended without a rollback, so ${left} not been undone. To roll it back, retry it, cancel it while it is held, and then approve it.`;
+  return error ? `${advice} The last error was: ${error}` : advice;
+}
+
+/** Reports whether a job's undos let it run again. It can continue its rollback, or repeat all that was undone or stopped. */
+export function undosAllowRetry(
+  job: Job,
+  { fromStep = "", fromStart = false, keepSteps = false, force = false },
+): boolean {
+  const rollback = rollbackOf(job);
+  if (!fromStart && (!fromStep || keepSteps)) return !rollback || (isRollbackUnfinished(job) && !fromStep);
+  if (stepsToUndo(job).length > 0 && !force && (rollback || job.state === "dead")) return false;
+  if (!rollback || fromStart) return true;
+  const from = findStep(job, fromStep)!;
+  const wasStopped = (step: Step) =>
+    step.state === "cancelled" && (step.childJobId || step.finishedVersion > rollback.createdVersion);
+  return job.steps.every(
+    (one) => one === from || follows(one, from) || isUndo(one) || !(one.undoKey || wasStopped(one)),
+  );
+}
