@@ -72,7 +72,7 @@ test("an undo is retried, and one that calls a step stops the rollback", async (
   const worked = await run(async ({ job, acts, book, fail }) => {
     await book("hotel");
     await job.step("flight", () => 1, { undo: () => book("train") });
-    await job.step("car", () => 1, { undo: () => acts.push("-car") < 3 && Promise.reject(new Error("busy")) });
+    await job.step("car", () => 1, { undo: () => acts.push("-car") < 3 && outcome.retry() });
     await fail("pay");
   });
   expect(worked).toMatchObject({ acts: "+hotel -car -car", error: expect.stringMatching(/NESTED_STEP.*flight~undo/) });

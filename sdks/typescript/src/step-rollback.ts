@@ -4,6 +4,7 @@ import { StepKind, type StepRecord, StepState } from "@corvo/gen/corvo/v1/step_p
 import { parseJson } from "./conversions.js";
 import { CorvoError } from "./errors.js";
 import { describe } from "./failure.js";
+import { Outcome } from "./outcome.js";
 import { type StandardSchema, validated } from "./schema.js";
 import type { StepRun } from "./step-api.js";
 import { failureOf } from "./step-calls.js";
@@ -95,7 +96,9 @@ export class Rollback {
       const stored = completed ? parseJson(record.resultJson) : undefined;
       const result = completed && schema ? await validated(schema, stored, "result") : stored;
       const about = record.kind === StepKind.CALL && { childId: record.childJobId, payload };
-      await undo(Object.assign(step, { originalKey: record.undoKey, completed, result }, about) as never);
+      Object.assign(step, { originalKey: record.undoKey, completed, result }, about);
+      const returned = await undo(step as never);
+      if (returned instanceof Outcome) throw returned;
     };
     const call = { execution: this.execution, name: record.name + undoSuffix };
     const isFinished = this.execution.journal.records.isFinished(call.name);
