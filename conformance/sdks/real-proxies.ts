@@ -13,6 +13,8 @@ import { run, unpackDebian } from "../deploy/programs.js";
 
 export interface ProxyOptions {
   program: "nginx" | "haproxy" | "tinyproxy";
+  /** Whether HAProxy only passes bytes on, and neither checks its servers nor waits for one that is down. */
+  tcp?: boolean;
   /** Whether clients connect with TLS. Only nginx has this option. */
   tls?: boolean;
   /** Whether nginx offers HTTP/2 to clients. Without TLS, nginx 1.22 then no longer accepts HTTP/1.1. */
@@ -64,13 +66,18 @@ export function nginxSite(options: ProxyOptions, { listen, servers, certificates
 }
 
 /** Returns what a user adds to HAProxy's configuration. docs/guides/proxies.md shows it. */
-export function haproxySite({ http2Upstream, forwardsHeaders }: ProxyOptions, { listen, servers }: Wiring): string {
+export function haproxySite(
+  { tcp, http2Upstream, forwardsHeaders }: ProxyOptions,
+  { listen, servers }: Wiring,
+): string {
+  const settings = tcp ? "" : ` check${http2Upstream ? " proto h2" : ""}`;
   return [
     "listen corvo",
     `    bind ${listen}`,
     "    balance roundrobin",
+    ...(tcp ? ["    mode tcp", "    retries 0"] : []),
     ...(forwardsHeaders ? ["    option forwardfor"] : []),
-    ...servers.map((server, i) => `    server node-${i + 1} ${server} check${http2Upstream ? " proto h2" : ""}`),
+    ...servers.map((server, i) => `    server node-${i + 1} ${server}${settings}`),
   ].join("\n");
 }
 

@@ -87,6 +87,7 @@ describe("links with a shared key", () => {
     const { address } = await echo(keys(1));
     const newer = new TlsLinks({ credentials: keys(2, 1) });
     const first = dial(newer, address);
+    first.link.send([Buffer.from("hello")]); // Nodes do not wait for the handshake either.
     await first.side.until(() => first.side.ending !== undefined);
     const second = dial(newer, address);
     second.link.send([Buffer.from("hello")]);

@@ -89,13 +89,16 @@ export class TlsLinks implements Links {
       rejectUnauthorized: true, // This overrides the environment.
       ...(key && { pskCallback: () => key, checkServerIdentity: rejectCertificate }),
     });
-    let isSecure = false;
-    socket.once("secureConnect", () => {
-      isSecure = true;
+    let isHandshaking = false;
+    socket.once("connect", () => {
+      isHandshaking = true;
     });
-    socket.on("error", (error: NodeJS.ErrnoException) => {
-      const isHandshake = !isSecure && error.syscall === undefined;
-      if (isHandshake && this.#keys.length > 1) this.#keyIndex.set(address, (index + 1) % this.#keys.length);
+    socket.once("secureConnect", () => {
+      isHandshaking = false;
+    });
+    socket.on("error", (error) => {
+      // Any error can mean that the key was rejected: a pending write reports it as EPROTO, and a proxy as a reset.
+      if (isHandshaking && this.#keys.length > 1) this.#keyIndex.set(address, (index + 1) % this.#keys.length);
       this.#options.onError?.(address, error);
     });
     return socket;
