@@ -342,6 +342,7 @@ describe("where a value comes from", () => {
     const values: Record<string, string> = { text: "x", bool: "true", int: "100", duration: "2s", bytes: "1MiB" };
     const special: Record<string, string> = {
       bind: ":1",
+      "health-bind": ":2",
       "raft-bind": ":1",
       "raft-advertise": "host:1",
       "cluster-key": "5".repeat(64),

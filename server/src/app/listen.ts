@@ -36,6 +36,7 @@ import { openStreamPorts, streamPortPaths } from "../codeq/streams/ports.js";
 import { Forwarding } from "../forwarding/forward.js";
 import { ForwardRules } from "../forwarding/forward-rules.js";
 import { ShardPlacement } from "../forwarding/placement.js";
+import { whyNotReady } from "../monitoring/health.js";
 import type { RpcDeps } from "../rpc/deps.js";
 import type { NodeDeps } from "../shards/deps.js";
 import { needsShard } from "../shards/methods.js";
@@ -62,6 +63,8 @@ export interface Listening extends Closable {
   readonly address: AddressInfo;
   /** The addresses of the ports for codeQ's streams, by their name in the log. */
   readonly streamAddresses: ReadonlyMap<string, AddressInfo>;
+  /** Returns why `/readyz` fails, or undefined if the node is ready. */
+  whyNotReady(): string | undefined;
   /** Logs and counts an exception of a connection. */
   connectionFailed(cause: unknown, where: string, peer?: string): void;
 }
@@ -113,12 +116,13 @@ export async function listen(
   const rest = restHandler(wiring, published, shared);
   requests.nameRoutes(routes, rest.table);
   const placement = placementOf(wiring, new ForwardRules(published, rest.table, options.shards), shared, observers);
-  const state = { accepting: true };
+  let isStopping = false;
+  const readiness = () => (isStopping ? "the server is stopping" : whyNotReady({ ...rpc, ...node }));
   const serving: ListenerOptions = {
     ...shared,
     probePaths,
     routes,
-    http: otherRequests(wiring, observers, rest, shared, state),
+    http: otherRequests(wiring, observers, rest, shared, readiness),
     whole: counted(rest.whole, observers),
     compression: options.compression,
     corsOrigins: options.corsOrigins,
@@ -143,9 +147,10 @@ export async function listen(
   return {
     address,
     streamAddresses,
+    whyNotReady: readiness,
     connectionFailed: requests.connectionFailed,
     async close() {
-      state.accepting = false;
+      isStopping = true;
       health.set(false);
       stopExpiry();
       // Long polls and event streams must end before the port closes.
@@ -221,7 +226,7 @@ function otherRequests(
   { metrics }: Observers,
   rest: RestHandler,
   shared: Shared,
-  state: { accepting: boolean },
+  readiness: Listening["whyNotReady"],
 ): NodeHandler {
   const { node, backup, ofShards } = wiring;
   const [{ rpc, codeq }] = ofShards;
@@ -246,7 +251,7 @@ function otherRequests(
     rest: (req, res) => rest.handle(req, res),
     docs: options.docs ? documents() : undefined,
     dashboard: Dashboard.find(),
-    accepting: () => state.accepting,
+    whyNotReady: readiness,
     failed: shared.observe.failed,
   });
   return (req, res) => void (admin(req, res) || http(req, res));

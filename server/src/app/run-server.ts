@@ -37,6 +37,7 @@ import { type Log, openLog } from "../util/log.js";
 import { onUncaught } from "../util/uncaught.js";
 import { announceReady, announceStart, urlOf, warnIfShardsAreIdle } from "./announce.js";
 import { descriptorsMax, fitConnections } from "./descriptors.js";
+import { openHealthPort } from "./health-port.js";
 import { listen } from "./listen.js";
 import { assertSupportedNode } from "./node-version.js";
 import { observe } from "./observers.js";
@@ -174,12 +175,14 @@ export async function startServer(
   try {
     // Before anything else, because another server may be restoring a backup in this directory.
     closers.add({ close: await lockDirectory(options.dataDir) });
+    const health = options.healthBind && closers.add(await openHealthPort(options.healthBind, options, log));
     const core = compileCore();
     await activateRestored(options, log);
     const isMember = await mayHavePeers(options);
     if (isMember) port ??= await openPort(options, log);
     const early =
       port && isMember ? closers.add(respondWhileStarting(port, options, log, await startsAlone(options))) : undefined;
+    if (health && early) health.whyNotReady = () => early.reason;
     const found = port && early && (await findClusters(options, port.address.port, log, signal, early, damaged));
     const cluster = port && found && { port: port.address.port, found };
     const { shards } = closers.add(
@@ -204,6 +207,7 @@ export async function startServer(
     closers.add(startArtifactSweeps(wiring.ofShards.map(({ codeq }) => codeq)));
     void early?.close();
     const listening = closers.add(await listen(wiring, observers, restart, port));
+    if (health) health.whyNotReady = listening.whyNotReady;
     const { address, connectionFailed } = listening;
     for (const { replica, cluster } of services) replica.pauses.isReachable = () => !cluster?.hasPeers || cluster.leads;
     for (const membership of memberships) membership.servesClients = true;

@@ -3,7 +3,6 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { LogEndLost } from "@corvo/storage";
 import { clusterFileName } from "../cluster/cluster-file.js";
-import type { Bind } from "../config/cluster-options.js";
 import type { ServerOptions } from "../config/options.js";
 
 /** Why a server could not start, for people: a sentence, and the next step. */
@@ -15,16 +14,15 @@ export interface StartFailure {
 /** Error of a system call. */
 type SystemError = NodeJS.ErrnoException & { address?: string; port?: number; hostname?: string };
 
+type Addresses = Partial<Pick<ServerOptions, "cluster" | "shards" | "healthBind">>;
+
 const checkHint = (dir: string): string =>
   existsSync(join(dir, clusterFileName))
     ? `if the cluster's other nodes are running, move ${dir} away and start this node with --join to copy their data; otherwise run corvo verify ${dir}`
     : `make a copy of ${dir}, then run corvo verify ${dir} to see what is damaged`;
 const anotherPlace = "use another directory with --data-dir";
 
-export function startFailure(
-  cause: Error,
-  options: Pick<ServerOptions, "dataDir"> & Partial<Pick<ServerOptions, "cluster" | "shards">>,
-): StartFailure {
+export function startFailure(cause: Error, options: Pick<ServerOptions, "dataDir"> & Addresses): StartFailure {
   if (cause.name === "JoinRefused")
     return {
       message: cause.message,
@@ -44,7 +42,7 @@ export function startFailure(
       hint: "if that folder is mounted with noexec, set CORVO_CACHE_DIR to a folder that allows programs to run",
     };
   return (
-    ofAddress(cause, options.cluster?.peerBind, options.shards) ??
+    ofAddress(cause, options) ??
     ofDirectory(cause, options.dataDir) ??
     ofContent(cause, options.dataDir) ?? {
       message: cause.message,
@@ -55,12 +53,17 @@ export function startFailure(
 
 function ofAddress(
   { code, syscall, address, port, hostname }: SystemError,
-  peerBind: Bind | undefined,
-  shards = 1,
+  { cluster, shards = 1, healthBind }: Addresses,
 ): StartFailure | undefined {
+  const peerBind = cluster?.peerBind;
   const ofShard = (port ?? 0) - (peerBind?.port ?? 0);
   const isPeerPort = peerBind !== undefined && ((ofShard >= 0 && ofShard < shards) || hostname === peerBind.host);
-  const [flag, anyHost] = isPeerPort ? ["--raft-bind", ":9000"] : ["--bind", ":8080"];
+  const isHealthPort = healthBind !== undefined && (port === healthBind.port || hostname === healthBind.host);
+  const [flag, anyHost] = isPeerPort
+    ? ["--raft-bind", ":9000"]
+    : isHealthPort
+      ? ["--health-bind", ":8079"]
+      : ["--bind", ":8080"];
   if (syscall === "getaddrinfo")
     return {
       message: `${flag}: host "${hostname}" does not exist (${code})`,

@@ -37,6 +37,13 @@ export const serverFlags: readonly ServerFlag[] = [
       "Path to a PEM file with certificate authorities for mutual TLS. Clients must then present a certificate signed by one of these authorities, in addition to their API key.",
   },
   {
+    name: "health-bind",
+    kind: "text",
+    default: "",
+    description:
+      "Additional address that serves only /livez and /readyz, always without TLS, as host:port or :port. Use it with --tls-client-ca if your health checks cannot present a certificate.",
+  },
+  {
     name: "data-dir",
     kind: "text",
     default: "data",

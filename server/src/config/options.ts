@@ -9,6 +9,7 @@ import { memoryBytes } from "../util/memory.js";
 import { parseYaml } from "../util/yaml.js";
 import { type TlsFiles, tlsFiles, wrongTls } from "./certificates.js";
 import {
+  type Bind,
   type ClusterOptions,
   checkPeerAddress,
   clusterConflict,
@@ -61,11 +62,14 @@ export interface ServerOptions {
   connectionsMax: number;
   /**
    * How many sockets each shard may have open for each of these uses: webhooks, notifications, and connections to its peer
-   * port that have not shown the cluster key yet. There is no flag for it, but a low open file limit lowers it.
+   * port that have not shown the cluster key yet. It also limits the port of `--health-bind`. There is no flag for it, but a
+   * low open file limit lowers it.
    */
   socketsPerUseMax: number;
   /** The files for TLS. Without them, connections are not encrypted. */
   tls: TlsFiles | undefined;
+  /** The additional address for probes, if there is one. */
+  healthBind: Bind | undefined;
   eventsKept: number;
   webhookAllowPrivate: boolean;
   webhookTimeoutMs: number;
@@ -175,6 +179,7 @@ export function resolveServerOptions(
     connectionsMax: int("max-connections"),
     socketsPerUseMax: 256,
     tls: tlsFiles(values),
+    healthBind: values["health-bind"] === "" ? undefined : parseBind(values["health-bind"]),
     eventsKept: int("events-kept"),
     webhookAllowPrivate: values["webhook-allow-private"] === "true",
     webhookTimeoutMs: int("webhook-timeout"),
@@ -311,6 +316,8 @@ function readText(flag: ServerFlag, raw: string): string {
   if (flag.name === "bind" || flag.name === "raft-bind") parseBind(raw);
   if (flag.name === "raft-bind" && parseBind(raw).port === 0)
     throw new Error("needs a fixed port instead of 0, so that the other nodes can connect to it");
+  if (flag.name === "health-bind" && raw !== "" && parseBind(raw).port === 0)
+    throw new Error("needs a fixed port instead of 0, so that health checks can connect to it");
   if (flag.name === "raft-advertise" && raw !== "") checkPeerAddress(raw);
   if (flag.name === "advertise" && raw !== "") parseServerUrl(raw);
   if (flag.name === "discover" && raw !== "" && raw !== "dns") throw new Error(`"${raw}" is not supported; use dns`);

@@ -28,7 +28,7 @@ import type { EventHub } from "../../features/events/event-hub.js";
 import { eventViewOf } from "../../features/events/filter.js";
 import { serveEvents } from "../../features/events/sse.js";
 import type { OutputStreams } from "../../features/output/sse.js";
-import { health, whyNotReady } from "../../monitoring/health.js";
+import { health } from "../../monitoring/health.js";
 import type { Metrics } from "../../monitoring/metrics/metrics.js";
 import type { OpenLimits } from "../../rpc/open-limits.js";
 import type { ReadTurns } from "../../rpc/read-turns.js";
@@ -59,8 +59,8 @@ export interface HttpContext {
   dashboard: Dashboard | undefined;
   /** Checks access below /api/ and /debug/. */
   guard: Guard;
-  /** False during start and stop. */
-  accepting: () => boolean;
+  /** Returns why `/readyz` fails, or undefined if the node is ready. */
+  whyNotReady: () => string | undefined;
   /** Logs and counts an exception that ended a request. */
   failed?: (cause: unknown, where: string, peer: string) => void;
 }
@@ -180,7 +180,7 @@ function textRoutes(context: HttpContext): Record<string, TextRoute> {
     // waits.
     "/livez": (send) => sendJson(send, 200, { status: "ok" }),
     "/readyz": (send) => {
-      const error = context.accepting() ? whyNotReady(context) : "the server is stopping";
+      const error = context.whyNotReady();
       if (error === undefined) sendJson(send, 200, { status: "ok" });
       else sendJson(send, 503, { error, code: "UNHEALTHY" });
     },

@@ -1,0 +1,46 @@
+// Serves `--health-bind`, the port for probes that cannot present a client certificate. Its callers are not authenticated,
+// so it shares neither routes nor the connection limit with the API.
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { Socket } from "node:net";
+import type { Bind } from "../config/cluster-options.js";
+import type { ServerOptions } from "../config/options.js";
+import type { Closable } from "../util/closers.js";
+import type { Log } from "../util/log.js";
+
+interface HealthPort extends Closable {
+  /** Returns why `/readyz` fails, or undefined if the node is ready. The steps of the start replace this function. */
+  whyNotReady: () => string | undefined;
+}
+
+/** Opens the port, or rejects with the error of `listen`. */
+export async function openHealthPort(
+  { host, port }: Bind,
+  { socketsPerUseMax }: Pick<ServerOptions, "socketsPerUseMax">,
+  log: Pick<Log, "error">,
+): Promise<HealthPort> {
+  function responseTo(path: string): [status: number, body: object] {
+    if (path !== "/livez" && path !== "/readyz")
+      return [404, { error: "This port serves only /livez and /readyz. Use the port of --bind.", code: "NOT_FOUND" }];
+    const error = path === "/readyz" ? health.whyNotReady() : undefined;
+    return error === undefined ? [200, { status: "ok" }] : [503, { error, code: "UNHEALTHY" }];
+  }
+  const server = createServer(({ url = "" }, res) => {
+    const [status, body] = responseTo(url.split("?", 1)[0]);
+    res.writeHead(status, { "content-type": "application/json", connection: "close" }).end(JSON.stringify(body));
+  });
+  // At the limit, the oldest connection makes room. Otherwise silent connections could get the node restarted.
+  const sockets = new Set<Socket>();
+  server.on("connection", (socket) => {
+    const [oldest] = sockets;
+    if (sockets.size >= socketsPerUseMax) sockets.delete(oldest.destroy());
+    sockets.add(socket.once("close", () => sockets.delete(socket)));
+  });
+  const health: HealthPort = {
+    whyNotReady: () => "the node is starting",
+    close: () => server.close().closeAllConnections(),
+  };
+  await once(server.listen({ port, host: host || undefined }), "listening");
+  server.on("error", (error) => log.error("internal error", { where: "health port", error }));
+  return health;
+}
