@@ -23,8 +23,11 @@ RUN corvo version \
 USER 10001:10001
 VOLUME /data
 EXPOSE 8080
-# The image has no curl, so bash sends the request.
+# The image has no curl, so bash sends the request. With TLS, the server's response to plain HTTP shows that it is alive.
 HEALTHCHECK --interval=10s --timeout=3s --start-period=30s \
-  CMD ["bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/8080 && printf 'GET /livez HTTP/1.1\\r\\nHost: localhost\\r\\nConnection: close\\r\\n\\r\\n' >&3 && read -r _ status _ <&3 && [ \"$status\" = 200 ]"]
+  CMD ["bash", "-c", "bind=${CORVO_HEALTH_BIND:-${CORVO_BIND:-:8080}}; host=${bind%:*}; host=${host//[][]}; \
+    exec 3<>/dev/tcp/${host:-127.0.0.1}/${bind##*:} \
+    && env printf 'GET /livez HTTP/1.1\\r\\nHost: localhost\\r\\nConnection: close\\r\\n\\r\\n' >&3 \
+    && grep -qE '^HTTP/1.1 200|This port uses HTTPS' <&3"]
 ENTRYPOINT ["corvo"]
 CMD ["server", "--data-dir", "/data"]

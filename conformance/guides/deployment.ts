@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { expect } from "vitest";
 import { parse } from "yaml";
 import { lint, lintCompose, root, run } from "../deploy/programs.js";
+import { healthCheck } from "../install/image.js";
 import type { Check } from "./row.js";
 
 const composeFile = () => readFileSync(join(root, "deploy/docker-compose.yml"), "utf8");
@@ -30,11 +31,7 @@ export const deployment: Record<"dockerfile" | "compose" | "command", Check> = {
       (name) => JSON.parse(new RegExp(`^${name} (.*)$`, "m").exec(text)?.[1] ?? "[]") as string[],
     );
     const { process } = await reader.startProcess(words.join(" ").replace("/data", "data/image"));
-    const health = /^HEALTHCHECK .*\n +CMD (\[.*\])$/m
-      .exec(text)?.[1]
-      .replaceAll("127.0.0.1/8080", `127.0.0.1/${process.port}`);
-    const [program, ...args] = JSON.parse(health ?? "[]") as string[];
-    await run(program, args);
+    await run("env", [`CORVO_BIND=:${process.port}`, ...healthCheck]);
     expect(await process.signal("SIGTERM")).toBe(0);
   },
 };

@@ -3,12 +3,16 @@
 import { readFileSync } from "node:fs";
 import { root } from "../docs/pages.js";
 
+const text = readFileSync(`${root}deploy/Dockerfile`, "utf8").replaceAll("\\\n", "");
+
+/** The command of the image's health check. */
+export const healthCheck: string[] = JSON.parse(/^HEALTHCHECK .* CMD (.*)$/m.exec(text)![1]);
+
 /**
  * Returns a command that builds the stage in `folder` and then runs its default command, as the image's user and on a
  * read-only file system. `packages` stands in for the folder that the first stage fills.
  */
-export function imageCommand(packages: string, folder: string): { command: string[]; healthCheck: string[] } {
-  const text = readFileSync(`${root}deploy/Dockerfile`, "utf8").replaceAll("\\\n", "");
+export function imageCommand(packages: string, folder: string): string[] {
   const stage = text.slice(text.lastIndexOf("\nFROM "));
   const instructions = [...stage.matchAll(/^([A-Z]+) (.*)$/gm)].map(([, name, value]) => ({ name, value }));
   const find = (wanted: string): string => instructions.find(({ name }) => name === wanted)!.value;
@@ -31,8 +35,5 @@ export function imageCommand(packages: string, folder: string): { command: strin
     volume=.${find("VOLUME")}; mount -t tmpfs -o "$(stat -c uid=%u,gid=%g,mode=%a $volume)" volume $volume
     mount -o remount,ro ${folder}
     exec chroot --userspec=${find("USER")} . ${defaultCommand.map(quote).join(" ")}`;
-  return {
-    command: ["unshare", "--mount", "sh", "-ec", script],
-    healthCheck: JSON.parse(find("HEALTHCHECK").replace(/^.* CMD /, "")),
-  };
+  return ["unshare", "--mount", "sh", "-ec", script];
 }

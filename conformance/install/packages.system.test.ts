@@ -18,7 +18,7 @@ import { longProof, proving, scaled } from "../../tools/scale.js";
 import { available } from "../../tools/testing/available.js";
 import { readPage, root } from "../docs/pages.js";
 import { Terminal } from "../docs/terminal.js";
-import { imageCommand } from "./image.js";
+import { healthCheck, imageCommand } from "./image.js";
 
 const top = fs.mkdtempSync(join(tmpdir(), "corvo-install-"));
 const packages = resolve(root, process.env.CORVO_TEST_PACKAGES ?? join(top, "packages"));
@@ -203,16 +203,16 @@ describe.runIf(process.platform === "linux" && process.arch === "x64")("the pack
       async () => {
         const port = await freePort();
         const image = imageCommand(packages, newFolder());
-        const server = start(image.command, { ...smallFilesEnv, CORVO_BIND: `127.0.0.1:${port}` });
+        const server = start(image, { ...smallFilesEnv, CORVO_BIND: `127.0.0.1:${port}` });
         const isReady = () => Promise.race([statusOf(`http://127.0.0.1:${port}/readyz`), server.result]);
         await expect.poll(isReady).not.toBe("unreachable");
         expect(await isReady()).toBe(200);
         expect(fs.readFileSync(`/proc/${server.child.pid}/status`, "utf8")).toMatch(/^Uid:\t10001\t/m);
-        const healthCheck = image.healthCheck.map((word) => word.replace("8080", String(port)));
-        await succeed(healthCheck, { PATH: process.env.PATH });
+        const env = { PATH: process.env.PATH, CORVO_BIND: `127.0.0.1:${port}` };
+        await succeed(healthCheck, env);
         server.child.kill();
         expect((await server.result).code).toBe(0);
-        expect((await run(healthCheck, { PATH: process.env.PATH })).code).toBe(1);
+        expect((await run(healthCheck, env)).code).toBe(1);
       },
     );
   });

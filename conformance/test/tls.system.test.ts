@@ -3,6 +3,8 @@ import { beforeAll, describe, expect, test } from "vitest";
 import { runCli } from "../../packages/cli/test/support/run-cli.js";
 import { Authority, type Certificate, hasOpenssl } from "../../server/test/certificates.js";
 import { serve, type TestServer } from "../../server/test/harness.js";
+import { works } from "../deploy/programs.js";
+import { healthCheck } from "../install/image.js";
 
 // A server with a private authority, which also wants a certificate of its clients.
 describe.skipIf(!hasOpenssl)("TLS with a private authority", () => {
@@ -28,6 +30,11 @@ describe.skipIf(!hasOpenssl)("TLS with a private authority", () => {
     const stranger = connect({ url, tries: 1 });
     await expect(stranger.enqueue("mail", 1)).rejects.toMatchObject({ reason: "UNAVAILABLE" });
     stranger.close();
+  });
+
+  test("the image's health check needs no certificate", async () => {
+    for (const host of ["", "127.0.0.1"])
+      expect(await works("env", `CORVO_BIND=${host}:${server.port}`, ...healthCheck)).toBe(true);
   });
 
   test("the command line", async () => {
