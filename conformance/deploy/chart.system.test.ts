@@ -51,7 +51,7 @@ const everything = set(
   "nodeSelector.disk=nvme",
   "persistence.storageClass=fast",
   "podAnnotations.team=payments",
-  "tls.secretName=certificate",
+  "tls.secretName=certificate,tls.clientSecretName=client",
   "tolerations[0].operator=Exists",
 );
 
@@ -81,6 +81,11 @@ it.for([
     "an unknown alert",
     "monitoring.rules.enabled=true,monitoring.rules.disabled={CorvoNode}",
     "no alert named CorvoNode",
+  ],
+  [
+    "a backup job that mutual TLS would lock out",
+    "backup.enabled=true,flags.tls-client-ca=/tls/ca.crt",
+    "tls.clientSecretName",
   ],
   ["a ServiceMonitor without a key", "monitoring.serviceMonitor.enabled=true", "keySecret"],
 ])("rejects %s", async ([, value, named], context) => {
@@ -140,7 +145,7 @@ it("passes the numbers of a values file to the server as they were written", asy
 it("scrapes the nodes of its release, and installs rules for them only", async (context) => {
   const run = await helm(context);
   const values = set(
-    "fullnameOverride=tasks,tls.secretName=certificate",
+    "fullnameOverride=tasks,tls.secretName=certificate,tls.clientSecretName=client",
     "monitoring.serviceMonitor.enabled=true,monitoring.serviceMonitor.labels.release=stack",
     "monitoring.serviceMonitor.keySecret=metrics",
     "monitoring.rules.enabled=true,monitoring.rules.disabled={CorvoBackupOld}",
@@ -158,6 +163,10 @@ it("scrapes the nodes of its release, and installs rules for them only", async (
   expect(metadata.labels.release).toBe("stack");
   expect(selected).toMatchObject([{ spec: { publishNotReadyAddresses: true, ports: [{ name: endpoint.port }, {}] } }]);
   expect(endpoint).toMatchObject({ scheme: "https", tlsConfig: { serverName: "tasks.shop" } });
+  expect([endpoint.tlsConfig.cert.secret, endpoint.tlsConfig.keySecret]).toEqual([
+    { name: "client", key: "tls.crt" },
+    { name: "client", key: "tls.key" },
+  ]);
   expect(endpoint.relabelings[0]).toMatchObject({ targetLabel: "job", replacement: "tasks" });
   expect(endpoint.authorization.credentials).toEqual({ name: "metrics", key: "api-key" });
 

@@ -1,19 +1,42 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, type TestContext } from "vitest";
-import { parse, parseAllDocuments } from "yaml";
+import { parse } from "yaml";
+import { temporaryDirectory } from "../../server/test/harness.js";
 import { proving } from "../../tools/scale.js";
 import { freePort } from "../test/cluster/nodes.js";
-import { type Container, Containers } from "./containers.js";
-import { helm, lintCompose, root } from "./programs.js";
+import { addressOf, type Container, Containers, send } from "./containers.js";
+import { failingProbes, mutualTls, renderPods } from "./pods.js";
+import { lintCompose, root } from "./programs.js";
 
 it("the chart forms a cluster, and a pod that has lost its volume joins it again", async (context) => {
-  const [http, peers] = await portsOf(context);
-  const run = await helm(context);
-  const values = [`port=${http}`, `peerPort=${peers}`].flatMap((value) => ["--set", value]);
-  await survives(
-    new Containers(pods(await run("template", "corvo", join(root, "deploy/helm/corvo"), ...values)), http),
-  );
+  const [http, peers, health] = await portsOf(context);
+  const { nodes } = await renderPods(context, `port=${http},peerPort=${peers},healthPort=${health}`);
+  await survives(new Containers(nodes, http));
+});
+
+it("the chart's probes and its backup job work with mutual TLS", async (context) => {
+  const [http, peers, health] = await portsOf(context);
+  const values = `${mutualTls},port=${http},peerPort=${peers},healthPort=${health},flags.read-view=false`;
+  const { nodes, backupJob, clientTls } = await renderPods(context, values);
+  const cluster = new Containers(nodes, http, clientTls);
+  const failingAt = (i: number) => expect.poll(() => failingProbes(nodes[i], addressOf(i)), { interval: 250 });
+  await cluster.whenFormed();
+  for (const i of nodes.keys()) await failingAt(i).toEqual([]);
+
+  const headers = { "x-api-key": nodes[0].env.CORVO_ADMIN_PASSWORD };
+  const withoutCertificate = (origin: string) =>
+    send(`${origin}/api/v1/queues`, { headers, rejectUnauthorized: false });
+  expect(await withoutCertificate(`https://${addressOf(0)}:${http}`)).toBeUndefined();
+  expect(await withoutCertificate(`http://${addressOf(0)}:${health}`)).toMatchObject({ status: 404 });
+
+  const backup = cluster.run({ ...backupJob(), args: ["backup", join(temporaryDirectory(), "corvo.backup")] });
+  expect(await backup.exit).toBe(0);
+
+  // Neither a node without a majority nor one that is still joining may get requests or be restarted.
+  await Promise.all([cluster.lose(1), cluster.lose(2)]);
+  cluster.start(1);
+  for (const i of [0, 1]) await failingAt(i).toEqual(["readinessProbe"]);
 });
 
 it("the compose file is valid", async () => {
@@ -27,10 +50,10 @@ it.runIf(proving)("the compose file forms a cluster", async (context) => {
   await survives(new Containers(services(text.replaceAll("9400", `${peers}`)), http));
 });
 
-/** For clients, and for the other nodes. */
-async function portsOf({ skip }: TestContext): Promise<[number, number]> {
+/** Returns the ports for clients, for the other nodes and for probes. */
+async function portsOf({ skip }: TestContext): Promise<number[]> {
   if (process.platform !== "linux") skip("only Linux gives each process a loopback address of its own");
-  return [await freePort(), await freePort()];
+  return [await freePort(), await freePort(), await freePort()];
 }
 
 /** Each node takes calls, also after one of them has lost its disk. */
@@ -41,32 +64,6 @@ async function survives(cluster: Containers): Promise<void> {
   cluster.start(0);
   await cluster.whenFormed();
   for (const i of cluster.all.keys()) expect((await cluster.call(i, `/api/v1/jobs/${job_id}`))?.id).toBe(job_id);
-}
-
-/** The containers of a rendered chart, with the environment that Kubernetes would set. */
-function pods(manifests: string): Container[] {
-  const objects = parseAllDocuments(manifests).map((document) => document.toJS());
-  const { metadata, spec } = objects.find(({ kind }) => kind === "StatefulSet");
-  const secret = objects.find(({ kind }) => kind === "Secret").data as Record<string, string>;
-  const [{ args, env }] = spec.template.spec.containers;
-  return Array.from({ length: spec.replicas }, (_, i) => {
-    const name = `${metadata.name}-${i}`;
-    const values = env.map(({ name: variable, valueFrom }: EnvironmentVariable) => [
-      variable,
-      valueFrom.secretKeyRef ? Buffer.from(secret[valueFrom.secretKeyRef.key], "base64").toString() : name,
-    ]);
-    const domain = `${spec.serviceName}.default.svc.cluster.local`;
-    return {
-      hosts: [domain, `${name}.${domain}`],
-      args: args.map((arg: string) => arg.replaceAll("$(POD_NAME)", name)),
-      env: Object.fromEntries(values),
-    };
-  });
-}
-
-interface EnvironmentVariable {
-  name: string;
-  valueFrom: { secretKeyRef?: { key: string } };
 }
 
 /** The containers of a compose file. */

@@ -1,7 +1,11 @@
 import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
+import http from "node:http";
+import https from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 import { cleanUps } from "../../server/test/clean-up.js";
 import { corvoArgs, ServerProcess } from "../../server/test/process.js";
@@ -14,6 +18,8 @@ export interface Container {
   /** Of `corvo`. */
   args: readonly string[];
   env: Record<string, string>;
+  /** The folders that hold its Secrets, by their mount paths. */
+  secrets?: Record<string, string>;
 }
 
 /**
@@ -28,15 +34,21 @@ export class Containers {
     readonly all: readonly Container[],
     /** For clients. */
     readonly port: number,
+    readonly clientTls?: https.RequestOptions,
   ) {
     cleanUps.push(() => rmSync(this.#folder, { recursive: true, force: true }));
     for (const i of all.keys()) this.start(i);
   }
 
   start(i: number): void {
-    const { args, env } = this.all[i];
-    const translate = (text: string): string =>
-      text.replace(/(^|=):(\d+)$/, `$1${addressOf(i)}:$2`).replace(/(^|=)\/data$/, `$1${this.#dataOf(i)}`);
+    this.#processes[i] = this.run(this.all[i], i);
+  }
+
+  /** Runs a container with the address and the data directory of number `i`. */
+  run({ args, env, secrets }: Container, i = this.all.length): ServerProcess {
+    const mounts: Record<string, string> = { ...secrets, "/data": this.#dataOf(i) };
+    const translate = (value: string): string =>
+      value.replace(/(^|=):(\d+)$/, `$1${addressOf(i)}:$2`).replace(/(?<=^|=)\/[\w-]+/, (path) => mounts[path] ?? path);
     const given = Object.entries(env).map(([name, value]) => [name, translate(value)]);
     const child = spawn(process.execPath, [...corvoArgs, ...args.map(translate)], {
       stdio: ["ignore", "ignore", "pipe"],
@@ -49,7 +61,7 @@ export class Containers {
         CORVO_TEST_HOSTS: JSON.stringify(this.#hosts()),
       },
     });
-    this.#processes[i] = new ServerProcess(child, this.#dataOf(i));
+    return new ServerProcess(child, this.#dataOf(i));
   }
 
   /** Ends a container with `kill -9` and deletes its data. */
@@ -62,9 +74,9 @@ export class Containers {
   // biome-ignore lint/suspicious/noExplicitAny: tests read whatever came
   async call(i: number, path: string, body?: unknown): Promise<any> {
     const headers = { "content-type": "application/json", "x-api-key": this.all[i].env.CORVO_ADMIN_PASSWORD };
-    const init = body === undefined ? { headers } : { headers, method: "POST", body: JSON.stringify(body) };
-    const answer = await fetch(`http://${addressOf(i)}:${this.port}${path}`, init).catch(() => undefined);
-    return answer?.ok ? await answer.json() : undefined;
+    const url = `${this.clientTls ? "https" : "http"}://${addressOf(i)}:${this.port}${path}`;
+    const response = await send(url, { ...this.clientTls, headers }, body);
+    return response && response.status < 300 ? JSON.parse(response.text) : undefined;
   }
 
   /** Resolves when all containers are ready and vote in one cluster. Rejects if a process ends. */
@@ -91,4 +103,16 @@ export class Containers {
   }
 }
 
-const addressOf = (i: number): string => `127.0.0.${i + 2}`;
+/** Sends a GET request, or a POST request with a JSON body, on a new connection. Returns undefined if that fails. */
+export async function send(url: string, options: https.RequestOptions = {}, body?: unknown) {
+  const { request } = /^https/i.test(url) ? https : http;
+  const call = request(url, { ...options, agent: false, method: body === undefined ? "GET" : "POST" });
+  try {
+    const [response] = await once(call.on("error", () => {}).end(JSON.stringify(body)), "response");
+    return { status: response.statusCode as number, text: await text(response) };
+  } catch {
+    return undefined;
+  }
+}
+
+export const addressOf = (i: number): string => `127.0.0.${i + 2}`;

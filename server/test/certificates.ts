@@ -33,10 +33,10 @@ export class Authority {
     return readFileSync(this.ca);
   }
 
-  /** For 127.0.0.1, as server and as client. */
-  sign(name: string, days = 2): Certificate {
+  /** Issues a certificate that a server at `hosts` or a client can use. */
+  sign(name: string, days = 2, hosts = "IP:127.0.0.1,DNS:localhost"): Certificate {
     const path = join(this.directory, `${name}-${++this.count}`);
-    const names = ["-subj", `/CN=${name}`, "-addext", "subjectAltName=IP:127.0.0.1,DNS:localhost"];
+    const names = ["-subj", `/CN=${name}`, "-addext", `subjectAltName=${hosts}`];
     this.run("req", ...newKey, ...names, "-keyout", `${path}.key`, "-out", `${path}.csr`);
     const by = ["-CA", this.ca, "-CAkey", this.key, "-CAcreateserial", "-copy_extensions", "copy", "-days", `${days}`];
     this.run("x509", "-req", "-in", `${path}.csr`, ...by, "-out", `${path}.pem`);

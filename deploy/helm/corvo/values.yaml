@@ -27,6 +27,8 @@ flags: {}
 port: 8080
 # Port for traffic between nodes, which is encrypted with the cluster key.
 peerPort: 9400
+# Port that serves only the probes. It never uses TLS, because the kubelet cannot present a client certificate.
+healthPort: 8079
 
 service:
   type: ClusterIP
@@ -47,6 +49,9 @@ ingress:
 # valid for NAME.NAMESPACE and *.NAME-peers.NAMESPACE.svc.cluster.local, where NAME is the name of the Service.
 tls:
   secretName: ""
+  # For mutual TLS, add `tls-client-ca: /tls/ca.crt` to `flags`. The backup job and Prometheus then need a client
+  # certificate, so name a Secret with `tls.crt` and `tls.key` for them.
+  clientSecretName: ""
 
 persistence:
   # Size of each node's volume. Every write waits for a disk sync, so use SSDs and avoid network file systems.

@@ -38,3 +38,11 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- define "corvo.peers" -}}
 {{ include "corvo.name" . }}-peers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
+
+{{/* The Secret with the client certificate of the backup job and Prometheus. It is empty if they need none. */}}
+{{- define "corvo.clientSecret" -}}
+{{- if and (index .Values.flags "tls-client-ca") (not .Values.tls.clientSecretName) -}}
+{{- fail "With flags.tls-client-ca, the backup job and the ServiceMonitor need a client certificate. Set tls.clientSecretName to a Secret with tls.crt and tls.key." -}}
+{{- end -}}
+{{- .Values.tls.clientSecretName -}}
+{{- end }}

@@ -1,6 +1,7 @@
 {{- if .Values.backup.enabled }}
 {{- $name := printf "%s-backup" (include "corvo.name" . | trunc 45 | trimSuffix "-") }}
 {{- $scheme := ternary "https" "http" (ne .Values.tls.secretName "") }}
+{{- $clientSecret := include "corvo.clientSecret" . }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -69,6 +70,12 @@ spec:
                 - name: CORVO_CA_CERT
                   value: /tls/ca.crt
                 {{- end }}
+                {{- if $clientSecret }}
+                - name: CORVO_CLIENT_CERT
+                  value: /client-tls/tls.crt
+                - name: CORVO_CLIENT_KEY
+                  value: /client-tls/tls.key
+                {{- end }}
               securityContext:
                 {{- toYaml .Values.securityContext | nindent 16 }}
               resources:
@@ -83,6 +90,11 @@ spec:
                   mountPath: /tls
                   readOnly: true
                 {{- end }}
+                {{- if $clientSecret }}
+                - name: client-tls
+                  mountPath: /client-tls
+                  readOnly: true
+                {{- end }}
           volumes:
             - name: backups
               persistentVolumeClaim:
@@ -94,6 +106,11 @@ spec:
               secret:
                 secretName: {{ . }}
                 items: [{ key: ca.crt, path: ca.crt }]
+            {{- end }}
+            {{- with $clientSecret }}
+            - name: client-tls
+              secret:
+                secretName: {{ . }}
             {{- end }}
 {{- if not .Values.backup.existingClaim }}
 ---

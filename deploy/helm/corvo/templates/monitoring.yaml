@@ -27,6 +27,11 @@ spec:
         serverName: {{ $name }}.{{ $.Release.Namespace }}
         ca:
           secret: { name: {{ . }}, key: ca.crt }
+        {{- with include "corvo.clientSecret" $ }}
+        cert:
+          secret: { name: {{ . }}, key: tls.crt }
+        keySecret: { name: {{ . }}, key: tls.key }
+        {{- end }}
       {{- end }}
       relabelings:
         - { action: replace, targetLabel: job, replacement: {{ $name | quote }} }

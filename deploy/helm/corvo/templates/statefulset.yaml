@@ -70,6 +70,7 @@ spec:
             - --data-dir=/data
             - --node-id=$(POD_NAME)
             - --bind=:{{ .Values.port }}
+            - --health-bind=:{{ .Values.healthPort }}
             - --advertise={{ $scheme }}://{{ $node }}:{{ .Values.port }}
             - --raft-bind=:{{ .Values.peerPort }}
             - --raft-advertise={{ $node }}:{{ .Values.peerPort }}
@@ -133,18 +134,20 @@ spec:
               containerPort: {{ .Values.port }}
             - name: peers
               containerPort: {{ .Values.peerPort }}
+            - name: health
+              containerPort: {{ .Values.healthPort }}
           # A node reads its whole log at startup, so allow up to 20 minutes.
           startupProbe:
-            httpGet: { path: /livez, port: http, scheme: {{ upper $scheme }} }
+            httpGet: { path: /livez, port: health }
             periodSeconds: 2
             failureThreshold: 600
           livenessProbe:
-            httpGet: { path: /livez, port: http, scheme: {{ upper $scheme }} }
+            httpGet: { path: /livez, port: health }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: http, scheme: {{ upper $scheme }} }
+            httpGet: { path: /readyz, port: health }
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
