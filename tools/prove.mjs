@@ -17,7 +17,7 @@ Parts (all of them by default):
 ${partNames.map((name) => `  ${name.padEnd(12)} ${parts[name].about}`).join("\n")}
 
 Flags:
-  --short      run every part except soak and sdk-faults briefly and with fixed seeds
+  --short      run every part except soak, image and sdk-faults briefly and with fixed seeds
   --seconds N  roughly how many seconds each part spends on random checks, in addition to its other tests (default: 600)
   --seed N     first seed for the random checks (default: a different one each time)
   --oldest     start with the parts that have never run or have failed, and continue with those that have waited longest

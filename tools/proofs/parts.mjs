@@ -47,6 +47,12 @@ export const parts = {
     about: "a real Prometheus scrapes three real nodes, and each alert fires for its fault only (needs root on Linux)",
     files: /^conformance\/deploy\/alerts\./,
   },
+  image: {
+    about:
+      "buildah builds the container image, which runs the chart's three nodes with mutual TLS (needs root on Debian)",
+    files: /^conformance\/deploy\/image\./,
+    secondsMin: 1, // The build takes minutes, so there is no short form.
+  },
   combined: {
     about: "two or three faults at once on three real nodes",
     files: /^conformance\/test\/cluster\/combined\./,
