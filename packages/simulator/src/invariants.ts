@@ -134,7 +134,7 @@ export class Invariants {
         break;
       case "release":
         sendBack(this.#lease(command.jobId, command.fence ?? 0), command, this.#nowMs);
-        if (command.cancel) this.#operated({ verb: "cancel", jobId: command.jobId, force: true });
+        if (command.cancel) this.#cancelledItself(command.jobId, command.countAttempt);
         break;
       case "writeSteps":
         if (outcome.kind !== "stepsWritten") break;
@@ -325,7 +325,7 @@ export class Invariants {
       queue.max === 0 || sure.length <= queue.max,
       `J10: ${sure.length} active jobs in ${grant.queue}, limit ${queue.max}`,
     );
-    if (this.#suspended.delete(jobId) || queue.rate === 0) return;
+    if (this.#suspended.delete(jobId) || job.hasUndos || queue.rate === 0) return;
     queue.grantsMs.push(this.#nowMs);
     const recent = queue.grantsMs.filter((at) => at >= this.#nowMs - queue.windowMs).length;
     assert(
@@ -342,9 +342,17 @@ export class Invariants {
     return job;
   }
 
+  #cancelledItself(jobId: string, isCounted = false): void {
+    const job = this.#job(jobId);
+    if (!job.hasUndos) return this.#operated({ verb: "cancel", jobId, force: true });
+    if (!isCounted) job.attempt++; // The attempt counts only if it was that of a rollback.
+    Object.assign(job, { dueMs: 0, mayRepeatAttempt: true, mayBeCancelling: true, mayLackKey: true });
+  }
+
   #wroteSteps({ jobId, fence, steps }: StepUpdate, state: string): void {
     const job = this.#lease(jobId, fence);
     job.hasSteps = true;
+    job.hasUndos ||= steps.some(({ undoKey }) => undoKey);
     job.hasCalls ||= steps.some(({ call }) => call);
     job.reserves ||= steps.some(({ reserveUsd }) => reserveUsd);
     this.#workflows.called(steps.filter(({ call }) => call).length);
@@ -370,9 +378,9 @@ export class Invariants {
         dueMs: state === "held" ? Infinity : 0,
       });
     Object.assign(job, { active: false, done: true, completed: !(job.hasSteps && job.mayBeCancelling) });
-    // A cancelling job runs again if it has to wait for its children, which the response does not say. Only the comparison
+    // A cancelling job runs again if it has to wait for its children or roll back, which the response does not say. Only the comparison
     // with the model then shows whether its next lease is right.
-    if (job.hasCalls && !job.completed) Object.assign(job, { done: false, mayRepeatAttempt: true, dueMs: 0 });
+    if ((job.hasCalls || job.hasUndos) && !job.completed) Object.assign(job, { done: false, mayRepeatAttempt: true, dueMs: 0 });
     job.mayLackKey ||= !job.completed;
     this.#workflows.completed(jobId);
     if (job.keyMs === 0) this.#releaseKey(jobId);

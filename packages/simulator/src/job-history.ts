@@ -18,6 +18,8 @@ export interface JobHistory {
   before: number;
   /** Whether the job has written steps. They give it new attempts at times that responses do not show. */
   hasSteps?: boolean;
+  /** Whether the job has declared an undo. It may then run again for its rollback, which responses do not show. */
+  hasUndos?: boolean;
   hasCalls?: boolean;
   /** Whether the job may have been asked to cancel, after which an ack need not complete it. */
   mayBeCancelling?: boolean;

@@ -6,7 +6,7 @@ import { Model } from "./model/model.js";
 import { type Coverage, checkProgram, checkSeed, Disagreement, noCoverage } from "./model-check.js";
 import { randomProgram } from "./program.js";
 import { randomFlowProgram } from "./program-flow.js";
-import { randomStepProgram } from "./program-steps.js";
+import { randomStepProgram, randomUndoProgram } from "./program-steps.js";
 import { randomWaitProgram } from "./program-waits.js";
 
 const steps = 120;
@@ -142,6 +142,18 @@ test("engine and model agree on deadlocks, and leave none", async () => {
   if (requestedSeed !== undefined) return;
   if (proving) console.log(`Engine and model agreed on ${coverage.programs} programs with linked jobs.`);
   expect(waitOutcomes.filter((kind) => !coverage.outcomes.has(kind))).toEqual([]);
+});
+
+/** A small set of programs with undos that together have all the outcomes below. */
+const undoSeeds = [1, 2, 3, 4, 5, 6];
+const undoOutcomes = ["undo completed", "undo failed", "rollback of a dead job", "rollback of a cancelled job"];
+
+test("engine and model agree on rollbacks", async () => {
+  const coverage = noCoverage();
+  await forEachSeed(undoSeeds, 0.2, (seed) => checkSeed(seed, steps, coverage, randomUndoProgram));
+  if (requestedSeed !== undefined) return;
+  if (proving) console.log(`Engine and model agreed on ${coverage.programs} programs with undos.`);
+  expect(undoOutcomes.filter((kind) => !coverage.outcomes.has(kind))).toEqual([]);
 });
 
 test.each([
