@@ -45,9 +45,9 @@ test("every order is shipped, refunded or cancelled, and no provider acts twice"
     return text.trim();
   }
   const kinds = [
-    { address: "Lisbon", paid: true, result: "shipped", actions: "ship" },
-    { address: "Atlantis", paid: true, result: "refunded", actions: "cancel-shipment, cancel-payment, release-stock" },
-    { address: "Lisbon", paid: false, result: "unpaid", actions: "cancel-payment, release-stock" },
+    { address: "Lisbon", paid: true, state: "completed", actions: "ship" },
+    { address: "Atlantis", paid: true, state: "dead", actions: "cancel-shipment, cancel-payment, release-stock" },
+    { address: "Lisbon", paid: false, state: "cancelled", actions: "cancel-payment, release-stock" },
   ];
   const orders = Array.from({ length: scaled(3, 90) }, (_, n) => ({ id: String(n), ...kinds[n % 3] }));
   const ids = await Promise.all(orders.map(({ id, address }) => request("/orders", { id, address })));
@@ -57,9 +57,12 @@ test("every order is shipped, refunded or cancelled, and no provider acts twice"
   await until(async () => (await corvo.queue("orders")).completed > 0);
   if (proving) await killWorkerAndLeader();
 
-  await until(async () => (await corvo.queue("orders")).completed === orders.length);
-  for (const [n, { id, result, actions }] of orders.entries()) {
-    expect((await corvo.job(ids[n])).result).toBe(result);
+  await until(async () => {
+    const { completed, dead, cancelled } = await corvo.queue("orders");
+    return completed + dead + cancelled === orders.length;
+  });
+  for (const [n, { id, state, actions }] of orders.entries()) {
+    expect((await corvo.job(ids[n])).state).toBe(state);
     expect(await request(`/ledger/${id}`)).toBe(`reserve-stock, request-payment, ${actions}`);
   }
 }, 300_000);

@@ -1,38 +1,27 @@
 // The order workflow. Corvo records each step, so another worker can continue the order after a crash or a deploy.
-import { connect, JobCancelled, outcome, StepFailed, type StepOptions, Worker } from "@corvo/sdk";
+import { connect, outcome, Worker } from "@corvo/sdk";
 import { fulfilOrder, type Order } from "./jobs.ts";
 
 // A short lease lets another worker take over quickly if this one crashes.
 const worker = new Worker(connect(), { leaseSeconds: 10 });
 
 worker.handle(fulfilOrder, async (order, job) => {
-  const perform = (action: string, options?: StepOptions) =>
-    job.step(action, (step) => callProvider(action, order, step.key), options);
+  // If the job fails or is cancelled, Corvo runs the undos, latest first. That includes the undo of a failed step, which
+  // may still have had its effect. The providers ignore a request to undo something that has not happened.
+  const perform = (action: string, opposite: string) =>
+    job.step(action, (step) => callProvider(action, order, step.key), {
+      undo: (undo) => callProvider(opposite, order, undo.key),
+    });
 
-  // The actions that undo the order, latest first. Each is added before its step, because a step that fails or is
-  // cancelled may still have had its effect. The providers ignore a request to undo something that has not happened.
-  const undo: string[] = [];
-  let result = "unpaid";
-  try {
-    undo.unshift("release-stock");
-    await perform("reserve-stock");
-    undo.unshift("cancel-payment"); // This withdraws the request, and refunds the customer if they have already paid.
-    await perform("request-payment");
+  await perform("reserve-stock", "release-stock");
+  // This undo withdraws the request, and refunds the customer if they have already paid.
+  await perform("request-payment", "cancel-payment");
 
-    const payment = await job.waitFor<{ paid: boolean }>("payment", { timeoutMs: 24 * 3_600_000 });
-    if (payment?.paid) {
-      result = "refunded";
-      undo.unshift("cancel-shipment");
-      await perform("ship");
-      return "shipped";
-    }
-  } catch (error) {
-    if (!(error instanceof StepFailed || error instanceof JobCancelled)) throw error;
-  }
+  const payment = await job.waitFor<{ paid: boolean }>("payment", { timeoutMs: 24 * 3_600_000 });
+  if (!payment?.paid) throw outcome.cancel({ reason: "The customer has not paid." });
 
-  // A cancellation that arrives now must not leave the order half undone.
-  for (const action of undo) await perform(action, { uncancellable: true });
-  return result;
+  await perform("ship", "cancel-shipment");
+  return "shipped";
 });
 
 /** A step runs again if its worker crashes before the step is recorded. The key lets the provider ignore the repeat. */
