@@ -63,28 +63,79 @@ func keyToVoid(err error, step string) string {
 	return ""
 }
 
+// performSince performs an action that the given version of the code has added with a patch.
+func performSince(ctx context.Context, version, patch, action string, order int) error {
+	if os.Getenv("VERSION") < version {
+		return nil
+	}
+	isPatched, err := corvo.Patched(ctx, patch)
+	if isPatched {
+		_, err = perform(ctx, action, order)
+	}
+	return err
+}
+
+func pack(ctx context.Context, order int) error {
+	slept := make(chan error, 1)
+	go func() { slept <- corvo.Sleep(ctx, "cooling-off", time.Duration(order%300)*time.Millisecond) }()
+	_, err := perform(ctx, "pack", order)
+	return cmp.Or(err, <-slept)
+}
+
+// performOrCancel performs an action whose undo is the opposite action. It cancels the job if the action fails for good.
+func performOrCancel(ctx context.Context, action, opposite string, order int) (string, error) {
+	void := corvo.WithUndo(func(ctx context.Context, undo *corvo.UndoRun[string]) error {
+		_, err := post(ctx, opposite, order, undo.OriginalKey)
+		return err
+	})
+	key, err := perform(ctx, action, order, append([]corvo.StepOption{void}, limits...)...)
+	var failed *corvo.StepError
+	if errors.As(err, &failed) {
+		return "", corvo.Cancel("")
+	}
+	return key, err
+}
+
+func fulfilWithUndos(ctx context.Context, order int) error {
+	if err := performSince(ctx, "3", "notify-first", "notify", order); err != nil {
+		return err
+	}
+	if err := performSince(ctx, "2", "check-fraud", "check", order); err != nil {
+		return err
+	}
+	if _, err := performOrCancel(ctx, "charge", "refund", order); err != nil {
+		return err
+	}
+	if err := pack(ctx, order); err != nil {
+		return err
+	}
+	recall := corvo.WithUndo(func(ctx context.Context, undo *corvo.UndoRun[string]) (err error) {
+		if undo.Completed {
+			_, err = post(ctx, "recall", order, undo.Result)
+		}
+		return err
+	})
+	_, err := corvo.Call[string](ctx, "shipment", corvo.To("shipments", order), recall)
+	var failed *corvo.StepError
+	if errors.As(err, &failed) && failed.Reason == "CHILD_CANCELLED" {
+		return corvo.Cancel("")
+	}
+	return err
+}
+
 func chargeAndShip(ctx context.Context, order int) (payment string, isShipped bool, err error) {
 	if os.Getenv("VERSION") >= "3" {
 		if _, err := perform(ctx, "notify", order); err != nil {
 			return "", false, err
 		}
 	}
-	if os.Getenv("VERSION") >= "2" {
-		isPatched, err := corvo.Patched(ctx, "check-fraud")
-		if isPatched {
-			_, err = perform(ctx, "check", order)
-		}
-		if err != nil {
-			return "", false, err
-		}
+	if err := performSince(ctx, "2", "check-fraud", "check", order); err != nil {
+		return "", false, err
 	}
 	if payment, err = perform(ctx, "charge", order, limits...); err != nil {
 		return "", false, err
 	}
-	slept := make(chan error, 1)
-	go func() { slept <- corvo.Sleep(ctx, "cooling-off", time.Duration(order%300)*time.Millisecond) }()
-	_, err = perform(ctx, "pack", order)
-	if err = cmp.Or(err, <-slept); err != nil {
+	if err := pack(ctx, order); err != nil {
 		return payment, false, err
 	}
 	isShipped, err = corvo.Call[bool](ctx, "shipment", corvo.To("shipments", order))
@@ -95,6 +146,9 @@ func chargeAndShip(ctx context.Context, order int) (payment string, isShipped bo
 }
 
 func fulfil(ctx context.Context, job *corvo.Job[int]) error {
+	if job.Payload%2 == 1 {
+		return cmp.Or(fulfilWithUndos(ctx, job.Payload), job.SetResult("shipped"))
+	}
 	payment, isShipped, err := chargeAndShip(ctx, job.Payload)
 	if isShipped {
 		return job.SetResult("shipped")
@@ -112,6 +166,10 @@ func fulfil(ctx context.Context, job *corvo.Job[int]) error {
 func ship(ctx context.Context, job *corvo.Job[int]) error {
 	if _, err := perform(ctx, "label", job.Payload); err != nil {
 		return err
+	}
+	if job.Payload%2 == 1 {
+		key, err := performOrCancel(ctx, "ship", "recall", job.Payload)
+		return cmp.Or(err, job.SetResult(key))
 	}
 	_, err := perform(ctx, "ship", job.Payload, limits...)
 	if key := keyToVoid(err, "ship"); key != "" {

@@ -34,9 +34,44 @@ async def undo(job: corvo.Job, name: str, order: int, key: str) -> None:
     await job.step(name, lambda _: post(name.split("-")[0], order, key))
 
 
+async def ship_with_undo(order: int, job: corvo.Job) -> str:
+    async def recall(undo: corvo.UndoRun) -> None:
+        await post("recall", order, undo.original_key)
+
+    try:
+        return await perform(job, "ship", order, timeout=1, max_attempts=3, undo=recall)
+    except corvo.StepFailed as error:
+        raise corvo.Cancel() from error
+
+
+async def fulfil_with_undos(order: int, job: corvo.Job) -> str:
+    async def refund(undo: corvo.UndoRun) -> None:
+        await post("refund", order, undo.original_key)
+
+    async def recall(undo: corvo.UndoRun) -> None:
+        if undo.completed:
+            await post("recall", order, undo.result)
+
+    try:
+        if VERSION >= 3 and await job.patched("notify-first"):
+            await perform(job, "notify", order)
+        if VERSION >= 2 and await job.patched("check-fraud"):
+            await perform(job, "check", order)
+        await perform(job, "charge", order, timeout=1, max_attempts=3, undo=refund)
+        await asyncio.gather(perform(job, "pack", order), job.sleep("cooling-off", order % 300 / 1000))
+        await job.call("shipment", shipment, order, undo=recall)
+    except corvo.StepFailed as error:
+        if error.step == "charge" or error.reason == "CHILD_CANCELLED":
+            raise corvo.Cancel() from error
+        raise
+    return "shipped"
+
+
 @corvo.job("shipments")
-async def shipment(order: int, job: corvo.Job) -> bool:
+async def shipment(order: int, job: corvo.Job) -> bool | str:
     await perform(job, "label", order)
+    if order % 2 == 1:
+        return await ship_with_undo(order, job)
     try:
         await perform(job, "ship", order, timeout=1, max_attempts=3)
     except (corvo.StepFailed, corvo.JobCancelled) as error:
@@ -47,6 +82,8 @@ async def shipment(order: int, job: corvo.Job) -> bool:
 
 @corvo.job("orders")
 async def fulfil(order: int, job: corvo.Job) -> str:
+    if order % 2 == 1:
+        return await fulfil_with_undos(order, job)
     payment = None
     try:
         if VERSION >= 3:

@@ -22,6 +22,8 @@ const cancelMoments = ["placed", "charge", "pack", "label", "ship", "refund", "r
 const cancelMomentOf = (order: number) =>
   order % 5 === 0 ? cancelMoments[(order / 5) % cancelMoments.length] : undefined;
 
+const expectWrongState = (error: unknown) => expect(error instanceof CorvoError && error.reason).toBe("WRONG_STATE");
+
 /** Counts the jobs of both queues that are in one of these states. */
 async function count(corvo: CorvoClient, states: readonly JobState[], names = queues): Promise<number> {
   const all = (await corvo.queues()).filter(({ name }) => names.includes(name));
@@ -61,10 +63,7 @@ test("each order is paid once and shipped once, or has paid nothing on balance a
   const cancelAt = (moment: string, order: number): void => {
     if (cancelMomentOf(order) !== moment || cancellations.has(order)) return;
     const cancelling = ids[order].then((id) => corvo.cancel(id));
-    cancellations.set(
-      order,
-      cancelling.catch((error) => expect(error instanceof CorvoError && error.reason).toBe("WRONG_STATE")),
-    );
+    cancellations.set(order, cancelling.catch(expectWrongState));
   };
   const services = await Services.start(cancelAt);
   const { commands, variables } = await prepareWorkers(nodes[0].folder);
@@ -77,7 +76,8 @@ test("each order is paid once and shipped once, or has paid nothing on balance a
       const room = Math.min(ordersAtOnce + (await finishedOrders()), orders) - ids.length;
       for (let i = 0; i < room; i++) {
         const order = ids.length;
-        ids.push(corvo.enqueue("orders", order, { maxAttempts: 5, backoff: "none" }).then(({ id }) => id));
+        const tags = { undo: order % 2 === 1 ? "declared" : "caught" };
+        ids.push(corvo.enqueue("orders", order, { maxAttempts: 5, backoff: "none", tags }).then(({ id }) => id));
         cancelAt("placed", order);
       }
       await Promise.all([...ids.slice(-ordersAtOnce), sleep(100)]);
@@ -85,7 +85,11 @@ test("each order is paid once and shipped once, or has paid nothing on balance a
   })();
 
   let retried = 0;
+  let restarted = 0;
   const retryDeadJobs = async () => {
+    // The server must start an order again only if its rollback has finished. The plain retry continues the others.
+    for await (const { id } of corvo.search.jobs({ queue: "orders", tags: { undo: "declared" }, state: ["dead"] }))
+      await corvo.retry(id, { fromStart: true }).then(() => restarted++, expectWrongState);
     retried += (await corvo.search.bulk("retry", { state: ["dead"] })).affected;
   };
   for (let fault = 1; fault <= faults; fault++) {
@@ -108,7 +112,7 @@ test("each order is paid once and shipped once, or has paid nothing on balance a
   const unfinished = ["pending", "scheduled", "retrying", "active", "held"] as const;
   for (let round = 0; round < 5; round++) {
     await until(async () => (await finishedOrders()) === orders && (await count(corvo, unfinished)) === 0);
-    if ((await count(corvo, ["dead"])) === 0) break;
+    if ((await count(corvo, ["dead"], ["orders"])) === 0) break;
     await retryDeadJobs();
   }
   await Promise.all(cancellations.values());
@@ -134,7 +138,8 @@ test("each order is paid once and shipped once, or has paid nothing on balance a
   await settled(nodes);
 
   const shipped = balances.filter(({ ship }) => ship === 1).length;
-  const happened = { shipped, cancelled: await count(corvo, ["cancelled"], ["orders"]), retried, ...services.counts };
+  const cancelled = await count(corvo, ["cancelled"], ["orders"]);
+  const happened = { shipped, cancelled, retried, restarted, ...services.counts };
   console.log(`${orders} orders survived ${faults / 2} kills and ${faults / 2} deploys: ${JSON.stringify(happened)}`);
   for (const [name, times] of Object.entries(happened)) expect(times, name).toBeGreaterThan(0);
 });
