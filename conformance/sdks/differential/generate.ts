@@ -47,9 +47,36 @@ const retryBesideSlowBranch: Program = [
   { kind: "step", label: "step7" },
 ];
 
+/** In these programs, one branch fails while the others are on their way to a step. */
+export const bookingSeeds = Array.from({ length: 10 }, (_, i) => 1009 + 10 * i);
+/** These programs have found bugs that undos could hide. */
+export const seedsWithoutUndos = [
+  ...bookingSeeds,
+  ...[163, 164, 220, 352, 1506, 1715, 7115, 7203, 345110, 346346, 747924, 748711],
+];
+
 export function generateScenario(seed: number): Scenario {
   if (seed === 0) return { seed, program: retryBesideSlowBranch, maxAttempts: 12, retries: true };
-  return new Generator(seed).scenario();
+  const scenario = new Generator(seed).scenario();
+  if (!seedsWithoutUndos.includes(seed)) addUndos(scenario);
+  return scenario;
+}
+
+/** Gives undos to two scenarios in five. It has its own random numbers, so that the rest of a scenario does not depend on it. */
+function addUndos({ seed, program, change }: Scenario): void {
+  const random = generator(~seed);
+  const pick = <const T>(choices: readonly T[]): T => choices[Math.floor(random() * choices.length)];
+  if (random() >= 0.4) return;
+  const [share, interruptionRate, failureRate] = [pick([0.5, 1]), pick([0, 0.3, 1]), pick([0, 0.3])];
+  const nodes = allNodes([...program, ...(change?.program ?? [])]).filter(
+    (node) => node.kind === "step" || node.kind === "call" || node.kind === "callAll",
+  );
+  for (const versions of Map.groupBy(nodes, ({ label }) => label).values()) {
+    if (random() >= share) continue;
+    const interruption = random() < interruptionRate ? pick(["error", "lost lease", "cancellation"]) : undefined;
+    const fails = random() < failureRate ? pick(["always", "until retried", "until retried"]) : undefined;
+    for (const node of versions) node.undo = { interruption, fails };
+  }
 }
 
 class Generator {

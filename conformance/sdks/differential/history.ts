@@ -11,6 +11,8 @@ export interface Execution {
 /** One call of a step's function, which stands for a side effect. */
 export interface Run {
   at: number;
+  /** The last time at which the function is known to have been running. */
+  seenAt: number;
   key: string;
   execution: Execution;
   /** It is undefined if the function was aborted or its worker was killed. */
@@ -19,7 +21,16 @@ export interface Run {
   value?: string;
 }
 
+/** One call of an undo, with what it was told about its step. */
+export interface UndoRun extends Run {
+  originalKey: string;
+  completed: boolean;
+  result: unknown;
+  childId?: string;
+}
+
 export interface FinishedJob {
+  id?: string;
   state: "completed" | "dead" | "cancelled";
   result?: unknown;
   error?: string;
@@ -28,6 +39,8 @@ export interface FinishedJob {
 export class History {
   /** The runs of each function, by its label. */
   readonly runs = new Map<string, Run[]>();
+  /** The runs of each undo, by the label of the function or the child that it undoes. */
+  readonly undos = new Map<string, UndoRun[]>();
   /** When each gap was reached. */
   readonly gaps = new Map<string, number>();
   /** When the signal for each wait was sent. */
@@ -40,8 +53,10 @@ export class History {
   /** Every event in words, for the report of a failure. */
   readonly events: string[] = [];
   job: FinishedJob = { state: "completed" };
-  /** How many attempts the runner has made fail, in the job and its children together. */
+  /** How many attempts the runner has made fail, in the job and its children together, apart from those of undos. */
   failedAttempts = 0;
+  /** How often the worker was killed or stopped. */
+  workerRestarts = 0;
   /** The labels of the job's waits that have timed out. The runner reads them only if it has cancelled the job. */
   timeouts: string[] = [];
   cancelledAt?: number;
@@ -52,6 +67,10 @@ export class History {
   /** Adds an event, and returns its time. */
   note(event: string): number {
     return this.events.push(event);
+  }
+
+  undosOf(label: string): UndoRun[] {
+    return this.undos.get(label) ?? [];
   }
 
   runsOf(label: string): Run[] {

@@ -20,6 +20,7 @@ import {
   timedOut,
   type Wait,
 } from "./programs.js";
+import { hasStoppedRollback } from "./rollbacks.js";
 
 /** What has happened before a point of the program. */
 interface Past {
@@ -80,6 +81,8 @@ export class Model {
       .some(({ label }) => this.history.children.get(label)?.state === "dead");
     return this.sequence(program, setting, past).filter(({ how, values }) => {
       if (job.state === "completed") return how === "returned" && canonical(values) === canonical(job.result);
+      // A cancelled job is dead if its rollback has stopped. Whether that had a cause is checked with the undos.
+      if (setting.mayBeCancelled && hasStoppedRollback(job) && how !== "unfinished") return true;
       // Whatever its handler does, a cancelled job is dead if a child could not undo its steps.
       if (job.state === "dead" && setting.mayBeCancelled && hasDeadChild && how !== "unfinished") return true;
       // A job is also dead if one of its functions has failed while it was being cancelled.

@@ -2,28 +2,12 @@
 import { expect, onTestFinished, test } from "vitest";
 import { removePatch, writePatch } from "../plants.js";
 import { checkPrograms, seedsFrom, targets } from "./check.js";
-import { generateScenario } from "./generate.js";
+import { bookingSeeds, generateScenario, seedsWithoutUndos } from "./generate.js";
 import type { Program } from "./programs.js";
 import { runInHelper } from "./runner.js";
 
-const bookings = seedsFrom(0, 10).map((i) => 1009 + 10 * i);
 /** Add every later seed that has found a bug. */
-const seeds = [
-  ...seedsFrom(0, 151),
-  ...bookings,
-  163,
-  164,
-  220,
-  352,
-  1506,
-  1715,
-  7115,
-  7203,
-  345110,
-  346346,
-  747924,
-  748711,
-];
+const seeds = [...seedsFrom(0, 151), ...seedsWithoutUndos];
 
 test.each(targets)("no program is silently wrong or stuck with $sdk on $place", { timeout: 600_000 }, (target) =>
   checkPrograms(target, seeds),
@@ -60,7 +44,7 @@ test.each([
     file: "sdks/python/src/corvo/steps/branches.py",
     right: "self.joins.abandon(left)",
     wrong: "pass",
-    scenarios: bookings.map(generateScenario),
+    scenarios: bookingSeeds.map(generateScenario),
   },
 ])("the programs notice an SDK that $fault", async ({ file, right, wrong, scenarios }) => {
   const patch = writePatch({ file, right, wrong });

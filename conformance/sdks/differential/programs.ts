@@ -21,6 +21,14 @@ export interface Step {
   workMs?: number;
   /** True if a change of code has added or moved the step, so that it need not run in the order of the program. */
   moved?: boolean;
+  undo?: Undo;
+}
+
+/** The declared undo of a step or a call. */
+export interface Undo {
+  fails?: Step["fails"];
+  /** What happens during its first run. Its job must ignore the cancellation. */
+  interruption?: Step["interruption"] | "cancellation";
 }
 
 export interface Sleep {
@@ -69,12 +77,14 @@ export interface Call {
   child: Child;
   /** What the parent does between starting the child and waiting for its result. */
   meanwhile?: Program;
+  undo?: Undo;
 }
 
 export interface CallAll {
   kind: "callAll";
   label: string;
   children: readonly Child[];
+  undo?: Undo;
 }
 
 export interface Branches {
@@ -144,6 +154,8 @@ export function allNodes(program: Program): Node[] {
 
 export const queue = "programs";
 export const countedName = "counted";
+/** The label with which every undo waits for the runner. */
+export const undoLabel = "undo";
 export const timedOut = "timed out";
 export const textOf = (label: string): string => `<${label}>`;
 
@@ -151,9 +163,10 @@ export const textOf = (label: string): string => `<${label}>`;
 export function toInstructions(program: Program, usedGaps: ReadonlyMap<string, unknown>): object[] {
   const translate = (part: Program): object[] => toInstructions(part, usedGaps);
   return program.flatMap((node): object | object[] => {
+    const undo = "undo" in node && { label: node.label, undo: [{ wait: undoLabel }] };
     switch (node.kind) {
       case "step":
-        return stepInstruction(node);
+        return { ...stepInstruction(node), ...undo };
       case "sleep":
         return { sleep: node.label, ms: node.ms };
       case "wait":
@@ -166,11 +179,11 @@ export function toInstructions(program: Program, usedGaps: ReadonlyMap<string, u
         return usedGaps.has(node.label) ? [] : { wait: node.label };
       case "call": {
         const job = { queue, payload: node.child.label, options: { backoff: "none", maxAttempts: childAttempts } };
-        if (!node.meanwhile) return { call: node.label, ...job };
-        return [{ start: node.label, ...job }, ...translate(node.meanwhile), { result: node.label }];
+        if (!node.meanwhile) return { call: node.label, ...job, ...undo };
+        return [{ start: node.label, ...job, ...undo }, ...translate(node.meanwhile), { result: node.label }];
       }
       case "callAll":
-        return { callAll: node.label, queue, payloads: node.children.map(({ label }) => label), shuffle: true };
+        return { callAll: node.label, queue, payloads: node.children.map(({ label }) => label), shuffle: true, ...undo };
       case "race":
         // biome-ignore lint/suspicious/noThenProperty: this is the instruction's name for it, and it is never awaited
         return { race: node.branches.map(translate), then: node.sequels.map(translate) };
@@ -201,7 +214,7 @@ export function format(program: Program, indent = "  "): string {
     .map((node) => {
       const details = Object.entries(node)
         .filter(([name, value]) => name !== "kind" && value !== undefined && value !== false)
-        .filter(([name, value]) => typeof value !== "object" || name === "sent")
+        .filter(([name, value]) => typeof value !== "object" || name === "sent" || name === "undo")
         .map(([name, value]) => (name === "label" ? value : `${name}=${JSON.stringify(value)}`));
       const parts = [
         ...childrenOf(node).map(({ label, program }) => [`child ${label}`, program] as const),

@@ -11,6 +11,7 @@ export function summarize(title: string, outcomes: readonly Outcome[]): string {
   const happened = Object.entries({
     executions: / starts$/,
     "runs of functions": / runs with /,
+    "runs of undos": / is being undone /,
     errors: /: error$/,
     "lost leases": /loses its lease/,
     "jobs with a killed worker": /worker is killed/,

@@ -2,7 +2,7 @@
 // the operator, and writes down what happens.
 import { randomUUID } from "node:crypto";
 import type { Driver, DriverEvent } from "../driver.js";
-import { type Execution, type FinishedJob, History } from "./history.js";
+import { type Execution, type FinishedJob, History, type UndoRun } from "./history.js";
 import {
   allNodes,
   type Child,
@@ -14,6 +14,8 @@ import {
   type Scenario,
   type Step,
   toInstructions,
+  type Undo,
+  undoLabel,
   type Wait,
 } from "./programs.js";
 import { planned } from "./verdict.js";
@@ -38,7 +40,10 @@ export interface Delivery {
 interface LiveExecution extends Execution {
   job: Delivery;
   ended: PromiseWithResolvers<void>;
+  /** True once the handler has ended. The undos of a rollback run after that. */
   isOver: boolean;
+  /** The undo that has started last. */
+  undo?: Undo & { label: string; run: UndoRun };
 }
 
 export const rootPayload = "root";
@@ -81,7 +86,7 @@ export class Trial {
   }
 
   private get runningChildren(): LiveExecution[] {
-    return [...this.latest.values()].filter(({ job, isOver }) => job.id !== this.id && !isOver);
+    return [...this.latest.values()].filter(({ job, isOver, undo }) => job.id !== this.id && (!isOver || undo));
   }
 
   async enqueue(): Promise<void> {
@@ -99,7 +104,9 @@ export class Trial {
       if (event.event === "started")
         await finish({ return: await this.start(event.run as string, event.job as Delivery) });
       if (event.event === "ran") this.ran(label, event.key as string, execution);
-      if (event.event === "waiting") await finish(await this.outcome(this.nodes.get(label) as Step | Gap, execution));
+      if (event.event === "undid") this.undid(event, execution);
+      if (event.event === "waiting" && label === undoLabel) await finish(await this.undoOutcome(execution));
+      else if (event.event === "waiting") await finish(await this.outcome(this.nodes.get(label) as Step | Gap, execution));
       if (event.event === "ended") await this.end(execution);
     } finally {
       this.pending--;
@@ -108,11 +115,13 @@ export class Trial {
 
   workerStopped(): void {
     this.history.note("the worker is stopped");
+    this.history.workerRestarts++;
   }
 
   /** Notes that the worker was killed. It may have had any job that is not finished, even one whose handler had ended. */
   workerKilled(): void {
     this.history.note("the worker is killed");
+    this.history.workerRestarts++;
     this.history.failedAttempts++;
     for (const execution of this.executions.values()) {
       if (execution.isOver && this.latest.get(execution.job.id) !== execution) continue;
@@ -162,8 +171,39 @@ export class Trial {
 
   private ran(label: string, key: string, execution: LiveExecution): void {
     const at = this.history.note(`${label} runs with the key ${key.replace(execution.job.id, execution.job.payload)}`);
-    this.history.runs.set(label, [...this.history.runsOf(label), { at, key, execution }]);
+    this.history.runs.set(label, [...this.history.runsOf(label), { at, seenAt: at, key, execution }]);
     this.sendSignals(execution.job, ({ sent }) => typeof sent === "object" && sent.after === label);
+  }
+
+  private undid(event: DriverEvent, execution: LiveExecution): void {
+    const { history } = this;
+    const { key, originalKey, completed, result, childId } = event as DriverEvent & UndoRun;
+    const label = (event.payload ?? event.label) as string;
+    const at = history.note(`${label} is being undone with ${JSON.stringify(result)}`);
+    const run = { at, seenAt: at, key, execution, originalKey, completed, result, childId };
+    history.undos.set(label, [...history.undosOf(label), run]);
+    execution.undo = { ...(this.nodes.get(event.label as string) as Step).undo, label, run };
+  }
+
+  /** Decides how the running undo of an execution ends. */
+  private async undoOutcome(execution: LiveExecution): Promise<object> {
+    const { history } = this;
+    const { label, run, ...undo } = execution.undo!;
+    const interruption = history.undosOf(label).length === 1 ? undo.interruption : undefined;
+    await this.countEvent();
+    run.outcome = interruption === "error" ? "error" : this.fails(undo) ? "final error" : "returned";
+    run.seenAt = history.note(`the undo of ${label} ends: ${run.outcome}`);
+    if (interruption === "lost lease") await this.takeLease(execution);
+    if (interruption === "cancellation") {
+      history.note(`${execution.job.payload} is cancelled during its rollback`);
+      await this.operate(`jobs/${execution.job.id}/cancel`);
+    }
+    if (run.outcome === "error") return { throw: `${planned} error` };
+    return run.outcome === "returned" ? { return: label } : { discard: { cause: `${planned} failure` } };
+  }
+
+  private fails({ fails }: Step | Undo): boolean {
+    return fails === "always" || (fails === "until retried" && this.history.retriedAt.length === 0);
   }
 
   /** Decides how a function or a gap ends. */
@@ -171,6 +211,8 @@ export class Trial {
     const { history } = this;
     const { label } = node;
     const runs = history.runsOf(label);
+    const run = runs.at(-1);
+    if (run) run.seenAt = history.events.length;
     if (node.kind === "gap") history.gaps.set(label, history.note(`${label} is reached: ${node.interruption}`));
     // Some signals arrive while the job is running, and the others when it is suspended.
     if (history.events.length % 4 === 0) this.sendSignals(execution.job, ({ sent }) => sent === "later", 1);
@@ -178,9 +220,8 @@ export class Trial {
     const interruption = runs.length <= 1 ? node.interruption : undefined;
     if (interruption === "lost lease") await this.takeLease(execution);
     if (interruption === "release") return { release: {} };
-    const fails = node.kind === "step" && (node.fails === "always" || (node.fails && history.retriedAt.length === 0));
+    const fails = node.kind === "step" && this.fails(node);
     const isError = node.kind === "gap" || interruption === "error" || (fails && node.retryable);
-    const run = runs.at(-1);
     if (run) {
       run.outcome = isError ? "error" : fails ? "final error" : "returned";
       run.value = `${label}#${runs.length}`;
@@ -201,7 +242,7 @@ export class Trial {
   private async takeLease(execution: LiveExecution): Promise<void> {
     const { id, fence, payload } = execution.job;
     execution.lost = true;
-    this.history.failedAttempts++;
+    if (!execution.undo) this.history.failedAttempts++;
     this.history.note(`${payload} loses its lease`);
     await this.operate(`fail/${id}`, { fence: Number(fence), error: `${planned} loss of the lease` });
   }
@@ -266,5 +307,5 @@ export class Trial {
 function finished(job: ListedJob | undefined): FinishedJob | undefined {
   if (!job || !finalStates.includes(job.state)) return undefined;
   const error = job.state === "completed" ? undefined : job.errors?.at(-1)?.error;
-  return { state: job.state as FinishedJob["state"], result: job.result, error };
+  return { id: job.id, state: job.state as FinishedJob["state"], result: job.result, error };
 }

@@ -12,6 +12,7 @@ import {
   type Step,
   textOf,
 } from "./programs.js";
+import { findRollbackFault, hasStoppedRollback } from "./rollbacks.js";
 
 export type Verdict = { kind: "right" } | { kind: "failed by name" | "wrong" | "stuck"; reason: string };
 
@@ -19,8 +20,21 @@ export type Verdict = { kind: "right" } | { kind: "failed by name" | "wrong" | "
 export const planned = "planned";
 
 export function judge(scenario: Scenario, history: History, platform: Platform): Verdict {
+  const { job, changedAt, runs } = history;
+  const fault = findRollbackFault(scenario, history, platform);
+  if (fault) return { kind: "wrong", reason: fault };
+  if (changedAt === undefined) return judgeProgram(scenario.program, scenario, history, platform);
+  const verdict = judgeProgram(scenario.change!.program, scenario, history, platform);
+  // If the new code has only rolled the job back, the old code must explain how the job has failed.
+  const hasOnlyUndone =
+    job.state !== "completed" && hasRollback(history) && [...runs.values()].flat().every(({ at }) => at < changedAt);
+  return verdict.kind === "wrong" && hasOnlyUndone ? judgeProgram(scenario.program, scenario, history, platform) : verdict;
+}
+
+const hasRollback = ({ undos, job }: History): boolean => undos.size > 0 || hasStoppedRollback(job);
+
+function judgeProgram(program: Program, scenario: Scenario, history: History, platform: Platform): Verdict {
   const { job, changedAt, cancelledAt } = history;
-  const program = changedAt === undefined ? scenario.program : scenario.change!.program;
   const fault = findRepeatedWork(history) ?? findRepeatedText(history) ?? findWorkAfterUndo(program, history);
   if (fault) return { kind: "wrong", reason: fault };
   if (job.state === "cancelled" && cancelledAt === undefined)
@@ -47,10 +61,11 @@ export function judge(scenario: Scenario, history: History, platform: Platform):
   return judgeRetry(program, history);
 }
 
-/** A function has a key of its own, and runs again only if its outcome may not have been recorded. */
-function findRepeatedWork({ runs, retriedAt }: History): string | undefined {
+/** A function or an undo has a key of its own, and runs again only if its outcome may not have been recorded. */
+function findRepeatedWork({ runs, undos, retriedAt }: History): string | undefined {
   const labelsByKey = new Map<string, string>();
-  for (const [label, all] of runs) {
+  const ofUndos = [...undos].map(([label, all]) => [`The undo of ${label}`, all] as const);
+  for (const [label, all] of [...runs, ...ofUndos]) {
     const [{ key }] = all;
     if (all.some((run) => run.key !== key)) return `${label} ran with two different keys.`;
     if (labelsByKey.has(key)) return `${label} ran with the key of ${labelsByKey.get(key)}.`;
@@ -137,10 +152,10 @@ function withoutStepsAfterTimeouts(program: Program, timeouts: readonly string[]
  */
 function judgeRetry(program: Program, history: History): Verdict {
   const { job, retryRejection, retriedAt } = history;
-  const hasReacted = cleanupSteps(program).some((label) => history.runs.has(label));
+  const hasReacted = hasRollback(history) || cleanupSteps(program).some((label) => history.runs.has(label));
   if (retryRejection && !hasReacted)
     return { kind: "failed by name", reason: `retry rejected: ${withoutNames(retryRejection)}` };
-  const times = [...[...history.runs.values()].flat().map(({ at }) => at), ...history.gaps.values()];
+  const times = [...[...history.runs.values(), ...history.undos.values()].flat().map(({ at }) => at), ...history.gaps.values()];
   const hasRunNothing = retriedAt.length > 0 && times.every((at) => at < retriedAt.at(-1)!);
   if (retryRejection || !hasRunNothing || job.state !== "dead" || !job.error?.includes(planned))
     return { kind: "right" };
