@@ -239,7 +239,7 @@ func (e *execution) rollBack(ctx context.Context, returned error) error {
 
 func missingUndo(name string, obstacle error) *outcome {
 	problem := "must be undone, but the handler has not reached it with an undo; " +
-		"restore the step and its undo, and keep reads of changing data inside steps"
+		"restore the step and its undo, guard new steps with patched, and read changing data inside steps"
 	if obstacle != nil {
 		problem += "; the handler's error was: " + obstacle.Error()
 	}

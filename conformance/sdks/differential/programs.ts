@@ -183,7 +183,13 @@ export function toInstructions(program: Program, usedGaps: ReadonlyMap<string, u
         return [{ start: node.label, ...job, ...undo }, ...translate(node.meanwhile), { result: node.label }];
       }
       case "callAll":
-        return { callAll: node.label, queue, payloads: node.children.map(({ label }) => label), shuffle: true, ...undo };
+        return {
+          callAll: node.label,
+          queue,
+          payloads: node.children.map(({ label }) => label),
+          shuffle: true,
+          ...undo,
+        };
       case "race":
         // biome-ignore lint/suspicious/noThenProperty: this is the instruction's name for it, and it is never awaited
         return { race: node.branches.map(translate), then: node.sequels.map(translate) };

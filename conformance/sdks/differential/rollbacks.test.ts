@@ -19,7 +19,14 @@ function verdictOf(program: Program, events: string, edit?: (history: History) =
   let execution = { startedAt: 0, lost: false };
   for (const word of events.split(" ")) {
     const [at, label, key] = [history.note(word), word.replace(/[-!]/g, ""), word.replace("!", "")];
-    const run: Run = { at, seenAt: at, key, execution, outcome: word === key ? "returned" : "final error", value: label };
+    const run: Run = {
+      at,
+      seenAt: at,
+      key,
+      execution,
+      outcome: word === key ? "returned" : "final error",
+      value: label,
+    };
     if (word === "lost") {
       execution.lost = true;
       execution = { startedAt: at, lost: false };
@@ -93,7 +100,9 @@ test("a child is undone with its ID and result, after it has finished", () => {
   expect(verdictOf(program, "inner a! -a")).toContain("child was not undone");
   expect(verdictOf(program, "inner a! -inner -a -child")).toContain("although its job completed");
   expect(verdictOf(program, "a! -a inner -child")).toContain("inner was running after");
-  expect(verdictOf(program, events, (history) => (history.runsOf("inner")[0].seenAt = 3))).toContain("was running after");
+  expect(verdictOf(program, events, (history) => (history.runsOf("inner")[0].seenAt = 3))).toContain(
+    "was running after",
+  );
   expect(verdictOf(program, events, undoHas("child", { childId: "job_2" }))).toContain("another child");
   expect(verdictOf(program, events, undoHas("child", { result: [] }))).toContain("wrong outcome");
 });

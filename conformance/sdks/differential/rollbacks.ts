@@ -74,7 +74,9 @@ class RollbackCheck {
   /** A child can be cancelled in its queue. A crash or another branch can stop a function just after its start was recorded. */
   private findNeedlessUndo(work: Work): string | undefined {
     if (this.hasStarted(work)) return undefined;
-    const isReachable = this.work.every((one) => !work.needs.includes(one.label) || one.isChild || this.hasStarted(one));
+    const isReachable = this.work.every(
+      (one) => !work.needs.includes(one.label) || one.isChild || this.hasStarted(one),
+    );
     const hasBranches = this.work.some(({ isInBranch }) => isInBranch);
     const mayBeStopped = work.isChild || hasBranches || this.history.workerRestarts > 0 || this.wasForced;
     return isReachable && mayBeStopped ? undefined : `${work.label} was undone although it had never started.`;

@@ -106,7 +106,8 @@ export class Trial {
       if (event.event === "ran") this.ran(label, event.key as string, execution);
       if (event.event === "undid") this.undid(event, execution);
       if (event.event === "waiting" && label === undoLabel) await finish(await this.undoOutcome(execution));
-      else if (event.event === "waiting") await finish(await this.outcome(this.nodes.get(label) as Step | Gap, execution));
+      else if (event.event === "waiting")
+        await finish(await this.outcome(this.nodes.get(label) as Step | Gap, execution));
       if (event.event === "ended") await this.end(execution);
     } finally {
       this.pending--;

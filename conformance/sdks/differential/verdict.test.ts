@@ -19,7 +19,14 @@ function verdictOf(program: Program, events: string, rest: Partial<History>, sce
   for (const word of events.split(" ")) {
     const at = history.note(word);
     const [label, key = label] = word.replace("!", "").split(":");
-    const run: Run = { at, seenAt: at, key, execution, outcome: word.endsWith("!") ? "final error" : "returned", value: label };
+    const run: Run = {
+      at,
+      seenAt: at,
+      key,
+      execution,
+      outcome: word.endsWith("!") ? "final error" : "returned",
+      value: label,
+    };
     if (word === "|") execution = { startedAt: at, lost: false };
     else if (word === "lost") execution.lost = true;
     else history.runs.set(label, [...history.runsOf(label), run]);

@@ -28,7 +28,9 @@ export function judge(scenario: Scenario, history: History, platform: Platform):
   // If the new code has only rolled the job back, the old code must explain how the job has failed.
   const hasOnlyUndone =
     job.state !== "completed" && hasRollback(history) && [...runs.values()].flat().every(({ at }) => at < changedAt);
-  return verdict.kind === "wrong" && hasOnlyUndone ? judgeProgram(scenario.program, scenario, history, platform) : verdict;
+  return verdict.kind === "wrong" && hasOnlyUndone
+    ? judgeProgram(scenario.program, scenario, history, platform)
+    : verdict;
 }
 
 const hasRollback = ({ undos, job }: History): boolean => undos.size > 0 || hasStoppedRollback(job);
@@ -155,7 +157,10 @@ function judgeRetry(program: Program, history: History): Verdict {
   const hasReacted = hasRollback(history) || cleanupSteps(program).some((label) => history.runs.has(label));
   if (retryRejection && !hasReacted)
     return { kind: "failed by name", reason: `retry rejected: ${withoutNames(retryRejection)}` };
-  const times = [...[...history.runs.values(), ...history.undos.values()].flat().map(({ at }) => at), ...history.gaps.values()];
+  const times = [
+    ...[...history.runs.values(), ...history.undos.values()].flat().map(({ at }) => at),
+    ...history.gaps.values(),
+  ];
   const hasRunNothing = retriedAt.length > 0 && times.every((at) => at < retriedAt.at(-1)!);
   if (retryRejection || !hasRunNothing || job.state !== "dead" || !job.error?.includes(planned))
     return { kind: "right" };

@@ -380,7 +380,8 @@ export class Invariants {
     Object.assign(job, { active: false, done: true, completed: !(job.hasSteps && job.mayBeCancelling) });
     // A cancelling job runs again if it has to wait for its children or roll back, which the response does not say. Only the comparison
     // with the model then shows whether its next lease is right.
-    if ((job.hasCalls || job.hasUndos) && !job.completed) Object.assign(job, { done: false, mayRepeatAttempt: true, dueMs: 0 });
+    if ((job.hasCalls || job.hasUndos) && !job.completed)
+      Object.assign(job, { done: false, mayRepeatAttempt: true, dueMs: 0 });
     job.mayLackKey ||= !job.completed;
     this.#workflows.completed(jobId);
     if (job.keyMs === 0) this.#releaseKey(jobId);

@@ -88,7 +88,8 @@ export class Rollback {
     const { undo, timeoutMs, schema, payload } = this.undos.get(record.name) ?? {};
     if (!undo) {
       const cause = this.obstacle ? ` The handler's error was: ${describe(this.obstacle).error}` : "";
-      const remedy = "Restore the step and its undo, and keep reads of changing data inside steps.";
+      const remedy =
+        "Restore the step and its undo, guard new steps with patched, and read changing data inside steps.";
       throw stepChanged("It must be undone, but the handler has not reached it with an undo.", remedy + cause);
     }
     const run = async (step: StepRun) => {

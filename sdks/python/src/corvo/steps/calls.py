@@ -405,7 +405,7 @@ class Steps:
         execution, undo = self._context.start(), rollback.undos.get(record.name)
         if not undo:
             missing = "must be undone, but the handler has not reached it with an undo."
-            remedy = "Restore the step and its undo, and keep reads of changing data inside steps."
+            remedy = "Restore the step and its undo, guard new steps with patched, and read changing data inside steps."
             cause = rollback.obstacle and f" The handler's error was: {rollback.obstacle}"
             return step_error("STEP_CHANGED", record.name, f"{missing} {remedy}{cause}")
         if problem := undo.closure.problem():
