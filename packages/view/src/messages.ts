@@ -49,6 +49,6 @@ export type ToReader = { type: "open"; path: string } | { type: "ask"; question:
 
 export type FromReader =
   | { type: "answer"; bytes: Uint8Array | undefined; selection: Selection | undefined }
-  | { type: "refused"; why: "slow" | "condition" | "failed"; error: string }
+  | { type: "refused"; why: "slow" | "condition" | "damaged" | "failed"; error: string }
   /** The thread has had no query for a while. */
   | { type: "idle" };

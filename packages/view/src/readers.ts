@@ -21,6 +21,9 @@ const duties: readonly (readonly Kind[])[] = [["quick"], ["long", "quick"], ["bu
 /** Thrown while there is no search index. The caller should try again later. */
 export class ViewUnavailable extends Error {}
 
+/** Thrown when a query meets a page of the file that is damaged or cannot be read. */
+export class ViewDamaged extends Error {}
+
 /** The client that has sent a query. */
 export interface Requester {
   /** The client's name, for example its namespace. Clients take turns. */
@@ -207,5 +210,6 @@ export class Readers {
 
 function errorOf({ why, error }: Extract<FromReader, { type: "refused" }>): Error {
   if (why === "slow") return new TooSlow(error);
+  if (why === "damaged") return new ViewDamaged(error);
   return why === "condition" ? new BadCondition(error) : new Error(error);
 }

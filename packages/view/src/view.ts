@@ -13,7 +13,7 @@ import { readCursor } from "./cursor.js";
 import { removeView, removeViews, viewFiles } from "./files.js";
 import type { JobFilter } from "./filter.js";
 import type { FromWriter, ToWriter, ViewQuery, WriterCalls } from "./messages.js";
-import { Readers, type Requester, ViewUnavailable } from "./readers.js";
+import { Readers, type Requester, ViewDamaged, ViewUnavailable } from "./readers.js";
 import type { PageQuery } from "./search.js";
 import { joinedSelection, type Selection } from "./selection.js";
 import type { LogPosition, Progress } from "./store.js";
@@ -503,7 +503,17 @@ export class View {
           ? "Search is unavailable because the search index cannot be written. Check the server's log and disk."
           : "The search index is being built. Try again later.",
       );
-    return this.readers.ask(question, timeMs, by);
+    const { path } = this.readers;
+    try {
+      return await this.readers.ask(question, timeMs, by);
+    } catch (cause) {
+      if (!(cause instanceof ViewDamaged)) throw cause;
+      if (this.state === "ready" && path === this.readers.path && !this.stopping) {
+        this.options.warn("rebuilding the search index", { reason: `the index is damaged: ${cause.message}` });
+        this.rebuild().catch(() => {}); // `onWriteError` gets the error.
+      }
+      throw new ViewUnavailable("The search index is damaged, and is being rebuilt. Try again later.");
+    }
   }
 
   /** Rebuilds the view from engine and archive. The old one serves queries until the new one is complete. */

@@ -125,6 +125,7 @@ function write(): void {
       const transfer = call === "apply" ? (response as ReturnType<WriterCalls["apply"]>).buffers : [];
       port.postMessage({ response } satisfies FromWriter, transfer);
     } catch (cause) {
+      if (isDamage(cause)) backgroundError = cause;
       port.postMessage({ error: (cause as Error).message } satisfies FromWriter);
     }
   });
@@ -145,7 +146,10 @@ function make(path: string, owner: string): ViewStore {
   return store;
 }
 
-/** Opens an existing file, or returns the reason why it cannot be used. */
+/**
+ * Opens an existing file, or returns the reason why it cannot be used. Checking all of its pages would take as long as
+ * the history is large, so damage is left to the write or query that meets it.
+ */
 function open(path: string, owner: string): ViewStore | string {
   let db: Db | undefined;
   const no = (why: string): string => {
@@ -158,8 +162,6 @@ function open(path: string, owner: string): ViewStore | string {
     if (db.prepare("SELECT value FROM facts WHERE name = 'owner'").pluck().get() !== owner)
       return no("the index belongs to another data directory");
     if (fact(db, "ready") !== 1) return no("the server stopped before the index was complete");
-    const check = db.pragma("quick_check(1)", { simple: true });
-    if (check !== "ok") return no(`the index is damaged: ${String(check)}`);
     return ViewStore.open(db);
   } catch (cause) {
     return no((cause as Error).message);
@@ -181,6 +183,7 @@ function read(): void {
       db?.close();
       db = new Database(message.path, { readonly: true, fileMustExist: true });
       db.pragma("cache_size = -4096");
+      db.pragma("cell_size_check = ON");
       searcher = new Searcher(db, payloads, nowMs, isCancelled);
       return;
     }
@@ -222,7 +225,12 @@ function read(): void {
   };
 }
 
+function isDamage(cause: unknown): boolean {
+  return cause instanceof Database.SqliteError && /^SQLITE_(CORRUPT|NOTADB|IOERR_READ)/.test(cause.code);
+}
+
 function reasonFor(cause: unknown): Extract<FromReader, { type: "refused" }>["why"] {
   if (cause instanceof TooSlow) return "slow";
+  if (isDamage(cause)) return "damaged";
   return cause instanceof BadCondition ? "condition" : "failed";
 }
