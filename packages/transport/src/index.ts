@@ -19,6 +19,7 @@ export { Budget, type BudgetPart, type ClientNames, countedBytes, outOfBudget } 
 export { OpenLimit } from "./limits/open-limit.js";
 export * from "./limits/settings.js";
 export { SharedLimit } from "./limits/shared-limit.js";
+export { SharedTurns } from "./limits/shared-turns.js";
 export { inTurns, Turn } from "./limits/turn.js";
 export { setBodySource } from "./limits/unread-responses.js";
 export * from "./listener.js";

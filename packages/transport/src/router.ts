@@ -42,7 +42,11 @@ export class Router implements RequestRouter {
     if (placement === undefined || !placement.active || placement.isHere(request)) return this.serve(request);
     placement
       .decide(request)
-      .then((here) => {
+      .then(async (here) => {
+        // The end of an election releases thousands of requests. Handling them in one go would delay Raft's heartbeats
+        // for long enough to cause the next election.
+        const turn = request.turn();
+        if (turn !== undefined) await turn;
         if (request.isGone()) return;
         if (here === true) this.serve(request);
         else if (here !== false) this.fail(request, here);

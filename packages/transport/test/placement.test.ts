@@ -1,8 +1,10 @@
 import { once } from "node:events";
-import { connect, constants } from "node:http2";
+import { connect, constants, createServer } from "node:http2";
+import type { AddressInfo } from "node:net";
 import { afterEach, expect, it, vi } from "vitest";
 import type { Placement } from "../src/index.js";
 import { type Served, serve } from "./harness.js";
+import { slowWork } from "./slow-work.js";
 
 let served: Served;
 afterEach(() => served.listener.close({ graceMs: 0 }));
@@ -31,4 +33,39 @@ it("an exception during the decision ends the connection and is reported", async
   const { failed, session } = await waiting(() => Promise.reject(new Error("broken")));
   await new Promise((resolve) => session.once("close", resolve));
   expect(failed).toHaveBeenCalledOnce();
+});
+
+const requests = 50;
+
+it.each([
+  ["served", true],
+  ["forwarded", false],
+])("requests that have waited for an election are %s a few at a time", async (_, isHere) => {
+  const { work, longestMs } = slowWork(requests);
+  const election = Promise.withResolvers<boolean>();
+  let arrived = 0;
+  const decide = (): Promise<boolean> => {
+    if (++arrived === requests) election.resolve(isHere);
+    return election.promise;
+  };
+  served = await serve({ http: work, placement: { active: true, isHere: () => false, decide, forward: work } });
+  const session = connect(served.url).on("error", () => {});
+  for (let i = 0; i < requests; i++) session.request({ ":path": "/waits" }).on("error", () => {});
+  expect(await longestMs).toBeLessThanOrEqual(30);
+});
+
+it("requests that another node forwards together are served a few at a time", async ({ onTestFinished }) => {
+  const { work, longestMs } = slowWork(requests);
+  served = await serve({ http: work });
+  const peerPort = createServer().on("stream", (stream, header) =>
+    served.listener.forwarded({ stream, header, rawHeaders: [], client: "10.0.0.1", more: () => ({}) }),
+  );
+  await once(peerPort.listen(0, "127.0.0.1"), "listening");
+  const session = connect(`http://127.0.0.1:${(peerPort.address() as AddressInfo).port}`);
+  onTestFinished(() => {
+    session.destroy();
+    peerPort.close();
+  });
+  for (let i = 0; i < requests; i++) session.request({ ":path": "/forwarded" }).on("error", () => {});
+  expect(await longestMs).toBeLessThanOrEqual(30);
 });

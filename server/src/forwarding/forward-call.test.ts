@@ -5,6 +5,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { TlsLinks } from "@corvo/raft";
 import { Budget, Listener } from "@corvo/transport";
 import { afterAll, expect, test, vi } from "vitest";
+import { slowWork } from "../../../packages/transport/test/slow-work.js";
 import { Rest } from "../../test/rest.js";
 import { runningClock } from "../../test/running-clock.js";
 import type { Cluster } from "../cluster/cluster.js";
@@ -189,4 +190,26 @@ test("a call that loses the leader each time is given up at the tenth loss", asy
   const { status, json } = await rest.post("a", "x");
   expect([status, json.code, calls]).toEqual([504, "OUTCOME_UNKNOWN", 10]);
   rest.close();
+});
+
+test("calls that have waited for the next leader are sent to it a few at a time", async () => {
+  const calls = 50;
+  const { work, longestMs } = slowWork(calls);
+  const { http, listener } = await peer();
+  http.on("/", (stream) => stream.resume().respond({ ":status": 204 }));
+  const leader = { peerAddress: listener.address };
+  const election = Promise.withResolvers();
+  let arrived = 0;
+  const whenLeader = () => {
+    if (++arrived === calls) election.resolve(leader);
+    return election.promise;
+  };
+  const request: PeerHttp["request"] = (...args) => {
+    work();
+    return http.request(...args);
+  };
+  const port = await follower({ http: { request }, leader, whenLeader } as unknown as Cluster);
+  const responses = await Promise.all(Array.from({ length: calls }, () => fetch(`http://127.0.0.1:${port}/a`)));
+  expect(responses.map(({ status }) => status)).toEqual(Array(calls).fill(204));
+  expect(await longestMs).toBeLessThanOrEqual(30);
 });

@@ -15,6 +15,7 @@ import {
   RpcError,
   rejected,
   respondWithError,
+  SharedTurns,
   transportLimits,
 } from "@corvo/transport";
 import { askLeader, isSuccess } from "../cluster/ask-leader.js";
@@ -31,6 +32,8 @@ const lossesMax = 10;
 const shortBodyBytesMax = transportLimits.anonymousMessageBytesMax;
 /** Messages of gRPC have an envelope, and JSON needs more bytes than the message. The leader knows the exact limit. */
 const bodyBytesMax = 2 * transportLimits.messageBytesMax;
+/** All waiting calls learn of a new leader at the same moment, and Raft must be able to respond to it in between. */
+const turns = new SharedTurns();
 
 export interface ForwardedCall {
   req: NodeRequest;
@@ -96,6 +99,11 @@ async function askLeaders(
   for (;;) {
     const cluster = reroute?.() ?? first;
     const leader = await cluster.whenLeader(untilMs - clock.monotonicMs(), () => !gone.aborted);
+    const turn = turns.wait(peerOf(req));
+    if (turn !== undefined) {
+      await turn;
+      if (cluster.leader?.peerAddress !== leader?.peerAddress) continue;
+    }
     if (gone.aborted) return;
     const askedMs = clock.monotonicMs();
     if (leader === undefined || askedMs > untilMs) {

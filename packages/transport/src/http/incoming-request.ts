@@ -38,6 +38,8 @@ export interface IncomingRequest {
   readonly closeOverLimit: (() => void) | undefined;
   /** Reports whether the client has disconnected. */
   isGone(): boolean;
+  /** Asks for a share of the event loop on behalf of the request's client. See `SharedTurns.wait`. */
+  turn(): Promise<void> | undefined;
   /** Reports an exception and closes the connection. */
   fail(cause: unknown): void;
   /** Adds a header to the response. Call it before `exchange` and `serve`. */

@@ -207,6 +207,7 @@ export class Http1Server {
       allowedPaths: guard.allowedPaths,
       closeOverLimit: guard.closeOverLimit,
       isGone: () => req.socket.destroyed,
+      turn: () => this.context.turns.wait(clientOf(guard, this.context.budget)),
       fail: (cause) => guard.fail(cause, "request"),
       addHeader: (name, value) => void res.setHeader(name, value),
       exchange,

@@ -48,6 +48,9 @@ export interface ForwardedRequest {
   more(names: readonly string[] | undefined): Record<string, string>;
 }
 
+/** Forwarded requests take their turns as one client, because their callers are not known yet. */
+const otherNodes = "other nodes";
+
 /** Serves HTTP/2 connections. */
 export class Http2Server {
   private readonly server;
@@ -164,6 +167,7 @@ export class Http2Server {
       allowedPaths: guard.allowedPaths,
       closeOverLimit: guard.closeOverLimit,
       isGone: () => stream.closed || stream.destroyed,
+      turn: () => (forwarded ? this.context.turns.wait(otherNodes) : this.turn(guard)),
       fail: (cause) => guard.fail(cause, "stream"),
       addHeader(name, value) {
         more[name] = value;
@@ -183,7 +187,7 @@ export class Http2Server {
     };
     // One read can bring hundreds of streams. The first is served at once, because it shows whether the connection has
     // a credential.
-    const turn = forwarded || stream.id === 1 ? undefined : this.turn(guard);
+    const turn = stream.id === 1 ? undefined : incoming.turn();
     if (turn === undefined) return this.router.route(incoming);
     turn.then(() => (incoming.isGone() ? undefined : this.router.route(incoming))).catch(incoming.fail);
   }
