@@ -18,6 +18,7 @@ import { shardGroup } from "./rows-of-shards.js";
 import { sizeRows } from "./rows-of-size.js";
 import { stepRows } from "./rows-of-steps.js";
 import { subscriberGroup } from "./rows-of-subscribers.js";
+import { workerRows } from "./rows-of-workers.js";
 import { type Group, median, type Result, type RowPlan, type TableOptions, TestBed } from "./test-bed.js";
 
 /** One figure of the table with its limits. */
@@ -97,7 +98,7 @@ export async function* runCorvoOnly(options: TableOptions, installer: Installer)
 
 /** Returns the rows that start a new server for each run. */
 export function aloneRows(bed: TestBed, installer: Installer): RowPlan<string>[] {
-  return [...sizeRows(bed), ...stepRows(bed), ...sdkRows(bed, installer)];
+  return [...sizeRows(bed), ...stepRows(bed), ...sdkRows(bed, installer), ...workerRows(bed)];
 }
 
 /** The other rows of the table. */
