@@ -6,7 +6,7 @@ import { type Result, type RowPlan, round, series, type TestBed, wait } from "./
 
 const workers = 2000;
 const processes = 2;
-/** Heartbeats have their own connections, which return only with the next heartbeat. This is their default interval. */
+/** The measurement goes on for the default interval between heartbeats, so that it includes one from every worker. */
 const heartbeatMs = 20_000;
 
 export function workerRows(bed: TestBed): RowPlan<string>[] {

@@ -1,4 +1,4 @@
-// Runs many idle TypeScript workers with default settings. Each has its own client and connections, as it would on its own
+// Runs many idle TypeScript workers with default settings. Each has its own client and connection, as it would on its own
 // machine. Arguments: the nodes' URLs separated by commas, and the number of workers.
 import { connect, Worker } from "@corvo/sdk";
 
