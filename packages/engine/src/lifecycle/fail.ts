@@ -17,6 +17,7 @@ import {
 import { always, type JobRef } from "../core/hooks.js";
 import { assign, enter, leave } from "../core/lists.js";
 import { hasRecordsFlag } from "../core/owned-records.js";
+import { damagedJobPrefix } from "../core/read-values.js";
 import { findJob, notFound } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { cutText, putTimestampField, textOf } from "../core/tables/bytes.js";
@@ -57,12 +58,15 @@ export function fail(s: State, c: Command): Refusal | undefined {
   if (refusal !== undefined) return refusal;
   // A retry of a job with steps needs to know whether its handler gave up or was interrupted.
   if (jobs.hasFlag(row, hasRecordsFlag)) updateFacts(s, row, { failedFence: jobs.fence(row) });
-  const ofChildren = r.final ? awaitUndoingChildren(s, row) : undefined;
+  // The server sends this error if it cannot read the job. No handler has ended then, and none could undo anything.
+  const isUnreadable = r.final && textOf(c.buf, r.errorStart, r.errorEnd).startsWith(damagedJobPrefix);
+  const hasGivenUp = r.final && !isUnreadable;
+  const ofChildren = hasGivenUp ? awaitUndoingChildren(s, row) : undefined;
   if (ofChildren === "suspended") {
     if (s.needsResponse) putText(s.out, FailResponseTag.status, jobStateNames[jobs.state(row)]);
     return undefined;
   }
-  if (r.final && ofChildren === undefined && endsAsCancelled(s, row, JobState.dead)) {
+  if (hasGivenUp && ofChildren === undefined && endsAsCancelled(s, row, JobState.dead)) {
     if (rollBackCancelled(s, row) === "started") {
       if (s.needsResponse) putText(s.out, FailResponseTag.status, "scheduled");
       return undefined;
@@ -81,7 +85,7 @@ export function fail(s: State, c: Command): Refusal | undefined {
   change.backtraceStart = r.backtraceStart;
   change.backtraceEnd = cutText(c.buf, r.backtraceStart, r.backtraceEnd, limits.errorBytesMax);
   const afterMs = r.hasRetryAfterMs ? Math.min(Math.max(r.retryAfterMs, 0), limits.delayMsMax) : undefined;
-  const { state, remaining, nextMs } = failAttempt(s, row, change, { afterMs, final: r.final });
+  const { state, remaining, nextMs } = failAttempt(s, row, change, { afterMs, final: r.final, isUnreadable });
   if (!s.needsResponse) return undefined;
   putText(s.out, FailResponseTag.status, jobStateNames[state]);
   if (remaining === 0) return undefined;
@@ -105,6 +109,8 @@ interface FailOptions {
   afterMs?: number;
   /** Whether the job is dead even if it has attempts left. */
   final?: boolean;
+  /** Whether the job could not be delivered, because its data is damaged. */
+  isUnreadable?: boolean;
   /** Whether the server has ended the attempt, and not the worker. */
   leaseLost?: boolean;
   /** Whether the worker stopped responding, in which case the job may have crashed it. */
@@ -124,7 +130,10 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   const attempt = jobs.attempt(row);
   const isLast = attempt - readDocument(s, row).attemptsBefore >= attempts;
   // A rollback begins at once, and has attempts of its own.
-  const rollsBack = isLast && s.hooks.startRollback.first(jobs.flags(row), s, row, errorOf(change)) === "started";
+  const rollsBack =
+    isLast &&
+    !options.isUnreadable &&
+    s.hooks.startRollback.first(jobs.flags(row), s, row, errorOf(change)) === "started";
   if (rollsBack) updateFacts(s, row, { attemptsBefore: attempt });
   if (leaseLost) change.facts = { ...readFacts(s, row), leaseLost: 1 };
   change.failure = true;

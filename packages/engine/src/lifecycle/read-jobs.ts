@@ -363,7 +363,7 @@ function addTexts(s: State, record: JobRecord, source: Uint8Array): void {
   values.resolve(record, "checkpoint", record.checkpoint, copyBytes);
   values.resolve(record, "result", record.result, copyBytes);
   // A job that has failed because of the damage stays readable, so that people can see its error.
-  values.toleratesDamage = record.failures.at(-1)?.error.startsWith(damagedJobPrefix) === true;
+  values.toleratesDamage = record.failures.at(-1)?.error.includes(damagedJobPrefix) === true;
   record.values = values.ranges;
 }
 

@@ -121,6 +121,11 @@ export function repetitionHold(
   const hasNewKeys = startsChild || removed.some((step) => step.kind === "run" && step.state === "completed");
   if (job.isCoveredByApproval && hasNewKeys)
     return { kind: "repetition", reason: "the job would repeat approved work with new keys" };
+  if (removed.some(({ kind }) => kind === "rollback") && (job.signals.length > 0 || job.savedCheckpoint))
+    return {
+      kind: "repetition",
+      reason: "the job would start again with a signal or checkpoint from before its rollback",
+    };
   if (!hasOutdatedChild) return undefined;
   return { kind: "repetition", reason: "a child job would continue with input from a step that runs again" };
 }

@@ -37,7 +37,7 @@ export const onlyDeclaresUndo = ({ undoKey, begin, call, reserveUsd }: StepWrite
 /** Gives a step its undo, unless the step has never started. */
 export function declareUndo(job: Job, { name, undoKey }: StepWrite): void {
   const step = findStep(job, name);
-  if (!undoKey || !step || step.undoKey) return;
+  if (!undoKey || !step || step.undoVersion) return;
   const mayHaveRun = step.begunFence || step.failures > 0 || step.state === "completed" || isWithdrawn(step);
   if (!(step.kind === "run" ? mayHaveRun : step.childJobId)) return;
   step.undoKey = undoKey;

@@ -280,6 +280,7 @@ export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart =
     startsOver,
   );
   for (const call of continued) reopenStep(state, job, call);
+  if (job.state === "completed") for (const step of job.steps) if (!continued.includes(step)) step.undoKey = "";
   if (ended(job)) {
     job.hadUndo = job.steps.some(({ undoKey }) => undoKey);
     for (const step of job.steps) step.begunFence = 0;

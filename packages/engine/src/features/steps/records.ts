@@ -47,6 +47,11 @@ export function nameOf(r: StepRecordReader): string {
   return textOf(r.buf, r.nameStart, r.nameEnd);
 }
 
+/** Reports whether a rollback would undo a step. One that has only `undoVersion` became final when its job completed. */
+export function hasUndo(r: StepRecordReader): boolean {
+  return r.undoKeyEnd > r.undoKeyStart;
+}
+
 /** Returns the version of a finished step's latest change. */
 export function versionOf(r: StepRecordReader): number {
   return Math.max(r.handledVersion, r.finishedVersion, r.undoVersion);
@@ -144,7 +149,7 @@ function append(run: Run, step: Step): void {
   const { s, journal } = run;
   const r = readStep(step);
   step.kind = r.kind;
-  if (r.undoVersion > 0) journal.hadUndo = true;
+  if (hasUndo(r)) journal.hadUndo = true;
   step.isOpen = r.state === StepState.OPEN;
   if (!step.isOpen) endDormancy(run, step);
   step.version = journal.version;

@@ -37,6 +37,8 @@ export function holdForRevision(s: State, row: number, removed: Uint8Array[]): N
 /** What a retry does besides removing records. */
 interface Retry {
   hasCompleted?: boolean;
+  /** Whether the job starts over after a rollback. */
+  hasRolledBack?: boolean;
   /** See `repeatsSettledFailure` and `renewsCancelledKey`. */
   changesCourse?: boolean;
   /** See `keptUndoneWork`. */
@@ -62,16 +64,26 @@ export function holdForRetry(s: State, row: number, removed: Uint8Array[], retry
     return { kind: HoldKind.REPETITION, reason: "the job may repeat work without asking for approval again" };
   if (isCovered && (startsChild || removed.some((bytes) => isCompletedFunction(record.read(bytes)))))
     return { kind: HoldKind.REPETITION, reason: "the job would repeat approved work with new keys" };
+  // The signal that an invoice was paid is no longer true after the refund.
+  if (retry.hasRolledBack && (findJournal(s, row)!.signals > 0 || hasCheckpoint(s, row)))
+    return {
+      kind: HoldKind.REPETITION,
+      reason: "the job would start again with a signal or checkpoint from before its rollback",
+    };
   if (!retry.hasOutdatedChild) return undefined;
   return { kind: HoldKind.REPETITION, reason: "a child job would continue with input from a step that runs again" };
+}
+
+function hasCheckpoint(s: State, row: number): boolean {
+  const { checkpointJsonStart, checkpointJsonEnd } = readDocument(s, row);
+  return checkpointJsonEnd > checkpointJsonStart;
 }
 
 /** Reports whether a job may act on an approval that it, a descendant or another job of its family has got before. */
 function keepsApproval(s: State, row: number): boolean {
   const inDescendant = totalsOf(s, row)?.hasApproval ?? false;
-  const { checkpointJsonStart, checkpointJsonEnd, approvals } = readDocument(s, row);
   // A checkpoint can remember an answer whose step is gone.
-  if (checkpointJsonEnd > checkpointJsonStart && (inDescendant || approvals > 0)) return true;
+  if (hasCheckpoint(s, row) && (inDescendant || readDocument(s, row).approvals > 0)) return true;
   const steps = stepsOf(s, findJournal(s, row));
   if (steps.some((step) => readStep(step).approved || (step.kind === StepKind.CALL && inDescendant))) return true;
   return ancestorsOf(s, row).some((totals) => {

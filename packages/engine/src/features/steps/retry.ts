@@ -2,13 +2,13 @@
 
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
-import { StepRecordReader, UnreadSignalReader } from "@corvo/gen/corvo/v1/step_fast.js";
+import { StepRecordReader, StepRecordTag, UnreadSignalReader } from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { quoted, type Refusal, refuse } from "@corvo/protocol";
 import type { Revision } from "../../core/hooks.js";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
 import type { State } from "../../core/state.js";
-import { textOf } from "../../core/tables/bytes.js";
+import { replaceField, textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { isReference, parseReference } from "../../core/tables/value-reference.js";
 import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
@@ -25,6 +25,7 @@ import {
   addSignal,
   changeStep,
   findStep,
+  hasUndo,
   insertStep,
   nameOf,
   readStep,
@@ -35,7 +36,13 @@ import {
 } from "./records.js";
 import { holdForRetry, holdForRevision } from "./repetition.js";
 import { forgetRollback } from "./rollback.js";
-import { isUnfinishedWithUndo, rollbackRetryRefusal, startsOver, stepsToUndo } from "./rollback-records.js";
+import {
+  findRollback,
+  isUnfinishedWithUndo,
+  rollbackRetryRefusal,
+  startsOver,
+  stepsToUndo,
+} from "./rollback-records.js";
 import {
   continuesChild,
   hasChild,
@@ -142,6 +149,7 @@ export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void
   const removed = job.jobFlags & usesSteps ? restoreSteps(findOrAddRun(s, row), job, steps, isRepeated) : [];
   const runsAgain: Selection = (r) => isRepeated(r) || isContinued(r);
   const hold = holdForRetry(s, row, removed, {
+    hasRolledBack: findRollback(removed) !== undefined,
     hasCompleted: job.state === JobState.completed,
     changesCourse: repeatsSettledFailure(steps, isRepeated) || renewsCancelledKey(steps, runsAgain, options),
     undoneStep: keptUndoneWork(steps, runsAgain, options),
@@ -163,7 +171,9 @@ function restoreSteps(run: Run, job: ArchivedJobReader, steps: Uint8Array[], isR
     const isKept = !isContinued(r) && !isRepeated(r);
     if (isKept || continuesChild(r, isRepeated, options) || (isUnfinishedWithUndo(r) && !startsOver(options))) {
       run.journal.version = versionOf(r);
-      const step = insertStep(run, nameOf(r), bytes);
+      // If an operator repeats the last step of a shipped order and it fails, the order must not be refunded.
+      const isFinal = isKept && job.state === JobState.completed && hasUndo(r);
+      const step = insertStep(run, nameOf(r), isFinal ? replaceField(bytes, StepRecordTag.undoKey, "") : bytes);
       if (!isKept) continued.push(step);
       continue;
     }

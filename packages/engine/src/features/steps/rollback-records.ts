@@ -7,7 +7,7 @@ import { quoted, type Refusal, refuse, undoSuffix } from "@corvo/protocol";
 import { listedMax } from "../../core/reasons.js";
 import { textOf } from "../../core/tables/bytes.js";
 import type { RetryOptions } from "../../lifecycle/job-commands.js";
-import { nameOf } from "./records.js";
+import { hasUndo, nameOf } from "./records.js";
 import { hasChild, isFailedUndo, type Selection, selectFrom, sortedBy } from "./selection.js";
 
 const record = new StepRecordReader();
@@ -20,14 +20,14 @@ export const isUndo: Selection = (r) => nameOf(r).endsWith(undoSuffix);
 export const isPartOfRollback: Selection = (r) => r.kind === StepKind.ROLLBACK || isUndo(r);
 
 /** Such a step may have had its effect. It is reopened to run again, because removing its record would lose its undo. */
-export const isUnfinishedWithUndo: Selection = (r) => r.undoVersion > 0 && r.state !== StepState.COMPLETED;
+export const isUnfinishedWithUndo: Selection = (r) => hasUndo(r) && r.state !== StepState.COMPLETED;
 
 /** A child's failed undo stops its parent's rollback as one of its own would, unless the handler has gone on without that child. */
 export const blocksRollback: Selection = (r) => isFailedUndo(r) && r.handledVersion === 0 && !r.detached;
 
 /** Returns the names of the steps whose undos have not completed, in the order in which those run. */
 export function stepsToUndo(steps: Uint8Array[]): string[] {
-  const undoable = steps.filter((bytes) => record.read(bytes).undoVersion > 0);
+  const undoable = steps.filter((bytes) => hasUndo(record.read(bytes)));
   if (undoable.length === 0) return [];
   const namesOf = (some: Uint8Array[]): string[] => some.map((bytes) => nameOf(record.read(bytes)));
   const completed = new Set(namesOf(steps.filter((bytes) => record.read(bytes).state === StepState.COMPLETED)));
@@ -92,7 +92,7 @@ export function rollbackRetryRefusal(id: string, steps: Uint8Array[], options: R
   const kept = sortedBy("createdVersion", steps).find((bytes) => {
     const r = record.read(bytes);
     const wasStopped = r.state === StepState.CANCELLED && (hasChild(r) || r.finishedVersion > createdVersion);
-    return !isRepeated(r) && (r.undoVersion > 0 || wasStopped);
+    return !isRepeated(r) && (hasUndo(r) || wasStopped);
   });
   if (kept === undefined) return undefined;
   return because(`has rolled back step ${quoted(nameOf(record.read(kept)))}, which this retry would keep. ${remedy}`);

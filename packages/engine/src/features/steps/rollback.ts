@@ -19,7 +19,7 @@ import { allSteps, endsWithChild, findCancellation } from "./cancellation.js";
 import { reopenCall, requestContinuation } from "./continuation.js";
 import { chargeExecution } from "./costs.js";
 import { awaitSteps, finishStep, resumeOrWait } from "./finish.js";
-import { addStep, changeStep, findStep, nameOf, readStep } from "./records.js";
+import { addStep, changeStep, findStep, hasUndo, nameOf, readStep } from "./records.js";
 import { blocksRollback, isRollbackUnfinished } from "./rollback-records.js";
 import { hasChild, isWithdrawn } from "./selection.js";
 import { cancellationTable, findRun, type Run, type Step } from "./tables.js";
@@ -43,7 +43,7 @@ export function startRollback(s: State, row: number, error: Uint8Array | undefin
   if (!run?.journal.hadUndo) return undefined;
   if (run.journal.hasRollback) return "under way";
   const steps = allSteps(run);
-  if (!steps.some((step) => readStep(step).undoVersion > 0)) return undefined;
+  if (!steps.some((step) => hasUndo(readStep(step)))) return undefined;
   addStep(run, rollbackName, {
     kind: StepKind.ROLLBACK,
     state: StepState.COMPLETED,
@@ -109,7 +109,7 @@ export function rollbackWriteRefusal(run: Run | undefined, name: string, isFunct
     return refuse("INVALID_VALUE", message);
   }
   const undone = isUndo && isFunction ? findStep(run, name.slice(0, -undoSuffix.length)) : undefined;
-  if (undone === undefined || readStep(undone).undoVersion === 0)
+  if (undone === undefined || !hasUndo(readStep(undone)))
     return refuse("STEP_CHANGED", "the job is rolling back, so only the undos of its steps can run.");
   if (findCancellation(run)?.hasStartedUndos) return undefined;
   const failed = allSteps(run).find((step) => blocksRollback(readStep(step)));

@@ -14,7 +14,7 @@ import type { Tenant } from "../../core/tenant.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import type { RetryOptions } from "../../lifecycle/job-commands.js";
 import { childRetryRefusal } from "./continuation.js";
-import { nameOf } from "./records.js";
+import { hasUndo, nameOf } from "./records.js";
 import {
   blocksRollback,
   findRollback,
@@ -241,7 +241,7 @@ export function selectNewKeys(steps: Uint8Array[], { fromStep, fromStart, keepSt
   const hasRollback = findRollback(steps) !== undefined;
   return (r) => {
     if (r.kind !== StepKind.RUN) return false;
-    if (hasRollback && (r.undoVersion > 0 || isUndo(r))) return true;
+    if (hasRollback && (hasUndo(r) || isUndo(r))) return true;
     if (r.state === StepState.OPEN) return false;
     // A handler that has received one error of a parallel group undoes the whole group. It knows what it has cancelled itself.
     const wentOnAt = r.state === StepState.CANCELLED && !wasLeftOpen(r) ? created : handled;

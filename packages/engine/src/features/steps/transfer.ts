@@ -159,6 +159,8 @@ function isWellFormed(step: StepRecord): boolean {
   if (!kind || !state || !(kind in StepKind) || !(state in StepState)) return false;
   // A job that is rolling back is not imported, so these records cannot occur.
   if (kind === StepKind.ROLLBACK || step.name === rollbackName || step.name.endsWith(undoSuffix)) return false;
+  if (step.undoKey !== "" && (step.undoVersion === 0 || (kind !== StepKind.RUN && kind !== StepKind.CALL)))
+    return false;
   if (!isOpen(step)) return resultJson === "" || isJson(resultJson);
   if (resultJson !== "" || step.finishedVersion + step.handledVersion > 0) return false;
   if ((kind === StepKind.QUESTION) !== (question !== "")) return false;

@@ -9,7 +9,7 @@ import { listedMax } from "../../core/reasons.js";
 import type { State } from "../../core/state.js";
 import { cutText, encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { allSteps } from "./cancellation.js";
-import { nameOf } from "./records.js";
+import { hasUndo, nameOf } from "./records.js";
 import { errorAfterRollback, isUndo } from "./rollback-records.js";
 import { hasChild, isJobCancelled, type Selection, sortedBy } from "./selection.js";
 import { setbackVersion } from "./setbacks.js";
@@ -23,7 +23,7 @@ export function unfinishedUndos(steps: Uint8Array[]): Uint8Array[] {
   return sortedBy("createdVersion", steps).filter((bytes) => {
     const r = record.read(bytes);
     if (r.childUndoUnfinished) return true;
-    if (r.undoVersion > 0 || isUndo(r)) return false; // A rollback keeps track of these.
+    if (hasUndo(r) || isUndo(r)) return false; // A rollback keeps track of these.
     if (r.kind === StepKind.WAIT || r.kind === StepKind.QUESTION) return false;
     if (r.state === StepState.COMPLETED || isJobCancelled(r) || (r.detached && r.state !== StepState.FAILED))
       return false;
@@ -75,7 +75,7 @@ export function describeOvertakenChild(steps: Uint8Array[], among: Selection = (
   const call = sortedBy("createdVersion", steps).find((bytes) => {
     const r = record.read(bytes);
     if (!hasChild(r) || r.detached || r.createdVersion > handled || isJobCancelled(r) || !among(r)) return false;
-    if (r.undoVersion > 0) return false;
+    if (hasUndo(r)) return false;
     return r.state === StepState.COMPLETED ? r.finishedVersion > handled : r.state !== StepState.FAILED;
   });
   return (
