@@ -2775,8 +2775,8 @@ func decodeNodeInfo(message *corvov1.ClusterNode) (value NodeInfo) {
 	return value
 }
 
-// ArchiveStatus is the result of a node's background check of its archive. Neighbouring records that cannot be
-// told apart count as one.
+// ArchiveStatus is the result of a node's background check of its archive. If damage has destroyed the
+// boundaries between several records, they count as one record.
 type ArchiveStatus struct {
 	// DamagedRecords is the damaged records that the node has not repaired yet, for example because another node is
 	// down.
@@ -5947,7 +5947,8 @@ type JobInfo struct {
 	// that still need a decision, which hold it again if it is retried.
 	Holds []HoldInfo
 
-	// Cancelling is true if the job has been asked to cancel, and its handler has yet to finish undoing its steps.
+	// Cancelling is true if the job has been asked to cancel or is rolling back, and has yet to finish undoing its
+	// steps.
 	Cancelling bool
 }
 

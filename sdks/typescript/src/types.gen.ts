@@ -519,8 +519,8 @@ export interface NodeInfo {
 }
 
 /**
- * The result of a node's background check of its archive. Neighbouring records that cannot be told apart count
- * as one.
+ * The result of a node's background check of its archive. If damage has destroyed the boundaries between several
+ * records, they count as one record.
  */
 export interface ArchiveStatus {
   /** The damaged records that the node has not repaired yet, for example because another node is down. */
@@ -2360,7 +2360,7 @@ export interface JobInfo<Result = unknown> {
    * still need a decision, which hold it again if it is retried.
    */
   holds: HoldInfo[];
-  /** True if the job has been asked to cancel, and its handler has yet to finish undoing its steps. */
+  /** True if the job has been asked to cancel or is rolling back, and has yet to finish undoing its steps. */
   cancelling: boolean;
 }
 

@@ -1333,7 +1333,8 @@ func (x *DiskForecast) GetCause() string {
 	return ""
 }
 
-// The result of a node's background check of its archive. Neighbouring records that cannot be told apart count as one.
+// The result of a node's background check of its archive. If damage has destroyed the boundaries
+// between several records, they count as one record.
 type ArchiveStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The damaged records that the node has not repaired yet, for example because another node is down.

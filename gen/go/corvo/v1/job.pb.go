@@ -332,7 +332,7 @@ type Job struct {
 	// Why the job is held, newest first, except that a question comes last. A finished job lists the holds that still
 	// need a decision, which hold it again if it is retried.
 	Holds []*Hold `protobuf:"bytes,163,rep,name=holds,proto3" json:"holds,omitempty"`
-	// True if the job has been asked to cancel, and its handler has yet to finish undoing its steps.
+	// True if the job has been asked to cancel or is rolling back, and has yet to finish undoing its steps.
 	Cancelling    bool `protobuf:"varint,164,opt,name=cancelling,proto3" json:"cancelling,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

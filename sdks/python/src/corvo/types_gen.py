@@ -880,8 +880,8 @@ def decode_node_info(message: cluster_pb2.ClusterNode) -> NodeInfo:
 
 @dataclass(frozen=True, slots=True)
 class ArchiveStatus:
-    """The result of a node's background check of its archive. Neighbouring records that cannot be told apart count
-    as one.
+    """The result of a node's background check of its archive. If damage has destroyed the boundaries between
+    several records, they count as one record.
 
     Attributes:
         damaged_records: The damaged records that the node has not repaired yet, for example because another
@@ -3712,8 +3712,8 @@ class JobInfo(Generic[Result]):
             occupying a worker.
         holds: Why the job is held, newest first, except that a question comes last. A finished job lists the
             holds that still need a decision, which hold it again if it is retried.
-        cancelling: True if the job has been asked to cancel, and its handler has yet to finish undoing its
-            steps.
+        cancelling: True if the job has been asked to cancel or is rolling back, and has yet to finish
+            undoing its steps.
     """
 
     id: str

@@ -896,7 +896,8 @@ export const DiskForecastSchema: GenMessage<DiskForecast> = /*@__PURE__*/
   messageDesc(file_corvo_v1_cluster, 9);
 
 /**
- * The result of a node's background check of its archive. Neighbouring records that cannot be told apart count as one.
+ * The result of a node's background check of its archive. If damage has destroyed the boundaries
+ * between several records, they count as one record.
  *
  * @generated from message corvo.v1.ArchiveStatus
  */

@@ -469,7 +469,7 @@ export type Job = Message<"corvo.v1.Job"> & {
   holds: Hold[];
 
   /**
-   * True if the job has been asked to cancel, and its handler has yet to finish undoing its steps.
+   * True if the job has been asked to cancel or is rolling back, and has yet to finish undoing its steps.
    *
    * @generated from field: bool cancelling = 164;
    */
