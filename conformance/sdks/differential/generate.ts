@@ -77,6 +77,8 @@ function addUndos({ seed, program, change }: Scenario): void {
     const fails = random() < failureRate ? pick(["always", "until retried", "until retried"]) : undefined;
     for (const node of versions) node.undo = { interruption, fails };
   }
+  // A rollback stops at a call without an undo if its completed child has undos.
+  for (const node of nodes) if (allNodes([node]).some((inner) => "undo" in inner)) node.undo ??= {};
 }
 
 class Generator {

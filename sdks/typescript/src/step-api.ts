@@ -243,7 +243,7 @@ export type AfterJson<T> = T extends Json
       : T;
 
 /**
- * The error of a step that has failed for good. Catch it to compensate. If you do not catch it, the job is dead.
+ * The error of a step that has failed for good. If you do not catch it, the job runs its undos and is dead.
  *
  * `reason` is `STEP_FAILED` if the step's function threw, and otherwise `CHILD_DEAD`, `CHILD_UNDO_FAILED`,
  * `CHILD_CANCELLED`, `CHILD_DELETED`,
@@ -273,8 +273,8 @@ export class StepFailed extends CorvoError {
 }
 
 /**
- * The error of a step call after the job has been asked to cancel. Catch it to undo earlier steps: the steps that you
- * start afterwards run as usual. The job is then cancelled, whether your handler returns or rethrows this error.
+ * The error of a step call after the job has been asked to cancel. If you catch it, the steps that you start afterwards
+ * run as usual. The job then runs its undos and is cancelled, whether your handler returns or rethrows this error.
  *
  * It is not a `StepFailed`, so a fallback for a failed step does not keep a cancelled job going.
  */

@@ -45,6 +45,11 @@ export function declareUndo(job: Job, { name, undoKey }: StepWrite): void {
   job.hadUndo = true;
 }
 
+/** Makes a rollback need an undo for a call whose completed child has undos. */
+export function requireUndo(job: Job, { name, childHasUndos, childJobId }: Step): void {
+  if (childHasUndos) declareUndo(job, { name, afterVersion: 0, undoKey: childJobId });
+}
+
 /** Returns the reason for which the rules of undos reject a write. */
 export function undoWriteError(job: Job, write: StepWrite): string | undefined {
   const step = findStep(job, write.name);
@@ -73,6 +78,10 @@ export function startRollback(state: State, job: Job, error?: string): boolean {
     finishStep(state, job, step, { state: "cancelled", errorReason: "STEP_CANCELLED" });
   }
   for (const step of steps) if (step.childJobId && isWithdrawn(step) && !step.detached) reopenStep(state, job, step);
+  for (const step of steps) requireUndo(job, step);
+  for (const step of steps.filter(isFailedUndo))
+    if (stepsToUndo(job).every((one) => one.createdVersion < step.handledVersion))
+      changeStep(state, job, step, { handledVersion: 0, receivedVersion: 0 });
   job.resumes = true;
   startCancelling(state, job);
   return true;
@@ -120,8 +129,13 @@ export function errorAfterRollback(job: Job, error: string): string {
   if (names.length === 0) return rollbackOf(job) ? (job.rollbackError ?? "The job was cancelled.") : error;
   if (names.length > 10) names.splice(10, Infinity, `${names.length - 10} more`);
   const left = names.length === 1 ? `step ${names[0]} has` : `the steps ${names.join(", ")} have`;
+  const [next] = stepsToUndo(job);
+  const remedy =
+    next.undoKey === next.childJobId
+      ? `The child job of step ${names[0]} has completed, so it does not run its own undos. Give that call an undo, even one that does nothing`
+      : "Fix the cause";
   const advice = rollbackOf(job)
-    ? `The rollback has stopped, so ${left} not been undone. Fix the cause, and retry the job to continue the rollback.`
+    ? `The rollback has stopped, so ${left} not been undone. ${remedy}, and retry the job to continue the rollback.`
     : `The job has ended without a rollback, so ${left} not been undone. To roll it back, retry it, cancel it while it is held, and then approve it.`;
   return error ? `${advice} The last error was: ${error}` : advice;
 }

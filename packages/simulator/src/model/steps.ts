@@ -27,6 +27,7 @@ import {
   isPartOfRollback,
   isRollbackUnfinished,
   isUndo,
+  requireUndo,
   rollbackOf,
   stepsToUndo,
 } from "./rollback.js";
@@ -52,6 +53,8 @@ export interface Step extends StepRecord {
   begunFence?: number;
   /** The error of a call's child that could not undo its steps. */
   childError?: string;
+  /** Whether a call's child has completed with undos of its own or of its descendants. */
+  childHasUndos?: boolean;
   /** Set for an open call whose child has finished or is gone. A lease of the job asks the leader to continue it. */
   dormant?: "until leased" | "requested";
 }
@@ -179,6 +182,7 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
   const wasRollingBack = outcome === "failed" && isRollbackUnfinished(child);
   const hasSkippedUndos = outcome !== "succeeded" && stepsToUndo(child).length > 0;
   const childUndoUnfinished = outcome !== "deleted" && (hasSkippedUndos || unfinishedUndos(child).length > 0);
+  const childHasUndos = outcome === "succeeded" && child.steps.some((one) => one.childHasUndos || one.undoKey);
   const errorReason = { failed: "CHILD_DEAD", cancelled: "CHILD_CANCELLED", deleted: "CHILD_DELETED" }[
     outcome as string
   ];
@@ -197,6 +201,8 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
         childUndoUnfinished: true,
       });
     } else finishStep(state, parent, step, errorReason ? { state: "failed", errorReason } : { result });
+    step.childHasUndos = childHasUndos && !step.detached;
+    if (rollbackOf(parent)) requireUndo(parent, step);
   });
 }
 
@@ -283,7 +289,7 @@ export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart =
   if (job.state === "completed") for (const step of job.steps) if (!continued.includes(step)) step.undoKey = "";
   if (ended(job)) {
     job.hadUndo = job.steps.some(({ undoKey }) => undoKey);
-    for (const step of job.steps) step.begunFence = 0;
+    for (const step of job.steps) Object.assign(step, { begunFence: 0, childHasUndos: false });
   }
   job.cancellation = undefined;
   if (isCancelling) startCancelling(state, job);
@@ -349,6 +355,7 @@ export function stepsRecord({ steps, signals, generations }: Job): StepsRecord {
         begunFence: _begunFence,
         dormant: _dormant,
         childError: _childError,
+        childHasUndos: _childHasUndos,
         ...record
       }) => record,
     ),

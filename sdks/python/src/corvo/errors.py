@@ -154,7 +154,7 @@ class JobCancelledError(CorvoError):
 
 
 class StepFailed(CorvoError):
-    """A step has failed for good. Catch it to compensate; otherwise the job is dead without further attempts.
+    """A step has failed for good. Unless you catch it, the job runs its undos and is dead.
 
     Attributes:
         step: The step's name.
@@ -174,7 +174,7 @@ class StepFailed(CorvoError):
 
 
 class JobCancelled(CorvoError):
-    """A step call raises this when its job has been asked to cancel. Catch it to undo earlier steps.
+    """A step call raises this when its job has been asked to cancel. The job then runs its undos.
 
     Steps that you start after you have received it run as usual. The job then ends as `cancelled`, whether your handler
     returns or raises it again. It is not a `StepFailed`, so it does not trigger a fallback for a failed step.

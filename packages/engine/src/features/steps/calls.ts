@@ -32,7 +32,8 @@ import type { CostWrite } from "./costs.js";
 import { failIfDeadlocked } from "./deadlocks.js";
 import { finishStep } from "./finish.js";
 import { stopListening } from "./listeners.js";
-import { addStep, changeStep, countedSize, findStep, hasRoom, readStep, workOfRow } from "./records.js";
+import { addStep, changeStep, countedSize, findStep, hasRoom, hasUndo, readStep, workOfRow } from "./records.js";
+import { requireUndo } from "./rollback.js";
 import { isRollbackUnfinished, stepsToUndo } from "./rollback-records.js";
 import { findJournal, findRun, orphanTable, type Run, type Step, stepsOf, stepTable, usesSteps } from "./tables.js";
 import { isUndoing } from "./undoing-children.js";
@@ -137,6 +138,9 @@ export function reportToParent(
   const wasRollingBack = state === JobState.dead && isRollbackUnfinished(steps);
   const hasSkippedUndos = state !== JobState.completed && stepsToUndo(steps).length > 0;
   const childUndoUnfinished = hasSkippedUndos || unfinishedUndos(steps).length > 0;
+  const childHasUndos =
+    state === JobState.completed &&
+    stepsOf(s, findJournal(s, row)).some((step) => step.childHasUndos || hasUndo(readStep(step)));
   const finishCall = (): void => {
     const step = stepTable.bySerial(s, serial);
     if (step === undefined) return; // The parent has finished in the same command.
@@ -149,6 +153,9 @@ export function reportToParent(
         childUndoUnfinished: true,
       });
     else finishStep(run, step, { ...outcomeOfChild(run, state, text), childUndoUnfinished });
+    if (!childHasUndos || readStep(step).detached) return;
+    step.childHasUndos = true;
+    if (run.journal.hasRollback) requireUndo(run, step);
   };
   defer(s, { namespace: tenantOfJob(s, row).namespace, bytes: text.length + workOfRow, rank: seq, run: finishCall });
 }

@@ -2,10 +2,10 @@
 // it allows. Nothing here changes the state, and the records can be those of a finished job.
 
 import { StepRecordReader } from "@corvo/gen/corvo/v1/step_fast.js";
-import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepKind, StepRecordSchema, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { quoted, type Refusal, refuse, undoSuffix } from "@corvo/protocol";
 import { listedMax } from "../../core/reasons.js";
-import { textOf } from "../../core/tables/bytes.js";
+import { decode, textOf } from "../../core/tables/bytes.js";
 import type { RetryOptions } from "../../lifecycle/job-commands.js";
 import { hasUndo, nameOf } from "./records.js";
 import { hasChild, isFailedUndo, type Selection, selectFrom, sortedBy } from "./selection.js";
@@ -49,8 +49,16 @@ function describeLeft(names: string[]): string {
 function adviceOnRollback(steps: Uint8Array[]): string | undefined {
   const left = stepsToUndo(steps);
   if (left.length === 0) return undefined;
+  const { undoKey, childJobId } = decode(
+    StepRecordSchema,
+    steps.find((bytes) => nameOf(record.read(bytes)) === left[0])!,
+  );
+  const remedy =
+    undoKey === childJobId
+      ? `The child job of step ${quoted(left[0])} has completed, so it does not run its own undos. Give that call an undo, even one that does nothing`
+      : "Fix the cause";
   return findRollback(steps)
-    ? `The rollback has stopped, so ${describeLeft(left)}. Fix the cause, and retry the job to continue the rollback.`
+    ? `The rollback has stopped, so ${describeLeft(left)}. ${remedy}, and retry the job to continue the rollback.`
     : `The job has ended without a rollback, so ${describeLeft(left)}. To roll it back, retry it, cancel it while it is held, and then approve it.`;
 }
 
@@ -86,6 +94,11 @@ export function rollbackRetryRefusal(id: string, steps: Uint8Array[], options: R
   if (advice !== undefined && !startsOver(options))
     return fromStep === "" ? undefined : because(`cannot repeat a single step. ${advice}`);
   const remedy = 'Use "from_start" (--from-start) to run all steps again with new keys.';
+  const failed = startsOver(options) ? undefined : steps.find((bytes) => isFailedUndo(record.read(bytes)));
+  if (failed !== undefined)
+    return because(
+      `has rolled back its own steps. Retry its child ${decode(StepRecordSchema, failed).childJobId} to continue that job's undos.`,
+    );
   if (!startsOver(options)) return because(`has rolled back its steps, so there is nothing to continue. ${remedy}`);
   const isRepeated = selectFrom(steps, fromStep);
   const { createdVersion } = record.read(findRollback(steps)!);

@@ -16,12 +16,12 @@ import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
 import { alignChildLater } from "./calls.js";
 import { allSteps, endsWithChild, findCancellation } from "./cancellation.js";
-import { reopenCall, requestContinuation } from "./continuation.js";
+import { childIdOf, reopenCall, requestContinuation } from "./continuation.js";
 import { chargeExecution } from "./costs.js";
 import { awaitSteps, finishStep, resumeOrWait } from "./finish.js";
 import { addStep, changeStep, findStep, hasUndo, nameOf, readStep } from "./records.js";
 import { blocksRollback, isRollbackUnfinished } from "./rollback-records.js";
-import { hasChild, isWithdrawn } from "./selection.js";
+import { hasChild, isFailedUndo, isWithdrawn } from "./selection.js";
 import { cancellationTable, findRun, type Run, type Step } from "./tables.js";
 
 /** Records that a step has an undo, unless the step has never started. */
@@ -35,6 +35,14 @@ export function declareUndo(run: Run, name: string, undoKey: string): void {
     step.isOpen && step.kind === StepKind.RUN && textOf(r.buf, r.undoKeyStart, r.undoKeyEnd) !== undoKey;
   if ((r.undoVersion > 0 && !hasNewKey) || !(step.kind === StepKind.RUN ? mayHaveRun : hasChild(r))) return;
   changeStep(run, step, { undoKey, undoVersion: run.journal.version + 1 });
+}
+
+/**
+ * A completed child does not roll back with its parent. If its call has no undo, the rollback must stop there instead of leaving
+ * that work silently. The child's ID as the key shows that the handler has not declared this undo.
+ */
+export function requireUndo(run: Run, call: Step): void {
+  declareUndo(run, nameOf(readStep(call)), childIdOf(call));
 }
 
 /** Starts the rollback of a running job that has undos. `error` is why it has failed, and is undefined if it was cancelled. */
@@ -58,6 +66,15 @@ export function startRollback(s: State, row: number, error: Uint8Array | undefin
   // The child of a call that the handler has given up may still be running, or may have completed after all.
   for (const step of steps)
     if (hasChild(readStep(step)) && isWithdrawn(readStep(step)) && endsWithChild(step)) reopenCall(run, step);
+  for (const step of steps) if (step.childHasUndos) requireUndo(run, step);
+  // A handler may only have reported a child's failed undo. Unless the replay needs that failure to reach an undo, it still counts.
+  const lastUndo = steps.reduce(
+    (max, step) => (hasUndo(readStep(step)) ? Math.max(max, readStep(step).createdVersion) : max),
+    0,
+  );
+  for (const step of steps)
+    if (isFailedUndo(readStep(step)) && readStep(step).handledVersion > lastUndo)
+      changeStep(run, step, { state: StepState.FAILED, handledVersion: 0, receivedVersion: 0 });
   s.jobs.setFlag(row, resumesAttempt);
   continueRollback(run);
   return "started";

@@ -45,6 +45,7 @@ export type Journal = RowIn<typeof journalTable>;
  * - `settledFence` is the fencing token of the latest lease under which a failed execution was charged.
  * - `begunFence` is the fencing token of the lease under which the step's function is running, if the worker has said so.
  * - `isDormant` marks an open call whose child has finished or is gone. See `continuation.ts`.
+ * - `childHasUndos` marks a call whose child has completed work that it would have undone after a failure.
  * - While the job is cancelling, `isCancelling` marks a call whose child is cancelled too, and `isProtected` a step that
  *   is uncancellable or may be undoing earlier work.
  */
@@ -56,7 +57,7 @@ export const stepTable = defineTable({
   rowsOfJob: (s, row): AnyRow[] => stepsOf(s, findJournal(s, row)),
   numbers: ["prev", "next", "jobSeq", "childSeq", "suspension", "lastListener", "settledFence", "begunFence"],
   integers: ["version", "kind", "size", "openChildren"],
-  flags: ["isOpen", "isDormant", "isCancelling", "isProtected"],
+  flags: ["isOpen", "isDormant", "isCancelling", "isProtected", "childHasUndos"],
 });
 export type Step = RowIn<typeof stepTable>;
 
