@@ -34,6 +34,9 @@ export function damageArchive(dataDir: string, text: string): void {
   overwrite(path, at, "?");
 }
 
+/** The text at the start of a block that cannot be read. */
+export const badSectorMark = "<bad sector>";
+
 /** The environment in which a server process notices `breakSector`. */
 export const withBadSectors = { NODE_OPTIONS: `--import ${new URL("bad-sectors.mjs", import.meta.url)}` };
 
@@ -44,7 +47,7 @@ export function breakSector(dataDir: string, text: string): void {
 }
 
 export function breakSectorAt(path: string, at: number): void {
-  overwrite(path, at - (at % 4096), "<bad sector>");
+  overwrite(path, at - (at % 4096), badSectorMark);
 }
 
 function locate(dataDir: string, text: string): { path: string; at: number } {

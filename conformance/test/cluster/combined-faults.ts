@@ -12,7 +12,9 @@
 // not yet heard that the last of them was committed, that record looks like any uncommitted one. Such a loss is counted,
 // but only if the other nodes were asked while the harmed node was down, and none of them knew of the commit.
 import { type Disk, directoryOf, errorCode, readWholeFile } from "@corvo/storage";
+import { badSectorMark } from "../../../server/test/damage-archive.js";
 import { textOf } from "../kill/texts.js";
+import { CombinedLoad, type LoadTarget } from "./combined-load.js";
 
 /** What a node reports. A `damaged` node waits for the data of the others. */
 export type Condition = "damaged" | "diverged" | "other";
@@ -24,13 +26,11 @@ export type Jobs = ReadonlyMap<string, string>;
 export const payloadOf = (label: string): string => label + textOf(label).slice(0, 5000).padEnd(200);
 
 /** A cluster with the nodes 0, 1 and 2. Like a service manager, it starts a node again that exits on a full disk. */
-export interface Testbed {
+export interface Testbed extends LoadTarget {
   /** The kinds of faults that it cannot inject. */
   readonly unavailable: readonly Fault["kind"][];
   /** The time after which a node has saved its sync mark and its commit index. */
   readonly quietMs: number;
-  nowMs(): number;
-  wait(ms: number): Promise<void>;
   leader(): Promise<number | undefined>;
   /** Returns the ID of the new job, or undefined if the cluster does not acknowledge it within a few seconds. */
   addJob(label: string): Promise<string | undefined>;
@@ -80,8 +80,16 @@ export interface Plan {
   faults: Fault[];
   /** The order in which they end, as positions in `faults`. */
   endOrder: number[];
-  /** If it is set, this node's archive first gets a bad sector, and those of the other two get flipped bits. */
-  badSectorOn?: number;
+  /** Whether the archives of all three nodes first get bad sectors and flipped bits. */
+  damagesArchives?: boolean;
+}
+
+/** A place in a node's archive that holds a payload or a step's result. */
+interface StoredText {
+  node: number;
+  path: string;
+  offset: number;
+  text: string;
 }
 
 export type Outcome = "healed" | "no majority" | "diverged";
@@ -90,6 +98,9 @@ const nodes = [0, 1, 2];
 /** A pause between the ends of two faults that is long enough for an election. */
 const electionMs = 4000;
 const segmentHeaderBytes = 4096;
+const sectorBytes = 4096;
+/** No record in the archive is longer, except those of deleted jobs. */
+const recordBytesMax = 6000;
 
 const isUndetectable = ({ kind }: Fault): boolean => kind === "rollback" || kind === "freshLoss";
 
@@ -144,8 +155,7 @@ function randomPlan(random: () => number, unavailable: Testbed["unavailable"]): 
     if (!isMeaningful(plan.faults)) continue;
     // Every record must keep an intact copy, so only one node can lose more than single records.
     const damaged = plan.faults.filter(({ kind }) => kind === "damage");
-    if (damaged.length > 1 || plan.faults.some(isUndetectable)) return plan;
-    return { ...plan, badSectorOn: damaged.at(0)?.node ?? victims[0] };
+    return { ...plan, damagesArchives: damaged.length < 2 && !plan.faults.some(isUndetectable) };
   }
 }
 
@@ -167,8 +177,12 @@ export class CombinedFaults {
   readonly story: string[] = [];
   /** How many jobs were lost in the one way that no node can notice. */
   unreportable = 0;
-  /** How many bad sectors and flipped bits `Plan.badSectorOn` has caused. */
-  archiveDamages = 0;
+  /** How often each kind of fault has been injected. */
+  readonly counts = new Map<string, number>();
+  /** If this is set, it runs during every round without an undetectable loss, which may undo what its clients have seen. */
+  load: CombinedLoad | undefined;
+  /** The texts that this round has damaged, and that must be on their disks again when it ends. */
+  private toRepair: StoredText[] = [];
   private sent = 0;
   /** The ID of the last job before this round's `freshLoss`, as long as no other node knows that it is committed. */
   private lastBeforeLoss: string | undefined;
@@ -183,18 +197,38 @@ export class CombinedFaults {
   /** Throws if the cluster breaks the rule. After any outcome but `healed`, the cluster cannot be used any more. */
   async run(plan: Plan): Promise<Outcome> {
     try {
-      await this.addJobs(plan.badSectorOn === undefined ? 3 : 10);
+      await this.addJobs(plan.damagesArchives ? 10 : 3);
       await this.until(() => this.testbed.isHealthy());
       await this.testbed.wait(this.testbed.quietMs);
       const onAllNodes = new Map(this.jobs);
-      if (plan.badSectorOn !== undefined) await this.damageArchives(plan.badSectorOn);
+      if (plan.damagesArchives) await this.damageArchives(plan);
+      const load = plan.faults.some(isUndetectable) ? undefined : this.load;
+      load?.resume();
       await this.inject(plan);
+      if (load !== undefined) await this.finishBacklog(load);
       const outcome = await this.judge(plan, onAllNodes);
+      this.load?.checkHistory();
+      if (outcome === "healed") await this.load?.checkSteps();
       this.story.push(`=> ${outcome}`);
       return outcome;
     } catch (cause) {
-      throw new Error(`${(cause as Error).message}\n${this.story.slice(-30).join("\n")}`, { cause });
+      throw new Error(`${(cause as Error).message}\n${this.story.slice(-50).join("\n")}`, { cause });
+    } finally {
+      this.load?.pause();
     }
+  }
+
+  private count(what: string): void {
+    this.counts.set(what, (this.counts.get(what) ?? 0) + 1);
+  }
+
+  /** Keeps the workers running until the work from the time of the faults is done, unless the cluster has stopped. */
+  private async finishBacklog(load: CombinedLoad): Promise<void> {
+    load.stopProducing();
+    if (!(await this.until(async () => hasStopped(await this.testbed.conditions()) || load.backlog.length === 0)))
+      throw new Error(`This work is lost or stuck: ${load.backlog.join(", ")}`);
+    load.pause();
+    this.count("rounds under load");
   }
 
   private async inject({ faults, endOrder }: Plan): Promise<void> {
@@ -209,6 +243,8 @@ export class CombinedFaults {
       const role = (await testbed.leader()) === fault.node ? " (the leader)" : "";
       this.story.push(fault.kind === "membership" ? "a node joins" : `${fault.kind} of node ${fault.node}${role}`);
       ends.push(await this.begin(fault, oldCopy));
+      this.count(fault.kind);
+      this.touchDamagedJob();
       await this.addJobs(pick(random, [3, 10, 30]));
       // A node that knows of the commit now has saved that before the next fault, so it must report the loss.
       if (this.lastBeforeLoss !== undefined && (await testbed.isKnownAsCommitted(this.lastBeforeLoss)))
@@ -272,7 +308,9 @@ export class CombinedFaults {
     const ofKind = candidates.filter((one) => kindOf(one) === kind);
     const lastSegment = candidates.findLast((one) => isLogSegment(one) && (used.get(one) ?? 0) > segmentHeaderBytes);
     const isEnd = file === "end of the log" && lastSegment !== undefined;
-    const value = file === "value" ? pick(random, await this.storedValues(node, used)) : undefined;
+    const isOldValue = ({ path, offset, text }: StoredText) =>
+      text.length > 1024 && offset + text.length <= (used.get(path) ?? 0);
+    const value = file === "value" ? pick(random, (await this.storedTexts(node)).filter(isOldValue)) : undefined;
     const path = value?.path ?? (isEnd ? lastSegment : pick(random, ofKind));
     const end = used.get(path) as number;
     // At the end of the log, the damage begins within the last few records.
@@ -288,33 +326,77 @@ export class CombinedFaults {
     await opened.close();
   }
 
-  /** Damages the archives of all nodes while they run. Offsets are the same on all nodes, and decide which one loses a payload. */
-  private async damageArchives(badSectorOn: number): Promise<void> {
-    const { testbed } = this;
+  /**
+   * Gives each running node up to two bad sectors and three flipped bits. Offsets are the same on all nodes, so a record
+   * keeps an intact copy if one node that keeps its files has no damage near it.
+   */
+  private async damageArchives({ faults }: Plan): Promise<void> {
+    const { testbed, toRepair } = this;
     await testbed.scrubArchives(); // This also writes the buffered records to the files.
-    for (const node of nodes) {
-      const values = shuffled(this.random, await this.storedValues(node, await this.usedBytes(node)));
-      const parity = nodes.filter((one) => one !== badSectorOn).indexOf(node);
-      const chosen =
-        node === badSectorOn ? values.slice(0, 1) : values.filter(({ offset }) => offset % 2 === parity).slice(0, 3);
-      for (const { path, offset } of chosen) {
-        this.archiveDamages++;
-        this.story.push(`${path} of node ${node} is ${node === badSectorOn ? "unreadable" : "flipped"} at ${offset}`);
-        if (node === badSectorOn) testbed.breakSector(node, path, offset);
-        else await flip(testbed.files(node).disk, path, offset);
+    const keepers = nodes.filter((node) => !faults.some((fault) => fault.kind === "damage" && fault.node === node));
+    const stored = await Promise.all(nodes.map((node) => this.storedTexts(node)));
+    const sectorOf = ({ offset }: StoredText) => offset - (offset % sectorBytes);
+    const isNear = (a: StoredText, b: StoredText) =>
+      a.path === b.path && Math.abs(sectorOf(a) - sectorOf(b)) < sectorBytes + recordBytesMax;
+    const keepsCopy = (place: StoredText) =>
+      keepers.some((node) => node !== place.node && !toRepair.some((one) => one.node === node && isNear(one, place)));
+    const withBadSector = new Set<number>();
+    const badSectors: StoredText[] = [];
+    for (const kind of ["bad sector", "flipped bit", "flipped bit", "flipped bit", "bad sector"])
+      for (const node of nodes) {
+        const place = shuffled(this.random, stored[node]).find((one) => !toRepair.includes(one) && keepsCopy(one));
+        if (place === undefined) continue;
+        toRepair.push(place);
+        if (kind === "bad sector") badSectors.push(place);
       }
+    // Flips come first, because a bad sector would fail the read that a flip needs.
+    for (const place of [...toRepair.filter((one) => !badSectors.includes(one)), ...badSectors]) {
+      const { node, path, offset } = place;
+      const kind = badSectors.includes(place) ? "bad sector" : "flipped bit";
+      try {
+        if (kind === "bad sector") testbed.breakSector(node, path, offset);
+        else await flip(testbed.files(node).disk, path, offset);
+      } catch (cause) {
+        if (errorCode(cause) === "ENOENT") continue; // A compaction has just deleted the segment.
+        throw cause;
+      }
+      if (kind === "bad sector") withBadSector.add(node);
+      this.count(kind);
+      this.story.push(`${kind} in ${path} of node ${node} at ${offset}`);
     }
+    if (withBadSector.size === nodes.length) this.count("rounds with bad sectors on all nodes");
   }
 
-  /** Finds the large payloads in the archive of a node, as far as they lie within the `used` bytes of their files. */
-  private async storedValues(node: number, used: Map<string, number>): Promise<{ path: string; offset: number }[]> {
-    const large = [...this.jobs.values()].map(payloadOf).filter(({ length }) => length > 1024);
-    return [...(await this.readFiles(node))]
-      .filter(([path]) => path.includes("archive/"))
-      .flatMap(([path, bytes]) => {
-        const file = Buffer.from(bytes.subarray(0, used.get(path) ?? 0));
-        return large.map((payload) => ({ path, offset: file.indexOf(payload) })).filter(({ offset }) => offset >= 0);
-      });
+  /** Sends a request for a job whose record was damaged. It may fail, but it must not stop a node. */
+  private touchDamagedJob(): void {
+    const damaged = [...this.jobs].filter(([, label]) => this.toRepair.some(({ text }) => text.startsWith(label)));
+    if (damaged.length === 0) return;
+    const [jobId, label] = pick(this.random, damaged);
+    const verb = pick(this.random, ["retry", "cancel", "delete"] as const);
+    this.toRepair = this.toRepair.filter(({ text }) => !text.startsWith(label)); // Its record may become garbage.
+    if (verb === "delete") this.jobs.delete(jobId);
+    this.count("requests for damaged jobs");
+    this.story.push(`${verb} of ${label}`);
+    void this.testbed.call({ verb, jobId });
+  }
+
+  /** Finds the intact payloads and step results in the readable files of a node's archive. */
+  private async storedTexts(node: number): Promise<StoredText[]> {
+    const texts = [...[...this.jobs.values()].map(payloadOf), ...(this.load?.results ?? [])];
+    return [...(await this.readFiles(node, isArchiveSegment))].flatMap(([path, bytes]) => {
+      const file = Buffer.from(bytes);
+      if (file.includes(badSectorMark)) return [];
+      return texts
+        .map((text) => ({ node, path, text, offset: file.indexOf(text) }))
+        .filter(({ offset }) => offset >= 0);
+    });
+  }
+
+  /** Looks at the disks instead of believing the nodes, and reports whether all damaged texts are back. */
+  private async isRepaired(): Promise<boolean> {
+    const stored = await Promise.all(nodes.map((node) => this.storedTexts(node)));
+    this.toRepair = this.toRepair.filter(({ node, text }) => !stored[node].some((one) => one.text === text));
+    return this.toRepair.length === 0;
   }
 
   /** Kills a node right after it has logged some jobs, and zeroes them, usually before its sync mark has covered them. */
@@ -351,10 +433,10 @@ export class CombinedFaults {
     for (const directory of new Set([...copy.keys()].map(directoryOf))) await disk.syncDirectory(directory);
   }
 
-  private async readFiles(node: number): Promise<Map<string, Uint8Array>> {
+  private async readFiles(node: number, isWanted = (_path: string) => true): Promise<Map<string, Uint8Array>> {
     const { disk, paths } = this.testbed.files(node);
     const files = new Map<string, Uint8Array>();
-    for (const path of paths) {
+    for (const path of paths.filter(isWanted)) {
       const bytes = await readWholeFile(disk, path).catch((cause) =>
         errorCode(cause) === "EIO" ? undefined : Promise.reject(cause),
       );
@@ -382,15 +464,15 @@ export class CombinedFaults {
     return count;
   }
 
-  private async judge({ faults, badSectorOn }: Plan, onAllNodes: Jobs): Promise<Outcome> {
+  private async judge({ faults, damagesArchives }: Plan, onAllNodes: Jobs): Promise<Outcome> {
     const { testbed } = this;
     let conditions: Condition[] = [];
     const having = (condition: Condition) => nodes.filter((node) => conditions[node] === condition);
-    let isScrubbed = badSectorOn === undefined;
+    let isScrubbed = !damagesArchives;
     const hasSettled = await this.until(async () => {
       conditions = await testbed.conditions();
-      if (having("diverged").length > 0 || having("damaged").length > 1) return true;
-      isScrubbed ||= (await testbed.isHealthy()) && (await testbed.scrubArchives());
+      if (hasStopped(conditions)) return true;
+      isScrubbed ||= (await testbed.isHealthy()) && (await testbed.scrubArchives()) && (await this.isRepaired());
       return isScrubbed && (await testbed.isHealthy());
     });
     const harmed = faults.flatMap((fault) => (fault.kind === "damage" || isUndetectable(fault) ? fault.node : []));
@@ -410,7 +492,11 @@ export class CombinedFaults {
       assertNoneMissing(await testbed.missingOnDisk(intact, onAllNodes), "not on the disk of the intact node");
       return "no majority";
     }
-    if ((await testbed.leader()) !== undefined) {
+    if (this.toRepair.length > 0 && (await testbed.isHealthy()))
+      throw new Error(
+        `The nodes report no damage, but have not repaired ${this.toRepair.map(({ node, path, offset }) => `${path} of node ${node} at ${offset}`).join(", ")}.`,
+      );
+    if (hasSettled || (await testbed.leader()) !== undefined) {
       const missing = await testbed.missingInCluster(this.jobs);
       if (this.lastBeforeLoss !== undefined && missing.size === 1 && missing.has(this.lastBeforeLoss)) {
         this.jobs.delete(this.lastBeforeLoss);
@@ -436,6 +522,11 @@ function assertNoneMissing(missing: Jobs, where: string): void {
     throw new Error(`${missing.size} acknowledged jobs are ${where}: ${[...missing.values()].join(" ")}`);
 }
 
+const hasStopped = (conditions: readonly Condition[]): boolean =>
+  conditions.includes("diverged") || conditions.filter((condition) => condition === "damaged").length > 1;
+
+/** This leaves out the data that a damaged node has set aside. */
+const isArchiveSegment = (path: string): boolean => /^snapshots\/archive\/.*\.seg$/.test(path);
 const isLogSegment = (path: string): boolean => /(^|\/)log\/\d+\.seg$/.test(path);
 
 async function flip(disk: Disk, path: string, offset: number): Promise<void> {
@@ -456,21 +547,30 @@ async function zeroFrom(disk: Disk, path: string, offset: number): Promise<void>
 /** Counts what a proof has done. */
 export class Tally {
   readonly outcomes: Record<Outcome, number> = { healed: 0, "no majority": 0, diverged: 0 };
-  readonly kinds = new Map<Fault["kind"], number>();
+  readonly counts = new Map<string, number>();
   jobs = 0;
-  archiveDamages = 0;
+  workflows = 0;
+  limitedStarts = 0;
   unreportable = 0;
 
   /** Runs up to `rounds` random plans on a new cluster. */
-  async runRandomPlans(testbed: Testbed, random: () => number, rounds: number): Promise<void> {
+  async runRandomPlans(
+    testbed: Testbed,
+    random: () => number,
+    rounds: number,
+    { hasLoad = true, hasTime = (): boolean => true } = {},
+  ): Promise<void> {
     const run = new CombinedFaults(testbed, random);
+    if (hasLoad) run.load = new CombinedLoad(testbed, Math.floor(random() * 2 ** 31));
     for (let outcome: Outcome = "healed", left = rounds; outcome === "healed" && left > 0; left--) {
       const plan = randomPlan(random, testbed.unavailable);
       outcome = await run.run(plan);
       this.outcomes[outcome]++;
-      for (const { kind } of plan.faults) this.kinds.set(kind, (this.kinds.get(kind) ?? 0) + 1);
+      if (!hasTime()) break;
     }
-    this.archiveDamages += run.archiveDamages;
+    for (const [what, count] of run.counts) this.counts.set(what, (this.counts.get(what) ?? 0) + count);
+    this.workflows += run.load?.completedWorkflows ?? 0;
+    this.limitedStarts += run.load?.limitedStarts ?? 0;
     this.jobs += run.jobs.size;
     this.unreportable += run.unreportable;
   }
@@ -480,6 +580,6 @@ export class Tally {
       [...counts].map(([name, count]) => `${name} ${count}`).join(", ");
     const combinations = Object.values(this.outcomes).reduce((sum, count) => sum + count);
     const outcomes = list(Object.entries(this.outcomes));
-    return `Checked ${combinations} combined faults (${outcomes}) with ${this.jobs} acknowledged jobs, and ${this.unreportable} losses that no node can report. Faults: ${list(this.kinds)}, damaged archive records ${this.archiveDamages}.`;
+    return `Checked ${combinations} combined faults (${outcomes}) with ${this.jobs} acknowledged jobs, ${this.workflows} completed workflows, ${this.limitedStarts} starts under limits, and ${this.unreportable} losses that no node can report. Faults: ${list([...this.counts].sort())}.`;
   }
 }

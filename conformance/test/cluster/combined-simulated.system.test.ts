@@ -5,7 +5,6 @@ import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { DivergenceCheck } from "../../../packages/raft/src/divergence.js";
 import type { Bug } from "../../../packages/simulator/src/cluster/bugs.js";
 import { Cluster } from "../../../packages/simulator/src/cluster/cluster.js";
-import { FlowClients } from "../../../packages/simulator/src/cluster/flow-clients.js";
 import { proving, scaled } from "../../../tools/scale.js";
 import { expectPlantedBugFound, forEachSeed } from "../../../tools/seeded.js";
 import { generator } from "../kill/random.js";
@@ -126,26 +125,8 @@ test("found: a node that follows a leader which lacks its committed entries", ()
 
 test("under two or three faults at once, a cluster keeps its jobs, or stops and says why", async () => {
   const tally = new Tally();
-  await forEachSeed(scaled([1], [1, 2, 3], []), 0.6, (seed) =>
+  await forEachSeed(scaled([1], [1, 2, 3], []), 1, (seed) =>
     simulate(seed, (testbed, random) => tally.runRandomPlans(testbed, random, roundsPerCluster)),
   );
   if (proving) console.log(`In the simulator: ${tally}`);
-});
-
-test("under two or three faults at once, no limit is exceeded and no sequence is reordered", async () => {
-  const tally = new Tally();
-  let starts = 0;
-  await forEachSeed(scaled([3], [1, 2, 3], []), 0.4, (seed) =>
-    simulate(seed, async (testbed, random) => {
-      // After a loss that no node can detect, the cluster may forget starts that its clients have seen.
-      testbed.unavailable = ["rollback", "freshLoss"];
-      const clients = new FlowClients(testbed.cluster.world, (command) => testbed.call(command));
-      await clients.start();
-      await tally.runRandomPlans(testbed, random, scaled(1, roundsPerCluster));
-      clients.check();
-      starts += clients.starts.length;
-    }),
-  );
-  if (proving) console.log(`With ${starts} starts under flow control: ${tally}`);
-  expect(starts).toBeGreaterThan(10);
 });

@@ -3,7 +3,7 @@ import { openStorage } from "@corvo/storage";
 import { beforeEach, expect, test } from "vitest";
 import { nodeRandom } from "../../../server/src/util/random.js";
 import { cleanUpFromHere } from "../../../server/test/clean-up.js";
-import { shortProof } from "../../../tools/scale.js";
+import { shortProof, startDeadline } from "../../../tools/scale.js";
 import { forEachSeed } from "../../../tools/seeded.js";
 import { generator } from "../kill/random.js";
 import { CombinedFaults, type Fault, lastCopyReturnsLast, Tally } from "./combined-faults.js";
@@ -66,13 +66,15 @@ test("found: a node that votes although its log has lost its end", async () => {
 
 test("under two or three faults at once, a cluster keeps its jobs, or stops and says why", async () => {
   const tally = new Tally();
+  // The short leases of the load need a machine that is not shared with other proofs.
+  const options = { hasLoad: !shortProof, hasTime: startDeadline() };
   await forEachSeed([], 1, async (seed) => {
     const cleanUp = cleanUpFromHere();
     const runs = Array.from({ length: sideBySide }, (_, at) => {
       const number = sideBySide * seed + at;
       // The search index holds no primary data and takes most of an idle node's time, so most clusters have none.
       return onNewCluster(
-        (testbed) => tally.runRandomPlans(testbed, generator(number), roundsPerCluster),
+        (testbed) => tally.runRandomPlans(testbed, generator(number), roundsPerCluster, options),
         `${busyNode} --read-view=${number % 4 === 0}`,
       );
     });

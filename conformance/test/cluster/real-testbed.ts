@@ -5,6 +5,9 @@ import { cpSync, readdirSync, rmSync } from "node:fs";
 import { join, relative } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { nodeDisk } from "@corvo/storage";
+import type { Command, Outcome } from "../../../packages/simulator/src/model/command.js";
+import { encodeCommand, methodOf } from "../../../packages/simulator/src/wire/commands.js";
+import { decodeOutcome } from "../../../packages/simulator/src/wire/outcomes.js";
 import { recoverCluster } from "../../../server/src/backup/recover-cluster.js";
 import { readClusterFile, writeClusterFile } from "../../../server/src/cluster/cluster-file.js";
 import { cleanUps } from "../../../server/test/clean-up.js";
@@ -39,18 +42,21 @@ async function call(url: string, method: string, path: string, body?: object) {
   }
 }
 
-/** Returns the jobs that the server at `url` does not have. It retries while that server cannot tell. */
+/** Returns the response to a read, which may be that nothing was found. It retries while the server cannot tell. */
+async function read(url: string, path: string) {
+  for (let tries = 0; ; tries++) {
+    const response = await call(url, "GET", `/api/v1/${path}`);
+    if (response?.status === 200 || response?.status === 404) return JSON.parse(response.text);
+    if (tries === 100) throw new Error(`${path} cannot be read: ${response?.text}`);
+    await sleep(300);
+  }
+}
+
+/** Returns the jobs that the server at `url` does not have. */
 async function missingAt(url: string, jobs: Jobs): Promise<Jobs> {
   const missing = new Map<string, string>();
-  for (const [id, label] of jobs) {
-    let response = await call(url, "GET", `/api/v1/jobs/${id}`);
-    for (let tries = 0; response?.status !== 200 && response?.status !== 404; tries++) {
-      if (tries === 100) throw new Error(`The job ${id} cannot be read: ${response?.text}`);
-      await sleep(300);
-      response = await call(url, "GET", `/api/v1/jobs/${id}`);
-    }
-    if (JSON.parse(response.text).payload !== payloadOf(label)) missing.set(id, label);
-  }
+  for (const [id, label] of jobs)
+    if ((await read(url, `jobs/${id}`)).payload !== payloadOf(label)) missing.set(id, label);
   return missing;
 }
 
@@ -68,6 +74,7 @@ export class RealTestbed implements Testbed {
   private isolated: ClusterNode | undefined;
   private fourthState: "absent" | "wanted" | "leaving" = "absent";
   private failure: unknown;
+  private calls = 0;
   private isOver = false;
   private lastRejection = "none";
 
@@ -124,8 +131,33 @@ export class RealTestbed implements Testbed {
     for (const { url } of job ? this.usable.slice(0, 1) : []) await call(url, "DELETE", `/api/v1/jobs/${job?.job_id}`);
   }
 
+  /** Uses the Connect protocol, and takes the nodes in turn. */
+  async call(command: Command): Promise<Outcome | undefined> {
+    const node = this.usable.at(this.calls++ % this.usable.length);
+    if (node === undefined) return undefined;
+    const { parent, name } = methodOf(command.verb)!;
+    const response = await fetch(`${node.url}/${parent.typeName}/${name}`, {
+      method: "POST",
+      headers: { "content-type": "application/proto" },
+      body: Buffer.from(encodeCommand(command).body),
+      signal: AbortSignal.timeout(callMsMax),
+    }).catch(() => undefined);
+    const body = await response?.arrayBuffer().catch(() => undefined);
+    if (response === undefined || body === undefined) return undefined;
+    if (response.ok) return decodeOutcome(command.verb, new Uint8Array(body));
+    this.lastRejection = Buffer.from(body).toString();
+    const { code, details } = JSON.parse(this.lastRejection);
+    return { kind: "refused", code, reason: details?.[0].debug?.reason ?? "" };
+  }
+
+  async stepResults(id: string): Promise<Record<string, string>> {
+    const steps: { name: string; result?: unknown }[] = (await read(this.nodes[0].url, `jobs/${id}/steps`)).steps ?? [];
+    return Object.fromEntries(steps.map(({ name, result }) => [name, JSON.stringify(result) ?? ""]));
+  }
+
   async stop(number: number, how: "kill" | "power"): Promise<void> {
     const node = this.nodes[number];
+    this.assertExitIsExplained(node);
     this.held.add(node);
     await node.kill();
     if (how === "power") node.machine?.disk.cutPower();
@@ -188,11 +220,9 @@ export class RealTestbed implements Testbed {
 
   async conditions(): Promise<Condition[]> {
     if (this.failure !== undefined) throw this.failure;
-    for (const [number, node] of this.nodes.entries()) {
-      if (!node.process.gone || this.held.has(node)) continue;
-      const lines = node.process.lines.slice(-5).join("\n");
-      if (!/DiskFull|ENOSPC|no space/i.test(lines)) throw new Error(`Node ${number} has ended by itself.`);
-      this.launch(node);
+    for (const node of this.nodes) {
+      this.assertExitIsExplained(node);
+      if (node.process.gone && !this.held.has(node)) this.launch(node);
     }
     return await Promise.all(
       this.nodes.map(async ({ url }) => {
@@ -244,6 +274,13 @@ export class RealTestbed implements Testbed {
     await recoverCluster(copy);
     const server = await serve(withoutSearch, copy);
     return await missingAt(server.url, jobs).finally(server.stop);
+  }
+
+  /** Throws if a node has exited, unless it was stopped or its disk was full. */
+  private assertExitIsExplained(node: ClusterNode): void {
+    if (!node.process.gone || this.held.has(node)) return;
+    if (!/DiskFull|ENOSPC|no space/i.test(node.process.lines.slice(-5).join("\n")))
+      throw new Error(`Node ${this.nodes.indexOf(node)} has ended by itself.`);
   }
 
   /** Starts a node without waiting for it. `conditions` notices if it exits. */

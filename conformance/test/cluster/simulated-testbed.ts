@@ -1,6 +1,6 @@
 // Combined faults in virtual time. Storage, Raft, the engine and the connections are those of the server. This file plays
 // the parts of the server that restart a node and replace its damaged data.
-import { isRefusal } from "@corvo/protocol";
+import { isRefusal, parseJobId } from "@corvo/protocol";
 import { Diverged } from "@corvo/raft";
 import { DiskFull, isNoSpace } from "@corvo/storage";
 import type { Cluster } from "../../../packages/simulator/src/cluster/cluster.js";
@@ -162,6 +162,15 @@ export class SimulatedTestbed implements Testbed {
       for (const [id, label] of jobs)
         if ((await process?.node.job(id))?.payload !== JSON.stringify(payloadOf(label))) missing.set(id, label);
     return missing;
+  }
+
+  async stepResults(id: string): Promise<Record<string, string>> {
+    const { opened, storage } = this.cluster.world.rng.pick(this.nodes).machine.process!;
+    const { engine } = opened.replica;
+    const seq = engine.finishedSeq(parseJobId(id)!);
+    const found = seq === undefined ? undefined : await storage.archive.find(seq);
+    const steps = found === undefined ? [] : engine.archivedSteps(found.bytes, "").steps;
+    return Object.fromEntries(steps.map(({ name, resultJson }) => [name, resultJson]));
   }
 
   async missingOnDisk(node: number, jobs: Jobs): Promise<Jobs> {

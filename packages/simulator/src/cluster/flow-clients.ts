@@ -25,11 +25,18 @@ export class FlowClients {
   readonly #waiting = new Map<string, Set<number>>();
   /** When this is set, the producers stop, and the workers finish the remaining jobs. */
   draining = false;
+  /** While this is false, the producers wait, and the workers behave as usual. */
+  isProducing = true;
 
   constructor(
-    private readonly world: World,
+    private readonly world: Pick<World, "rng" | "nowMs" | "sleep">,
     private readonly call: Call,
   ) {}
+
+  /** The names of the items that were sent and that no worker has received yet. */
+  get backlog(): string[] {
+    return [...this.#waiting].flatMap(([name, items]) => [...items].map((item) => `${name} ${item}`));
+  }
 
   /** Whether every item that was sent has reached a worker. */
   get isDrained(): boolean {
@@ -59,7 +66,7 @@ export class FlowClients {
     const waiting = new Set<number>();
     this.#waiting.set(name, waiting);
     for (let item = 1; !this.draining; await this.world.sleep(rng.pick([20, 100, 400]))) {
-      if (waiting.size >= backlogMax) continue;
+      if (waiting.size >= backlogMax || !this.isProducing) continue;
       const sequence = { key: name, mode: name, size: name === "collect" ? 3 : 0, maxDelayMs: 0, holdOnFailure: false };
       const limits = [{ name: "api", key: rng.pick(["x", "x", "x", "y"]), cost: rng.pick([1, 1, 2]) }];
       const flow: Flow = { limits, group: name, sequence: name === "unordered" ? undefined : sequence };
