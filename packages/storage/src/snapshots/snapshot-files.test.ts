@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { sampleIdentity, seededRandom } from "../../test/exercise.js";
 import {
   assertChunks,
@@ -47,6 +47,27 @@ async function made(seed: number): Promise<SimulatedDisk> {
 }
 
 describe("snapshot files", () => {
+  it("can be listed while a new one replaces an old one", async () => {
+    const disk = await made(1);
+    const store = new SnapshotFiles({ disk, identity: sampleIdentity });
+    for (const index of [10, 20]) await putSnapshot(store, index, 1, sampleChunks(1, 900, index));
+    const names = await disk.list("snapshots");
+    await putSnapshot(store, 30, 1, sampleChunks(1, 900, 30));
+    await store.prune();
+    vi.spyOn(disk, "list").mockResolvedValueOnce(names);
+    expect(await store.list()).toMatchObject([{ index: 30 }, { index: 20 }]);
+  });
+
+  it("are pruned even if their header is damaged, because they can contain deleted jobs", async () => {
+    const disk = await made(1);
+    const store = new SnapshotFiles({ disk, identity: sampleIdentity });
+    for (const index of [10, 20, 30]) await putSnapshot(store, index, 1, sampleChunks(1, 900, index));
+    const [damaged, ...newer] = await disk.list("snapshots");
+    disk.flipBit(`snapshots/${damaged}`, 0, 0);
+    await store.prune();
+    expect(await disk.list("snapshots")).toEqual(newer);
+  });
+
   it("keep the finished ones, whole, when the power goes at any write, sync or rename", async () => {
     const work = async (disk: SimulatedDisk): Promise<number> => {
       const store = new SnapshotFiles({ disk, identity: sampleIdentity });

@@ -1,7 +1,7 @@
 // Implements `SnapshotStore` with one segment file per snapshot. It also opens snapshots that an operator has copied
 // from another node.
 
-import type { Disk, DiskFile } from "../disk/disk.js";
+import { type Disk, type DiskFile, errorCode } from "../disk/disk.js";
 import type { FailpointHook } from "../disk/failpoints.js";
 import { checksum } from "../format/checksum.js";
 import type { StorageIdentity } from "../format/identity.js";
@@ -54,10 +54,19 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   async list(): Promise<StoredSnapshot[]> {
+    return await this.#readHeads(await this.#names());
+  }
+
+  async #readHeads(names: readonly string[]): Promise<StoredSnapshot[]> {
     const found: StoredSnapshot[] = [];
-    for (const name of (await this.options.disk.list(this.#directory)).filter(isSnapshotName).reverse()) {
-      const snapshot = await this.#head(name);
-      if (!("what" in snapshot)) found.push(snapshot);
+    for (const name of names) {
+      try {
+        const snapshot = await this.#head(name);
+        if (!("what" in snapshot)) found.push(snapshot);
+      } catch (cause) {
+        if (errorCode(cause) !== "ENOENT" || (await this.#names()).includes(name)) throw cause;
+        return await this.list(); // The file has just been pruned, so there may be a newer one too.
+      }
     }
     return found;
   }
@@ -92,13 +101,19 @@ export class SnapshotFiles implements SnapshotStore {
 
   async prune(before?: number): Promise<void> {
     const { disk } = this.options;
-    const all = await this.list();
-    for (const snapshot of before === undefined
-      ? all.slice(keptSnapshots)
-      : all.filter(({ index }) => index < before)) {
-      await disk.remove(`${this.#directory}/${snapshot.name}`);
+    const names = await this.#names();
+    const readable = await this.#readHeads(names);
+    const firstKept = before ?? readable[keptSnapshots - 1]?.index ?? 0;
+    // This goes by names, because `list` leaves out a file with a damaged header, which can still contain deleted jobs.
+    for (const name of names.filter((one) => indexOfName(one) < firstKept)) {
+      await disk.remove(`${this.#directory}/${name}`);
       await disk.syncDirectory(this.#directory);
     }
+  }
+
+  /** Returns the names of all snapshot files, newest first. */
+  async #names(): Promise<string[]> {
+    return (await this.options.disk.list(this.#directory)).filter(isSnapshotName).reverse();
   }
 
   #identityOf(index: number): SegmentIdentity {
