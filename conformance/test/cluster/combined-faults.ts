@@ -225,8 +225,10 @@ export class CombinedFaults {
   /** Keeps the workers running until the work from the time of the faults is done, unless the cluster has stopped. */
   private async finishBacklog(load: CombinedLoad): Promise<void> {
     load.stopProducing();
-    if (!(await this.until(async () => hasStopped(await this.testbed.conditions()) || load.backlog.length === 0)))
-      throw new Error(`This work is lost or stuck: ${load.backlog.join(", ")}`);
+    const isStopped = async () => hasStopped(await this.testbed.conditions());
+    for (let left = load.backlog.length; left > 0 && !(await isStopped()); left = load.backlog.length)
+      if (!(await this.until(async () => load.backlog.length < left || (await isStopped()))))
+        throw new Error(`This work is lost or stuck: ${load.backlog.join(", ")}`);
     load.pause();
     this.count("rounds under load");
   }

@@ -3,12 +3,15 @@ import { readFileSync } from "node:fs";
 import { coreUrl } from "@corvo/raft";
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { DivergenceCheck } from "../../../packages/raft/src/divergence.js";
+import { ArchiveRepair } from "../../../packages/replica/src/archive-repair.js";
 import type { Bug } from "../../../packages/simulator/src/cluster/bugs.js";
 import { Cluster } from "../../../packages/simulator/src/cluster/cluster.js";
+import type { Command, Outcome } from "../../../packages/simulator/src/model/command.js";
 import { proving, scaled } from "../../../tools/scale.js";
 import { expectPlantedBugFound, forEachSeed } from "../../../tools/seeded.js";
 import { generator } from "../kill/random.js";
 import { CombinedFaults, type Fault, lastCopyReturnsLast, Tally, type Testbed } from "./combined-faults.js";
+import { CombinedLoad } from "./combined-load.js";
 import { SimulatedTestbed } from "./simulated-testbed.js";
 
 const roundsPerCluster = scaled(2, 5, 2);
@@ -121,6 +124,42 @@ test("found: a node that follows a leader which lacks its committed entries", ()
   return expectPlantedBugFound(revealingSeed, (seed) =>
     failsWith(runWithLoss(rollback, seed, { settleMsMax: 3000 }), /jobs are lost silently/),
   );
+});
+
+/** Each of these gets a command of the load, and returns the command that is executed instead, or a false response. */
+const cheats: Record<string, (command: Command) => Command | Outcome> = {
+  "are lost or altered": (command) =>
+    command.verb === "writeSteps" && command.updates[0].steps[0].name === "charge"
+      ? { kind: "stepsWritten", results: [{ state: "active" }] }
+      : command,
+  "is lost or stuck: order 0": (command) => (command.verb === "signal" ? { kind: "done", status: "" } : command),
+  "exceeded the": (command) =>
+    command.verb === "putLimit" ? { ...command, concurrency: 100, rate: 100, burst: 100 } : command,
+};
+
+test.runIf(proving).each(Object.keys(cheats))("found: the load reports '%s'", async (finding) => {
+  const round = simulate(revealingSeed, async (testbed, random) => {
+    const call = testbed.call.bind(testbed);
+    testbed.call = async (command) => {
+      const instead = cheats[finding](command);
+      return "verb" in instead ? call(instead) : instead;
+    };
+    const run = new CombinedFaults(testbed, random, 20_000);
+    run.load = new CombinedLoad(testbed, 1);
+    run.load.resume();
+    await testbed.wait(1000);
+    return run.run({ faults: [], endOrder: [] });
+  });
+  await expect(round).rejects.toThrow(finding);
+});
+
+test("found: nodes that neither report nor repair the damage in their archives", async () => {
+  const planted = vi.spyOn(ArchiveRepair.prototype, "attempt").mockResolvedValue();
+  onTestFinished(() => planted.mockRestore());
+  const round = simulate(revealingSeed, (testbed, random) =>
+    new CombinedFaults(testbed, random, 3000).run({ faults: [], endOrder: [], damagesArchives: true }),
+  );
+  await expect(round).rejects.toThrow("have not repaired");
 });
 
 test("under two or three faults at once, a cluster keeps its jobs, or stops and says why", async () => {

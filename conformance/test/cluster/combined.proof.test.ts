@@ -15,8 +15,8 @@ beforeEach(cleanUpFromHere);
 
 const hasMachines = await canMakeMachines();
 const roundsPerCluster = shortProof ? 1 : 8;
-/** A cluster mostly waits for its faults to end, so two run side by side. */
-const sideBySide = 2;
+/** Without the load, a cluster mostly waits for its faults to end, so two run side by side. */
+const sideBySide = shortProof ? 2 : 1;
 
 /** The planted losses need the latest jobs to be only in the log, but an erasure would put them into a snapshot. */
 const withoutErasure = busyNode.replace(/--erase-within[ =]\S+/, "--erase-within 1h");
