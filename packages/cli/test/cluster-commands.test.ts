@@ -85,6 +85,12 @@ test("cluster status says how long the syncs of each node take", async () => {
   expect((await corvo("cluster status")).out).toMatch(/LAG +SYNC P99 .*\na .* 0 +1\.8ms +x .*\nb .* 0 +- +x /);
 });
 
+test("cluster status shows the progress of a copy", async () => {
+  const nodes = [{ id: "b", reachable: true, copied_bytes: 20 * 2 ** 20, copy_total_bytes: 50 * 2 ** 20 }];
+  server.on("GET /api/v1/cluster/status", 200, { state: "Leader", leader_id: "a", nodes });
+  expect((await corvo("cluster status")).out).toMatch(/b is copying the leader's data: 20.* of about 50/);
+});
+
 test("cluster status says the engine level, and during an upgrade what each node knows", async () => {
   const lastLine = async (...known: number[]) => {
     const nodes = known.map((engine_level_max, i) => ({ id: "ab"[i], address: "x", voter: true, engine_level_max }));

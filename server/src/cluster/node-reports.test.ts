@@ -17,12 +17,15 @@ it("knows what a member has reported, how fast it applies entries, and how wrong
       diskFreeBytes: 5n,
       diskForecast: { cause: "other" },
       diskBytes: 9n,
+      copiedBytes: 2n,
+      copyTotalBytes: 7n,
       wallTimeMs: BigInt(nowMs - 70),
     };
     reports.observe(2, create(PeerReportSchema, report), nowMs);
   }
   expect(reports.of(2).diskForecast?.cause).toBe("other");
   expect(reports.of(2)).toMatchObject({ appliedIndex: 3000n, diskFreeBytes: 5n, diskBytes: 9n, clockOffsetMs: -70n });
+  expect(reports.of(2)).toMatchObject({ copiedBytes: 2n, copyTotalBytes: 7n });
   expect(reports.of(2).entriesPerSecond).toBeCloseTo(50, 0);
 });
 

@@ -87,6 +87,24 @@ test("a record is not lost while the node with its last intact copy is down", as
   expect(locate(followers[0], "<pending>")).toBeDefined();
 });
 
+test("a follower that restarts with a damaged record keeps its vote, and needs space only for that segment", async () => {
+  const { cluster, world, followers, ids, act } = await start();
+  const [damaged, other] = followers;
+  const { disk } = damaged;
+  const segmentBytes = disk.contentOf(locate(damaged, "<job 3>")!.path).length;
+  damaged.end("kill");
+  flip(damaged, "<job 3>");
+  await world.await(damaged.start());
+  disk.capacityBytes = disk.usedBytes + 2 * segmentBytes;
+  expect(disk.usedBytes / disk.capacityBytes).toBeGreaterThan(0.85);
+  expect(locate(damaged, "<job 3>")).toBeUndefined();
+
+  other.end("kill"); // Every write now needs the damaged node.
+  expect(await act(Verb.RETRY, ids[4])).toBe("ok");
+  await cluster.until(() => damaged.hasIntactArchive, "the record is repaired");
+  expect(locate(damaged, "<job 3>")).toBeDefined();
+});
+
 test("a record that is damaged on all nodes is copied as damage, and all nodes delete its job alike", async () => {
   const { cluster, ids, act, wait } = await start();
   for (const machine of cluster.machines) flip(machine, "<job 3>");
