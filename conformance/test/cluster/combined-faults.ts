@@ -342,11 +342,21 @@ export class CombinedFaults {
       a.path === b.path && Math.abs(sectorOf(a) - sectorOf(b)) < sectorBytes + recordBytesMax;
     const keepsCopy = (place: StoredText) =>
       keepers.some((node) => node !== place.node && !toRepair.some((one) => one.node === node && isNear(one, place)));
+    // A bad sector at the end of the archive also damages future records, which only two nodes may receive. One of those
+    // must keep its copy, so only one node gets such a sector. See "A rejoining node" in docs/known-issues.md.
+    const withBadEnd = nodes.find((node) => !keepers.includes(node)) ?? faults.at(0)?.node;
+    const isAtEnd = (place: StoredText) =>
+      !stored[place.node].some(
+        (one) => one.path > place.path || (one.path === place.path && sectorOf(one) > sectorOf(place)),
+      );
     const withBadSector = new Set<number>();
     const badSectors: StoredText[] = [];
     for (const kind of ["bad sector", "flipped bit", "flipped bit", "flipped bit", "bad sector"])
       for (const node of nodes) {
-        const place = shuffled(this.random, stored[node]).find((one) => !toRepair.includes(one) && keepsCopy(one));
+        const isAllowed = (one: StoredText) => kind !== "bad sector" || node === withBadEnd || !isAtEnd(one);
+        const place = shuffled(this.random, stored[node]).find(
+          (one) => !toRepair.includes(one) && keepsCopy(one) && isAllowed(one),
+        );
         if (place === undefined) continue;
         toRepair.push(place);
         if (kind === "bad sector") badSectors.push(place);
