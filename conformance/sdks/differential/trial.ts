@@ -136,7 +136,9 @@ export class Trial {
     for (const [id, { job }] of this.latest)
       if (jobs.get(id)?.state === "scheduled") this.sendSignals(job, ({ sent }) => sent === "later", 1);
     const root = finished(jobs.get(this.id));
-    if (!root || (root.state !== "completed" && (await this.retry()))) return false;
+    // Only other code could reach a missing undo, and every attempt waits five seconds for it.
+    const lacksUndo = root?.error?.includes("must be undone");
+    if (!root || (root.state !== "completed" && !lacksUndo && (await this.retry()))) return false;
     const isQuiet = this.pending === 0 && [...this.latest.values()].every(({ isOver }) => isOver);
     if (!isQuiet || !this.jobIds.every((id) => finished(jobs.get(id)))) return false;
     this.history.job = root;
