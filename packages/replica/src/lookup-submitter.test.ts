@@ -53,3 +53,19 @@ it("a command that its lookup has made large keeps its place until it is answere
   await nextTurn(added[0].respond(new Uint8Array(0), 0));
   expect(lookups).toHaveLength(4);
 });
+
+it("a system error during a lookup fails only its request, but a bug stops the node", async () => {
+  const cause = new Error("the lookup failed");
+  const [fail, reject] = [vi.fn(), vi.fn()];
+  const to = new LookupSubmitter(
+    { dependencies: () => [1] } as never,
+    { findEach: () => Promise.reject(cause) } as never,
+    { notServing() {}, fail } as never,
+  );
+  const submit = () => to.submit({ verb: Verb.ENQUEUE, body: new Uint8Array(0) } as Command, { respond() {}, reject });
+  await nextTurn(submit());
+  Object.assign(cause, { code: "EMFILE", syscall: "open" });
+  await nextTurn(submit());
+  expect(fail).toHaveBeenCalledOnce();
+  expect(reject.mock.calls).toMatchObject([[{ reason: "UNAVAILABLE", message: expect.stringContaining("EMFILE") }]]);
+});

@@ -1,8 +1,8 @@
 // Prepares commands that need data from the archive before they go into the log.
 
 import { type Engine, ValueUnreadable } from "@corvo/engine";
-import { commandFlags, formatJobId, mayNeedArchive, type Refusal, Verb } from "@corvo/protocol";
-import { Semaphore } from "@corvo/storage";
+import { commandFlags, formatJobId, mayNeedArchive, type Refusal, refuse, Verb } from "@corvo/protocol";
+import { errorCode, Semaphore } from "@corvo/storage";
 import { finishedCommand, finishedFacts, lostJobCommand } from "./archive-lookup.js";
 import { accessLost, type Command, outcomeUnknown, type Reply } from "./commands.js";
 import { type FinishedJob, JobDamaged, type RepairingReader } from "./repairing-reader.js";
@@ -129,10 +129,14 @@ export class LookupSubmitter {
     }, command.namespace);
   }
 
-  /** Handles a failed archive read. Returns an error if the data is damaged, and otherwise stops this node. */
+  /** Handles a failed archive read. Returns an error for damage or a failed system call, and otherwise stops this node. */
   private failed(cause: unknown, command: Command): Refusal | undefined {
     if (cause instanceof ValueUnreadable) return unreadableRefusal(cause, this.finished);
     if (cause instanceof JobDamaged) return cause.toRefusal(idIn(command, cause.seq));
+    if (cause instanceof Error && "syscall" in cause) {
+      const message = `The server could not read its archive (${errorCode(cause)}). Try again, and run \`corvo doctor\` if this continues.`;
+      return refuse("UNAVAILABLE", message, { retryAfterMs: 1000 });
+    }
     this.host.fail(cause);
     return undefined;
   }

@@ -4,7 +4,7 @@
 // of a full disk. So a segment is first renamed to a tombstone, `NUMBER.dropped`, which is removed once the list
 // contains its number.
 
-import { type Disk, errorCode, writeWholeFile } from "../disk/disk.js";
+import { type Disk, errorCode, isReadError, writeWholeFile } from "../disk/disk.js";
 import { checksum } from "../format/checksum.js";
 import { viewOf } from "../format/segment-reader.js";
 import type { ArchiveLocation } from "./archive-store.js";
@@ -150,7 +150,7 @@ function readSmallFileSync(disk: Disk, path: string, length?: number): Uint8Arra
       file.closeSync();
     }
   } catch (error) {
-    if (errorCode(error) === "ENOENT" || errorCode(error) === "EIO") return undefined;
+    if (errorCode(error) === "ENOENT" || isReadError(error)) return undefined;
     throw error;
   }
 }

@@ -118,7 +118,7 @@ export async function readEntries(
   return entries;
 }
 
-export const readError = "the disk cannot read the record (EIO)";
+export const readError = "the disk cannot read the record (EIO or a similar error)";
 
 const isMarker = (header: RecordHeader | undefined): boolean =>
   header?.kind === kinds.lostJob || header?.kind === kinds.lostValue;

@@ -1,7 +1,7 @@
 // Reads single records straight from an archive's files, on the calling thread. The archive uses it for values, and the
 // threads of the search index for values and finished jobs.
 
-import { type Disk, errorCode, type SyncFile } from "../disk/disk.js";
+import { type Disk, errorCode, isReadError, type SyncFile } from "../disk/disk.js";
 import { getRecordHeader, kinds, recordHeaderBytes, segmentHeaderBytes } from "../format/segment.js";
 import { recordIn, viewOf } from "../format/segment-reader.js";
 import { ArchiveDamaged, type ArchiveLocation, type ArchivePlace } from "./archive-store.js";
@@ -69,7 +69,7 @@ export class ArchiveFileReader {
       problem = found;
     } catch (cause) {
       const code = errorCode(cause);
-      if (code !== "ENOENT" && code !== "EIO") throw cause;
+      if (code !== "ENOENT" && !isReadError(cause)) throw cause;
       problem = code === "ENOENT" ? "the segment is missing" : readError;
     }
     this.closeSegment(segment); // An operator may replace the file with an intact copy.

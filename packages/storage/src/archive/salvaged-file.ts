@@ -1,7 +1,7 @@
 // Reads what is left of a file with bad sectors. An unreadable block reads as zeros, so the checksums of its records
 // fail, and a read error is handled like any other damage.
 
-import { type Disk, errorCode, type ReadableFile, readWholeFile } from "../disk/disk.js";
+import { type Disk, isReadError, type ReadableFile, readWholeFile } from "../disk/disk.js";
 
 const blockBytes = 4096;
 
@@ -20,7 +20,7 @@ export class SalvagedFile implements ReadableFile {
 
   read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
     return this.file.read(position, length, into).catch((cause) => {
-      if (errorCode(cause) !== "EIO") throw cause;
+      if (!isReadError(cause)) throw cause;
       return this.readBlocks(position, length, into);
     });
   }
@@ -33,7 +33,7 @@ export class SalvagedFile implements ReadableFile {
       try {
         bytes.set(await this.file.read(at, next - at), at - position);
       } catch (cause) {
-        if (errorCode(cause) !== "EIO") throw cause;
+        if (!isReadError(cause)) throw cause;
         this.hasReadError = true;
       }
       at = next;
@@ -44,7 +44,5 @@ export class SalvagedFile implements ReadableFile {
 
 /** Like `readWholeFile`. A file that cannot be read is empty, so that its checksum fails. */
 export function salvageWholeFile(disk: Disk, path: string): Promise<Uint8Array | undefined> {
-  return readWholeFile(disk, path).catch((cause) =>
-    errorCode(cause) === "EIO" ? new Uint8Array(0) : Promise.reject(cause),
-  );
+  return readWholeFile(disk, path).catch((cause) => (isReadError(cause) ? new Uint8Array(0) : Promise.reject(cause)));
 }

@@ -1,7 +1,7 @@
 // The current segments of an archive. It gives readers their files, and hides from them that a compaction can replace a
 // file, and a drop can remove it, while they read.
 
-import { errorCode, type ReadableFile } from "../disk/disk.js";
+import { errorCode, isReadError, type ReadableFile } from "../disk/disk.js";
 import { segmentHeaderBytes } from "../format/segment.js";
 import { ArchiveDamaged, type ArchivePlace, unknownSeq } from "./archive-store.js";
 import { DroppedSegments } from "./dropped.js";
@@ -105,7 +105,7 @@ export class SegmentSet {
     return this.cache
       .use(this.files.path(number), (file) => read(new SalvagedFile(file)))
       .catch((cause) => {
-        if (errorCode(cause) !== "ENOENT" && errorCode(cause) !== "EIO") throw cause;
+        if (errorCode(cause) !== "ENOENT" && !isReadError(cause)) throw cause;
         return read(new SalvagedFile(emptyFile));
       });
   }

@@ -67,6 +67,18 @@ export function isNoSpace(error: unknown): boolean {
   return code === "ENOSPC" || code === "EDQUOT" || code === "EFBIG";
 }
 
+/**
+ * The errors with which Linux reports unreadable data: a failed device or medium, a wrong checksum, or a corrupt file
+ * system. Node has no names for some of them, and reports only their numbers.
+ */
+const readErrors = { EIO: -5, ENODATA: -61, EBADMSG: -74, EILSEQ: -84, EUCLEAN: -117 };
+
+/** Reports whether a read has failed because the stored data is damaged, rather than for a lack of resources or rights. */
+export function isReadError(error: unknown): boolean {
+  const { code = "", errno } = (error ?? {}) as NodeJS.ErrnoException;
+  return code in readErrors || (/^unknown/i.test(code) && Object.values(readErrors).includes(errno ?? 0));
+}
+
 export function errorCode(error: unknown): string | undefined {
   return typeof error === "object" && error !== null ? (error as { code?: string }).code : undefined;
 }
