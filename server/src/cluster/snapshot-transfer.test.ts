@@ -10,7 +10,16 @@ import { SnapshotTransfers } from "./snapshot-transfer.js";
 const log = { info() {}, warn() {} } as unknown as Log;
 const clock = new ManualClock();
 const miB = 1024 * 1024;
-const disk = { archive: { bytes: 10 * miB }, freeBytes: async () => 1000 * miB };
+const diskWith = (segments: number[]) => ({
+  archive: {
+    segments: () => segments,
+    segmentBytes: (number: number) => (segments.includes(number) ? 500 * miB : 0),
+    storedBytes: () => 500 * miB,
+    erasedBytes: () => 0,
+  },
+  freeBytes: async () => 1000 * miB,
+});
+const disk = diskWith([]);
 
 test("a member that has taken a copy starts again with it, also if the leader's connection has ended", async () => {
   const links = new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } });
@@ -60,7 +69,7 @@ test("without room on its disk, a member says how much it needs, goes on, and ta
     new Promise((resolve) => {
       const stream = Object.assign(new PassThrough(), { setTimeout() {}, respond: resolve });
       stream.once("finish", () => stream.destroy());
-      const sizes = { "corvo-snapshot-bytes": String(30 * miB), "corvo-archive-bytes": String(50 * miB) };
+      const sizes = { "corvo-snapshot-bytes": String(30 * miB), "corvo-archive-bytes": String(40 * miB) };
       serve(stream as never, sizes, []);
     });
   expect(await ask()).toEqual({ ":status": 507 });
@@ -93,6 +102,7 @@ test("a copy does not wait for a round trip after each small window, and its pro
   const opened = {
     takeSnapshot,
     offerSnapshot: () => ({ meta: { index: 1, term: 1, conf: new Uint8Array() }, records: [], chunks: chunks() }),
+    replica: { engine: { archiveEnd: { segment: 1, offset: 0 } } },
     snapshotter: { latest: { bytes: 9 * miB } },
     raft: { reportSnapshot() {} },
   } as unknown as OpenedReplica;
@@ -104,4 +114,24 @@ test("a copy does not wait for a round trip after each small window, and its pro
   await sender.send({ to: 2, index: 1, frame: () => new Uint8Array() }, listener.address);
   expect([sender.sent, copiedMiB.at(-1), receiver.progress?.totalBytes]).toEqual([1, 8, 9 * miB]);
   await Promise.all([leader.close(), node.close(), listener.close()]);
+});
+
+test("a returning node needs room for all newer records, even if its archive is as large as the leader's", async () => {
+  const links = new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } });
+  const [leader, node] = [new PeerHttp(links, clock), new PeerHttp(links, clock)];
+  const listener = await links.listen("127.0.0.1:0", () => ({ bytes() {}, closed() {} }));
+  const opened = {
+    replica: { engine: { archiveEnd: { segment: 4, offset: 400 * miB } } },
+    snapshotter: {},
+    raft: { reportSnapshot() {} },
+  } as unknown as OpenedReplica;
+  const sender = new SnapshotTransfers(leader, opened, log, diskWith([3, 4, 5, 6]), clock);
+  const receiver = new SnapshotTransfers(node, opened, log, diskWith([1, 2, 3, 4]), clock);
+  receiver.accept(
+    () => {},
+    () => {},
+  );
+  await sender.send({ to: 2, index: 1, frame: () => new Uint8Array() }, listener.address);
+  await Promise.all([leader.close(), node.close(), listener.close()]);
+  expect(receiver.noRoom).toEqual(expect.stringContaining("1164 MiB are needed, 1000 MiB are free"));
 });

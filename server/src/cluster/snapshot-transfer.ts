@@ -1,6 +1,7 @@
 // Transfers a snapshot and the archive from the leader to a follower that needs entries which the log no longer
 // contains. It takes one HTTP/2 request: the follower responds with the end of its archive, the leader sends what is
-// missing, and the follower says whether it has installed the snapshot.
+// missing, and the follower says whether it has installed the snapshot. A short request before it lets the leader
+// calculate how much disk space the follower needs.
 import { once } from "node:events";
 import type { ClientHttp2Stream, IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import { pipeline } from "node:stream/promises";
@@ -15,14 +16,17 @@ import { acceptUpload, type PeerHttp } from "./peer-http.js";
 import { decodeSnapshot, encodeSnapshot } from "./snapshot-format.js";
 
 const path = "/peer/copy";
+const endPath = "/peer/archive-end";
 const endHeader = "corvo-archive-end";
-/** Sizes of the leader's snapshot and of its finished jobs, in bytes. */
+/** Sizes of the leader's snapshot and of the archived records that the follower lacks, in bytes. */
 const snapshotHeader = "corvo-snapshot-bytes";
 const archiveHeader = "corvo-archive-bytes";
 /** Extra disk space that a transfer needs, because the follower's log keeps growing meanwhile. */
 const spareBytes = 64 * 1024 * 1024;
 /** A transfer fails if it makes no progress for this long. */
 const idleMs = 30_000;
+
+type ArchiveSizes = Pick<ArchiveStore, "segments" | "segmentBytes" | "storedBytes" | "erasedBytes">;
 
 export class SnapshotTransfers {
   /** The IDs of the nodes to which a snapshot is being sent. */
@@ -39,7 +43,7 @@ export class SnapshotTransfers {
     private readonly http: PeerHttp,
     private readonly opened: OpenedReplica,
     private readonly log: Log,
-    private readonly disk: { archive: Pick<ArchiveStore, "bytes">; freeBytes: () => Promise<number> },
+    private readonly disk: { archive: ArchiveSizes; freeBytes: () => Promise<number> },
     private readonly clock: Clock,
   ) {}
 
@@ -54,12 +58,16 @@ export class SnapshotTransfers {
    * replica keeps running and the leader retries.
    */
   accept(received: () => void, replaced: () => void): void {
+    this.http.on(endPath, (stream) => {
+      stream.on("error", () => {}); // The leader asks again.
+      stream.respond(responseWith(this.opened.replica.engine.archiveEnd), { endStream: true });
+    });
     this.http.on(path, (stream, headers) => {
       stream.on("error", () => {}); // the reader gets it, too
       if (this.receives) return stream.respond({ ":status": 409 }, { endStream: true });
       this.receives = true;
-      const finished = Math.max(0, Number(headers[archiveHeader] ?? 0) - this.disk.archive.bytes);
-      const totalBytes = Number(headers[snapshotHeader] ?? 0) + finished;
+      // Expired segments make no room, because this node can drop them only after it has installed the snapshot.
+      const totalBytes = Number(headers[snapshotHeader] ?? 0) + Number(headers[archiveHeader] ?? 0);
       const receiving = this.hasRoom(totalBytes + spareBytes).then((hasRoom) => {
         if (hasRoom) return this.receive(stream, totalBytes, received).finally(replaced);
         this.receives = false;
@@ -79,7 +87,7 @@ export class SnapshotTransfers {
     if (this.noRoom !== undefined && before === undefined)
       this.log.warn("waiting for enough disk space to copy the leader's data", {
         reason: this.noRoom,
-        hint: "free some disk space; you can delete the old damaged data in the before-* directories as long as the other nodes are running",
+        hint: "free some disk space or enlarge the disk; as long as the other nodes are healthy, you can delete the old damaged data in the before-* directories, or replace this node with an empty one",
       });
     return this.noRoom === undefined;
   }
@@ -103,15 +111,23 @@ export class SnapshotTransfers {
     }
   }
 
+  /** Asks a follower where its archive ends. Returns undefined if it does not accept snapshots yet. */
+  private async archiveEndOf(address: string): Promise<ArchivePlace | undefined> {
+    const stream = this.http.request(address, { ":method": "GET", ":path": endPath }, { endStream: true });
+    failWhenIdle(stream);
+    const headers = await responseOf(stream.resume());
+    return Number(headers[":status"]) === 200 ? readPlace(String(headers[endHeader])) : undefined;
+  }
+
   private async sendTo(to: number, address: string, index: number, frame: SnapshotWanted["frame"]): Promise<boolean> {
+    const end = await this.archiveEndOf(address);
+    if (end === undefined) return false;
     const sizes = {
       [snapshotHeader]: this.opened.snapshotter.latest?.bytes ?? 0,
-      [archiveHeader]: this.disk.archive.bytes,
+      [archiveHeader]: bytesAfter(this.disk.archive, end),
     };
     const stream = this.http.upload(address, { ":method": "POST", ":path": path, ...sizes });
-    stream.setTimeout(idleMs, () =>
-      stream.destroy(new Error(`the data transfer between the nodes made no progress for ${idleMs / 1000} seconds`)),
-    );
+    failWhenIdle(stream);
     try {
       const headers = await responseOf(stream);
       if (Number(headers[":status"]) !== 200) return false;
@@ -138,14 +154,12 @@ export class SnapshotTransfers {
 
   private async receive(stream: ServerHttp2Stream, totalBytes: number, received: () => void): Promise<void> {
     const startMs = this.clock.monotonicMs();
-    stream.setTimeout(idleMs, () =>
-      stream.destroy(new Error(`the data transfer between the nodes made no progress for ${idleMs / 1000} seconds`)),
-    );
+    failWhenIdle(stream);
     try {
       let index = 0;
       const taken = await this.opened.takeSnapshot(async (archiveEnd) => {
         acceptUpload(stream);
-        stream.respond({ ":status": 200, [endHeader]: `${archiveEnd.segment}/${archiveEnd.offset}` });
+        stream.respond(responseWith(archiveEnd));
         const offered = await decodeSnapshot(this.withProgress(stream, totalBytes), received);
         index = offered.transfer.meta.index;
         return offered;
@@ -167,6 +181,24 @@ export class SnapshotTransfers {
     }
   }
 }
+
+/** Returns the most disk space that the records after a place take. */
+function bytesAfter(archive: ArchiveSizes, { segment, offset }: ArchivePlace): number {
+  const rest = Math.max(0, archive.storedBytes(segment) + archive.erasedBytes(segment) - offset);
+  const later = archive.segments().filter((number) => number > segment);
+  return later.reduce(
+    (sum, number) => sum + archive.segmentBytes(number),
+    Math.min(rest, archive.segmentBytes(segment)),
+  );
+}
+
+function failWhenIdle(stream: ClientHttp2Stream | ServerHttp2Stream): void {
+  stream.setTimeout(idleMs, () =>
+    stream.destroy(new Error(`the data transfer between the nodes made no progress for ${idleMs / 1000} seconds`)),
+  );
+}
+
+const responseWith = (end: ArchivePlace) => ({ ":status": 200, [endHeader]: `${end.segment}/${end.offset}` });
 
 const mib = (bytes: number): string => `${Math.ceil(bytes / 1024 / 1024)} MiB`;
 
