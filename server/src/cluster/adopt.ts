@@ -79,17 +79,29 @@ export async function adopt(
   options: ServerOptions,
   add: (node: WaitingNode) => Promise<Introduction>,
 ): Promise<void> {
-  const socket = new TlsLinks({ credentials: { keys: keysOf(options) } }).connect(address, protocol);
-  if (socket === undefined) throw new Error("the address is invalid; use host:port, such as node-1:9000");
-  socket.setTimeout(responseMsMax, () => socket.destroy(new Error(`no response within ${responseMsMax / 1000} s`)));
+  const socket = await connect(address, keysOf(options)).catch(explainHandshake);
   try {
-    await once(socket, "secureConnect").catch(explainHandshake);
     socket.write(line(address));
     const node = JSON.parse(await lineReader(socket)()) as WaitingNode;
     const introduction = await add({ ...checkedNode(node), shards: node.shards });
     await new Promise<void>((resolve) => socket.end(line(introduction), resolve));
   } finally {
     socket.destroy();
+  }
+}
+
+/** Tries each key in turn, because the waiting node may have only one of them while the key is being rotated. */
+async function connect(address: string, [key, ...others]: readonly Uint8Array[]): Promise<TLSSocket> {
+  const socket = new TlsLinks({ credentials: { keys: [key] } }).connect(address, protocol);
+  if (socket === undefined) throw new Error("the address is invalid; use host:port, such as node-1:9000");
+  socket.setTimeout(responseMsMax, () => socket.destroy(new Error(`no response within ${responseMsMax / 1000} s`)));
+  try {
+    await once(socket, "secureConnect");
+    return socket;
+  } catch (cause) {
+    socket.destroy();
+    if (others.length === 0) throw cause;
+    return connect(address, others);
   }
 }
 
