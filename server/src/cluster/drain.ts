@@ -10,12 +10,16 @@ const checkMs = 500;
 /** Requests wait during a handover, so one that has failed is not repeated sooner than this. */
 const pauseAfterFailureMs = 10_000;
 
+/** Reports whether a follower is reachable and has caught up, so that a handover to it is quick. */
+export function canTakeOver(membership: Membership, id: number): boolean {
+  return isReachable(membership, id) && !membership.reports.isBehind(id) && membership.nodes.isCurrent(id);
+}
+
 /** Hands one shard over whenever this node leads it although it is drained. Returns a function that stops this. */
 export function handOverWhileDrained(membership: Membership, log: Log): () => void {
   const {
     nodes,
     self,
-    reports,
     health,
     options: { clock },
   } = membership;
@@ -32,7 +36,7 @@ export function handOverWhileDrained(membership: Membership, log: Log): () => vo
     const ready = nodes
       .all()
       .filter(({ name, voter }) => voter && !membership.isDrained(name))
-      .filter(({ id }) => isReachable(membership, id) && !reports.isBehind(id) && nodes.isCurrent(id));
+      .filter(({ id }) => canTakeOver(membership, id));
     const healthy = ready.filter(({ id }) => health?.otherMayLead(id));
     const candidates = healthy.length > 0 ? healthy : ready;
     // Shards choose different successors, and each tries another one after a failure.

@@ -16,6 +16,7 @@ const state = { connected: [2, 3], called: [2, 3], pressure: "none" as "none" | 
 const syncs: LeaderHealthOptions["syncs"] = { syncMsLast: 1, syncMsSum: 0, syncs: 0, syncingSinceMs: undefined };
 const healthy = { diskFull: false, slowestSyncUs: 0 };
 let drained: number[] = [];
+let lagging: number[] = [];
 let idleShare = 1;
 let handed: string[] = [];
 let health: LeaderHealth;
@@ -26,6 +27,7 @@ beforeEach(() => {
   handed = [];
   idleShare = 1;
   drained = [];
+  lagging = [];
   health = new LeaderHealth({
     clock,
     peers: { isConnected: (id) => state.connected.includes(id), isCalledBy: (id) => state.called.includes(id) },
@@ -37,6 +39,7 @@ beforeEach(() => {
     syncs,
     idleShare: () => idleShare,
     isDrained: (id) => drained.includes(id),
+    hasCaughtUp: (id) => !lagging.includes(id),
     followers: () => (state.leads ? [2, 3] : undefined),
     handOver: (to, why) => handed.push(`${to}: ${why}`),
   });
@@ -189,4 +192,17 @@ test("a leader stays if its syncs look slow because its main thread is busy", ()
 test("a slow leader does not hand back to nodes that have just resigned", () => {
   disks(true)(100, [600, 2, 2]);
   expect(handed).toEqual([]);
+});
+
+test("a leader waits for a successor that has caught up, unless its own disk hangs", () => {
+  state.pressure = "reserve";
+  lagging = [2, 3];
+  seconds(10);
+  lagging = [2];
+  seconds(1);
+  expect(handed).toEqual(["3: its disk is full"]);
+  lagging = [2, 3];
+  syncs.syncingSinceMs = nowMs;
+  seconds(60);
+  expect(handed).toHaveLength(2);
 });

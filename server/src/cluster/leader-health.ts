@@ -35,6 +35,7 @@ export interface LeaderHealthOptions {
   followers: () => readonly number[] | undefined;
   handOver: (to: number, why: string) => void;
   isDrained: (id: number) => boolean;
+  hasCaughtUp: (id: number) => boolean;
 }
 
 export class LeaderHealth {
@@ -122,7 +123,10 @@ export class LeaderHealth {
       this.fault = why === undefined ? undefined : { why, sinceMs: nowMs };
     if (this.fault === undefined || nowMs - this.fault.sinceMs < lastingMs || nowMs < this.pauseUntilMs) return;
     const fit = others?.filter((id) => this.isFit(id, nowMs) && !this.options.isDrained(id));
-    const successor = fit?.find((id) => this.isFarFaster(id)) ?? fit?.[0];
+    const ready = fit?.filter(this.options.hasCaughtUp);
+    // While this node's disk hangs, the others may never catch up.
+    const lastResort = this.hangsMs >= slowSyncMs ? fit?.[0] : undefined;
+    const successor = ready?.find((id) => this.isFarFaster(id)) ?? ready?.[0] ?? lastResort;
     if (successor === undefined) return;
     this.pauseUntilMs = nowMs + pauseMs;
     this.resignedUntilMs = nowMs + resignedMs;

@@ -31,7 +31,7 @@ import type { Cluster } from "./cluster.js";
 import { type ClusterFile, ClusterFileStore, clusterKeys } from "./cluster-file.js";
 import { CorruptionRecovery } from "./corruption-recovery.js";
 import { respondAsNode } from "./discover.js";
-import { handOverWhileDrained } from "./drain.js";
+import { canTakeOver, handOverWhileDrained } from "./drain.js";
 import { Elections } from "./elections.js";
 import { Lag } from "./lag.js";
 import { LeaderHealth } from "./leader-health.js";
@@ -268,6 +268,7 @@ export class Membership implements Cluster {
       followers: () => (this.takesWrites ? raft.nodes.voters.filter((id) => id !== this.self.id) : undefined),
       handOver: (to, why) => this.resign(to, why),
       isDrained: (id) => this.isDrained(this.nameOf(id)),
+      hasCaughtUp: (id) => canTakeOver(this, id),
     });
     this.stopDraining = handOverWhileDrained(this, this.log);
   }
