@@ -108,6 +108,7 @@ test("a single node starts with a damaged value, and its backups name that job a
   expect(server.lines).toContainEqual(expect.stringMatching(`the backup leaves out damaged records.*${damaged}`));
   const restored = await start({}, dir);
   await check(restored.rest);
+  await backupOf(restored); // This waits for an attempt to repair the value.
   expect((await restored.rest.get(`jobs/${damaged}`)).json.reason).toBe("DATA_LOST");
 });
 

@@ -1,7 +1,8 @@
 // A single server has no second copy of a damaged record. That must cost only the record's own job.
-import { readFileSync, truncateSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { ArchiveSegments } from "@corvo/storage";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { restoreDirectory } from "../src/index.js";
 import { damageArchive, findInArchive } from "./damage-archive.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
@@ -216,4 +217,49 @@ test("a retried parent does not wait for a child whose record is lost", async ()
   await expect
     .poll(async () => (await rest.get(`jobs/${parent}/steps`)).json.steps)
     .toMatchObject([{ state: "failed", error: expect.stringContaining(`${child} is damaged`) }]);
+});
+
+test("an export leaves out and names a job that has died of a lost payload", async () => {
+  const server = await start();
+  const { rest } = server;
+  const lost = await rest.add("q", { payload: "<large>".repeat(500) });
+  await backUp(server);
+  damageArchive(server.dir, "<large>");
+  await backUp(server);
+  await rest.post("fetch", { queues: ["q"] });
+  await server.idle();
+  expect(await rest.job(lost)).toMatchObject({ state: "dead" });
+  expect((await rest.get("admin/backup?format=json")).json).toMatchObject({ jobs: [], meta: { incomplete: true } });
+  expect(server.lines).toContainEqual(expect.stringMatching(`the export leaves out a damaged job.*${lost}`));
+});
+
+test("one failed read of a large payload costs neither the job nor an attempt", async () => {
+  const server = await start();
+  const { rest } = server;
+  const payload = "<large>".repeat(500);
+  const id = await rest.add("q", { payload });
+  await backUp(server);
+  const { path, at } = findInArchive(server.dir, "<large>")!;
+  damageArchive(server.dir, "<large>");
+  expect((await rest.post("fetch", { queues: ["q"] })).status).toBe(204);
+  writeFileSync(path, readFileSync(path).fill("<", at, at + 1), { flag: "r+" });
+  await server.idle();
+  await server.advance(2000);
+  expect(await rest.job(id)).toMatchObject({ state: "pending" });
+  expect((await rest.post("fetch", { queues: ["q"] })).json).toMatchObject({ payload, attempt: 1 });
+});
+
+test("a backup does not count as the last one while it leaves out records that may still be repaired", async () => {
+  const server = await start();
+  await addFinished(server.rest, 0, 1);
+  await backUp(server);
+  const timeFile = join(server.dir, "last-backup");
+  rmSync(timeFile);
+  await server.advance(1);
+  damageArchive(server.dir, "<job 0>");
+  const check = vi.spyOn(ArchiveSegments.prototype, "check").mockRejectedValue(new Error("the repair must wait"));
+  await backUp(server).finally(() => check.mockRestore());
+  expect(existsSync(timeFile)).toBe(false);
+  await backUp(server);
+  expect(existsSync(timeFile)).toBe(true);
 });

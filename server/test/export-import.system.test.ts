@@ -34,6 +34,7 @@ const jobsIn = async (rest: Rest, queue: string) =>
 /** A new field of jobs needs a decision here, and a row in docs/operations/backup-and-restore.md. */
 const fates: Record<keyof JobRecord, "same" | "related" | "history"> = {
   values: "history",
+  unreadable: "history",
   lineage: "related",
   ...{ stepCount: "same", parentStep: "same", suspended: "same", cancelling: "history" },
   ...{ queue: "same", state: "same", payload: "same", priority: "same", tags: "same", checkpoint: "same" },

@@ -90,6 +90,9 @@ test("a single node fails the job whose payload is damaged, and delivers the oth
   await rest.get("admin/backup?format=archive"); // A backup makes the server write the archive's buffers.
   for (const name of ["damaged", "also damaged"]) damageArchive(server.dir, large(name).text);
 
+  expect((await rest.get(`jobs/${ids[1]}`)).json.reason).toBe("UNAVAILABLE");
+  await server.advance(1000); // The server reads the payloads again before it gives them up.
+  await expect.poll(async () => (await rest.get(`jobs/${ids[1]}`)).json.reason).toBe("DATA_LOST");
   const unreadable = await rest.get(`jobs/${ids[1]}`);
   expect([unreadable.status, unreadable.json.error]).toEqual([
     500,
@@ -107,7 +110,7 @@ test("a single node fails the job whose payload is damaged, and delivers the oth
       ],
     });
   expect(server.lines).toContainEqual(expect.stringMatching(new RegExp(`^error a job was not sent.*${ids[1]}`)));
-  expect((await rest.get("admin/backup?format=json")).json.jobs).toHaveLength(4);
+  expect((await rest.get("admin/backup?format=json")).json.jobs).toHaveLength(2);
   expect((await rest.delete(`jobs/${ids[1]}`)).status).toBe(200);
   await server.stop();
 });

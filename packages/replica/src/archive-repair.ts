@@ -123,9 +123,9 @@ export class ArchiveRepair {
     return this.known;
   }
 
-  /** Reports whether the damaged record at this place has no intact copy. */
+  /** Reports whether an attempt has read the damaged record at this place again, and has found no intact copy. */
   isLost(place: ArchivePlace): boolean {
-    return this.parts.peers().length === 0 || (this.isKnown(place) && this.known.get(place.segment)!.isLost);
+    return this.isKnown(place) && this.known.get(place.segment)!.isLost;
   }
 
   /** Returns this node's content of a range for another node's repair, or undefined if it does not have that yet. */

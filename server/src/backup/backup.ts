@@ -55,7 +55,11 @@ export async function* backupArchive(context: BackupDeps, caller: Caller): Async
       }
     }
     if (sizes.length > 1) yield endOfParts(sizes);
-    if (!caller.header(staleCopyHeader)) await context.reports.noteBackup(clock.nowMs());
+    if (parts.some((part) => part.omitsRepairable()))
+      log.warn("this backup does not count as the last backup, because it lacks records that may still be repaired", {
+        hint: "keep your older backups, start any nodes that are down, and take another backup",
+      });
+    else if (!caller.header(staleCopyHeader)) await context.reports.noteBackup(clock.nowMs());
     const bytes = sizes.reduce((sum, size) => sum + size, 0);
     log.info("backup finished", { bytes, duration_ms: Math.round(clock.monotonicMs() - startMs) });
   } catch (cause) {

@@ -63,6 +63,10 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
       hasDamage ||= !reads.wasDeleted(range.seq);
       logOmission(range);
     };
+    const leaveOut = ({ createdMs, seq }: JobRecord, damage: string): void => {
+      hasDamage = true;
+      context.log.warn("the export leaves out a damaged job", { job_id: formatJobId(createdMs, seq), damage });
+    };
     const add = (job: JobRecord): void => {
       let text: string;
       try {
@@ -70,9 +74,9 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
       } catch (error) {
         const { cause } = error as Error;
         if (!(cause instanceof ValueUnreadable && cause.cause instanceof ArchiveDamaged)) throw error;
-        hasDamage = true;
-        return context.log.warn("the export leaves out a damaged job", { job_id: cause.jobId, damage: cause.message });
+        return leaveOut(job, cause.message);
       }
+      if (job.unreadable !== undefined) return leaveOut(job, job.unreadable);
       parts.push(first ? text : `,${text}`);
       first = false;
       bytes += text.length;

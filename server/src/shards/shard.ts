@@ -24,6 +24,8 @@ export function sumOver<T>(parts: readonly T[], read: (part: T) => number): numb
 export interface Backup {
   /** Returns the next piece of the backup, or undefined at its end. */
   next(): Promise<Uint8Array | undefined>;
+  /** Reports whether the pieces so far leave out damaged records that a repair may still bring back. */
+  omitsRepairable(): boolean;
   close(): Promise<void>;
 }
 
@@ -140,10 +142,17 @@ export class Shard {
     const { snapshots, identity } = this.stores;
     const { replica, snapshotter, reader: archive } = this;
     const source = { engine: replica.engine, snapshotter, snapshots, archive, clusterId: identity.clusterId };
-    const pieces = writeBackup({ ...source, random: nodeRandom, onDamaged: this.archiveHealth.omissionLogger() }, made);
+    const logOmission = this.archiveHealth.omissionLogger();
+    let omitsRepairable = false;
+    const onDamaged: typeof logOmission = (range) => {
+      omitsRepairable ||= !archive.isLost(range);
+      logOmission(range);
+    };
+    const pieces = writeBackup({ ...source, random: nodeRandom, onDamaged }, made);
     let first: ReturnType<typeof pieces.next> | undefined = pieces.next();
     first.catch(() => {}); // `next` reports it
     return {
+      omitsRepairable: () => omitsRepairable,
       async next() {
         const piece = first ?? pieces.next();
         first = undefined;

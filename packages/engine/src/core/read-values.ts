@@ -73,7 +73,7 @@ export const damagedJobPrefix = "The job's data on the server's disk is damaged"
 export class LazyValues {
   /** The values that the record's properties would read. */
   readonly ranges: ValueRange[] = [];
-  /** Whether a value that cannot be read is empty. Otherwise, using its property throws. */
+  /** Whether a value that cannot be read is empty and sets the record's `unreadable`. Otherwise, using its property throws. */
   toleratesDamage = false;
 
   constructor(
@@ -86,15 +86,16 @@ export class LazyValues {
     if (!isReference(stored)) return;
     this.ranges.push(rangeOf(stored));
     let text: T | undefined;
-    const get = (): T => (text ??= convert(this.read(field, stored)));
+    const get = (): T => (text ??= convert(this.read(record, field, stored)));
     Object.defineProperty(record, field, { get, enumerable: true, configurable: true });
   }
 
-  private read(field: ValueField, reference: Uint8Array): Uint8Array {
+  private read(record: object, field: ValueField, reference: Uint8Array): Uint8Array {
     const bytes = readValue(this.s, this.job, field, reference);
     if (!(bytes instanceof ValueUnreadable)) return bytes;
-    if (this.toleratesDamage) return noBytes;
-    throw this.s.options.values?.errorFor?.(bytes) ?? bytes;
+    if (!this.toleratesDamage) throw this.s.options.values?.errorFor?.(bytes) ?? bytes;
+    Object.assign(record, { unreadable: bytes.message });
+    return noBytes;
   }
 }
 

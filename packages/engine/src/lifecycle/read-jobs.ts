@@ -58,6 +58,8 @@ export interface JobRecord {
   request: Uint8Array;
   /** The job's texts that are in the archive. Warm them before you use them, so that the main thread does not wait. */
   values: readonly ValueRange[];
+  /** Describes the problem once one of those texts has been returned as empty because it could not be read. */
+  unreadable?: string;
   payload: Uint8Array;
   priority: number;
   attempt: number;
