@@ -4,7 +4,7 @@ import { cancelWithJob, handledAt, isFailedUndo, staysCancelling } from "./cance
 import type { CommandOf, Outcome } from "./command.js";
 import { deadlock, failIfDeadlocked } from "./deadlocks.js";
 import { retryFinishedJob } from "./operator-verbs.js";
-import { isRollbackUnfinished, rollbackOf, stepsToUndo } from "./rollback.js";
+import { isRollbackUnfinished, requireUndo, rollbackOf, stepsToUndo } from "./rollback.js";
 import type { Job, State } from "./state.js";
 import { alignChild, changeStep, findStep, finishStep, isOpen, isUnhandledFailure, type Step } from "./steps.js";
 import { unfinishedUndos } from "./unfinished-undos.js";
@@ -45,9 +45,11 @@ export function continueCall(state: State, { jobId, parentId, step }: CommandOf<
   if (!parent || !call?.dormant || call.childJobId !== jobId) return { kind: "silent" };
   const child = state.jobs.get(jobId);
   if (!child) finishStep(state, parent, call, { state: "failed", errorReason: "CHILD_DELETED" });
-  else if (child.state === "completed")
+  else if (child.state === "completed") {
     finishStep(state, parent, call, { result: child.result, childUndoUnfinished: unfinishedUndos(child).length > 0 });
-  else if (rollbackOf(parent) && !continuesUndoing(child, {})) {
+    call.childHasUndos = !call.detached && stepsToUndo(child).length > 0;
+    if (rollbackOf(parent)) requireUndo(parent, call);
+  } else if (rollbackOf(parent) && !continuesUndoing(child, {})) {
     call.childUndoUnfinished = stepsToUndo(child).length + unfinishedUndos(child).length > 0;
     cancelWithJob(state, parent, call);
   } else {

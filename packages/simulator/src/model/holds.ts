@@ -121,13 +121,18 @@ export function repetitionHold(
   const hasNewKeys = startsChild || removed.some((step) => step.kind === "run" && step.state === "completed");
   if (job.isCoveredByApproval && hasNewKeys)
     return { kind: "repetition", reason: "the job would repeat approved work with new keys" };
-  if (removed.some(({ kind }) => kind === "rollback") && (job.signals.length > 0 || job.savedCheckpoint))
-    return {
-      kind: "repetition",
-      reason: "the job would start again with a signal or checkpoint from before its rollback",
-    };
-  if (!hasOutdatedChild) return undefined;
+  if (!hasOutdatedChild) return holdAfterRollback(job, before.steps);
   return { kind: "repetition", reason: "a child job would continue with input from a step that runs again" };
+}
+
+function holdAfterRollback(job: Job, before: Step[]): Omit<Hold, "id"> | undefined {
+  const startsOver = before.some((step) => step.kind === "rollback" && !job.steps.includes(step));
+  const hasSignal = job.signals.length > 0 || job.steps.some(({ trigger }) => trigger === "signal");
+  if (!startsOver || !(hasSignal || job.savedCheckpoint)) return undefined;
+  return {
+    kind: "repetition",
+    reason: "the job would start again with a signal or checkpoint from before its rollback",
+  };
 }
 
 const refused = (reason: string, message?: string): Outcome => ({
@@ -234,10 +239,13 @@ function revise(state: State, job: Job, decided: Hold, command: CommandOf<"revis
   job.revisions++;
   job.attemptsBefore = job.attempt;
   job.approved = undefined;
-  const calls = job.steps.filter(isCall);
+  const before = job.steps;
+  const calls = before.filter(isCall);
   reviseSteps(state, job, command);
+  const afterRollback = holdAfterRollback(job, before);
   if (state.totals.get(job)?.hasIntervention && calls.some((call) => !job.steps.includes(call)))
     hold(state, job, replacesChild);
+  else if (afterRollback) hold(state, job, afterRollback);
   prepareRelease(state, job, decided);
   for (const other of job.holds) if (other !== decided && !isQuestion(other)) other.id = newHoldId(state, job);
   endHold(state, job, decided);

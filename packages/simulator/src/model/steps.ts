@@ -286,7 +286,10 @@ export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart =
     startsOver,
   );
   for (const call of continued) reopenStep(state, job, call);
-  if (job.state === "completed") for (const step of job.steps) if (!continued.includes(step)) step.undoKey = "";
+  if (job.state === "completed")
+    for (const step of job.steps)
+      if (!continued.includes(step))
+        Object.assign(step, { undoKey: "", undoVersion: step.undoVersion || step.finishedVersion });
   if (ended(job)) {
     job.hadUndo = job.steps.some(({ undoKey }) => undoKey);
     for (const step of job.steps) Object.assign(step, { begunFence: 0, childHasUndos: false });

@@ -31,6 +31,7 @@ import { cancelWithJob } from "./cancellation.js";
 import { failLaterIfDeadlocked, needsChild } from "./deadlocks.js";
 import { finishStep, isAwaited } from "./finish.js";
 import { changeStep, findStep, nameOf, readStep, withoutOutcome, workOfRow } from "./records.js";
+import { requireUndo } from "./rollback.js";
 import { stepsToUndo } from "./rollback-records.js";
 import { continuesUndoing, isFailedUndo } from "./selection.js";
 import {
@@ -131,7 +132,10 @@ export function continueCall(s: State, { jobId, parentId, step }: ContinueCallCo
     const result = s.command.resolve(resultOf(archivedJob));
     if (result === undefined) return staleLookup;
     const childUndoUnfinished = unfinishedUndos(archivedOwnedRecords(stepTable, archivedJob)).length > 0;
+    call.childHasUndos =
+      !readStep(call).detached && stepsToUndo(archivedOwnedRecords(stepTable, archivedJob)).length > 0;
     finishStep(run, call, { ...outcomeOfChild(run, JobState.completed, result), childUndoUnfinished });
+    if (call.childHasUndos && run.journal.hasRollback) requireUndo(run, call);
   } else if (run.journal.hasRollback && !continuesUndoing(archivedJob, retryOptions(s.command))) {
     // A rollback wants no more work from a child.
     const steps = archivedOwnedRecords(stepTable, archivedJob);

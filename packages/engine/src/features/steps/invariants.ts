@@ -70,6 +70,8 @@ function checkJournal(run: Run): number {
   const hasRollback = steps.some(({ kind }) => kind === StepKind.ROLLBACK);
   ensure(hasRollback === journal.hasRollback, `row ${row} is wrong about its rollback`);
   ensure(!hasRollback || s.jobs.hasFlag(row, cancellingFlag), `row ${row} rolls back without being cancelling`);
+  const cancelsChild = steps.some(({ isCancelling }) => isCancelling);
+  ensure(!cancelsChild || s.jobs.hasFlag(row, cancellingFlag), `row ${row} cancels a child without being cancelling`);
   const isRequested = continuationTable.find(s, journal.namespace, numericKey(s.jobs.seq(row))) !== undefined;
   const hasRun = s.jobs.state(row) === JobState.active || s.jobs.hasFlag(row, suspendedFlag);
   ensure(journal.dormant > 0 ? isRequested || !hasRun : !isRequested, `the calls of row ${row} would not continue`);

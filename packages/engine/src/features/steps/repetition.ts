@@ -3,7 +3,7 @@
 
 import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { StepRecordReader } from "@corvo/gen/corvo/v1/step_fast.js";
-import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { quoted } from "@corvo/protocol";
 import { readDocument } from "../../core/document.js";
 import { type ExplainSubject, type Reason, ReasonCode } from "../../core/reasons.js";
@@ -11,6 +11,7 @@ import type { State } from "../../core/state.js";
 import { ancestorsOf, hasUnrecordedChildren, rowOfAncestor, totalsOf } from "../../lifecycle/ancestors.js";
 import { approveCommand, type NewHold } from "../../lifecycle/holds.js";
 import { readStep } from "./records.js";
+import { findRollback } from "./rollback-records.js";
 import { isCompletedFunction } from "./selection.js";
 import { findJournal, stepsOf } from "./tables.js";
 
@@ -31,14 +32,24 @@ export function explainRepetition({ id }: ExplainSubject, hold: Hold): Reason {
 
 /** Returns the hold, if any, for a job that a reviewer has revised. `removed` has the records that the job has lost. */
 export function holdForRevision(s: State, row: number, removed: Uint8Array[]): NewHold | undefined {
-  return totalsOf(s, row)?.hasIntervention && removed.some(isCall) ? replacesChild : undefined;
+  return totalsOf(s, row)?.hasIntervention && removed.some(isCall) ? replacesChild : holdAfterRollback(s, row, removed);
+}
+
+/** A signal that an invoice was paid is no longer true after its refund, whether the job keeps that wait or repeats it. */
+function holdAfterRollback(s: State, row: number, removed: Uint8Array[]): NewHold | undefined {
+  if (findRollback(removed) === undefined) return undefined;
+  const journal = findJournal(s, row)!;
+  const keepsSignal = stepsOf(s, journal).some((step) => readStep(step).trigger === WaitTrigger.SIGNAL);
+  if (!keepsSignal && journal.signals === 0 && !hasCheckpoint(s, row)) return undefined;
+  return {
+    kind: HoldKind.REPETITION,
+    reason: "the job would start again with a signal or checkpoint from before its rollback",
+  };
 }
 
 /** What a retry does besides removing records. */
 interface Retry {
   hasCompleted?: boolean;
-  /** Whether the job starts over after a rollback. */
-  hasRolledBack?: boolean;
   /** See `repeatsSettledFailure` and `renewsCancelledKey`. */
   changesCourse?: boolean;
   /** See `keptUndoneWork`. */
@@ -64,13 +75,7 @@ export function holdForRetry(s: State, row: number, removed: Uint8Array[], retry
     return { kind: HoldKind.REPETITION, reason: "the job may repeat work without asking for approval again" };
   if (isCovered && (startsChild || removed.some((bytes) => isCompletedFunction(record.read(bytes)))))
     return { kind: HoldKind.REPETITION, reason: "the job would repeat approved work with new keys" };
-  // The signal that an invoice was paid is no longer true after the refund.
-  if (retry.hasRolledBack && (findJournal(s, row)!.signals > 0 || hasCheckpoint(s, row)))
-    return {
-      kind: HoldKind.REPETITION,
-      reason: "the job would start again with a signal or checkpoint from before its rollback",
-    };
-  if (!retry.hasOutdatedChild) return undefined;
+  if (!retry.hasOutdatedChild) return holdAfterRollback(s, row, removed);
   return { kind: HoldKind.REPETITION, reason: "a child job would continue with input from a step that runs again" };
 }
 

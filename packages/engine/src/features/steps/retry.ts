@@ -1,8 +1,14 @@
 // Removes the steps that a retry or a revision runs again. `selection.ts` decides which steps those are.
 
+import { putRaw, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
-import { StepRecordReader, StepRecordTag, UnreadSignalReader } from "@corvo/gen/corvo/v1/step_fast.js";
+import {
+  encodeStepRecord,
+  StepRecordReader,
+  StepRecordTag,
+  UnreadSignalReader,
+} from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { quoted, type Refusal, refuse } from "@corvo/protocol";
 import type { Revision } from "../../core/hooks.js";
@@ -25,7 +31,6 @@ import {
   addSignal,
   changeStep,
   findStep,
-  hasUndo,
   insertStep,
   nameOf,
   readStep,
@@ -36,13 +41,7 @@ import {
 } from "./records.js";
 import { holdForRetry, holdForRevision } from "./repetition.js";
 import { forgetRollback } from "./rollback.js";
-import {
-  findRollback,
-  isUnfinishedWithUndo,
-  rollbackRetryRefusal,
-  startsOver,
-  stepsToUndo,
-} from "./rollback-records.js";
+import { isUnfinishedWithUndo, rollbackRetryRefusal, startsOver, stepsToUndo } from "./rollback-records.js";
 import {
   continuesChild,
   hasChild,
@@ -149,7 +148,6 @@ export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void
   const removed = job.jobFlags & usesSteps ? restoreSteps(findOrAddRun(s, row), job, steps, isRepeated) : [];
   const runsAgain: Selection = (r) => isRepeated(r) || isContinued(r);
   const hold = holdForRetry(s, row, removed, {
-    hasRolledBack: findRollback(removed) !== undefined,
     hasCompleted: job.state === JobState.completed,
     changesCourse: repeatsSettledFailure(steps, isRepeated) || renewsCancelledKey(steps, runsAgain, options),
     undoneStep: keptUndoneWork(steps, runsAgain, options),
@@ -171,9 +169,8 @@ function restoreSteps(run: Run, job: ArchivedJobReader, steps: Uint8Array[], isR
     const isKept = !isContinued(r) && !isRepeated(r);
     if (isKept || continuesChild(r, isRepeated, options) || (isUnfinishedWithUndo(r) && !startsOver(options))) {
       run.journal.version = versionOf(r);
-      // If an operator repeats the last step of a shipped order and it fails, the order must not be refunded.
-      const isFinal = isKept && job.state === JobState.completed && hasUndo(r);
-      const step = insertStep(run, nameOf(r), isFinal ? replaceField(bytes, StepRecordTag.undoKey, "") : bytes);
+      const isFinal = isKept && job.state === JobState.completed;
+      const step = insertStep(run, nameOf(r), isFinal ? asFinal(bytes) : bytes);
       if (!isKept) continued.push(step);
       continue;
     }
@@ -188,6 +185,19 @@ function restoreSteps(run: Run, job: ArchivedJobReader, steps: Uint8Array[], isR
   if (staysCancelling(job, steps, options)) startCancelling(run);
   for (const call of continued) if (!call.isCancelling && !call.isDormant) alignChildLater(run, call);
   return removed;
+}
+
+/**
+ * If an operator repeats the last step of a shipped order and it fails, the order must not be refunded. This returns a record
+ * that has no undo, and to which newer code cannot add one.
+ */
+function asFinal(bytes: Uint8Array): Uint8Array {
+  const { undoVersion, finishedVersion } = record.read(bytes);
+  const rest = replaceField(bytes, StepRecordTag.undoKey, "");
+  const w = new Writer(rest.length + 16);
+  putRaw(w, rest, 0, rest.length);
+  if (undoVersion === 0) encodeStepRecord(w, { undoVersion: finishedVersion });
+  return w.view();
 }
 
 function reopen(run: Run, step: Step): void {

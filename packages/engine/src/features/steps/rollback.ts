@@ -109,6 +109,7 @@ export function forgetRollback(run: Run): void {
   findCancellation(run)?.remove();
   run.s.jobs.clearFlag(run.row, cancellingFlag);
   run.journal.hasRollback = false;
+  for (const step of allSteps(run)) step.isCancelling = false;
 }
 
 /** Returns the calls that must finish before the first undo starts. */
