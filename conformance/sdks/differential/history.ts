@@ -34,6 +34,8 @@ export interface FinishedJob {
   state: "completed" | "dead" | "cancelled";
   result?: unknown;
   error?: string;
+  /** The job's latest `STEP_CHANGED`, if its last error only says that its worker was killed or an undo has failed. */
+  hiddenError?: string;
 }
 
 export class History {

@@ -310,5 +310,7 @@ export class Trial {
 function finished(job: ListedJob | undefined): FinishedJob | undefined {
   if (!job || !finalStates.includes(job.state)) return undefined;
   const error = job.state === "completed" ? undefined : job.errors?.at(-1)?.error;
-  return { id: job.id, state: job.state as FinishedJob["state"], result: job.result, error };
+  const earlier = job.state === "dead" && /lease expired|~undo/.test(error ?? "") ? job.errors : [];
+  const hiddenError = earlier?.findLast((one) => one.error.includes("STEP_CHANGED"))?.error;
+  return { id: job.id, state: job.state as FinishedJob["state"], result: job.result, error, hiddenError };
 }

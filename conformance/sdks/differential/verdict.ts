@@ -44,7 +44,9 @@ function judgeProgram(program: Program, scenario: Scenario, history: History, pl
 
   const model = new Model(history, platform, cancelledAt !== undefined && scenario.cancel!.force);
   const setting = { maxAttempts: scenario.maxAttempts, mayBeCancelled: cancelledAt !== undefined };
-  const named = [job, ...history.children.values()].map(({ error }) => namedFailure(error, scenario)).find(Boolean);
+  const named = [job, ...history.children.values()]
+    .map(({ error, hiddenError }) => namedFailure(hiddenError ?? error, scenario))
+    .find(Boolean);
   // An error is no excuse for what has happened before it.
   const versions = [program, scenario.program];
   if (named && versions.some((version) => model.sequence(version, setting).length > 0))
@@ -175,7 +177,9 @@ function cleanupSteps(program: Program): string[] {
 }
 
 /** Returns an error without its names if it names a step, and neither the program nor the runner has caused it. */
-function namedFailure(error: string | undefined, { program, change }: Scenario): string | undefined {
+function namedFailure(text: string | undefined, { program, change }: Scenario): string | undefined {
+  // The server's warnings in front of this error can mention a child job.
+  const error = text?.replace(/^.*The job's error was: (?=(corvo: )?STEP_CHANGED)/s, "");
   // This error quotes the handler's own. It needs a branch that can catch an error, has a child, or is busy outside of steps.
   if (error?.includes("BRANCH_ABANDONED"))
     return allNodes(program).some(
