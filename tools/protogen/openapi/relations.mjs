@@ -106,12 +106,18 @@ const completes = {
 };
 
 const someObject = { type: "object" };
-/** A step's write has exactly one of these fields. */
+/** A step's write has exactly one of these fields, unless it only declares an undo. */
 const stepChanges = {
   ...every("run wait call settle", someObject),
   reserve_usd: { type: "number", exclusiveMinimum: 0 },
   ...every("begin handled cancel", { const: true }),
   skip_signal: { type: "string", minLength: 1 },
+};
+const changesWithoutUndo = {
+  ...every("run wait settle", someObject),
+  ...every("handled cancel", { const: true }),
+  skip_signal: someText,
+  call: { ...someObject, properties: { detached: { const: true } }, required: ["detached"] },
 };
 /** A child is always a new job that belongs only to its step. */
 const ofChild = {
@@ -194,7 +200,10 @@ export const relations = {
     when("keep", true, { properties: { result: { type: "null" }, agent_status: { enum: ["", null] } } }),
   ],
   StepUpdate: [oneOf({ fence: { not: zero } })],
-  StepWrite: [{ oneOf: oneOf(stepChanges).anyOf }],
+  StepWrite: [
+    { oneOf: [...oneOf(stepChanges).anyOf, { ...given("undo_key"), not: oneOf(stepChanges) }] },
+    implies(given("undo_key"), { not: oneOf(changesWithoutUndo), properties: { name: { maxLength: 250 } } }),
+  ],
   // A result counts as given even if it is `null`.
   StepOutcome: [
     implies(given("error"), { not: { required: ["result"] } }),
