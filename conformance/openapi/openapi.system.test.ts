@@ -76,6 +76,8 @@ async function checkOperation(described: Described, seed: number): Promise<void>
     body: bodySchema ? validValues(api, bodySchema, fixed) : fc.constant(undefined),
   });
   const [valid] = fc.sample(requests, { seed: seed + operations.indexOf(described), numRuns: 1 }) as Request[];
+  // Sampling can block for so long that the server closes the idle connection. This request finds that out.
+  await send("GET", "/livez", undefined).catch(() => {});
 
   const faults: string[] = [];
   const check = async (request: Request, isExpected: (answer: Answer) => boolean, what: string): Promise<void> => {
