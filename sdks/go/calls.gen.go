@@ -168,8 +168,7 @@ type PreviewRetryOptions struct {
 	// KeepSteps previews a retry that keeps the records of all other steps.
 	KeepSteps bool
 
-	// Force previews a retry that repeats work although a step that may have been meant to undo it has not
-	// completed.
+	// Force previews a retry that goes ahead although some of the job's work may not have been undone.
 	Force bool
 }
 

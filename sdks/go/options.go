@@ -220,7 +220,8 @@ func WithFromStart() CallOption { return fieldOption{"WithFromStart", "from_star
 func WithKeepSteps() CallOption { return fieldOption{"WithKeepSteps", "keep_steps", true} }
 
 // WithForce makes [Client.Cancel] stop a job with steps at once, without letting its handler undo them. For [Client.Retry],
-// it lets [WithFromStart] or [WithFromStep] repeat work although a step that may have been meant to undo it has not completed.
+// it lets [WithFromStart] or [WithFromStep] repeat work that may not have been undone. Without those options, it continues a
+// rollback without the children that have not undone their steps.
 func WithForce() CallOption { return fieldOption{"WithForce", "force", true} }
 
 // RequestIDOption is the option that [WithRequestID] returns. It is valid for new jobs and for other changes.

@@ -153,7 +153,7 @@ function randomSpec(rng: Rng, mix: Mix): Spec {
       const from = rng.oneIn(6) ? { fromStart: true } : { fromStep: rng.oneIn(2) ? rng.pick(allNames) : "" };
       const keepSteps = from.fromStep?.endsWith("1");
       const target = job("finishedWithSteps");
-      const force = Boolean(from.fromStart || from.fromStep) && !keepSteps && target.n % 2 === 0;
+      const force = !keepSteps && target.n % (from.fromStart || from.fromStep ? 2 : 7) === 0;
       return { do: "onJob", job: target, command: { verb: "retry", ...from, keepSteps, force } };
     }
     case "family": {

@@ -2450,7 +2450,7 @@ export interface PreviewRetryOptions extends CallOptions {
   fromStart?: boolean;
   /** Previews a retry that keeps the records of all other steps. */
   keepSteps?: boolean;
-  /** Previews a retry that repeats work although a step that may have been meant to undo it has not completed. */
+  /** Previews a retry that goes ahead although some of the job's work may not have been undone. */
   force?: boolean;
 }
 
@@ -2512,10 +2512,10 @@ export interface RetryJobOptions extends ChangeOptions {
    */
   keepSteps?: boolean;
   /**
-   * Lets `fromStart` or `fromStep` repeat work although a step that may have been meant to undo it has not
-   * completed. By default such a retry is rejected, so that a charge whose refund has failed is not made a
-   * second time. Set this field only if those steps undo nothing, or if their work has been done in another way.
-   * You need the permission `jobs:approve`.
+   * Lets the retry go ahead although some of the job's work may not have been undone. With `fromStart` or
+   * `fromStep`, that work is repeated, which can charge a card whose refund has failed. By itself, it continues
+   * a rollback without the children that have not undone their steps. Set it only if nothing is left to undo, or
+   * if you have undone it in another way. You need the permission `jobs:approve`.
    */
   force?: boolean;
 }

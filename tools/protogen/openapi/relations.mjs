@@ -171,10 +171,7 @@ export const relations = {
   PreviewBulkRequest: [noEmptyCondition, { properties: { filter: bulkFilter } }],
   RetryJobRequest: [
     when("from_start", true, { properties: { from_step: noText, keep_steps: { not: { const: true } } } }),
-    when("force", true, {
-      properties: { keep_steps: { not: { const: true } } },
-      anyOf: [given("from_step"), { required: ["from_start"], properties: { from_start: { const: true } } }],
-    }),
+    when("force", true, { properties: { keep_steps: { not: { const: true } } } }),
   ],
   SignalJobRequest: [
     { anyOf: [given("job_id"), { allOf: [given("queue"), given("unique_key")] }] },

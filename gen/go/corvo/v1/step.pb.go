@@ -376,9 +376,13 @@ type StepRecord struct {
 	// The step's idempotency key if the step has an undo, which runs if the job fails for good or is cancelled.
 	UndoKey string `protobuf:"bytes,39,opt,name=undo_key,json=undoKey,proto3" json:"undo_key,omitempty"`
 	// The version at which `undo_key` was set.
-	UndoVersion   uint32 `protobuf:"varint,40,opt,name=undo_version,json=undoVersion,proto3" json:"undo_version,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	UndoVersion uint32 `protobuf:"varint,40,opt,name=undo_version,json=undoVersion,proto3" json:"undo_version,omitempty"`
+	// True if the call's child has ended without undoing its steps. The job's own undos do not run until it has.
+	BlocksRollback bool `protobuf:"varint,41,opt,name=blocks_rollback,json=blocksRollback,proto3" json:"blocks_rollback,omitempty"`
+	// The version at which a rollback last updated `blocks_rollback` without changing the call's outcome.
+	ChildCheckedVersion uint32 `protobuf:"varint,42,opt,name=child_checked_version,json=childCheckedVersion,proto3" json:"child_checked_version,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *StepRecord) Reset() {
@@ -673,6 +677,20 @@ func (x *StepRecord) GetUndoKey() string {
 func (x *StepRecord) GetUndoVersion() uint32 {
 	if x != nil {
 		return x.UndoVersion
+	}
+	return 0
+}
+
+func (x *StepRecord) GetBlocksRollback() bool {
+	if x != nil {
+		return x.BlocksRollback
+	}
+	return false
+}
+
+func (x *StepRecord) GetChildCheckedVersion() uint32 {
+	if x != nil {
+		return x.ChildCheckedVersion
 	}
 	return 0
 }
@@ -1779,7 +1797,7 @@ type PreviewRetryRequest struct {
 	FromStart bool `protobuf:"varint,3,opt,name=from_start,json=fromStart,proto3" json:"from_start,omitempty"`
 	// Previews a retry that keeps the records of all other steps.
 	KeepSteps bool `protobuf:"varint,4,opt,name=keep_steps,json=keepSteps,proto3" json:"keep_steps,omitempty"`
-	// Previews a retry that repeats work although a step that may have been meant to undo it has not completed.
+	// Previews a retry that goes ahead although some of the job's work may not have been undone.
 	Force bool `protobuf:"varint,5,opt,name=force,proto3" json:"force,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
 	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
@@ -2290,8 +2308,7 @@ var File_corvo_v1_step_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_step_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfe\n" +
-	"\n" +
+	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xdb\v\n" +
 	"\n" +
 	"StepRecord\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12.\n" +
@@ -2336,7 +2353,9 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\runcancellable\x18% \x01(\bR\runcancellable\x122\n" +
 	"\x15child_undo_unfinished\x18& \x01(\bR\x13childUndoUnfinished\x12\x19\n" +
 	"\bundo_key\x18' \x01(\tR\aundoKey\x12!\n" +
-	"\fundo_version\x18( \x01(\rR\vundoVersion\"\xbe\x04\n" +
+	"\fundo_version\x18( \x01(\rR\vundoVersion\x12'\n" +
+	"\x0fblocks_rollback\x18) \x01(\bR\x0eblocksRollback\x122\n" +
+	"\x15child_checked_version\x18* \x01(\rR\x13childCheckedVersion\"\xbe\x04\n" +
 	"\tStepWrite\x12\x1d\n" +
 	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12#\n" +
 	"\rafter_version\x18\x02 \x01(\rR\fafterVersion\x12'\n" +

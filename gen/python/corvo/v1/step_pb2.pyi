@@ -114,6 +114,8 @@ class StepRecord(_message.Message):
     CHILD_UNDO_UNFINISHED_FIELD_NUMBER: _ClassVar[int]
     UNDO_KEY_FIELD_NUMBER: _ClassVar[int]
     UNDO_VERSION_FIELD_NUMBER: _ClassVar[int]
+    BLOCKS_ROLLBACK_FIELD_NUMBER: _ClassVar[int]
+    CHILD_CHECKED_VERSION_FIELD_NUMBER: _ClassVar[int]
     name: str
     kind: StepKind
     state: StepState
@@ -152,7 +154,9 @@ class StepRecord(_message.Message):
     child_undo_unfinished: bool
     undo_key: str
     undo_version: int
-    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., error_reason: _Optional[str] = ..., after_version: _Optional[int] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., signals: _Optional[_Iterable[str]] = ..., steps: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., trigger: _Optional[_Union[WaitTrigger, str]] = ..., trigger_name: _Optional[str] = ..., approved: _Optional[bool] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ..., handled_version: _Optional[int] = ..., received_version: _Optional[int] = ..., fingerprint: _Optional[str] = ..., failures: _Optional[int] = ..., max_attempts: _Optional[int] = ..., inserted: _Optional[bool] = ..., skipped_signals: _Optional[int] = ..., uncancellable: _Optional[bool] = ..., child_undo_unfinished: _Optional[bool] = ..., undo_key: _Optional[str] = ..., undo_version: _Optional[int] = ...) -> None: ...
+    blocks_rollback: bool
+    child_checked_version: int
+    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., error_reason: _Optional[str] = ..., after_version: _Optional[int] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., signals: _Optional[_Iterable[str]] = ..., steps: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., trigger: _Optional[_Union[WaitTrigger, str]] = ..., trigger_name: _Optional[str] = ..., approved: _Optional[bool] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ..., handled_version: _Optional[int] = ..., received_version: _Optional[int] = ..., fingerprint: _Optional[str] = ..., failures: _Optional[int] = ..., max_attempts: _Optional[int] = ..., inserted: _Optional[bool] = ..., skipped_signals: _Optional[int] = ..., uncancellable: _Optional[bool] = ..., child_undo_unfinished: _Optional[bool] = ..., undo_key: _Optional[str] = ..., undo_version: _Optional[int] = ..., blocks_rollback: _Optional[bool] = ..., child_checked_version: _Optional[int] = ...) -> None: ...
 
 class StepWrite(_message.Message):
     __slots__ = ()

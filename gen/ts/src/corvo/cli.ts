@@ -141,7 +141,7 @@ export const methods = {
     {"name":"from_step","kind":"text","help":["Previews a retry from this step."]},
     {"name":"from_start","kind":"bool","help":["Previews a retry from the beginning."]},
     {"name":"keep_steps","kind":"bool","help":["Previews a retry that keeps the records of all other steps."]},
-    {"name":"force","kind":"bool","help":["Previews a retry that repeats work although a step that may have been meant to undo it has not completed."]},
+    {"name":"force","kind":"bool","help":["Previews a retry that goes ahead although some of the job's work may not have been undone."]},
   ]},
   signalJob: {"routes":[{"verb":"POST","path":"/api/v1/signals","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","help":["The ID of the job."]},
@@ -349,7 +349,7 @@ export const methods = {
     {"name":"from_step","kind":"text","help":["Runs a finished job again from this step, by removing the step's record and the records of all steps that followed it.","Their functions get new idempotency keys as with {from_start}.","The job is held if the retry keeps work that the removed steps may have undone."]},
     {"name":"from_start","kind":"bool","help":["Runs a finished job again from the beginning, by removing all of its steps.","A function gets a new idempotency key if it has completed, or if the handler went on with further steps after its failure or cancellation."]},
     {"name":"keep_steps","kind":"bool","help":["Keeps the records of all steps that you do not name.","With {from_step}, only that step runs again, and not those that followed it.","Without it, the job continues after its recorded steps even if it has completed or compensated.","If the named step is a call that has not completed, it continues its child instead of starting a new one.","You need the permission jobs:approve, because the records that are kept can contradict the new result."]},
-    {"name":"force","kind":"bool","help":["Lets {from_start} or {from_step} repeat work although a step that may have been meant to undo it has not completed.","By default such a retry is rejected, so that a charge whose refund has failed is not made a second time.","Set this flag only if those steps undo nothing, or if their work has been done in another way.","You need the permission jobs:approve."]},
+    {"name":"force","kind":"bool","help":["Lets the retry go ahead although some of the job's work may not have been undone.","With {from_start} or {from_step}, that work is repeated, which can charge a card whose refund has failed.","By itself, it continues a rollback without the children that have not undone their steps.","Set it only if nothing is left to undo, or if you have undone it in another way.","You need the permission jobs:approve."]},
   ]},
   cancelJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/cancel","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},

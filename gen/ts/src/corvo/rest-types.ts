@@ -1299,6 +1299,8 @@ export interface StepRecord {
   child_undo_unfinished?: boolean;
   undo_key?: string;
   undo_version?: number;
+  blocks_rollback?: boolean;
+  child_checked_version?: number;
 }
 
 export interface UnreadSignal {

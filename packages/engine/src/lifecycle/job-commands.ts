@@ -127,7 +127,7 @@ function retry(s: State, c: Command): Refusal | undefined {
   if (isRefusal(job)) return job;
   const { row, state } = job;
   if (state === 0) return jobNotFound(job);
-  const { fromStep, fromStart } = retryOptions(c);
+  const { fromStep, fromStart, force } = retryOptions(c);
   let holdReason: string | undefined;
   if (row < 0 && isFinished(state)) {
     const refusal = revivalRefusal(s, "retried");
@@ -142,7 +142,8 @@ function retry(s: State, c: Command): Refusal | undefined {
   } else if (fromStep !== "" || fromStart) {
     const message = `Job "${job.id}" is ${jobStateNames[state]}. Only a finished job can repeat its steps, so cancel it first, with --force to keep its handler from undoing them. If it is a child job, that also fails its parent's step.`;
     return refuse("WRONG_STATE", message, { field: fromStart ? "from_start" : "from_step" });
-  } else if (
+  } else if (force) return needlessForce(job.id);
+  else if (
     state === JobState.scheduled ||
     state === JobState.retrying ||
     (!c.inBulk && (state === JobState.active || (state === JobState.held && !isHeldForReview(s, row))))
@@ -152,6 +153,11 @@ function retry(s: State, c: Command): Refusal | undefined {
   if (s.needsResponse) respondWithStatus(s.out, "retried");
   if (holdReason !== undefined) putText(s.out, RetryJobResponseTag.holdReason, holdReason || "no reason was given");
   return undefined;
+}
+
+export function needlessForce(id: string): Refusal {
+  const message = `Job "${id}" has not ended in a rollback that a child has stopped, so "force" has no effect by itself. Add "from_start" or "from_step", or remove it.`;
+  return refuse("WRONG_STATE", message, { field: "force" });
 }
 
 const retryRequest = new RetryJobRequestReader();

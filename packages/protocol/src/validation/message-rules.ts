@@ -56,12 +56,6 @@ function rule<Desc extends DescMessage>(schema: Desc, check: Rule<MessageShape<D
 /** Checks the options that `RetryJob` and `PreviewRetry` share. */
 export function retryViolation(options: { fromStep: string; fromStart: boolean; keepSteps: boolean; force: boolean }) {
   if (options.force && options.keepSteps) return conflict("force", "keep_steps");
-  if (options.force && !options.fromStart && options.fromStep === "")
-    return aboutField(
-      "INVALID_VALUE",
-      "force",
-      'has no effect by itself. Add "from_start" or "from_step", or remove it.',
-    );
   if (!options.fromStart) return undefined;
   if (options.fromStep !== "") return conflict("from_step", "from_start");
   return options.keepSteps ? conflict("keep_steps", "from_start") : undefined;

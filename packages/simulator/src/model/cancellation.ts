@@ -238,7 +238,8 @@ export function noteInterruption(job: Job): void {
 export const hasReceivedCancellation = (job: Job): boolean =>
   job.cancellation !== undefined && job.steps.some(isJobCancelled);
 
-export const isFailedUndo = (step: Step): boolean => step.errorReason === "CHILD_UNDO_FAILED";
+export const isFailedUndo = (step: Step): boolean =>
+  step.childUndoUnfinished && step.errorReason === "CHILD_UNDO_FAILED";
 
 /** Reports whether a retry could only let a job go on undoing its steps. */
 export const isUndoing = (job: Job): boolean =>

@@ -4,7 +4,15 @@ import { cancelWithJob, handledAt, isFailedUndo, staysCancelling } from "./cance
 import type { CommandOf, Outcome } from "./command.js";
 import { deadlock, failIfDeadlocked } from "./deadlocks.js";
 import { retryFinishedJob } from "./operator-verbs.js";
-import { isRollbackUnfinished, requireUndo, rollbackOf, stepsToUndo } from "./rollback.js";
+import {
+  addRollback,
+  hasUndosLeft,
+  isRollbackUnfinished,
+  isWithdrawn,
+  requireUndo,
+  rollbackOf,
+  stepsToUndo,
+} from "./rollback.js";
 import type { Job, State } from "./state.js";
 import { alignChild, changeStep, findStep, finishStep, isOpen, isUnhandledFailure, type Step } from "./steps.js";
 import { unfinishedUndos } from "./unfinished-undos.js";
@@ -14,18 +22,22 @@ import { ended } from "./workflows.js";
 export function reopenStep(state: State, job: Job, step: Step): void {
   const child = state.jobs.get(step.childJobId);
   const dormant = step.childJobId && (!child || ended(child)) ? "until leased" : undefined;
-  changeStep(state, job, step, {
-    inserted: step.inserted || isFailedUndo(step),
-    state: "open",
-    errorReason: "",
-    childUndoUnfinished: false,
-    finishedVersion: 0,
-    handledVersion: 0,
-    receivedVersion: 0,
-    failures: 0,
-    finishedAtMs: undefined,
-    dormant,
-  });
+  step.onlyChecksChild = false;
+  if (step.finishedVersion < (rollbackOf(job)?.createdVersion ?? 0) && !isWithdrawn(step))
+    changeStep(state, job, step, { state: "open", dormant });
+  else
+    changeStep(state, job, step, {
+      inserted: step.inserted || isFailedUndo(step),
+      state: "open",
+      errorReason: "",
+      childUndoUnfinished: false,
+      finishedVersion: 0,
+      handledVersion: 0,
+      receivedVersion: 0,
+      failures: 0,
+      finishedAtMs: undefined,
+      dormant,
+    });
   if (step.kind === "run") step.made = ++state.made;
   else if (!dormant) state.endings.push(() => failIfDeadlocked(state, job, step));
 }
@@ -44,25 +56,40 @@ export function continueCall(state: State, { jobId, parentId, step }: CommandOf<
   const call = parent && findStep(parent, step);
   if (!parent || !call?.dormant || call.childJobId !== jobId) return { kind: "silent" };
   const child = state.jobs.get(jobId);
-  if (!child) finishStep(state, parent, call, { state: "failed", errorReason: "CHILD_DELETED" });
-  else if (child.state === "completed") {
-    finishStep(state, parent, call, { result: child.result, childUndoUnfinished: unfinishedUndos(child).length > 0 });
-    call.childHasUndos = !call.detached && stepsToUndo(child).length > 0;
-    if (rollbackOf(parent)) requireUndo(parent, call);
-  } else if (rollbackOf(parent) && !continuesUndoing(child, {})) {
-    call.childUndoUnfinished = stepsToUndo(child).length + unfinishedUndos(child).length > 0;
-    cancelWithJob(state, parent, call);
-  } else {
-    const outcome = retryFinishedJob(state, child, { verb: "retry", jobId });
-    const errorReason = outcome === deadlock ? "DEADLOCK" : "CHILD_DEAD";
-    if (outcome.kind !== "refused") keepDelay(state, child);
-    else if (child.state === "cancelled" && parent.cancellation?.calls.includes(call))
-      cancelWithJob(state, parent, call);
-    else if (unfinishedUndos(child).length > 0)
-      finishStep(state, parent, call, { state: "failed", errorReason: "CHILD_DEAD", childUndoUnfinished: true });
-    else finishStep(state, parent, call, { state: "failed", errorReason });
+  if (child) continueChild(state, parent, call, child);
+  else {
+    const childUndoUnfinished = call.blocksRollback;
+    finishStep(state, parent, call, { state: "failed", errorReason: "CHILD_DELETED", childUndoUnfinished });
   }
   return { kind: "silent" };
+}
+
+function continueChild(state: State, parent: Job, call: Step, child: Job): void {
+  const hasSkippedUndos = child.state !== "completed" && hasUndosLeft(child);
+  const undos = {
+    childUndoUnfinished: hasSkippedUndos || unfinishedUndos(child).length > 0,
+    blocksRollback: hasSkippedUndos && !call.detached,
+  };
+  const cancel = () => cancelWithJob(state, parent, Object.assign(call, undos));
+  const retry = () => retryFinishedJob(state, child, { verb: "retry", jobId: child.id });
+  if (child.state === "completed") {
+    finishStep(state, parent, call, { result: child.result, ...undos });
+    call.childHasUndos = !call.detached && stepsToUndo(child).length > 0;
+    if (rollbackOf(parent)) requireUndo(parent, call);
+  } else if (rollbackOf(parent)) {
+    const wasUndoing = continuesUndoing(child, {});
+    const failure = { errorReason: "CHILD_UNDO_FAILED", childUndoUnfinished: true, blocksRollback: true };
+    if (call.detached || !(wasUndoing || hasSkippedUndos)) cancel();
+    else if (call.onlyChecksChild || retry().kind === "refused")
+      finishStep(state, parent, call, { state: "failed", ...failure });
+    else if (!wasUndoing) addRollback(state, child);
+  } else {
+    const outcome = retry();
+    const errorReason = outcome === deadlock && unfinishedUndos(child).length === 0 ? "DEADLOCK" : "CHILD_DEAD";
+    if (outcome.kind !== "refused") keepDelay(state, child);
+    else if (child.state === "cancelled" && parent.cancellation?.calls.includes(call)) cancel();
+    else finishStep(state, parent, call, { state: "failed", errorReason, ...undos });
+  }
 }
 
 function keepDelay(state: State, child: Job): void {

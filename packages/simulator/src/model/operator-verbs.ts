@@ -57,7 +57,7 @@ function jobVerb(state: State, command: CommandOf<PlainVerb>): Outcome {
       message: refusalText(command.verb, command.jobId, undefined),
     };
   const { verb, fromStep, fromStart } = command;
-  if ((fromStep || fromStart) && !ended(job))
+  if ((fromStep || fromStart || (verb === "retry" && command.force)) && !ended(job))
     return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
   if (verb === "retry" && job.cancellation && !ended(job) && job.state !== "retrying")
     return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };

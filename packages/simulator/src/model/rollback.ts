@@ -1,7 +1,7 @@
 // Declared undos in the model, and the rollback that runs them when a job would end as dead or cancelled.
 
 import { chargeStep } from "./budgets.js";
-import { endsWithChild, isFailedUndo, startCancelling } from "./cancellation.js";
+import { endsWithChild, startCancelling } from "./cancellation.js";
 import type { Outcome, StepWrite } from "./command.js";
 import { reopenStep } from "./continuation.js";
 import type { Job, State } from "./state.js";
@@ -22,14 +22,16 @@ import { ended } from "./workflows.js";
 export const rollbackOf = (job: Job): Step | undefined => findStep(job, "~rollback");
 export const isUndo = ({ name }: { name: string }): boolean => name.endsWith("~undo");
 export const isPartOfRollback = (step: Step): boolean => step.kind === "rollback" || isUndo(step);
-export const blocksRollback = (step: Step): boolean => isFailedUndo(step) && !step.handledVersion && !step.detached;
-const isWithdrawn = (step: Step): boolean => step.errorReason === "STEP_CANCELLED";
+export const blocksRollback = (step: Step): boolean => step.blocksRollback && !isOpen(step);
+export const isWithdrawn = (step: Step): boolean => step.errorReason === "STEP_CANCELLED";
 
 /** Returns the steps whose undos have not completed, latest first. */
 export const stepsToUndo = (job: Job): Step[] =>
   job.steps.filter(({ name, undoKey }) => undoKey && findStep(job, `${name}~undo`)?.state !== "completed").reverse();
 
-export const isRollbackUnfinished = (job: Job): boolean => rollbackOf(job) !== undefined && stepsToUndo(job).length > 0;
+export const hasUndosLeft = (job: Job): boolean =>
+  stepsToUndo(job).length > 0 || job.steps.some((one) => one.blocksRollback);
+export const isRollbackUnfinished = (job: Job): boolean => rollbackOf(job) !== undefined && hasUndosLeft(job);
 
 export const onlyDeclaresUndo = ({ undoKey, begin, call, reserveUsd }: StepWrite): boolean =>
   Boolean(undoKey) && !begin && !call && !reserveUsd;
@@ -68,6 +70,12 @@ export function rollbackAckRefusal(job: Job): Outcome | undefined {
 /** Starts a running job's rollback if it needs one, and reports whether it did. A cancelled job has no `error`. */
 export function startRollback(state: State, job: Job, error?: string): boolean {
   if (rollbackOf(job) || stepsToUndo(job).length === 0) return false;
+  job.resumes = true;
+  addRollback(state, job, error);
+  return true;
+}
+
+export function addRollback(state: State, job: Job, error?: string): void {
   const steps = inOrderOfChange(job.steps);
   const record = addStep(state, job, { name: "~rollback", afterVersion: 0, inserted: true });
   changeStep(state, job, record, { kind: "rollback", state: "completed" });
@@ -77,14 +85,13 @@ export function startRollback(state: State, job: Job, error?: string): boolean {
     chargeStep(state, job, step, undefined);
     finishStep(state, job, step, { state: "cancelled", errorReason: "STEP_CANCELLED" });
   }
-  for (const step of steps) if (step.childJobId && isWithdrawn(step) && !step.detached) reopenStep(state, job, step);
+  for (const step of steps)
+    if (step.childJobId && !step.detached && (isWithdrawn(step) || blocksRollback(step))) {
+      reopenStep(state, job, step);
+      step.onlyChecksChild = true;
+    }
   for (const step of steps) requireUndo(job, step);
-  for (const step of steps.filter(isFailedUndo))
-    if (stepsToUndo(job).every((one) => one.createdVersion < step.handledVersion))
-      changeStep(state, job, step, { handledVersion: 0, receivedVersion: 0 });
-  job.resumes = true;
   startCancelling(state, job);
-  return true;
 }
 
 /** Returns a running job to its queue if it has to roll back before it ends as cancelled, and reports whether it did. */
@@ -136,7 +143,7 @@ export function errorAfterRollback(job: Job, error: string): string {
       : "Fix the cause";
   const advice = rollbackOf(job)
     ? `The rollback has stopped, so ${left} not been undone. ${remedy}, and retry the job to continue the rollback.`
-    : `The job has ended without a rollback, so ${left} not been undone. To roll it back, retry it, cancel it while it is held, and then approve it.`;
+    : `The job has ended without a rollback, so ${left} not been undone. To roll it back, pause its queue, retry and cancel the job, and resume the queue. If the job is then held, approve it.`;
   return error ? `${advice} The last error was: ${error}` : advice;
 }
 
@@ -146,6 +153,7 @@ export function undosAllowRetry(
   { fromStep = "", fromStart = false, keepSteps = false, force = false },
 ): boolean {
   const rollback = rollbackOf(job);
+  if (force && !fromStart && !fromStep) return rollback !== undefined && job.steps.some(blocksRollback);
   if (!fromStart && (!fromStep || keepSteps)) return !rollback || (isRollbackUnfinished(job) && !fromStep);
   if (stepsToUndo(job).length > 0 && !force && (rollback || job.state === "dead")) return false;
   if (!rollback || fromStart) return true;

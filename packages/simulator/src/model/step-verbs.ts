@@ -157,6 +157,8 @@ export function addStep(state: State, job: Job, write: StepWrite, asks = true): 
   const step: Step = {
     undoKey: "",
     undoVersion: 0,
+    blocksRollback: false,
+    childCheckedVersion: 0,
     name: write.name,
     kind: kindOf(write),
     state: "open",

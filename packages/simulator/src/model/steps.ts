@@ -24,12 +24,12 @@ import { isQuestion, questionHold } from "./holds.js";
 import {
   blocksRollback,
   hasCallerWithUndo,
+  hasUndosLeft,
   isPartOfRollback,
   isRollbackUnfinished,
   isUndo,
   requireUndo,
   rollbackOf,
-  stepsToUndo,
 } from "./rollback.js";
 import type { Job, State } from "./state.js";
 import { unfinishedUndos } from "./unfinished-undos.js";
@@ -57,6 +57,8 @@ export interface Step extends StepRecord {
   childHasUndos?: boolean;
   /** Set for an open call whose child has finished or is gone. A lease of the job asks the leader to continue it. */
   dormant?: "until leased" | "requested";
+  /** Whether a rollback has reopened the call, and not a retry. */
+  onlyChecksChild?: boolean;
 }
 
 export const isOpen = (step: Step): boolean => step.state === "open";
@@ -65,9 +67,14 @@ export const findStep = (job: Job, name: string): Step | undefined => job.steps.
 
 /** Changes a step, which increases the version of the job's steps. */
 export function changeStep(state: State, job: Job, step: Step, change: Partial<Step> = {}): void {
+  const { errorReason, childError } = step;
+  const keepsOutcome = isOpen(step) && step.finishedVersion > 0 && rollbackOf(job);
   Object.assign(step, change, { version: ++job.stepsVersion });
-  if (!isOpen(step))
-    Object.assign(step, { finishedAtMs: state.nowMs, finishedVersion: step.version, dormant: undefined });
+  if (isOpen(step)) return;
+  if (keepsOutcome) {
+    Object.assign(step, { errorReason, childError, childCheckedVersion: step.version, dormant: undefined });
+    step.state = isJobCancelled(step) ? "cancelled" : "failed";
+  } else Object.assign(step, { finishedAtMs: state.nowMs, finishedVersion: step.version, dormant: undefined });
 }
 
 export const inOrderOfChange = (steps: Step[]): Step[] => steps.toSorted((a, b) => a.version - b.version);
@@ -180,8 +187,8 @@ const wasLeftOpen = (step: Step): boolean => step.state === "cancelled" && step.
 export function reportToParent(state: State, child: Job, outcome: JobOutcome, result: string, error = ""): void {
   const wasUndoing = outcome === "failed" && isUndoing(child);
   const wasRollingBack = outcome === "failed" && isRollbackUnfinished(child);
-  const hasSkippedUndos = outcome !== "succeeded" && stepsToUndo(child).length > 0;
-  const childUndoUnfinished = outcome !== "deleted" && (hasSkippedUndos || unfinishedUndos(child).length > 0);
+  const hasSkippedUndos = outcome !== "succeeded" && hasUndosLeft(child);
+  const childUndoUnfinished = hasSkippedUndos || (outcome !== "deleted" && unfinishedUndos(child).length > 0);
   const childHasUndos = outcome === "succeeded" && child.steps.some((one) => one.childHasUndos || one.undoKey);
   const errorReason = { failed: "CHILD_DEAD", cancelled: "CHILD_CANCELLED", deleted: "CHILD_DELETED" }[
     outcome as string
@@ -191,6 +198,7 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
     const step = parent?.steps.find((one) => one.childJobId === child.id && isOpen(one));
     if (!parent || !step) return;
     step.childUndoUnfinished = childUndoUnfinished;
+    step.blocksRollback = hasSkippedUndos && !step.detached;
     if (outcome === "cancelled" && parent.cancellation?.calls.includes(step)) cancelWithJob(state, parent, step);
     else if (wasRollingBack || (wasUndoing && parent.cancellation?.calls.includes(step))) {
       const childError = error.slice(0, 1024) || "The child job is dead.";
@@ -199,6 +207,7 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
         errorReason: "CHILD_UNDO_FAILED",
         childError,
         childUndoUnfinished: true,
+        blocksRollback: !step.detached,
       });
     } else finishStep(state, parent, step, errorReason ? { state: "failed", errorReason } : { result });
     step.childHasUndos = childHasUndos && !step.detached;
@@ -240,11 +249,15 @@ export function needsFromStep(job: Job): boolean {
  * Removes the steps that a retry of a finished job runs again, except that a call continues its child unless the operator
  * has asked for a new one. The signals that they had taken become unread. It returns what may need a reviewer.
  */
-export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart = false, keepSteps = false }) {
+export function rewindSteps(
+  state: State,
+  job: Job,
+  { fromStep = "", fromStart = false, keepSteps = false, force = false },
+) {
   const from = findStep(job, fromStep);
   const isRepeated = (step: Step): boolean => {
     if (rollbackOf(job) && !from && !fromStart)
-      return (isUndo(step) && step.state === "failed") || blocksRollback(step);
+      return (isUndo(step) && step.state === "failed") || (blocksRollback(step) && !force);
     // A race is decided again if its winner runs again.
     if (fromStart || (step.trigger === "step" && isRepeated(findStep(job, step.triggerName)!))) return true;
     if (from) return step === from || (!keepSteps && (follows(step, from) || isPartOfRollback(step)));
@@ -255,7 +268,9 @@ export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart =
   const work = job.steps.filter(({ kind, state }) => state === "completed" && (kind === "run" || kind === "call"));
   const continuesUndo = rollbackOf(job) ? blocksRollback : isFailedUndo;
   const isContinued = (step: Step): boolean =>
-    isCancelling ? (wasLeftOpen(step) && !isJobCancelled(step)) || continuesUndo(step) : wasLeftOpen(step);
+    isCancelling
+      ? (wasLeftOpen(step) && !isJobCancelled(step)) || (!rollbackOf(job) && isFailedUndo(step))
+      : wasLeftOpen(step);
   const runsAgain = (step: Step): boolean => isRepeated(step) || isContinued(step);
   const setbacks = (from && !keepSteps ? job.steps.filter(runsAgain) : [])
     .map(setbackVersion)
@@ -268,7 +283,12 @@ export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart =
       ?.name,
     changesCourse: job.steps.some(
       (one) =>
-        losesKey(one) || (one.state === "failed" && isRepeated(one) && !isUnhandledFailure(job, one) && !isUndo(one)),
+        losesKey(one) ||
+        (one.state === "failed" &&
+          isRepeated(one) &&
+          !followsAllHandled(job, one) &&
+          !continuesUndo(one) &&
+          !isUndo(one)),
     ),
     hasOutdatedChild: keepSteps && job.steps.some((one) => from && isUnfinishedCall(one) && follows(one, from)),
   };
@@ -285,6 +305,10 @@ export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart =
     undone.filter((step) => !continued.includes(step)),
     startsOver,
   );
+  for (const call of force ? inOrderOfChange(job.steps).filter(blocksRollback) : []) {
+    call.childCheckedVersion = call.version = ++job.stepsVersion;
+    call.blocksRollback = call.childUndoUnfinished = false;
+  }
   for (const call of continued) reopenStep(state, job, call);
   if (job.state === "completed")
     for (const step of job.steps)
@@ -357,6 +381,7 @@ export function stepsRecord({ steps, signals, generations }: Job): StepsRecord {
         settledFence: _settledFence,
         begunFence: _begunFence,
         dormant: _dormant,
+        onlyChecksChild: _onlyChecksChild,
         childError: _childError,
         childHasUndos: _childHasUndos,
         ...record

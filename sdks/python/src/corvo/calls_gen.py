@@ -1551,8 +1551,7 @@ class ClientBase(Calls):
             from_step: Previews a retry from this step.
             from_start: Previews a retry from the beginning.
             keep_steps: Previews a retry that keeps the records of all other steps.
-            force: Previews a retry that repeats work although a step that may have been meant to undo it has
-                not completed.
+            force: Previews a retry that goes ahead although some of the job's work may not have been undone.
         """
         request = step_pb2.PreviewRetryRequest(
             job_id=job_id,
@@ -1883,10 +1882,11 @@ class ClientBase(Calls):
                 steps even if it has completed or compensated. If the named step is a call that has not
                 completed, it continues its child instead of starting a new one. You need the permission
                 `jobs:approve`, because the records that are kept can contradict the new result.
-            force: Lets `from_start` or `from_step` repeat work although a step that may have been meant to
-                undo it has not completed. By default such a retry is rejected, so that a charge whose refund has
-                failed is not made a second time. Set this field only if those steps undo nothing, or if their
-                work has been done in another way. You need the permission `jobs:approve`.
+            force: Lets the retry go ahead although some of the job's work may not have been undone. With
+                `from_start` or `from_step`, that work is repeated, which can charge a card whose refund has
+                failed. By itself, it continues a rollback without the children that have not undone their steps.
+                Set it only if nothing is left to undo, or if you have undone it in another way. You need the
+                permission `jobs:approve`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -3218,8 +3218,7 @@ class SyncClientBase(SyncCalls):
             from_step: Previews a retry from this step.
             from_start: Previews a retry from the beginning.
             keep_steps: Previews a retry that keeps the records of all other steps.
-            force: Previews a retry that repeats work although a step that may have been meant to undo it has
-                not completed.
+            force: Previews a retry that goes ahead although some of the job's work may not have been undone.
         """
         return run(self._calls.preview_retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps, force=force))
 
@@ -3463,10 +3462,11 @@ class SyncClientBase(SyncCalls):
                 steps even if it has completed or compensated. If the named step is a call that has not
                 completed, it continues its child instead of starting a new one. You need the permission
                 `jobs:approve`, because the records that are kept can contradict the new result.
-            force: Lets `from_start` or `from_step` repeat work although a step that may have been meant to
-                undo it has not completed. By default such a retry is rejected, so that a charge whose refund has
-                failed is not made a second time. Set this field only if those steps undo nothing, or if their
-                work has been done in another way. You need the permission `jobs:approve`.
+            force: Lets the retry go ahead although some of the job's work may not have been undone. With
+                `from_start` or `from_step`, that work is repeated, which can charge a card whose refund has
+                failed. By itself, it continues a rollback without the children that have not undone their steps.
+                Set it only if nothing is left to undo, or if you have undone it in another way. You need the
+                permission `jobs:approve`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 

@@ -705,10 +705,10 @@ export type RetryJobRequest = Message<"corvo.v1.RetryJobRequest"> & {
   keepSteps: boolean;
 
   /**
-   * Lets `from_start` or `from_step` repeat work although a step that may have been meant to undo it has not completed.
-   * By default such a retry is rejected, so that a charge whose refund has failed is not made a second time. Set this
-   * field only if those steps undo nothing, or if their work has been done in another way. You need the permission
-   * `jobs:approve`.
+   * Lets the retry go ahead although some of the job's work may not have been undone. With `from_start` or `from_step`,
+   * that work is repeated, which can charge a card whose refund has failed. By itself, it continues a rollback without the
+   * children that have not undone their steps. Set it only if nothing is left to undo, or if you have undone it in another
+   * way. You need the permission `jobs:approve`.
    *
    * @generated from field: bool force = 124;
    */

@@ -78,6 +78,8 @@ export class StepRecordReader extends Reader {
   undoKeyStart = 0;
   undoKeyEnd = 0;
   undoVersion = -0;
+  blocksRollback = false;
+  childCheckedVersion = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -142,6 +144,8 @@ export class StepRecordReader extends Reader {
     this.undoKeyStart = 0;
     this.undoKeyEnd = 0;
     this.undoVersion = 0;
+    this.blocksRollback = false;
+    this.childCheckedVersion = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -800,6 +804,37 @@ export class StepRecordReader extends Reader {
           }
           break;
         }
+        case 41: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1048576) !== 0) this.hasUnknown = true;
+          seen |= 1048576;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.blocksRollback = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.blocksRollback = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 42: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2097152) !== 0) this.hasUnknown = true;
+          seen |= 2097152;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.childCheckedVersion = b;
+          } else {
+            this.pos = pos;
+            this.childCheckedVersion = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -849,6 +884,8 @@ export const StepRecordTag = {
   childUndoUnfinished: 304,
   undoKey: 314,
   undoVersion: 320,
+  blocksRollback: 328,
+  childCheckedVersion: 336,
 } as const;
 
 /** What `encodeStepRecord` writes. What is absent or zero is not written. */
@@ -891,6 +928,8 @@ export interface StepRecordInit {
   childUndoUnfinished?: boolean;
   undoKey?: string | Uint8Array;
   undoVersion?: number;
+  blocksRollback?: boolean;
+  childCheckedVersion?: number;
 }
 
 let startedAtOfStepRecord = 0;
@@ -953,6 +992,8 @@ export function encodeStepRecord(w: Writer, init: StepRecordInit): void {
   if (init.childUndoUnfinished !== undefined && init.childUndoUnfinished) putBool(w, 304, init.childUndoUnfinished);
   if (init.undoKey !== undefined && init.undoKey.length > 0) putStringOrBytes(w, 314, init.undoKey);
   if (init.undoVersion !== undefined && init.undoVersion !== 0) putUint32(w, 320, init.undoVersion);
+  if (init.blocksRollback !== undefined && init.blocksRollback) putBool(w, 328, init.blocksRollback);
+  if (init.childCheckedVersion !== undefined && init.childCheckedVersion !== 0) putUint32(w, 336, init.childCheckedVersion);
 }
 
 /** Reads corvo.v1.StepWrite. */

@@ -30,6 +30,8 @@ export function RetryDialog({ jobId, from = {}, onClose }: RetryDialogProps) {
   const repeated = data?.repeatedSteps ?? [];
   const having = (isCall: boolean, hasNewKey: boolean) =>
     repeated.filter(({ kind, newKey }) => (kind === StepKind.CALL) === isCall && newKey === hasNewKey);
+  const isRollingBack = data?.keptSteps.some(({ kind }) => kind === StepKind.ROLLBACK);
+  const waitsForChildUndos = isRollingBack && having(true, false).length > 0;
   return (
     <Dialog
       key={needsChoice ? "rejected" : "preview"}
@@ -57,7 +59,7 @@ export function RetryDialog({ jobId, from = {}, onClose }: RetryDialogProps) {
       ) : (
         error && <Failed error={error} />
       )}
-      {(force || field === "force") && (
+      {(force || field === "force" || waitsForChildUndos) && (
         <label className="retry-option">
           <input
             type="checkbox"
@@ -65,7 +67,7 @@ export function RetryDialog({ jobId, from = {}, onClose }: RetryDialogProps) {
             checked={force === true}
             onChange={(event) => setChoice({ ...choice, force: event.target.checked })}
           />
-          I have checked that nothing is left to undo
+          I have checked that nothing is left to undo{!fromStep && !fromStart && " in its child jobs"}
         </label>
       )}
       {data && repeated.length === 0 && <p>No recorded step will run again.</p>}

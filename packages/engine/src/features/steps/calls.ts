@@ -34,7 +34,7 @@ import { finishStep } from "./finish.js";
 import { stopListening } from "./listeners.js";
 import { addStep, changeStep, countedSize, findStep, hasRoom, hasUndo, readStep, workOfRow } from "./records.js";
 import { requireUndo } from "./rollback.js";
-import { isRollbackUnfinished, stepsToUndo } from "./rollback-records.js";
+import { hasUndosLeft, isRollbackUnfinished } from "./rollback-records.js";
 import { findJournal, findRun, orphanTable, type Run, type Step, stepsOf, stepTable, usesSteps } from "./tables.js";
 import { isUndoing } from "./undoing-children.js";
 import { recordsOf, unfinishedUndos } from "./unfinished-undos.js";
@@ -129,15 +129,15 @@ export function reportToParent(
   state: FinishedState | 0,
   change: DocumentEdit | undefined,
 ): void {
-  const serial = findCall(s, row)?.serial;
-  if (serial === undefined) return;
+  const call = findCall(s, row);
+  if (call === undefined) return;
+  const { serial } = call;
   const seq = s.jobs.seq(row);
   const text = change === undefined ? noBytes : resultOrError(state, change);
   const wasUndoing = state === JobState.dead && isUndoing(s, row);
-  const steps = state === 0 ? [] : recordsOf(s, row);
+  const steps = recordsOf(s, row);
   const wasRollingBack = state === JobState.dead && isRollbackUnfinished(steps);
-  const hasSkippedUndos = state !== JobState.completed && stepsToUndo(steps).length > 0;
-  const childUndoUnfinished = hasSkippedUndos || unfinishedUndos(steps).length > 0;
+  const undos = undosOfChild(call, state, steps);
   const childHasUndos =
     state === JobState.completed &&
     stepsOf(s, findJournal(s, row)).some((step) => step.childHasUndos || hasUndo(readStep(step)));
@@ -145,19 +145,28 @@ export function reportToParent(
     const step = stepTable.bySerial(s, serial);
     if (step === undefined) return; // The parent has finished in the same command.
     const run = findRun(s, liveJobRow(s, step.jobSeq))!;
-    if (state === JobState.cancelled && step.isCancelling) cancelWithJob(run, step, { childUndoUnfinished });
+    if (state === JobState.cancelled && step.isCancelling) cancelWithJob(run, step, undos);
     else if (wasRollingBack || (wasUndoing && step.isCancelling))
-      finishStep(run, step, {
-        ...outcomeOfChild(run, state, text),
-        errorReason: "CHILD_UNDO_FAILED",
-        childUndoUnfinished: true,
-      });
-    else finishStep(run, step, { ...outcomeOfChild(run, state, text), childUndoUnfinished });
+      finishStep(run, step, { ...outcomeOfChild(run, state, text), ...failedUndo(step) });
+    else finishStep(run, step, { ...outcomeOfChild(run, state, text), ...undos });
     if (!childHasUndos || readStep(step).detached) return;
     step.childHasUndos = true;
     if (run.journal.hasRollback) requireUndo(run, step);
   };
   defer(s, { namespace: tenantOfJob(s, row).namespace, bytes: text.length + workOfRow, rank: seq, run: finishCall });
+}
+
+/** Returns the fields of a call that say what its child, which has ended with these records, has not undone. */
+export function undosOfChild(call: Step, state: number, steps: Uint8Array[]): StepRecordInit {
+  const hasLeftUndos = state !== JobState.completed && hasUndosLeft(steps);
+  return {
+    childUndoUnfinished: hasLeftUndos || (state !== 0 && unfinishedUndos(steps).length > 0),
+    blocksRollback: hasLeftUndos && !readStep(call).detached,
+  };
+}
+
+export function failedUndo(call: Step): StepRecordInit {
+  return { errorReason: "CHILD_UNDO_FAILED", childUndoUnfinished: true, blocksRollback: !readStep(call).detached };
 }
 
 /** The child keeps its whole error, and the step gets this much of it. */

@@ -6,7 +6,7 @@ import { ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/
 import type { ContinueCallCommand } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { formatJobId, isRefusal, quoted, type Refusal, refuse } from "@corvo/protocol";
+import { formatJobId, isRefusal, quoted, type Refusal, refuse, rollbackName } from "@corvo/protocol";
 import { type AttachedValue, staleLookup } from "../../core/command.js";
 import { enter, leave } from "../../core/lists.js";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
@@ -26,14 +26,14 @@ import { archivedJob, revivalRefusal, revive } from "../../lifecycle/finished-jo
 import { isHeldForReview } from "../../lifecycle/holds.js";
 import { findTargetJob, type RetryOptions, retryOptions } from "../../lifecycle/job-commands.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
-import { alignChildLater, failed, outcomeOfChild } from "./calls.js";
+import { alignChildLater, failed, failedUndo, outcomeOfChild, undosOfChild } from "./calls.js";
 import { cancelWithJob } from "./cancellation.js";
 import { failLaterIfDeadlocked, needsChild } from "./deadlocks.js";
 import { finishStep, isAwaited } from "./finish.js";
 import { changeStep, findStep, nameOf, readStep, withoutOutcome, workOfRow } from "./records.js";
-import { requireUndo } from "./rollback.js";
-import { stepsToUndo } from "./rollback-records.js";
-import { continuesUndoing, isFailedUndo } from "./selection.js";
+import { addRollback, requireUndo } from "./rollback.js";
+import { hasUndosLeft, stepsToUndo } from "./rollback-records.js";
+import { continuesUndoing, isFailedUndo, isWithdrawn } from "./selection.js";
 import {
   continuationTable,
   endDormancy,
@@ -59,17 +59,23 @@ export function childIdOf(call: Step): string {
 /** Makes a failed or cancelled call wait for its child again. */
 export function reopenCall(run: Run, call: Step): void {
   const { s, row, journal } = run;
-  changeStep(run, call, {
-    // A replay must not wait for the steps that followed the failure before it delivers the new outcome.
-    inserted: readStep(call).inserted || isFailedUndo(readStep(call)),
-    childUndoUnfinished: false,
-    ...withoutOutcome,
-  });
+  // A replay must not wait for the steps that followed the failure before it delivers the new outcome.
+  const inserted = readStep(call).inserted || isFailedUndo(readStep(call));
+  if (isNeededByRollback(run, call)) changeStep(run, call, { state: StepState.OPEN });
+  else changeStep(run, call, { inserted, childUndoUnfinished: false, ...withoutOutcome });
   const { buf, childJobIdStart, childJobIdEnd } = readStep(call);
   call.isDormant = findJob(s, buf, childJobIdStart, childJobIdEnd, tenantOfJob(s, row)) < 0;
   call.childSeq = s.foundSeq;
   if (call.isDormant) journal.dormant++;
   else failLaterIfDeadlocked(run, call);
+}
+
+/** Reports whether a call had an error before the rollback, which the replay must get again in order to reach the later undos. */
+function isNeededByRollback(run: Run, call: Step): boolean {
+  if (!run.journal.hasRollback) return false;
+  const { createdVersion } = readStep(findStep(run, rollbackName)!);
+  const r = readStep(call);
+  return r.finishedVersion < createdVersion && !isWithdrawn(r);
 }
 
 /** Asks the leader to continue the dormant calls of a job that has just been leased. */
@@ -119,46 +125,76 @@ export function continueCall(s: State, { jobId, parentId, step }: ContinueCallCo
   s.tenant = tenantOfJob(s, parent);
   const child = findTargetJob(s, s.command);
   if (isRefusal(child) && child.reason !== "DATA_LOST") return child;
-  const remedy = `To start a new child, retry the job from the step ${quoted(step)}.`;
-  if (isRefusal(child))
-    finishStep(
-      run,
-      call,
-      failed("CHILD_DELETED", `The child job ${jobId} is damaged on disk, so its outcome is unknown. ${remedy}`),
-    );
-  else if (child.state === 0)
-    finishStep(run, call, failed("CHILD_DELETED", `The child job no longer exists. ${remedy}`));
-  else if (child.state === JobState.completed) {
-    const result = s.command.resolve(resultOf(archivedJob));
-    if (result === undefined) return staleLookup;
-    const childUndoUnfinished = unfinishedUndos(archivedOwnedRecords(stepTable, archivedJob)).length > 0;
-    call.childHasUndos =
-      !readStep(call).detached && stepsToUndo(archivedOwnedRecords(stepTable, archivedJob)).length > 0;
-    finishStep(run, call, { ...outcomeOfChild(run, JobState.completed, result), childUndoUnfinished });
-    if (call.childHasUndos && run.journal.hasRollback) requireUndo(run, call);
-  } else if (run.journal.hasRollback && !continuesUndoing(archivedJob, retryOptions(s.command))) {
-    // A rollback wants no more work from a child.
-    const steps = archivedOwnedRecords(stepTable, archivedJob);
-    cancelWithJob(run, call, { childUndoUnfinished: stepsToUndo(steps).length + unfinishedUndos(steps).length > 0 });
-  } else {
-    const refusal = revivalRefusal(s, "retried");
-    if (refusal === staleLookup || refusal?.reason === "MEMORY_FULL") return refusal;
-    // The child's own error would recommend a retry of the child, which its parent could not use.
-    const wasCancelled = child.state === JobState.cancelled;
-    const compensated = `It has compensated for ${wasCancelled ? "its cancellation" : "a failure"}.`;
-    const cause = refusal?.field === "from_step" ? compensated : refusal?.message;
-    const undos = refusal ? unfinishedUndos(archivedOwnedRecords(stepTable, archivedJob)) : [];
-    if (cause === undefined) keepDelay(s, revive(s, s.command, EventType.retried));
-    else if (wasCancelled && call.isCancelling) cancelWithJob(run, call);
-    else if (undos.length > 0)
-      finishStep(run, call, {
-        ...failed("CHILD_DEAD", `The child job cannot continue. ${adviceOnUndos(jobId, undos)}`),
-        childUndoUnfinished: true,
-      });
-    else if (refusal?.reason === "DEADLOCK") finishStep(run, call, failed("DEADLOCK", cause));
-    else finishStep(run, call, failed("CHILD_DEAD", `The child job cannot continue. ${cause} ${remedy}`));
+  if (isRefusal(child) || child.state === 0) {
+    const problem = isRefusal(child) ? `${jobId} is damaged on disk, so its outcome is unknown` : "no longer exists";
+    const outcome = failed("CHILD_DELETED", `The child job ${problem}. ${adviceOnNewChild(call)}`);
+    finishStep(run, call, { ...outcome, childUndoUnfinished: readStep(call).blocksRollback });
+    return undefined;
   }
+  const steps = archivedOwnedRecords(stepTable, archivedJob);
+  if (child.state === JobState.completed) return completeCall(run, call, steps);
+  return run.journal.hasRollback ? rollBackChild(run, call, steps) : retryChild(run, call, steps);
+}
+
+// In the next three functions, the call's child is `archivedJob`, and `steps` has its records.
+
+function completeCall(run: Run, call: Step, steps: Uint8Array[]): Refusal | undefined {
+  const result = run.s.command.resolve(resultOf(archivedJob));
+  if (result === undefined) return staleLookup;
+  const undos = undosOfChild(call, JobState.completed, steps);
+  call.childHasUndos = !readStep(call).detached && stepsToUndo(steps).length > 0;
+  finishStep(run, call, { ...outcomeOfChild(run, JobState.completed, result), ...undos });
+  if (call.childHasUndos && run.journal.hasRollback) requireUndo(run, call);
   return undefined;
+}
+
+/** A rollback wants no more work from a child, so the child runs again only to undo its steps. */
+function rollBackChild(run: Run, call: Step, steps: Uint8Array[]): Refusal | undefined {
+  const { s } = run;
+  const wasUndoing = continuesUndoing(archivedJob, retryOptions(s.command));
+  if (readStep(call).detached || !(wasUndoing || hasUndosLeft(steps))) {
+    cancelWithJob(run, call, undosOfChild(call, archivedJob.state, steps));
+    return undefined;
+  }
+  const refusal = call.onlyChecksChild ? undefined : revivalRefusal(s, "retried");
+  if (isTemporary(refusal)) return refusal;
+  if (call.onlyChecksChild || refusal !== undefined) {
+    const error = `The child job has not undone its steps. ${refusal?.message ?? ""}`.trimEnd();
+    finishStep(run, call, { state: StepState.FAILED, error, ...failedUndo(call) });
+    return undefined;
+  }
+  const row = revive(s, s.command, EventType.retried);
+  if (!wasUndoing) addRollback(findRun(s, row)!);
+  return undefined;
+}
+
+function retryChild(run: Run, call: Step, steps: Uint8Array[]): Refusal | undefined {
+  const { s } = run;
+  const refusal = revivalRefusal(s, "retried");
+  if (isTemporary(refusal)) return refusal;
+  if (refusal === undefined) {
+    keepDelay(s, revive(s, s.command, EventType.retried));
+    return undefined;
+  }
+  const undos = undosOfChild(call, archivedJob.state, steps);
+  const fail = (reason: string, error: string) => finishStep(run, call, { ...failed(reason, error), ...undos });
+  // The child's own error would recommend a retry of the child, which its parent could not use.
+  const wasCancelled = archivedJob.state === JobState.cancelled;
+  const compensated = `It has compensated for ${wasCancelled ? "its cancellation" : "a failure"}.`;
+  const cause = refusal.field === "from_step" ? compensated : refusal.message;
+  const advice = adviceOnUndos(childIdOf(call), unfinishedUndos(steps));
+  if (wasCancelled && call.isCancelling) cancelWithJob(run, call, undos);
+  else if (advice === "" && refusal.reason === "DEADLOCK") fail("DEADLOCK", cause);
+  else fail("CHILD_DEAD", `The child job cannot continue. ${advice || `${cause} ${adviceOnNewChild(call)}`}`);
+  return undefined;
+}
+
+function isTemporary(refusal: Refusal | undefined): boolean {
+  return refusal === staleLookup || refusal?.reason === "MEMORY_FULL";
+}
+
+function adviceOnNewChild(call: Step): string {
+  return `To start a new child, retry the job from the step ${quoted(nameOf(readStep(call)))}.`;
 }
 
 /** Lets a child that was cancelled before its time wait for that time again. */

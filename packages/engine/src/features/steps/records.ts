@@ -54,7 +54,7 @@ export function hasUndo(r: StepRecordReader): boolean {
 
 /** Returns the version of a finished step's latest change. */
 export function versionOf(r: StepRecordReader): number {
-  return Math.max(r.handledVersion, r.finishedVersion, r.undoVersion);
+  return Math.max(r.handledVersion, r.finishedVersion, r.undoVersion, r.childCheckedVersion);
 }
 
 export function toTimestamp(ms: number): { seconds: number; nanos: number } {
@@ -107,10 +107,12 @@ export function insertStep(run: Run, name: string, bytes: Uint8Array): Step {
 }
 
 /** Replaces some fields of a step's record. To finish a step, call `finishStep` instead. */
-export function changeStep(run: Run, step: Step, fields: StepRecordInit): void {
+export function changeStep(run: Run, step: Step, change: StepRecordInit): void {
   const { s, journal } = run;
   journal.version++;
-  stampFinish(run, fields);
+  const keepsOutcome = journal.hasRollback && step.isOpen && change.state && readStep(step).finishedVersion > 0;
+  const fields = keepsOutcome ? withEarlierOutcome(run, step, change) : change;
+  if (!keepsOutcome) stampFinish(run, fields);
   const replaced = Object.keys(fields).map((name): number => StepRecordTag[name as keyof StepRecordInit]);
   const { buf, start, end } = readStep(step);
   w.reset();
@@ -122,6 +124,13 @@ export function changeStep(run: Run, step: Step, fields: StepRecordInit): void {
   step.bytes = w.view();
   journal.lastStep = unlink(s, stepTable, journal.lastStep, step);
   append(run, step);
+}
+
+/** Closes a call that `reopenCall` has left with its outcome. Only the news about its child's undos is recorded. */
+function withEarlierOutcome({ journal }: Run, call: Step, change: StepRecordInit): StepRecordInit {
+  const { error, errorReason } = call.load();
+  const state = errorReason === "JOB_CANCELLED" ? StepState.CANCELLED : StepState.FAILED;
+  return { ...change, state, error, errorReason, childCheckedVersion: journal.version };
 }
 
 /** The fields that take a finished step's outcome away. */

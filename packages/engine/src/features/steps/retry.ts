@@ -40,7 +40,7 @@ import {
   workOfRow,
 } from "./records.js";
 import { holdForRetry, holdForRevision } from "./repetition.js";
-import { forgetRollback } from "./rollback.js";
+import { forgetRollback, giveUpBlockingChildren } from "./rollback.js";
 import { isUnfinishedWithUndo, rollbackRetryRefusal, startsOver, stepsToUndo } from "./rollback-records.js";
 import {
   continuesChild,
@@ -96,7 +96,7 @@ export function revisionRefusal(s: State, row: number, revision: Revision): Refu
   return refuse("REQUIRED", message, { field: "from_step" });
 }
 
-/** A step that ran again would get a new key, and nothing could undo its first run any more. */
+/** Rejects a revision that repeats a step before its undo has run, because the record with the key to undo would be lost. */
 function lostUndoRefusal(run: Run, { fromStep, fromStart }: Revision): Refusal | undefined {
   if (fromStep === "" && !fromStart) return undefined;
   const steps = recordsOf(run.s, run.row);
@@ -181,6 +181,7 @@ function restoreSteps(run: Run, job: ArchivedJobReader, steps: Uint8Array[], isR
   }
   for (const bytes of archivedOwnedRecords(signalTable, job)) restoreSignal(run, bytes);
   forgetInterruption(run, run.journal.version + 1);
+  if (options.force) giveUpBlockingChildren(run);
   for (const step of continued) reopen(run, step);
   if (staysCancelling(job, steps, options)) startCancelling(run);
   for (const call of continued) if (!call.isCancelling && !call.isDormant) alignChildLater(run, call);

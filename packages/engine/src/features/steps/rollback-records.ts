@@ -22,8 +22,17 @@ export const isPartOfRollback: Selection = (r) => r.kind === StepKind.ROLLBACK |
 /** Such a step may have had its effect. It is reopened to run again, because removing its record would lose its undo. */
 export const isUnfinishedWithUndo: Selection = (r) => hasUndo(r) && r.state !== StepState.COMPLETED;
 
-/** A child's failed undo stops its parent's rollback as one of its own would, unless the handler has gone on without that child. */
-export const blocksRollback: Selection = (r) => isFailedUndo(r) && r.handledVersion === 0 && !r.detached;
+/** A child that has not undone its steps stops its parent's rollback, as a failed undo of the parent would. */
+export const blocksRollback: Selection = (r) => r.blocksRollback;
+
+export function hasBlockingChild(steps: Uint8Array[]): boolean {
+  return steps.some((bytes) => blocksRollback(record.read(bytes)));
+}
+
+/** Reports whether a job or one of its finished children has undos that have not completed. */
+export function hasUndosLeft(steps: Uint8Array[]): boolean {
+  return stepsToUndo(steps).length > 0 || hasBlockingChild(steps);
+}
 
 /** Returns the names of the steps whose undos have not completed, in the order in which those run. */
 export function stepsToUndo(steps: Uint8Array[]): string[] {
@@ -35,7 +44,7 @@ export function stepsToUndo(steps: Uint8Array[]): string[] {
 }
 
 export function isRollbackUnfinished(steps: Uint8Array[]): boolean {
-  return findRollback(steps) !== undefined && stepsToUndo(steps).length > 0;
+  return findRollback(steps) !== undefined && hasUndosLeft(steps);
 }
 
 /** Returns a clause such as `step "charge" has not been undone`. */
@@ -59,7 +68,7 @@ function adviceOnRollback(steps: Uint8Array[]): string | undefined {
       : "Fix the cause";
   return findRollback(steps)
     ? `The rollback has stopped, so ${describeLeft(left)}. ${remedy}, and retry the job to continue the rollback.`
-    : `The job has ended without a rollback, so ${describeLeft(left)}. To roll it back, retry it, cancel it while it is held, and then approve it.`;
+    : `The job has ended without a rollback, so ${describeLeft(left)}. To roll it back, pause its queue, retry and cancel the job, and resume the queue. If the job is then held, approve it.`;
 }
 
 /** Returns the error with which a job dies, given that of its last attempt. */
@@ -91,8 +100,8 @@ export function rollbackRetryRefusal(id: string, steps: Uint8Array[], options: R
       "force",
     );
   if (findRollback(steps) === undefined || fromStart) return undefined;
-  if (advice !== undefined && !startsOver(options))
-    return fromStep === "" ? undefined : because(`cannot repeat a single step. ${advice}`);
+  if (hasUndosLeft(steps) && !startsOver(options))
+    return fromStep === "" ? undefined : because(`cannot repeat a single step. ${advice ?? "Retry the whole job."}`);
   const remedy = 'Use "from_start" (--from-start) to run all steps again with new keys.';
   const failed = startsOver(options) ? undefined : steps.find((bytes) => isFailedUndo(record.read(bytes)));
   if (failed !== undefined)

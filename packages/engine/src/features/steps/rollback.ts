@@ -21,7 +21,7 @@ import { chargeExecution } from "./costs.js";
 import { awaitSteps, finishStep, resumeOrWait } from "./finish.js";
 import { addStep, changeStep, findStep, hasUndo, nameOf, readStep } from "./records.js";
 import { blocksRollback, isRollbackUnfinished } from "./rollback-records.js";
-import { hasChild, isFailedUndo, isWithdrawn } from "./selection.js";
+import { hasChild, isWithdrawn } from "./selection.js";
 import { cancellationTable, findRun, type Run, type Step } from "./tables.js";
 
 /** Records that a step has an undo, unless the step has never started. */
@@ -50,8 +50,15 @@ export function startRollback(s: State, row: number, error: Uint8Array | undefin
   const run = findRun(s, row);
   if (!run?.journal.hadUndo) return undefined;
   if (run.journal.hasRollback) return "under way";
+  if (!allSteps(run).some((step) => hasUndo(readStep(step)))) return undefined;
+  s.jobs.setFlag(row, resumesAttempt);
+  addRollback(run, error);
+  return "started";
+}
+
+/** Records that a job is rolling back, and stops its steps. */
+export function addRollback(run: Run, error?: Uint8Array): void {
   const steps = allSteps(run);
-  if (!steps.some((step) => hasUndo(readStep(step)))) return undefined;
   addStep(run, rollbackName, {
     kind: StepKind.ROLLBACK,
     state: StepState.COMPLETED,
@@ -63,21 +70,15 @@ export function startRollback(s: State, row: number, error: Uint8Array | undefin
   for (const step of steps.toReversed())
     if (step.isOpen && step.kind !== StepKind.CALL)
       finishStep(run, step, { ...stopped, ...chargeExecution(run, step, undefined, {}) });
-  // The child of a call that the handler has given up may still be running, or may have completed after all.
-  for (const step of steps)
-    if (hasChild(readStep(step)) && isWithdrawn(readStep(step)) && endsWithChild(step)) reopenCall(run, step);
+  // A child that the handler has given up may still be running or may have completed, and one with undos left may have run them.
+  for (const step of steps) {
+    const r = readStep(step);
+    if (step.isOpen || !hasChild(r) || r.detached || !(isWithdrawn(r) || blocksRollback(r))) continue;
+    reopenCall(run, step);
+    step.onlyChecksChild = step.isDormant;
+  }
   for (const step of steps) if (step.childHasUndos) requireUndo(run, step);
-  // A handler may only have reported a child's failed undo. Unless the replay needs that failure to reach an undo, it still counts.
-  const lastUndo = steps.reduce(
-    (max, step) => (hasUndo(readStep(step)) ? Math.max(max, readStep(step).createdVersion) : max),
-    0,
-  );
-  for (const step of steps)
-    if (isFailedUndo(readStep(step)) && readStep(step).handledVersion > lastUndo)
-      changeStep(run, step, { state: StepState.FAILED, handledVersion: 0, receivedVersion: 0 });
-  s.jobs.setFlag(row, resumesAttempt);
   continueRollback(run);
-  return "started";
 }
 
 /** Cancels the job's children, and suspends the job for them at the end of the command. A retry comes here too. */
@@ -102,6 +103,17 @@ export function continueRollback(run: Run): void {
     resumeOrWait(run);
   };
   defer(s, { namespace: journal.namespace, run: awaitChildren });
+}
+
+/** Call this when an operator says that the work of the job's children has been undone in another way. */
+export function giveUpBlockingChildren(run: Run): void {
+  for (const step of allSteps(run))
+    if (blocksRollback(readStep(step)))
+      changeStep(run, step, {
+        blocksRollback: false,
+        childUndoUnfinished: false,
+        childCheckedVersion: run.journal.version + 1,
+      });
 }
 
 /** Call this when a revision removes the record of a job's rollback. */
@@ -130,9 +142,9 @@ export function rollbackWriteRefusal(run: Run | undefined, name: string, isFunct
   if (undone === undefined || !hasUndo(readStep(undone)))
     return refuse("STEP_CHANGED", "the job is rolling back, so only the undos of its steps can run.");
   if (findCancellation(run)?.hasStartedUndos) return undefined;
-  const failed = allSteps(run).find((step) => blocksRollback(readStep(step)));
+  const failed = allSteps(run).find((step) => !step.isOpen && blocksRollback(readStep(step)));
   if (failed === undefined) return undefined;
-  const message = `it cannot run before the child job of step ${quoted(nameOf(readStep(failed)))} has undone its steps.`;
+  const message = `it cannot run before the child job ${childIdOf(failed)} of step ${quoted(nameOf(readStep(failed)))} has undone its steps. A retry of this job lets the child do that. If it cannot, undo its work in another way, and retry this job with "force" (--force).`;
   return refuse("INVALID_VALUE", message);
 }
 

@@ -12,12 +12,13 @@ import { textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Tenant } from "../../core/tenant.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
-import type { RetryOptions } from "../../lifecycle/job-commands.js";
+import { needlessForce, type RetryOptions } from "../../lifecycle/job-commands.js";
 import { childRetryRefusal } from "./continuation.js";
 import { hasUndo, nameOf } from "./records.js";
 import {
   blocksRollback,
   findRollback,
+  hasBlockingChild,
   isPartOfRollback,
   isRollbackUnfinished,
   isUndo,
@@ -38,11 +39,12 @@ const document = new JobDocumentReader();
 /** Returns why the steps of a finished job do not allow a retry with these options. */
 export function retryRefusal(job: ArchivedJobReader, options: RetryOptions): Refusal | undefined {
   const { fromStep, fromStart, keepSteps, force } = options;
-  if (fromStep === "" && job.recordsCount === 0) return undefined;
+  if (fromStep === "" && job.recordsCount === 0 && !force) return undefined;
   const steps = archivedOwnedRecords(stepTable, job);
   const id = formatJobId(job.createdMs, job.seq);
   if (fromStep !== "" && !findRecord(steps, fromStep)) return noSuchStep(id, fromStep);
   const hasRollback = findRollback(steps) !== undefined;
+  if (force && !startsOver(options) && !(hasRollback && hasBlockingChild(steps))) return needlessForce(id);
   const ofRollback = hasRollback || job.state === JobState.dead ? rollbackRetryRefusal(id, steps, options) : undefined;
   if (ofRollback !== undefined || keepSteps || force || continuesRollback(steps, options)) return ofRollback;
   if (fromStep !== "" || fromStart) {
@@ -124,9 +126,12 @@ function findRecord(steps: readonly Uint8Array[], name: string): Uint8Array | un
 }
 
 /** Selects the steps that a retry starts afresh. Cancelled steps that it does not select continue instead. */
-export function selectRepeated(steps: Uint8Array[], { fromStep, fromStart, keepSteps }: RetryOptions): Selection {
+export function selectRepeated(
+  steps: Uint8Array[],
+  { fromStep, fromStart, keepSteps, force }: RetryOptions,
+): Selection {
   if (fromStart) return () => true;
-  if (fromStep === "") return selectUnhandledFailures(steps);
+  if (fromStep === "") return force ? isFailedOwnUndo : selectUnhandledFailures(steps);
   return keepSteps ? withLostRaces(steps, (r) => nameOf(r) === fromStep) : selectFrom(steps, fromStep);
 }
 
@@ -137,9 +142,11 @@ export function selectFrom(steps: Uint8Array[], name: string): Selection {
   return withLostRaces(steps, (r) => r.afterVersion >= from || nameOf(r) === name || isPartOfRollback(r));
 }
 
+const isFailedOwnUndo: Selection = (r) => isUndo(r) && r.state === StepState.FAILED;
+
 /** A step that started before the last handled failure stays failed, because the handler may have undone what it needs. */
 export function selectUnhandledFailures(steps: Uint8Array[]): Selection {
-  if (findRollback(steps)) return (r) => (isUndo(r) && r.state === StepState.FAILED) || blocksRollback(r);
+  if (findRollback(steps)) return (r) => isFailedOwnUndo(r) || (blocksRollback(r) && r.state !== StepState.OPEN);
   const handled = lastHandledVersion(steps);
   return withLostRaces(steps, (r) => (r.state === StepState.FAILED && r.afterVersion >= handled) || isFailedUndo(r));
 }
@@ -180,7 +187,7 @@ export function isJobCancelled(r: StepRecordReader): boolean {
 
 /** Reports whether a call's child has died while it was undoing its steps. A retry continues it even if the handler has gone on. */
 export function isFailedUndo(r: StepRecordReader): boolean {
-  return rangeIs(r.buf, r.errorReasonStart, r.errorReasonEnd, "CHILD_UNDO_FAILED");
+  return r.childUndoUnfinished && rangeIs(r.buf, r.errorReasonStart, r.errorReasonEnd, "CHILD_UNDO_FAILED");
 }
 
 /** Returns the version at which a handler went on from its job's cancellation, or Infinity. */
@@ -221,8 +228,8 @@ export function continuesUndoing(job: ArchivedJobReader, options: RetryOptions):
 /** Selects the cancelled steps that a retry continues, unless it repeats them. */
 export function selectContinued(job: ArchivedJobReader, steps: Uint8Array[], options: RetryOptions): Selection {
   if (!staysCancelling(job, steps, options)) return wasLeftOpen;
-  const continuesUndo = findRollback(steps) ? blocksRollback : isFailedUndo;
-  return (r) => (wasLeftOpen(r) && !isJobCancelled(r)) || continuesUndo(r);
+  const hasRollback = findRollback(steps) !== undefined;
+  return (r) => (wasLeftOpen(r) && !isJobCancelled(r)) || (!hasRollback && isFailedUndo(r));
 }
 
 export function isCompletedFunction(r: StepRecordReader): boolean {
@@ -262,9 +269,10 @@ export function continuesChild(r: StepRecordReader, isRepeated: Selection, optio
 /** Reports whether a retry repeats a failure that a plain retry would keep, because the handler has gone on without that step. */
 export function repeatsSettledFailure(steps: Uint8Array[], isRepeated: Selection): boolean {
   const handled = lastHandledVersion(steps);
+  const continuesUndo = findRollback(steps) ? blocksRollback : isFailedUndo;
   return steps.some((bytes) => {
     const r = record.read(bytes);
-    return r.state === StepState.FAILED && r.afterVersion < handled && isRepeated(r) && !isFailedUndo(r) && !isUndo(r);
+    return r.state === StepState.FAILED && r.afterVersion < handled && isRepeated(r) && !continuesUndo(r) && !isUndo(r);
   });
 }
 

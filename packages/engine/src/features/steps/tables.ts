@@ -45,6 +45,7 @@ export type Journal = RowIn<typeof journalTable>;
  * - `settledFence` is the fencing token of the latest lease under which a failed execution was charged.
  * - `begunFence` is the fencing token of the lease under which the step's function is running, if the worker has said so.
  * - `isDormant` marks an open call whose child has finished or is gone. See `continuation.ts`.
+ * - `onlyChecksChild` marks a dormant call that only looks at how its child has ended, because nobody has asked for a retry.
  * - `childHasUndos` marks a call whose child has completed work that it would have undone after a failure.
  * - While the job is cancelling, `isCancelling` marks a call whose child is cancelled too, and `isProtected` a step that
  *   is uncancellable or may be undoing earlier work.
@@ -57,7 +58,7 @@ export const stepTable = defineTable({
   rowsOfJob: (s, row): AnyRow[] => stepsOf(s, findJournal(s, row)),
   numbers: ["prev", "next", "jobSeq", "childSeq", "suspension", "lastListener", "settledFence", "begunFence"],
   integers: ["version", "kind", "size", "openChildren"],
-  flags: ["isOpen", "isDormant", "isCancelling", "isProtected", "childHasUndos"],
+  flags: ["isOpen", "isDormant", "onlyChecksChild", "isCancelling", "isProtected", "childHasUndos"],
 });
 export type Step = RowIn<typeof stepTable>;
 
@@ -158,7 +159,7 @@ export function startEpoch(s: State, journal: Journal): void {
 /** Call this when a step finishes, or its child runs again. */
 export function endDormancy({ s, journal }: Run, step: Step): void {
   if (!step.isDormant) return;
-  step.isDormant = false;
+  step.isDormant = step.onlyChecksChild = false;
   if (--journal.dormant === 0) continuationTable.find(s, journal.namespace, numericKey(step.jobSeq))?.remove();
 }
 
