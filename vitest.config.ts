@@ -2,10 +2,10 @@
 // folder, `npx vitest run` runs only unit tests. A smoke test or a system test runs when an argument names its file.
 import { dirname, relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { defineConfig } from "vitest/config";
+import { defineConfig, type TestUserConfig } from "vitest/config";
 import { proofSeconds, proving, scaled } from "./tools/scale.js";
 import { listTestFiles, tierOf } from "./tools/testing/tiers.mjs";
-import { goTestEnvironment } from "./tools/toolchain.mjs";
+import { goTestEnvironment, rareGarbageCollection } from "./tools/toolchain.mjs";
 
 if (Number.parseInt(process.versions.node, 10) < 24)
   throw new Error(`The tests need Node 24, but this is Node ${process.versions.node}. Run them with npx vitest.`);
@@ -16,9 +16,10 @@ const pathArguments = process.argv.slice(2).map((word) => relative(import.meta.d
 const isNamed = (file: string) =>
   pathArguments.some((path) => file.startsWith(path) && dirname(path) === dirname(file));
 
-const testFiles = listTestFiles().filter(
-  (file) => proving || tierOf(file) === "unit" || (tierOf(file) !== "proof" && isNamed(file)),
-);
+/** Each project takes time to set up, so a part of a proof says which files it needs. */
+const testFiles =
+  process.env.CORVO_PROVE_FILES?.split(",") ??
+  listTestFiles().filter((file) => proving || tierOf(file) === "unit" || (tierOf(file) !== "proof" && isNamed(file)));
 
 /**
  * Node never frees a module, so a process keeps the stopped servers of all files that it has run. With a heap of
@@ -33,12 +34,13 @@ function projects() {
   return [...groups].flatMap(([group, files]) => {
     const count = Math.ceil(files.length / filesPerProjectMax(tierOf(files[0])));
     return Array.from({ length: count }, (_, part) => ({
-      extends: true as const,
       test: {
+        ...settings,
         name: count === 1 ? group : `${group} ${part + 1}`,
         include: files.filter((_, index) => index % count === part),
         // Their `afterAll` hooks run in reverse order, so a file is cleaned up before it is measured and judged.
         setupFiles: [
+          ...(proving || process.argv.includes("run") ? ["tools/testing/load-faster.ts"] : []),
           ...(tierOf(files[0]) === "unit" ? ["tools/testing/forbid-programs.ts"] : []),
           "tools/testing/measure-file.ts",
           "server/test/clean-up-after.ts",
@@ -54,23 +56,24 @@ function projects() {
  */
 const timeoutMs = scaled(300_000, 3_900_000 + 2000 * proofSeconds, 900_000);
 
-export default defineConfig({
-  test: {
-    sequence: { setupFiles: "list" },
-    isolate: false,
-    testTimeout: timeoutMs,
-    hookTimeout: timeoutMs,
-    expect: { poll: { timeout: 60_000 } },
-    pool: "forks",
-    experimental: { viteModuleRunner: false, nodeLoader: false },
-    execArgv: ["--enable-source-maps", "--import", new URL("tools/typescript-loader.mjs", import.meta.url).href],
-    // The servers and commands that tests start reuse compiled code, which saves a fifth of each start.
-    env: {
-      ...goTestEnvironment,
-      NODE_COMPILE_CACHE: fileURLToPath(new URL("node_modules/.cache/compiled", import.meta.url)),
-    },
-    // Tests of real processes often wait, so three workers keep two cores busy.
-    maxWorkers: 3,
-    projects: projects(),
+/** Each project gets a copy of these settings, because `extends` would compile and run this file again for each one. */
+const settings = {
+  sequence: { setupFiles: "list" },
+  isolate: false,
+  testTimeout: timeoutMs,
+  hookTimeout: timeoutMs,
+  expect: { poll: { timeout: 60_000 } },
+  pool: "forks",
+  experimental: { viteModuleRunner: false, nodeLoader: false },
+  execArgv: ["--enable-source-maps", "--import", new URL("tools/typescript-loader.mjs", import.meta.url).href],
+  // The servers and commands that tests start reuse compiled code, which saves a fifth of each start.
+  env: {
+    ...goTestEnvironment,
+    ...rareGarbageCollection,
+    NODE_COMPILE_CACHE: fileURLToPath(new URL("node_modules/.cache/compiled", import.meta.url)),
   },
-});
+  // Tests of real processes often wait, so three workers keep two cores busy.
+  maxWorkers: 3,
+} satisfies TestUserConfig;
+
+export default defineConfig({ test: { ...settings, projects: projects() } });

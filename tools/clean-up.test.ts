@@ -17,7 +17,12 @@ function* helpers(folder: string): Generator<string> {
 }
 
 test("helpers of tests that share a process register no hooks when they are loaded: they would run for the first file only", () => {
-  const setUp = ["server/test/clean-up-after.ts", "tools/testing/forbid-programs.ts", "tools/testing/measure-file.ts"];
+  const setUp = [
+    "server/test/clean-up-after.ts",
+    "tools/testing/forbid-programs.ts",
+    "tools/testing/load-faster.ts",
+    "tools/testing/measure-file.ts",
+  ];
   const found = shared
     .flatMap((folder) => [...helpers(join(root, folder))])
     .filter((path) => hook.test(readFileSync(path, "utf8")));

@@ -6,7 +6,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { createRequire, registerHooks } from "node:module";
-import { basename } from "node:path";
+import { basename, dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { threadId } from "node:worker_threads";
 
@@ -57,11 +57,34 @@ function compile(path) {
   return code;
 }
 
+/** The files of a folder mostly import the same modules, so each of those is looked up only once. */
+const resolutions = new Map();
+
+function resolve(specifier, context, next) {
+  const { parentURL = "", conditions } = context;
+  if (!typescriptUrl.test(parentURL)) return next(specifier, context);
+  const key = `${dirname(parentURL)} ${conditions} ${specifier}`;
+  if (!resolutions.has(key)) {
+    const source = findSource(specifier, parentURL);
+    const { url, format } = source === undefined ? next(specifier, context) : { url: source.href };
+    resolutions.set(key, { url, format, shortCircuit: true });
+  }
+  return resolutions.get(key);
+}
+
+let isBeforeVitest = false;
+
+/**
+ * Vitest's own hook sends a message to its main process for each of our thousands of imports, which only watch mode
+ * needs. Node calls the newest hook first, so registering ours again answers those imports before Vitest sees them.
+ */
+export function resolveBeforeVitest() {
+  if (!isBeforeVitest) registerHooks({ resolve });
+  isBeforeVitest = true;
+}
+
 registerHooks({
-  resolve(specifier, context, next) {
-    const source = typescriptUrl.test(context.parentURL ?? "") ? findSource(specifier, context.parentURL) : undefined;
-    return source === undefined ? next(specifier, context) : { url: source.href, shortCircuit: true };
-  },
+  resolve,
   load(url, context, next) {
     if (!typescriptUrl.test(url)) return next(url, context);
     return { format: "module", source: compile(fileURLToPath(url)), shortCircuit: true };

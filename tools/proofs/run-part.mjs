@@ -9,6 +9,7 @@ main(async () => {
   const { tests, script } = JSON.parse(process.argv[2]);
   // Vitest's command line sets this too. Otherwise Vite sets "development", which the programs under test inherit.
   process.env.NODE_ENV = "test";
+  process.env.CORVO_PROVE_FILES = tests.map(({ file }) => file).join(",");
   const vitest = await createVitest("test", {
     watch: false,
     disableConsoleIntercept: true,
