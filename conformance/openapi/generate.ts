@@ -35,10 +35,26 @@ const formats: Record<string, string[]> = {
   timezone: ["UTC", "Europe/Madrid", "Asia/Kolkata"],
 };
 
+type ValuesOf = (schema: Schema) => Arbitrary<unknown>;
+
 /** Returns valid values of a schema. `overrides` replaces the values of fields with certain names. */
-export function validValues(api: OpenApi, given: Schema, overrides: Record<string, unknown>): Arbitrary<unknown> {
+export function validValues(api: OpenApi, schema: Schema, overrides: Record<string, unknown>): Arbitrary<unknown> {
+  // Nested filters discard thousands of values, and building a generator costs much more than drawing from it.
+  const generators = new Map<Schema, Arbitrary<unknown>>();
+  const of: ValuesOf = (inner) => {
+    if (!generators.has(inner)) generators.set(inner, buildGenerator(api, inner, of, overrides));
+    return generators.get(inner)!;
+  };
+  return of(schema);
+}
+
+function buildGenerator(
+  api: OpenApi,
+  given: Schema,
+  of: ValuesOf,
+  overrides: Record<string, unknown>,
+): Arbitrary<unknown> {
   const schema = api.resolve(given);
-  const of = (inner: Schema): Arbitrary<unknown> => validValues(api, inner, overrides);
   if ("const" in schema) return fc.constant(schema.const);
   if (schema.enum) return fc.constantFrom(...schema.enum);
   if (schema.type === undefined) return schema.anyOf ? fc.oneof(...withoutNull(schema.anyOf).map(of)) : anyJson;
@@ -54,7 +70,7 @@ const withoutNull = (alternatives: Schema[]): Schema[] => alternatives.filter(({
 function valuesOfType(
   type: string,
   schema: Schema,
-  of: (inner: Schema) => Arbitrary<unknown>,
+  of: ValuesOf,
   overrides: Record<string, unknown>,
 ): Arbitrary<unknown> {
   if (type === "boolean") return fc.boolean();
