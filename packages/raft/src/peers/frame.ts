@@ -17,7 +17,7 @@ export const bodyBytesMax = {
   raft: { [PeerLane.CONTROL]: 64 * kiB, [PeerLane.LOG]: 65 * miB },
 } as const;
 
-export type OpenLane = keyof typeof bodyBytesMax.raft;
+export type OpenLane = PeerLane.CONTROL | PeerLane.LOG;
 
 /**
  * Thrown if the other side sent something that this version does not accept at this point. The connection is then
