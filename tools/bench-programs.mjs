@@ -5,7 +5,7 @@ import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { bytecodeCache, prepare as preparePython } from "../sdks/python/environment.mjs";
 import { root, step } from "./lib.mjs";
-import { goTestEnvironment, requireGo, requirePython } from "./toolchain.mjs";
+import { requireGo, requirePython } from "./toolchain.mjs";
 
 const { install, redisServer, run } = await import("../conformance/deploy/programs.ts");
 
@@ -85,7 +85,9 @@ async function goClient(name, folder) {
 
 function go(cwd, args, variables = {}) {
   requireGo();
-  return run("go", args, { cwd, env: { ...process.env, ...goTestEnvironment, GOWORK: "off", ...variables } });
+  // The flags of the tests turn off inlining, so they apply only if a test has put them into the environment.
+  const defaults = { CGO_ENABLED: "0", GOFLAGS: "-buildvcs=false -trimpath" };
+  return run("go", args, { cwd, env: { ...defaults, ...process.env, GOWORK: "off", ...variables } });
 }
 
 async function pythonClient(name, library) {

@@ -16,16 +16,17 @@ const goFolder = join(here, "../.cache", `go-${goBin}`);
 /**
  * Every Go build of the tests uses these variables, because Go compiles everything again, including its standard
  * library, for each combination of flags. Without cgo, no C compiler is needed. With -trimpath, a copy of a module in
- * another folder finds its packages in the cache, too. Leaving out debug information makes compiling and linking faster.
+ * another folder finds its packages in the cache, too. Leaving out debug information and inlining (-l) makes compiling
+ * and linking faster.
  */
 export const goTestEnvironment = {
   CGO_ENABLED: "0",
-  GOFLAGS: "-buildvcs=false -trimpath -gcflags=all=-dwarf=false -ldflags=-w",
+  GOFLAGS: "-buildvcs=false -trimpath '-gcflags=all=-dwarf=false -l' -ldflags=-w",
 };
 
 /**
  * These variables make a program that is written in Go collect its garbage less often, which trades memory for CPU
- * time. We set them for buf and for the compilers of Go and TypeScript.
+ * time. We set them for buf, for the compilers of Go and TypeScript, and for the programs that tests start.
  */
 export const rareGarbageCollection = { GOGC: "600", GOMEMLIMIT: "1500MiB" };
 
