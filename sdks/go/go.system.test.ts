@@ -5,14 +5,12 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
 import { serveInRealTime, temporaryDirectory } from "../../server/test/harness.js";
-import { smallFilesEnv } from "../../server/test/small-files.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
 /** Runs a program of Go in a module. Its caches are those of the user, so that only the first run compiles everything. */
 async function go(module: string, ...args: string[]): Promise<void> {
-  const env = { ...process.env, ...smallFilesEnv, CORVO_BIN: `${root}/bin/corvo` };
-  const child = spawn("go", args, { cwd: resolve(root, module), env, stdio: ["ignore", "pipe", "pipe"] });
+  const child = spawn("go", args, { cwd: resolve(root, module), stdio: ["ignore", "pipe", "pipe"] });
   let output = "";
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk: Buffer) => (output += chunk));
   const code = await new Promise((closed, reject) => {
@@ -25,15 +23,10 @@ async function go(module: string, ...args: string[]): Promise<void> {
 /** Without Go, these tests are only skipped on machines of people. */
 const skipped = process.env.CI !== "true" && spawnSync("go", ["version"]).status !== 0;
 
-// `go test` also vets. The first run downloads and compiles packages, which takes minutes.
-it.skipIf(skipped)(
-  "the Go SDK passes its tests",
-  () => go("sdks/go", "test", "-count=1", "-timeout", "10m", "./..."),
-  900_000,
-);
-it.skipIf(skipped)(
-  "the Go SDK's OpenTelemetry module passes its tests",
-  () => go("sdks/go/corvootel", "test", "./..."),
+// race.system.test.ts runs the tests. The first run downloads and compiles packages, which takes minutes.
+it.skipIf(skipped).each(["sdks/go", "sdks/go/corvootel"])(
+  "%s passes go vet",
+  (module) => go(module, "vet", "./..."),
   900_000,
 );
 
