@@ -18,7 +18,7 @@ test("a file scales if it is a proof or reaches scale.ts, even through a cycle o
   expect(findScalingFiles(files, (file: string) => sources[file] ?? "")).toEqual(files.slice(0, 2));
 });
 
-test("a short proof selects random tests and those that only proofs run", () => {
+test("a short proof selects the tests that only proofs run", () => {
   const source = `
 test("ordinary", () => {});
 const helper = () => seeds([1]);
@@ -31,15 +31,16 @@ describe("group", () => {
 
     await forEachSeed([1], 1, run);
   });
+  it.runIf(shortProof)("nested", () => {});
   it.runIf(longProof)("expensive", () => seedOr(1));
 });
 `;
-  expect(findShortTitles(source)).toEqual(["kill \\(.*\\)$", "random$"]);
+  expect(findShortTitles(source)).toEqual(["kill \\(.*\\)$", "nested$"]);
 });
 
 test("every part has tests, also in its short form if it has one", () => {
   const files = findScalingFiles(listTestFiles());
-  const hasShortForm = (name: string) => parts[name].secondsMin === undefined;
+  const hasShortForm = (name: string) => !parts[name].longOnly;
   expect(partNames.filter((name: string) => selectTests(name, files, hasShortForm(name)).length === 0)).toEqual([]);
 });
 

@@ -17,7 +17,8 @@ Parts (all of them by default):
 ${partNames.map((name) => `  ${name.padEnd(12)} ${parts[name].about}`).join("\n")}
 
 Flags:
-  --short      run every part except soak, image and sdk-faults briefly and with fixed seeds
+  --short      run the tests that only proofs run, briefly and with fixed seeds, and leave out these parts:
+               ${partNames.filter((name) => parts[name].longOnly).join(", ")}
   --seconds N  roughly how many seconds each part spends on random checks, in addition to its other tests (default: 600)
   --seed N     first seed for the random checks (default: a different one each time)
   --oldest     start with the parts that have never run or have failed, and continue with those that have waited longest
@@ -25,7 +26,7 @@ Flags:
   -h, --help   show this help
 
 Examples:
-  npm run prove -- --short raft storage     run two parts as in CI
+  npm run prove -- --short raft kills       run two parts as in CI
   npm run prove -- faults --seconds 1200    inject faults for twenty minutes
   npm run prove -- --oldest --minutes 35    run what has waited longest
 
@@ -46,7 +47,7 @@ const options = {
 const shortRun = { short: true, partsAtOnce: 4, workers: 1, seconds: 10, budgetSeconds: Infinity };
 
 function planRun({ short, ...flags }, chosen) {
-  const known = partNames.filter((name) => !(short && parts[name].secondsMin));
+  const known = partNames.filter((name) => !(short && parts[name].longOnly));
   const unknown = chosen.find((name) => !known.includes(name));
   if (unknown !== undefined)
     throw new Error(`there is no ${short ? "short " : ""}part "${unknown}"; choose from ${known.join(", ")}`);
@@ -88,7 +89,7 @@ async function runPart(name, { short, seconds, seed, workers }, scalingFiles, in
   const deadline = AbortSignal.timeout((1800 + 2 * seconds) * 1000);
   try {
     const tests = selectTests(name, scalingFiles, short);
-    const script = parts[name].script ?? (short ? undefined : parts[name].longScript);
+    const script = short ? undefined : parts[name].longScript;
     const args = ["tools/proofs/run-part.mjs", JSON.stringify({ tests, script })];
     const env = {
       CORVO_PROVE_SECONDS: String(short ? seconds : secondsPerFile(tests, seconds, workers)),

@@ -39,12 +39,12 @@ export function seedOr(fixed: number): number {
 /**
  * Yields the seeds of a repeated check. An ordinary run gets the `fixed` seeds, which include every seed that has ever found
  * a bug. A proof gets those too, and then new seeds until `share` (0 to 1) of its time has passed. A short proof
- * gets exactly one more seed.
+ * gets one new seed only if there are no fixed ones.
  */
 export function* seeds(fixed: readonly number[], share = 1): Generator<number> {
   if (requestedSeed !== undefined) return yield requestedSeed;
   yield* fixed;
-  if (!proving) return;
+  if (!proving || (shortProof && fixed.length > 0)) return;
   const hasTime = startDeadline(share);
   let seed = firstProofSeed;
   do yield seed++;

@@ -6,8 +6,8 @@ import { type Amount, besides, type Fuzzed, fuzz } from "./fuzz.js";
 
 const first = seedOr(1);
 /** Until caches are full and code is compiled. */
-const warmUp: Amount = { connections: scaled(300, 2_000, 300) };
-const measured: Amount = scaled<Amount>({ connections: 300 }, { ms: proofSeconds * 1000 }, { connections: 600 });
+const warmUp: Amount = { connections: scaled(300, 2_000) };
+const measured: Amount = scaled<Amount>({ connections: 300 }, { ms: proofSeconds * 1000 });
 /** Node and V8 may remember the last object of a kind. A leak keeps dozens. */
 const keptSocketsMax = 4;
 /** Upper limit for a call of a healthy client, even on a busy machine. Only a long proof checks it. */

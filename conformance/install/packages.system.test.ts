@@ -194,7 +194,7 @@ describe.runIf(process.platform === "linux" && process.arch === "x64")("the pack
       expect(await level.result).toMatchObject({ code: 0, stderr: "" });
     });
 
-    test.runIf(proving)("starts every command", async () => {
+    test("starts every command", async () => {
       for (const { name } of commands) expect(await succeed([corvo, name, "--help"])).toContain(name);
     });
 
@@ -340,7 +340,7 @@ describe.runIf(process.platform === "linux" && process.arch === "x64")("the pack
     }, 900_000);
 
     // The tutorials above already run each of this page's commands.
-    test.runIf(proving)("on installing works", async () => {
+    test.runIf(longProof)("on installing works", async () => {
       const machine = await newMachine({ ...(await npm()), python3: python3(), go: which("go") });
       await follow("install", machine, "npm init -y; go mod init app; python3 -m venv .venv; . .venv/bin/activate");
     });

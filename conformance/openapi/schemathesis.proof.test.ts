@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { temporaryDirectory } from "../../server/test/harness.js";
 import { startProcess } from "../../server/test/process.js";
 import { Rest } from "../../server/test/rest.js";
-import { proofSeconds, seedOr, shortProof } from "../../tools/scale.js";
+import { proofSeconds, seedOr } from "../../tools/scale.js";
 import { installSchemathesis, runSchemathesis } from "./schemathesis.js";
 
 test("Schemathesis finds no difference between the server and its OpenAPI document", async () => {
@@ -20,7 +20,7 @@ test("Schemathesis finds no difference between the server and its OpenAPI docume
     keyHash: json.key_hash,
     dir,
     seed,
-    seconds: shortProof ? undefined : proofSeconds,
+    seconds: proofSeconds,
   });
   expect(passed, `CORVO_SEED=${seed}\n${report}`).toBe(true);
   expect((await rest.get("auth/keys", { "x-api-key": json.api_key })).status).toBe(200);

@@ -28,8 +28,8 @@ export interface Run {
   /** An empty directory for its output. */
   dir: string;
   seed: number;
-  /** How long it sends random requests, after those at the limits of each field. Without it, only two random requests per operation are sent. */
-  seconds: number | undefined;
+  /** How long it sends random requests, after those at the limits of each field. */
+  seconds: number;
 }
 
 /**
@@ -46,9 +46,7 @@ export async function runSchemathesis({
 }: Run): Promise<{ passed: boolean; report: string }> {
   const flags = [
     `--seed ${seed}`,
-    seconds === undefined
-      ? "--phases fuzzing --max-examples 2"
-      : `--phases examples,coverage,fuzzing --max-examples 50 --max-time ${seconds}`,
+    `--phases examples,coverage,fuzzing --max-examples 50 --max-time ${seconds}`,
     "--workers 1 --request-timeout 30 --suppress-health-check too_slow",
     "--continue-on-failure --no-shrink --no-color --warnings off --generation-database none",
   ].flatMap((line) => line.split(" "));

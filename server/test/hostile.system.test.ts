@@ -217,7 +217,7 @@ describe("malformed input changes nothing and is answered", () => {
     const methods = ["Enqueue", "EnqueueBatch", "Fetch", "FetchBatch", "Ack", "AckBatch", "Fail", "Heartbeat"].map(
       (name) => `/corvo.v1.WorkerService/${name}`,
     );
-    for (let i = 0; i < scaled(100, 5000, 200); i++) {
+    for (let i = 0; i < scaled(100, 5000); i++) {
       const bytes = Buffer.from(Array.from({ length: 1 + next(60) }, () => next(256)));
       const path = [
         ...methods,

@@ -1,11 +1,10 @@
 // The parts of `npm run prove`. Each test file that scales belongs to the first part whose `files` match its path, so the
 // last part gets all the others. A part can also have these fields:
 //
-//   script         a check outside Vitest, which runs after the part's files
-//   longScript     the same, but too expensive for a short proof
-//   secondsMin     a lower bound for --seconds; such a part has no short form
+//   longOnly       the part has no short form, because that would be too expensive or would repeat the system tests
+//   longScript     a check outside Vitest, which a long proof runs after the part's files
+//   secondsMin     a lower bound for --seconds
 //   workers        how many files run at once, if that must be fewer than usual
-//   wholeInShort   files that a short proof runs completely, in addition to the tests that selection.mjs finds
 export const parts = {
   faults: {
     about:
@@ -16,6 +15,7 @@ export const parts = {
     about: "at least 30 minutes of steady load on three real nodes, whose memory and disk use must reach a plateau",
     files: /\/soak\./,
     secondsMin: 1800,
+    longOnly: true,
   },
   space: {
     about: "a real server fills its disk with different loads, restarts and recovers (needs root on Linux)",
@@ -34,6 +34,7 @@ export const parts = {
   programs: {
     about: "2,000 generated workflows in each SDK and its test helper, which are interrupted and compared with a model",
     files: /^conformance\/sdks\/differential\//,
+    longOnly: true,
   },
   orders: {
     about: "10,000 orders on three nodes through kills, deploys, timeouts, cancellations and bulk retries",
@@ -51,7 +52,7 @@ export const parts = {
     about:
       "buildah builds the container image, which runs the chart's three nodes with mutual TLS (needs root on Debian)",
     files: /^conformance\/deploy\/image\./,
-    secondsMin: 1, // The build takes minutes, so there is no short form.
+    longOnly: true,
   },
   combined: {
     about: "two or three faults at once on three real nodes",
@@ -68,6 +69,7 @@ export const parts = {
   simulation: {
     about: "the engine against its model, and simulated clusters",
     files: /^packages\/(engine|simulator)\/|damaged-files/,
+    longOnly: true,
   },
   raft: {
     about: "consensus, scenarios on real clusters, and the test suite of etcd's Raft",
@@ -77,17 +79,18 @@ export const parts = {
   storage: {
     about: "the log, the archive, the search index, backups, and full and failing disks",
     files: /^(packages\/(storage|view)\/|server\/test\/(backup|disk|restore))/,
+    longOnly: true,
   },
   transport: {
     about: "HTTP under attack, random frames and messages, and Connect's whole conformance suite",
     files: /^(packages\/(protocol|transport)|conformance\/frames)\//,
-    wholeInShort: /^conformance\/frames\//,
-    script: "tools/conformance-connect.mjs",
+    longScript: "tools/conformance-connect.mjs",
   },
   "sdk-faults": {
     about: "the SDKs on three nodes and behind real proxies, while nodes, networks and worker processes fail",
     files: /^conformance\/sdks\/(chaos|cluster|deployments|sdks\.smoke)\./,
-    secondsMin: 60, // The system tests already run a short form of these files.
+    secondsMin: 60,
+    longOnly: true,
   },
   sdks: {
     about: "every case with every SDK on one shard and on four, the SDKs' own tests, and Go's race detector",
@@ -100,10 +103,12 @@ export const parts = {
   install: {
     about: "the executable, the packages for npm, PyPI and Go, the container image, and the tutorials",
     files: /^conformance\/install\//,
+    longOnly: true,
   },
   openapi: {
     about: "valid and invalid requests that are generated from the OpenAPI document",
     files: /^conformance\/openapi\//,
+    longOnly: true,
   },
   guides: {
     about: "the examples and commands in the guides, and clients such as grpcurl",
@@ -117,7 +122,7 @@ export const parts = {
   dashboard: {
     about: "the dashboard in a browser, in both themes and at every width",
     files: /^packages\/dashboard\//,
-    wholeInShort: /\/pages\./,
+    longOnly: true,
   },
   other: {
     about: "the demo and the CLI",

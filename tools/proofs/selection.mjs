@@ -28,17 +28,14 @@ export function findScalingFiles(testFiles, read = readSource) {
 }
 
 /**
- * Returns a pattern for the title of each test that a short proof runs: those that run only in a proof, and those that
- * take a seed from tools/scale.ts.
+ * Returns a pattern for the title of each test that a short proof runs: those that run only in a proof. CI has already
+ * run all others with their fixed seeds.
  */
 export function findShortTitles(source) {
   // The formatter indents a test's body, so the test ends before the next line that starts a statement at its level.
   const tests = source.match(/^( *)(?:test|it)[.(].*\n(?:(?:\1[ )\]}].*)?\n)*/gm) ?? [];
   return tests
-    .filter((test) =>
-      /runIf\((proving|shortProof)\)|\b(forEachSeed|seeds|seedOr|checkProperty)\(|\{ seed, numRuns/.test(test),
-    )
-    .filter((test) => !/skipIf\(proving\)|runIf\(longProof\)/.test(test))
+    .filter((test) => /runIf\((proving|shortProof)\)/.test(test))
     .map((test) => {
       const title = /(?:^ *[\w.]+|\))\(\s*(["'`])(.*?)\1,\s/.exec(test)?.[2];
       if (title === undefined) throw new Error(`The title of this test must be a string literal:\n${test}`);
@@ -52,7 +49,7 @@ export function selectTests(name, scalingFiles, short) {
   return scalingFiles
     .filter((file) => partNames.find((part) => parts[part].files.test(file)) === name)
     .flatMap((file) => {
-      if (!short || isProofFile(file) || parts[name].wholeInShort?.test(file)) return { file };
+      if (!short || isProofFile(file)) return { file };
       const titles = findShortTitles(readSource(file));
       return titles.length === 0 ? [] : { file, titles };
     });

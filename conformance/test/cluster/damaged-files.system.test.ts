@@ -188,7 +188,7 @@ async function run(core: WebAssembly.Module, seed: number): Promise<number> {
 test("a member with a damaged file goes on or joins again, and no job is lost", async () => {
   const core = await WebAssembly.compile(readFileSync(coreUrl));
   const sum = { seeds: 0, damages: 0, rejoined: 0 };
-  await forEachSeed(scaled([1], [1, 2], [1]), 1, async (seed) => {
+  await forEachSeed(scaled([1], [1, 2]), 1, async (seed) => {
     sum.rejoined += await run(core, seed);
     sum.damages += damagesPerSeed;
     sum.seeds++;

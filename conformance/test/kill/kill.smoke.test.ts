@@ -6,7 +6,7 @@ import { awaitErasure, crash, examineDirectory } from "./crashes.js";
 import { History } from "./history.js";
 import { generator } from "./random.js";
 
-const killsPerSeed = scaled(3, 10, 3);
+const killsPerSeed = scaled(3, 10);
 
 test("after kill -9 at random moments, every acknowledged job is there exactly once", async () => {
   let [kills, jobs] = [0, 0];

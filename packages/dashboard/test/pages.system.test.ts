@@ -1,6 +1,5 @@
 import type { Page } from "playwright-core";
 import { beforeAll, expect, it } from "vitest";
-import { scaled } from "../../../tools/scale.js";
 import { moved, routes } from "../src/routes.js";
 import { navigation } from "../src/shell/navigation.js";
 import { expectAccessible, open } from "./browser.js";
@@ -76,12 +75,12 @@ it.each(routes.map(([pattern]) => pattern))("/ui/%s loads without a fault and is
   const { page, faults } = await open(ui + (examples[pattern] ?? pattern));
   await page.getByRole("heading", { level: 1 }).waitFor();
   await page.waitForFunction(() => document.querySelector("[aria-busy=true]") === null);
-  await expectAccessible(page, { bothThemes: pattern === "" });
+  await expectAccessible(page, { bothThemes: true });
   expect.soft(await cutOff(page)).toEqual([]);
   expect(await moving(page, "no-preference")).not.toEqual([]);
   expect(await moving(page, "reduce")).toEqual([]);
   // These are the widths of a small laptop, of 200 % zoom, of a phone, and of 400 % zoom.
-  for (const width of scaled([320], [1024, 720, 390, 320])) await expectFits(page, width);
+  for (const width of [1024, 720, 390, 320]) await expectFits(page, width);
   expect(faults).toEqual([]);
 });
 

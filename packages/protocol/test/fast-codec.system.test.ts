@@ -143,7 +143,7 @@ describe(`fast codec and protobuf-es, ${messages.length} messages`, () => {
 
   test("random soups and their mutations", async () => {
     // Seed 1 found that an unknown field in a map entry was not skipped.
-    await forEachSeed(scaled([1], [1, 2, 3], [1]), 0.5, (seed) => {
+    await forEachSeed(scaled([1], [1, 2, 3]), 0.5, (seed) => {
       const dice = new Dice(seed);
       for (let i = 0; i < rounds; i++) {
         const { desc } = messages[i % messages.length];

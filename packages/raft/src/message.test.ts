@@ -51,7 +51,7 @@ describe("frames", () => {
         expect(() => decodeFrame(Uint8Array.from([...frame, 0]))).toThrow(MalformedFrame);
         expect(() => decodeFrame(Uint8Array.from([2, ...frame.subarray(1)]))).toThrow("version 2, expected 1");
       }),
-      { seed, numRuns: scaled(10, 100, 10) },
+      { seed, numRuns: scaled(10, 100) },
     );
   });
 
@@ -64,7 +64,7 @@ describe("frames", () => {
           expect(error).toBeInstanceOf(MalformedFrame);
         }
       }),
-      { seed, numRuns: scaled(500, 20_000, 2000) },
+      { seed, numRuns: scaled(500, 20_000) },
     );
   });
 

@@ -330,8 +330,8 @@ test.each([
 ] as const)("ended by %s while it takes the snapshot, a member comes back and catches up", (error, firstInTest) =>
   withSeed(seedOr(2), async (seed) => {
     // A proof tries every disk operation. An ordinary run tries every sixteenth, and different ones for the two errors.
-    let change = scaled(firstInTest, 1, firstInTest + 1);
-    while (await endedAt(seed, change, error)) change += scaled(16, 1, 16);
+    let change = scaled(firstInTest, 1);
+    while (await endedAt(seed, change, error)) change += scaled(16, 1);
     expect(change).toBeGreaterThan(11); // archive, snapshot, its name, the new log
   }),
 );

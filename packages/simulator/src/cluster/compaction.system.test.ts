@@ -85,7 +85,7 @@ async function run(seed: number): Promise<void> {
   let isOver = false;
   const kinds =
     founders === 1 ? (["kill", "power", "stop"] as const) : (["kill", "power", "stop", "blackout", "cut"] as const);
-  void new Nemesis(cluster).run(scaled(10, 30, 10), kinds).then(() => (isOver = true));
+  void new Nemesis(cluster).run(scaled(10, 30), kinds).then(() => (isOver = true));
   const work = async (): Promise<void> => {
     while (!isOver || client.deleted.size < 30)
       await world.sleep(world.rng.pick([5, 20, 100])).then(() => client.step());

@@ -10,7 +10,7 @@ import { ClusterRun } from "./run.js";
  * The remainders of a seed choose the number of first nodes and the speed of the disks. An ordinary run has each number and
  * each speed, and a proof has all combinations. With seed 12, several nodes need a copy of a snapshot.
  */
-const fixedSeeds = scaled([3, 4, 12, 14], [1, 2, 3, 4, 8, 12], [3, 4, 12, 14]);
+const fixedSeeds = scaled([3, 4, 12, 14], [1, 2, 3, 4, 8, 12]);
 /** Clients with flow control make a run slower, so an ordinary run adds them only to this run. */
 const flowSeed = 3;
 

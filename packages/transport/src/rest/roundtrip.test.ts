@@ -32,7 +32,7 @@ import { planOf } from "./plan.js";
 const decoder = new JsonToProto(scanJsonValue);
 const encoder = new ProtoToJson();
 const seed = seedOr(1);
-const numRuns = scaled(10, 2000, 30);
+const numRuns = scaled(10, 2000);
 
 /** A message with every type of field, singular, optional, repeated and in maps. */
 function everyKind(): DescMessage {

@@ -69,7 +69,7 @@ describe("envelopes", () => {
           expect(reader.held).toBe(0);
         },
       ),
-      { seed: seedOr(1), numRuns: scaled(100, 10_000, 500) },
+      { seed: seedOr(1), numRuns: scaled(100, 10_000) },
     );
   });
 
