@@ -50,7 +50,10 @@ export class CombinedLoad {
   private readonly workflows: Workflow[] = [];
   private readonly flow: FlowClients;
   private readonly rng: Rng;
-  /** The clients wait for this before each request, so a load that stays paused needs no cleanup. */
+  /**
+   * Its promise is pending while the load is paused, and every client awaits it before sending a request. A waiting client
+   * holds no timer, so a test can end the load by pausing it for good.
+   */
   private gate = Promise.withResolvers<void>();
 
   /** The load is paused at first. */

@@ -73,7 +73,10 @@ export const damagedJobPrefix = "The job's data on the server's disk is damaged"
 export class LazyValues {
   /** The values that the record's properties would read. */
   readonly ranges: ValueRange[] = [];
-  /** Whether a value that cannot be read is empty and sets the record's `unreadable`. Otherwise, using its property throws. */
+  /**
+   * Decides what happens when you read a property, such as `payload`, whose value is damaged on disk. By default, the read
+   * throws. If this is true, it returns empty bytes, and the error message goes into the record's `unreadable` field.
+   */
   toleratesDamage = false;
 
   constructor(
