@@ -89,6 +89,12 @@ test.each<[JobFilter, string]>([
     expect(page({ filter, sort, order }).seqs, `${sort} ${order}`).toEqual(expected(where, sort, order, 5));
 });
 
+test("the summaries also spare a search the rows of a state that has few jobs", () => {
+  const before = visits;
+  expect(page({ filter: { queuePrefix: "new.5", states: ["dead", "cancelled"], priority: "high" } }).seqs).toEqual([]);
+  expect(visits - before).toBeLessThan(20);
+});
+
 test.each(orders)("cursors lead to every match once, also past empty pages (%s %s)", (sort, order) => {
   // This filter needs a scan, because the summaries know nothing about an error's text.
   const filter = { errorContains: "out", tags: [live], createdBefore: 24_000, createdAfter: 3000 };

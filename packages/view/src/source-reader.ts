@@ -61,7 +61,7 @@ export class SourceReader {
       if (after !== undefined && sign > 0) low = Math.max(low, Math.floor(after.seq) + 1);
       if (after !== undefined && sign < 0) high = Math.min(high, Math.ceil(after.seq) - 1);
       yield* source.seek === undefined ? this.prepare(limit)(low, high) : this.bySequence(low, high);
-    } else if (source.summarizedState === undefined) yield* this.prepare(limit, after)(low, high);
+    } else if (!source.sortsByBlock) yield* this.prepare(limit, after)(low, high);
     else
       do after = yield* this.byKey(limit ?? sortedAtOnce, after);
       while (after !== undefined && limit === undefined);

@@ -24,6 +24,8 @@ export interface Source {
   seek?(end: "min" | "max", bound: string): Condition;
   /** The state of all rows, if the table `blocks` summarizes them. */
   summarizedState?: number;
+  /** Whether there are so many rows that a sort should read them by their summaries instead of all at once. */
+  sortsByBlock?: boolean;
 }
 
 /** Facts about a queue in the view. */
@@ -116,7 +118,11 @@ function stateSource(scope: Scope, state: number): Source {
     ? ["jobs j NOT INDEXED", "1"]
     : ["jobs j INDEXED BY jobs_state", `j.state = ${state} AND ${indexedStateCondition("j.state")}`];
   const source = valueSource({ table, seq: "j.seq", condition: plain(sql) }, { ...scope, states: [state] });
-  if (jobs > fewRows && finishedStates.includes(state)) source.summarizedState = state;
+  if (finishedStates.includes(state)) {
+    // Even a few jobs are worth skipping, because in a long history each of them is on another page of the file.
+    source.summarizedState = state;
+    source.sortsByBlock = jobs > fewRows;
+  }
 
   const queues = chosen.length <= fewQueues ? chosen : chosen.filter(({ counts }) => counts[state] > 0);
   const from = "jobs j INDEXED BY jobs_queue";
