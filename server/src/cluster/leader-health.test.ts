@@ -18,6 +18,7 @@ const healthy = { diskFull: false, slowestSyncUs: 0 };
 let drained: number[] = [];
 let lagging: number[] = [];
 let idleShare = 1;
+let longestDelayMs = 0;
 let handed: string[] = [];
 let health: LeaderHealth;
 
@@ -26,6 +27,7 @@ beforeEach(() => {
   Object.assign(syncs, { syncMsLast: 1, syncMsSum: 0, syncs: 0, syncingSinceMs: undefined });
   handed = [];
   idleShare = 1;
+  longestDelayMs = 0;
   drained = [];
   lagging = [];
   health = new LeaderHealth({
@@ -37,7 +39,7 @@ beforeEach(() => {
       },
     },
     syncs,
-    idleShare: () => idleShare,
+    mainThread: { measure: () => ({ idleShare, longestDelayMs }) },
     isDrained: (id) => drained.includes(id),
     hasCaughtUp: (id) => !lagging.includes(id),
     followers: () => (state.leads ? [2, 3] : undefined),
@@ -140,7 +142,9 @@ test("an unhealthy leader does not hand over to a drained node", () => {
 /** Returns a function that lets seconds pass in which the syncs of this node and its followers take these times. */
 function disks(resigned = false) {
   const counters = [syncs, { syncs: 0, syncMsSum: 0 }, { syncs: 0, syncMsSum: 0 }];
-  const followers = counters.slice(1).map((one) => new SyncSpeed(one, () => 1));
+  const followers = counters
+    .slice(1)
+    .map((one) => new SyncSpeed(one, { measure: () => ({ idleShare: 1, longestDelayMs: 0 }) }));
   return (count: number, syncMs: [own: number, second: number, third: number]): void => {
     for (let i = 0; i < count; i++) {
       nowMs += 1000;
@@ -185,8 +189,16 @@ test.each<[string, number, [number, number, number]]>([
 
 test("a leader stays if its syncs look slow because its main thread is busy", () => {
   idleShare = 0.05;
+  longestDelayMs = 300;
   disks()(100, [600, 2, 2]);
   expect(handed).toEqual([]);
+});
+
+test("a saturated leader hands over if the delays of its main thread cannot explain its slow syncs", () => {
+  idleShare = 0;
+  longestDelayMs = 80;
+  disks()(20, [600, 2, 2]);
+  expect(handed).toEqual(["2: its disk is far slower than those of the other nodes"]);
 });
 
 test("a slow leader does not hand back to nodes that have just resigned", () => {

@@ -4,7 +4,7 @@ import type { PeerReport } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
 import type { Clock } from "@corvo/protocol";
 import type { Peers } from "@corvo/raft";
 import type { LogCounters, SpaceReserve } from "@corvo/storage";
-import { SyncSpeed } from "./sync-speed.js";
+import { type MainThread, SyncSpeed, watchEventLoop } from "./sync-speed.js";
 
 const checkMs = 1000;
 /** A fault must last this long, because a shorter one costs less than a leader change. */
@@ -29,8 +29,8 @@ export interface LeaderHealthOptions {
   peers: Pick<Peers, "isConnected" | "isCalledBy">;
   space: Pick<SpaceReserve, "pressure">;
   syncs: Pick<LogCounters, "syncMsLast" | "syncMsSum" | "syncs" | "syncingSinceMs">;
-  /** See `SyncSpeed`. By default, the event loop of this process is measured. */
-  idleShare?: () => number;
+  /** By default, the event loop of this process is measured. */
+  mainThread?: MainThread;
   /** Returns the IDs of the other voters, or undefined unless this node leads. */
   followers: () => readonly number[] | undefined;
   handOver: (to: number, why: string) => void;
@@ -50,7 +50,8 @@ export class LeaderHealth {
   private readonly cancel: () => void;
 
   constructor(private readonly options: LeaderHealthOptions) {
-    this.speed = new SyncSpeed(options.syncs, options.idleShare);
+    const { mainThread = watchEventLoop() } = options;
+    this.speed = new SyncSpeed(options.syncs, mainThread);
     let cancel = (): void => {};
     const later = (): void => {
       cancel = options.clock.after(checkMs, () => {
@@ -59,7 +60,10 @@ export class LeaderHealth {
       });
     };
     later();
-    this.cancel = () => cancel();
+    this.cancel = () => {
+      cancel();
+      mainThread.stop?.();
+    };
   }
 
   stop(): void {
