@@ -30,7 +30,8 @@ export const backup: CommandSpec = {
     },
     {
       flags: "--allow-stale",
-      description: "save the node's data even if it cannot catch up with a leader; the file may then lack recent jobs",
+      description:
+        "save the node's data even if it cannot catch up with a leader or repair its damaged records; the file may then lack jobs",
     },
   ],
   notes: [
@@ -55,10 +56,10 @@ export const backup: CommandSpec = {
     });
     if (path === "-") {
       for await (const part of response as AsyncIterable<Buffer>) session.io.stdout(part);
-      return warnAboutDamage(session);
+      return checkForDamage(session, flags);
     }
     const bytes = await saveDownload(session, path, response as AsyncIterable<Buffer>);
-    await warnAboutDamage(session);
+    await checkForDamage(session, flags);
     if (session.object({ path, format, bytes })) return;
     if (session.output === "name") session.line(path);
     else session.success(`Backup written: ${path} (${bytes} bytes)`);
@@ -67,8 +68,11 @@ export const backup: CommandSpec = {
   },
 };
 
-/** Says which damaged records the backup lacks. The response had already begun when the server found them. */
-async function warnAboutDamage(session: Session): Promise<void> {
+/**
+ * Says which damaged records the backup lacks. The response had already begun when the server found them. It fails only if
+ * a more complete backup is possible, because one lost job must not stop the backups of all others.
+ */
+async function checkForDamage(session: Session, flags: Flags): Promise<void> {
   // The key may not be allowed to read the status, and the backup itself has succeeded.
   const response = await session.client.get("/api/v1/cluster/status").catch(() => undefined);
   const status = response?.body as GetClusterStatusResponse | undefined;
@@ -78,6 +82,14 @@ async function warnAboutDamage(session: Session): Promise<void> {
     lost_job_ids = [],
   } = status?.nodes?.find(({ self }) => self)?.archive ?? {};
   if (damaged_records + lost_records === 0) return;
+  if (damaged_records > 0 && flags.allowStale !== true)
+    throw new Failure(
+      exitCodes.failed,
+      `the backup was written, but lacks ${plural(damaged_records, "damaged record")} that the server has not repaired yet`,
+      {
+        hint: "run corvo doctor and take another backup after the repair, or add --allow-stale to accept such a backup",
+      },
+    );
   const jobs = lost_job_ids.length > 0 ? ` (${lost_job_ids.join(", ")})` : "";
   session.note(
     `warning: the backup lacks ${plural(damaged_records + lost_records, "damaged record")}${jobs}. Keep your earlier backups, and run corvo doctor.`,
