@@ -74,6 +74,19 @@ test("doctor names each flag that differs between nodes, and the value that appl
   expect(out).toContain("--durable is true on a, false on b; each node uses its own value");
 });
 
+test("doctor measures the time until a disk is full with the server's clock", async () => {
+  const nodes = [{ id: "a", disk_forecast: { full_at: new Date(Date.now() + 20.5 * 3_600_000) } }];
+  server.on("GET /api/v1/cluster/status", 200, { status: "healthy", leader_id: "a", nodes });
+  const { out } = await corvo("doctor", { nowMs: () => Date.now() + 5 * 86_400_000 });
+  expect(out).toContain("will be full in about 20h");
+});
+
+test("doctor does not repeat the findings about disks for the queues", async () => {
+  const items = ["disk", "archive"].map((kind) => ({ kind, message: "something is wrong" }));
+  server.on("POST /api/v1/live", 200, { state: { attention: { items } } });
+  expect((await corvo("doctor")).out).toContain("no queue needs attention");
+});
+
 test.each([
   [30, /ok +tls +the certificates of a are valid until/],
   [1, /warn +tls +a certificate of a expires in/],

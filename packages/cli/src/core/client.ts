@@ -25,6 +25,8 @@ export interface ApiResponse<Body = unknown> {
   text: string;
   /** The parsed body. Parsing can change numbers, so payloads and fencing tokens must be taken from `text`. */
   readonly body: Body;
+  /** The `Date` header, which has the time on the server's clock. */
+  date?: string;
 }
 
 export interface ClientOptions {
@@ -397,7 +399,7 @@ function waitForDrain(request: ClientRequest): Promise<void> {
 async function readResponse(response: IncomingMessage): Promise<ApiResponse> {
   const chunks: Buffer[] = [];
   for await (const chunk of response) chunks.push(chunk);
-  return responseOf(Buffer.concat(chunks), response.statusCode);
+  return Object.assign(responseOf(Buffer.concat(chunks), response.statusCode), { date: response.headers.date });
 }
 
 /** Wraps a body as a response. Commands also use it to print data that they have assembled themselves. */

@@ -22,14 +22,19 @@ interface Health {
   reason?: string;
 }
 
-export async function clusterChecks(session: Session, status: GetClusterStatusResponse): Promise<Finding[]> {
+/** `serverNowMs` is the time on the server's clock, to which its forecasts refer. */
+export async function clusterChecks(
+  session: Session,
+  status: GetClusterStatusResponse,
+  serverNowMs: number,
+): Promise<Finding[]> {
   const { nodes = [], groups = [] } = status;
   const ofNodes = await Promise.all(nodes.map(async (node) => nodeChecks(node, await healthOf(session, node, status))));
   const findings = [leadership(status), ...ofNodes.flat(), ...nodes.flatMap(archiveChecks)];
   if (groups.length > 0 && status.leader_id) findings.push(shards(groups));
   findings.push(...(status.setting_differences ?? []).map(differentSetting));
   findings.push(...nodes.flatMap((node) => certificate(node, session.io.nowMs())));
-  findings.push(...nodes.flatMap((node) => diskForecast(node, session.io.nowMs())));
+  findings.push(...nodes.flatMap((node) => diskForecast(node, serverNowMs)));
   if (status.raft_nosync)
     findings.push(
       warn(
@@ -217,7 +222,9 @@ function differentSetting({ flag, values, effective }: SettingDifference): Findi
   return warn(
     "settings",
     `--${flag} is ${ofNodes.join(", ")}; ${effective ? `the cluster uses ${effective}` : "each node uses its own value"}`,
-    "give all nodes the same value, and restart the ones that you change, one at a time",
+    new Set(Object.values(values)).size === 1
+      ? `removing a flag never shortens retention, so restart each node with --${flag} and the period that you want`
+      : "give all nodes the same value, and restart the ones that you change, one at a time",
     "docs/operations/troubleshooting.md#settings-differ-between-nodes",
   );
 }

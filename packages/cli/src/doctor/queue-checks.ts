@@ -53,7 +53,10 @@ async function inNamespace(session: Session, headers: Headers): Promise<Finding[
 
 function attentionFindings({ kind, message = "", jobs }: Attention): Finding[] {
   switch (kind) {
-    case "node": // the checks of the cluster say more
+    // The checks of the cluster say more about these.
+    case "node":
+    case "disk":
+    case "archive":
       return [];
     case "storage":
       return [

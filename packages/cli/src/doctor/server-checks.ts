@@ -25,7 +25,11 @@ export async function serverChecks(
 ): Promise<{ findings: Finding[]; reached: boolean }> {
   const { client } = session;
   // The status comes first, because it is the only response for which a node does not wait for a leader.
-  const status = await orFailure(session, async () => (await client.call("getClusterStatus")).body);
+  const response = await orFailure(session, () =>
+    client.call("getClusterStatus").then(({ body, date }) => ({ body, date })),
+  );
+  const { body: status, date = "" } = response instanceof Failure ? { body: response } : response;
+  const serverNowMs = Date.parse(date) || session.io.nowMs();
   if (status instanceof Failure && (!(status instanceof ServerError) || status.status === 503)) {
     // The client reports only the failure of the last server that it has tried.
     const whyNot = async (server: string): Promise<Failure | undefined> =>
@@ -41,7 +45,7 @@ export async function serverChecks(
   }
   if (!(status instanceof Failure) && status.leader_id === "")
     return {
-      findings: [ok("server", `${client.server} answers`), ...(await clusterChecks(session, status))],
+      findings: [ok("server", `${client.server} answers`), ...(await clusterChecks(session, status, serverNowMs))],
       reached: true,
     };
 
@@ -49,7 +53,7 @@ export async function serverChecks(
   if (!(await reach(session, version, findings))) return { findings, reached: false };
   findings.push(...(await access(session)));
   if (status instanceof Failure) findings.push(warn("cluster", status.message, status.hint ?? "corvo whoami"));
-  else findings.push(...(await clusterChecks(session, status)));
+  else findings.push(...(await clusterChecks(session, status, serverNowMs)));
   findings.push(
     ...(await queueChecks(session, status instanceof Failure ? [] : status.groups)),
     ...(await disk(session)),
