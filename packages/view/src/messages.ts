@@ -1,5 +1,6 @@
 // The messages between the main thread and the search index's threads.
 
+import type { ArchivePlace, ArchiveRange } from "@corvo/storage";
 import type { CountQuery } from "./count.js";
 import type { JobFilter } from "./filter.js";
 import type { PageQuery } from "./search.js";
@@ -9,7 +10,7 @@ import type { FeedPart, LogPosition, Progress } from "./store.js";
 /** The requests to the writing thread, and its response to each. */
 export interface WriterCalls {
   /** Opens an existing file. If it cannot be used, the response says why, and the file is closed again. */
-  open(request: { path: string; owner: string }): Progress | { fault: string };
+  open(request: { path: string; owner: string }): (Progress & { skipped: ArchiveRange[] }) | { fault: string };
   /** Creates an empty file. */
   create(request: { path: string; owner: string }): null;
   /** `index` is set if the parts end an interval. `logBytes` is the size of SQLite's write-ahead log. */
@@ -20,6 +21,10 @@ export interface WriterCalls {
   };
   /** See `ViewStore.rowsAfter`. */
   list(request: { after: number; max: number }): Float64Array;
+  /** Records that the jobs in these damaged ranges of the archive are missing. */
+  skip(request: readonly ArchiveRange[]): null;
+  /** See `ViewStore.finishedJobsIn`. */
+  locate(request: readonly ArchiveRange[]): { seq: number; place: ArchivePlace }[];
   /** Marks a new file as complete, after its first interval. */
   ready(request: null): null;
   /** Removes a part of what deleted jobs have left in the database. The response says whether any is left. */

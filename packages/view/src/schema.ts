@@ -5,7 +5,7 @@ import type BetterSqlite3 from "better-sqlite3";
 export type Db = BetterSqlite3.Database;
 
 /** Incremented with each change of the tables. A file of another version is rebuilt. */
-export const schemaVersion = 17;
+export const schemaVersion = 18;
 
 /**
  * The table `jobs` has one row per job in any state. `seq` is also the order of creation, and times are Unix
@@ -13,6 +13,7 @@ export const schemaVersion = 17;
  * nearly half of that even for a job without such a value. Values that few jobs have and that never change are found
  * through `tags` (see `pairsOfJob`). No table has payloads: `segment`, `position` and `reference` say where they are
  * (see `PayloadLocation`). `words` and `unindexed` belong to `TextIndex`, and `blocks` to `BlockWriter`.
+ * `skipped` has the damaged ranges of the archive whose jobs are missing from the index.
  */
 const tables = `
 CREATE TABLE facts(name TEXT PRIMARY KEY, value) WITHOUT ROWID;
@@ -56,6 +57,7 @@ CREATE TABLE blocks(first INTEGER, state INTEGER, priorities INTEGER, has_errors
   priority_min INTEGER, priority_max INTEGER, attempt_min INTEGER, attempt_max INTEGER, started_min INTEGER, started_max INTEGER,
   completed_min INTEGER, completed_max INTEGER, expires_min INTEGER, expires_max INTEGER, PRIMARY KEY(first, state)) WITHOUT ROWID;
 CREATE VIRTUAL TABLE words USING fts5(terms, content='', contentless_delete=1, detail=none, tokenize=ascii);
+CREATE TABLE skipped(segment INTEGER, "offset" INTEGER, "end" INTEGER);
 CREATE TABLE unindexed(seq INTEGER PRIMARY KEY, is_unreadable INTEGER NOT NULL);
 `;
 

@@ -13,6 +13,7 @@ import {
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { HoldListSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
+import type { ArchiveRange } from "@corvo/storage";
 import type BetterSqlite3 from "better-sqlite3";
 import { agentText } from "./agent.js";
 import { BlockWriter } from "./blocks.js";
@@ -125,6 +126,24 @@ export class ViewStore {
       reached: { index: fact(db, "reachedIndex"), term: fact(db, "reachedTerm") },
       queues: [...this.names.keys()],
     };
+  }
+
+  /** The damaged ranges of the archive whose jobs are missing from the tables. */
+  get skipped(): ArchiveRange[] {
+    return this.db.prepare("SELECT * FROM skipped").all() as ArchiveRange[];
+  }
+
+  addSkipped(ranges: readonly ArchiveRange[]): void {
+    const insert = this.db.prepare("INSERT INTO skipped VALUES(?, ?, ?)");
+    for (const { segment, offset, end } of ranges) insert.run(segment, offset, end);
+  }
+
+  /** Lists the finished jobs whose records start in a range of the archive. */
+  finishedJobsIn({ segment, offset, end }: ArchiveRange): { seq: number; place: ArchivePlace }[] {
+    const sql = `SELECT seq, position FROM jobs INDEXED BY jobs_record WHERE queue IN (SELECT serial FROM queues)
+      AND state IN (${[JobState.completed, JobState.dead, JobState.cancelled]}) AND segment = ? AND position >= ? AND position < ?`;
+    const rows = this.db.prepare(sql).raw().all(segment, offset, end) as number[][];
+    return rows.map(([seq, position]) => ({ seq, place: { segment, offset: position } }));
   }
 
   /** Lists up to `max` rows after a sequence, in the form that `ViewFeed.packStale` takes. */

@@ -6,7 +6,7 @@ import { chmodSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { ArchivePlace, Engine, ViewFeed } from "@corvo/engine";
 import { type Clock, failpoint } from "@corvo/protocol";
-import type { ArchiveStore } from "@corvo/storage";
+import type { ArchiveRange, ArchiveStore } from "@corvo/storage";
 import type { CountQuery } from "./count.js";
 import { currentPayloads } from "./current-payloads.js";
 import { readCursor } from "./cursor.js";
@@ -158,8 +158,20 @@ export class View {
       await this.callWriter("close", null);
       return "the index has changes that the log has lost";
     }
+    for (const { segment } of opened.skipped) this.incompleteSegments.add(segment);
+    if (await this.hasReadableJob(opened.skipped)) {
+      await this.callWriter("close", null);
+      return "the index lacks jobs that were damaged, and are readable again";
+    }
     this.reused = { ...opened, path };
     return undefined;
+  }
+
+  private async hasReadableJob(ranges: readonly ArchiveRange[]): Promise<boolean> {
+    for (const { segment, offset, end } of ranges)
+      for await (const _ of this.options.archive.recordsBetween({ segment, offset }, { segment, offset: end }))
+        return true;
+    return false;
   }
 
   /** Call this after an entry was applied. It schedules the next write. */
@@ -302,13 +314,26 @@ export class View {
   async segmentRepaired(segment: number): Promise<void> {
     await this.rebuilding?.catch(() => {});
     if (!this.incompleteSegments.has(segment) || this.isSuspended || this.stopping) return;
-    this.incompleteSegments.clear();
     await this.rebuild().catch(() => {}); // A failed rebuild is logged and tried again.
+  }
+
+  /**
+   * Lists the finished jobs whose records start in these ranges of the archive. Resolves to undefined if the index may lack
+   * some of them, or has not caught up within `waitMs`.
+   */
+  async finishedJobsIn(ranges: readonly ArchiveRange[], waitMs: number) {
+    if (this.failed || !(await this.whenSeen(this.options.engine.appliedIndex, waitMs))) return undefined;
+    if (this.state !== "ready" || ranges.some(({ segment }) => this.incompleteSegments.has(segment))) return undefined;
+    return this.callWriter("locate", ranges);
   }
 
   private async sendArchived(from: ArchivePlace, to: ArchivePlace): Promise<void> {
     let chunks: Parameters<ViewFeed["packArchived"]>[0] = [];
-    const onDamaged = ({ segment }: ArchivePlace) => void this.incompleteSegments.add(segment);
+    const skipped: ArchiveRange[] = [];
+    const onDamaged = (range: ArchiveRange): void => {
+      skipped.push(range);
+      this.incompleteSegments.add(range.segment);
+    };
     for await (const { place, bytes } of this.options.archive.recordsBetween(from, to, { onDamaged })) {
       this.feed.packArchived(chunks, place, bytes);
       if (chunks.length < 3) continue;
@@ -316,6 +341,7 @@ export class View {
       chunks = [];
     }
     if (chunks.length > 0) await this.apply(chunks);
+    if (skipped.length > 0) await this.callWriter("skip", skipped);
   }
 
   private async apply(chunks: readonly { buffer: ArrayBuffer; used: number }[]): Promise<void> {
@@ -556,6 +582,7 @@ export class View {
     for (const file of old) if (!this.open || file.path !== this.readers.path) removeView(file.path);
     mkdirSync(directory, { recursive: true, mode: directoryMode });
     await this.callWriter("create", { path, owner });
+    this.incompleteSegments.clear();
     failpoint("view-opened");
     const index = this.options.engine.appliedIndex;
     this.feed.beginAll();

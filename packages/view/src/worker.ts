@@ -86,7 +86,7 @@ function write(): void {
       const found = open(path, owner);
       if (typeof found === "string") return { fault: found };
       store = found;
-      return store.progress;
+      return { ...store.progress, skipped: store.skipped };
     },
     create({ path, owner }) {
       store = make(path, owner);
@@ -104,6 +104,11 @@ function write(): void {
       return { index, buffers: parts.map((part) => part.buffer), logBytes: logBytesOf(db) };
     },
     list: ({ after, max }) => opened().rowsAfter(after, max),
+    skip(ranges) {
+      opened().addSkipped(ranges);
+      return null;
+    },
+    locate: (ranges) => ranges.flatMap((range) => opened().finishedJobsIn(range)),
     ready() {
       opened().ready();
       indexer.written(0);
