@@ -2993,7 +2993,8 @@ func decodeDiskUsage(message *corvov1.DiskUsage) (value DiskUsage) {
 	return value
 }
 
-// SettingDifference is a server flag whose value differs between the nodes of a cluster.
+// SettingDifference is a server flag whose value differs between the nodes of a cluster, or a retention flag
+// that no node has any more, and whose last value therefore still applies.
 type SettingDifference struct {
 	// Flag is the name of the flag without its leading dashes, such as `retention-dead`.
 	Flag string

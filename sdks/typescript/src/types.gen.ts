@@ -641,7 +641,10 @@ export interface DiskUsage {
   reservedBytes: number;
 }
 
-/** A server flag whose value differs between the nodes of a cluster. */
+/**
+ * A server flag whose value differs between the nodes of a cluster, or a retention flag that no node has any
+ * more, and whose last value therefore still applies.
+ */
 export interface SettingDifference {
   /** The name of the flag without its leading dashes, such as `retention-dead`. */
   flag: string;

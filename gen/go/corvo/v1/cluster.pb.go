@@ -429,7 +429,8 @@ func (x *GetClusterStatusResponse) GetLogIndex() uint64 {
 	return 0
 }
 
-// A server flag whose value differs between the nodes of a cluster.
+// A server flag whose value differs between the nodes of a cluster, or a retention flag that no node has any more,
+// and whose last value therefore still applies.
 type SettingDifference struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the flag without its leading dashes, such as `retention-dead`.

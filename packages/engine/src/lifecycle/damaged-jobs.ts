@@ -88,3 +88,35 @@ export function isWrittenOff(s: State, bytes: Uint8Array, { segment, offset }: A
   const cohort = s.archive.cohorts.find(queue, state, segment, offset);
   return cohort !== undefined && s.deleted.has(-seq, cohort.id);
 }
+
+/** Returns the sequences of the jobs that `deleteLostJob` has deleted, and whose bytes a cohort may still count. */
+export function writtenOffJobs(s: State): Set<number> {
+  const current = [...s.deleted.negated()].filter(({ cohort }) => s.archive.markedCohorts.has(cohort));
+  return new Set(current.map(({ seq }) => seq));
+}
+
+/** Returns the segments in which the `writtenOffJobs` can have values. */
+export function writtenOffSegments(s: State): Set<number> {
+  const ids = new Set([...s.deleted.negated()].map(({ cohort }) => cohort));
+  const segments = new Set<number>();
+  for (const cohort of ids.size > 0 ? allCohorts(s) : [])
+    if (ids.has(cohort.id)) for (const segment of s.archive.ledgerOf(cohort).bySegment.keys()) segments.add(segment);
+  return segments;
+}
+
+/** Returns the segments with the records of all finished jobs that can have a value in this segment. */
+export function segmentsReferringTo(s: State, segment: number): Set<number> {
+  const segments = new Set<number>();
+  for (const cohort of allCohorts(s)) {
+    const { bySegment } = s.archive.ledgerOf(cohort);
+    if (!bySegment.has(segment)) continue;
+    // A job's record always comes after its values.
+    for (let number = Math.max(segment, cohort.segment); number <= cohort.endSegment; number++)
+      if (bySegment.has(number)) segments.add(number);
+  }
+  return segments;
+}
+
+function* allCohorts(s: State): Iterable<Cohort> {
+  for (const queue of s.queues.bySerial.values()) yield* s.archive.cohorts.allOf(queue);
+}

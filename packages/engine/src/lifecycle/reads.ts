@@ -32,7 +32,14 @@ import {
 } from "../core/tenant.js";
 import { hasValueAt, referencesOfJob, referencesOfRecord } from "../core/values.js";
 import type { ViewFeed } from "../core/view-feed.js";
-import { hasNewerRecord, isWrittenOff, possibleCohorts } from "./damaged-jobs.js";
+import {
+  hasNewerRecord,
+  isWrittenOff,
+  possibleCohorts,
+  segmentsReferringTo,
+  writtenOffJobs,
+  writtenOffSegments,
+} from "./damaged-jobs.js";
 import { type Explanation, explain } from "./explain.js";
 import { textBytes } from "./fetch.js";
 import { holdsOf } from "./holds.js";
@@ -465,6 +472,21 @@ export class JobReads {
     return isWrittenOff(this.state, bytes, place);
   }
 
+  /** Returns the sequences of the jobs that were deleted while no node could read them, and whose bytes still count. */
+  writtenOffJobs(): Set<number> {
+    return writtenOffJobs(this.state);
+  }
+
+  /** Returns the segments in which the `writtenOffJobs` can have values. */
+  writtenOffSegments(): Set<number> {
+    return writtenOffSegments(this.state);
+  }
+
+  /** Returns the segments with the records of all finished jobs that can have a value in this segment. */
+  segmentsReferringTo(segment: number): Set<number> {
+    return segmentsReferringTo(this.state, segment);
+  }
+
   /** Returns the values to which an archive record refers, whether or not the record is current. */
   valuesOfRecord(bytes: Uint8Array): readonly ValueReference[] {
     return referencesOfRecord(this.state, bytes);
@@ -564,6 +586,13 @@ export class JobReads {
   get archiveUsage(): { unfinishedBytes: number; finishedBytes: number } {
     const { unfinishedBytes, finishedBytes } = this.state.archive;
     return { unfinishedBytes, finishedBytes };
+  }
+
+  /** The server's retention periods as a leader last logged them. `generalMs` is the value of `--retention`. */
+  get loggedRetention(): { generalMs: number; completedMs: number; deadMs: number; cancelledMs: number } {
+    const { generalMs, keepMs } = this.state.archive.defaults;
+    const [completedMs, deadMs, cancelledMs] = keepMs;
+    return { generalMs, completedMs, deadMs, cancelledMs };
   }
 
   /** Lists the queues that have finished jobs, with the size of those jobs, their average retention and their size limit. */

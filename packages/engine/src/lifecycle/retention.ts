@@ -10,7 +10,7 @@ import { command, internalCommand, respond } from "../core/feature.js";
 import { always, type NeededRecord } from "../core/hooks.js";
 import { existingQueue, getOrCreateQueue, recordState } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { cohortsPerLimit } from "../core/tables/archive.js";
+import { cohortsPerLimit, type ServerRetentionSettings } from "../core/tables/archive.js";
 import { decode } from "../core/tables/bytes.js";
 import {
   type Cohort,
@@ -23,6 +23,7 @@ import { EventType } from "../core/tables/event-types.js";
 import { type Ledger, notShared } from "../core/tables/ledgers.js";
 import type { Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
+import { writtenOffSegments } from "./damaged-jobs.js";
 
 const { method } = StorageService;
 
@@ -89,8 +90,9 @@ function purge(s: State, request: PurgeCommand): number[] {
   const endedBeforeMs = Number(request.endedBeforeMs);
   if (endedBeforeMs > 0) deletion.removeOldest(s.queues.bySerial.values(), (cohort) => cohort.newestMs < endedBeforeMs);
   if (request.retention !== undefined) {
-    const { completedMs, deadMs, cancelledMs, maxBytes, shardMaxBytes } = request.retention;
-    setDefaults(s, { keepMs: [completedMs, deadMs, cancelledMs].map(Number), maxBytes: Number(maxBytes) });
+    const { generalMs, completedMs, deadMs, cancelledMs, maxBytes, shardMaxBytes } = request.retention;
+    const keepMs = [completedMs, deadMs, cancelledMs].map(Number);
+    setDefaults(s, { generalMs: Number(generalMs), keepMs, maxBytes: Number(maxBytes) });
     expire(s, deletion);
     for (const queue of archive.purgeIndex.queuesAboveLimit())
       while (queue.finishedBytes > queue.retention.maxBytes) deletion.remove(queue, archive.oldestCohort(queue)!);
@@ -134,7 +136,7 @@ function releaseSegments(s: State, mustErase: boolean): void {
   // Only an erasure acts on possible garbage, because an open ledger can make every new segment look like garbage.
   const garbage = mustErase ? archive.openGarbageBytes : offset - (archive.usageOf(segment)?.bytesMax ?? 0);
   const isWorthwhile = garbage === offset || garbage >= Math.max(offset / 2, archive.segmentBytesMax / 4);
-  if (garbage > 0 && (mustErase || isWorthwhile)) {
+  if (garbage > 0 ? mustErase || isWorthwhile : mustErase && writtenOffSegments(s).has(segment)) {
     s.change();
     archive.seal();
     s.hash.mix(Hashed.purged, 0, archive.next.segment);
@@ -147,13 +149,13 @@ function releaseSegments(s: State, mustErase: boolean): void {
   archive.mayHaveUnused = true;
 }
 
-function setDefaults(s: State, settings: RetentionSettings): void {
-  const { keepMs, maxBytes } = s.archive.defaults;
-  if (settings.maxBytes === maxBytes && settings.keepMs.every((ms, i) => ms === keepMs[i])) return;
+function setDefaults(s: State, settings: ServerRetentionSettings): void {
+  const [before, numbers] = [s.archive.defaults, settings].map((one) => [...one.keepMs, one.maxBytes, one.generalMs]);
+  if (numbers.every((number, i) => number === before[i])) return;
   s.change();
   s.archive.defaults = settings;
   for (const queue of s.queues.bySerial.values()) s.archive.purgeIndex.changed.add(queue);
-  for (const number of [...settings.keepMs, settings.maxBytes]) s.hash.mix(Hashed.retention, 0, number);
+  for (const number of numbers) s.hash.mix(Hashed.retention, 0, number);
 }
 
 /** Deletes the cohorts whose retention has passed, unless a feature still needs one of their records. */

@@ -1086,7 +1086,8 @@ def decode_disk_usage(message: cluster_pb2.DiskUsage) -> DiskUsage:
 
 @dataclass(frozen=True, slots=True)
 class SettingDifference:
-    """A server flag whose value differs between the nodes of a cluster.
+    """A server flag whose value differs between the nodes of a cluster, or a retention flag that no node has any
+    more, and whose last value therefore still applies.
 
     Attributes:
         flag: The name of the flag without its leading dashes, such as `retention-dead`.

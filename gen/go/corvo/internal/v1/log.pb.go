@@ -829,6 +829,8 @@ type ServerRetention struct {
 	MaxBytes uint64 `protobuf:"varint,4,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
 	// The part of `max_bytes` that this shard may use now.
 	ShardMaxBytes uint64 `protobuf:"varint,5,opt,name=shard_max_bytes,json=shardMaxBytes,proto3" json:"shard_max_bytes,omitempty"`
+	// The value of `--retention`, which applies to each state without a flag of its own.
+	GeneralMs     uint64 `protobuf:"varint,6,opt,name=general_ms,json=generalMs,proto3" json:"general_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -894,6 +896,13 @@ func (x *ServerRetention) GetMaxBytes() uint64 {
 func (x *ServerRetention) GetShardMaxBytes() uint64 {
 	if x != nil {
 		return x.ShardMaxBytes
+	}
+	return 0
+}
+
+func (x *ServerRetention) GetGeneralMs() uint64 {
+	if x != nil {
+		return x.GeneralMs
 	}
 	return 0
 }
@@ -1464,13 +1473,15 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x12EraseQuotesCommand\x12\x19\n" +
 	"\bjob_seqs\x18\x01 \x03(\x04R\ajobSeqs\x12&\n" +
 	"\x0ffirst_event_seq\x18\x02 \x01(\x04R\rfirstEventSeq\x12#\n" +
-	"\raudit_serials\x18\x03 \x03(\x04R\fauditSerials\"\xdb\x01\n" +
+	"\raudit_serials\x18\x03 \x03(\x04R\fauditSerials\"\x84\x02\n" +
 	"\x0fServerRetention\x12+\n" +
 	"\fcompleted_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\vcompletedMs\x12!\n" +
 	"\adead_ms\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x06deadMs\x12+\n" +
 	"\fcancelled_ms\x18\x03 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\vcancelledMs\x12\x1b\n" +
 	"\tmax_bytes\x18\x04 \x01(\x04R\bmaxBytes\x12&\n" +
-	"\x0fshard_max_bytes\x18\x05 \x01(\x04R\rshardMaxBytes:\x06\x9a\xb5\x18\x02\b\x01\"]\n" +
+	"\x0fshard_max_bytes\x18\x05 \x01(\x04R\rshardMaxBytes\x12'\n" +
+	"\n" +
+	"general_ms\x18\x06 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tgeneralMs:\x06\x9a\xb5\x18\x02\b\x01\"]\n" +
 	"\vPurgeResult\x12\x1c\n" +
 	"\tcompleted\x18\x01 \x01(\x04R\tcompleted\x12\x12\n" +
 	"\x04dead\x18\x02 \x01(\x04R\x04dead\x12\x1c\n" +

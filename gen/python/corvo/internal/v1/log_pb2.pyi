@@ -168,12 +168,14 @@ class ServerRetention(_message.Message):
     CANCELLED_MS_FIELD_NUMBER: _ClassVar[int]
     MAX_BYTES_FIELD_NUMBER: _ClassVar[int]
     SHARD_MAX_BYTES_FIELD_NUMBER: _ClassVar[int]
+    GENERAL_MS_FIELD_NUMBER: _ClassVar[int]
     completed_ms: int
     dead_ms: int
     cancelled_ms: int
     max_bytes: int
     shard_max_bytes: int
-    def __init__(self, completed_ms: _Optional[int] = ..., dead_ms: _Optional[int] = ..., cancelled_ms: _Optional[int] = ..., max_bytes: _Optional[int] = ..., shard_max_bytes: _Optional[int] = ...) -> None: ...
+    general_ms: int
+    def __init__(self, completed_ms: _Optional[int] = ..., dead_ms: _Optional[int] = ..., cancelled_ms: _Optional[int] = ..., max_bytes: _Optional[int] = ..., shard_max_bytes: _Optional[int] = ..., general_ms: _Optional[int] = ...) -> None: ...
 
 class PurgeResult(_message.Message):
     __slots__ = ()

@@ -308,7 +308,8 @@ export const GetClusterStatusResponseSchema: GenMessage<GetClusterStatusResponse
   messageDesc(file_corvo_v1_cluster, 1);
 
 /**
- * A server flag whose value differs between the nodes of a cluster.
+ * A server flag whose value differs between the nodes of a cluster, or a retention flag that no node has any more,
+ * and whose last value therefore still applies.
  *
  * @generated from message corvo.v1.SettingDifference
  */

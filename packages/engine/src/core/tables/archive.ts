@@ -53,6 +53,11 @@ export interface SegmentUsage {
   revision: number;
 }
 
+export interface ServerRetentionSettings extends RetentionSettings {
+  /** The value of `--retention`. The engine only stores it, for a later server that lacks the flag. */
+  generalMs: number;
+}
+
 /** Even with a retention of zero, a job stays this long, so that a caller who waits for it can read its result. */
 const keepMsMin = 1000;
 /** A retention period is divided into this many cohorts, so a job expires at most 0.5 % late. */
@@ -83,7 +88,11 @@ export class Archive {
   /** The position of the next record. */
   readonly next: ArchivePlace = { segment: 1, offset: 0 };
   /** The server's retention settings, as the leader last logged them. Its `maxBytes` is for all queues together. */
-  defaults: RetentionSettings = { keepMs: finishedStates.map(() => limits.retentionMsDefault), maxBytes: 0 };
+  defaults: ServerRetentionSettings = {
+    generalMs: limits.retentionMsDefault,
+    keepMs: finishedStates.map(() => limits.retentionMsDefault),
+    maxBytes: 0,
+  };
   lastCohortId = 0;
   /** The log time of the first deletion since the last request for erasure, or 0 if there has been none. */
   deletedSinceMs = 0;
@@ -306,6 +315,7 @@ export class Archive {
       erasureIndex,
       staleMarks,
       defaults.maxBytes,
+      defaults.generalMs,
       ...defaults.keepMs,
     ];
     for (const { number, liveBytes } of this.segments.values()) saved.push(number, liveBytes);
@@ -314,11 +324,11 @@ export class Archive {
 
   /** Restores what `save` has returned, after everything else, and recomputes the totals from all queues. */
   restore(
-    [lastCohortId, deletedSinceMs, deletions, erasureIndex, staleMarks, maxBytes, ...rest]: number[],
+    [lastCohortId, deletedSinceMs, deletions, erasureIndex, staleMarks, maxBytes, generalMs, ...rest]: number[],
     queues: Queue[],
   ): void {
     Object.assign(this, { lastCohortId, deletedSinceMs, deletions, erasureIndex, staleMarks });
-    this.defaults = { keepMs: rest.splice(0, finishedStates.length), maxBytes };
+    this.defaults = { generalMs, keepMs: rest.splice(0, finishedStates.length), maxBytes };
     for (let i = 0; i < rest.length; i += 2) this.segments.set(rest[i], { number: rest[i], liveBytes: rest[i + 1] });
     for (const { number, liveBytes } of this.segments.values())
       if (liveBytes === 0 && number !== this.next.segment) this.unused.add(number);

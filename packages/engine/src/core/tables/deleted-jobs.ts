@@ -58,6 +58,15 @@ export class DeletedJobs extends Pages {
     this.setInt(row, bitsAt + (bit >>> 5), this.int(row, bitsAt + (bit >>> 5)) | (1 << (bit & 31)));
   }
 
+  /** Yields the tombstones that were added under a negated sequence number, each with its positive number. */
+  *negated(): Iterable<{ seq: number; cohort: number }> {
+    for (let row = 0; row < this.rows; row++) {
+      if (this.isFree(row) || this.block(row) >= 0) continue;
+      const [first, cohort] = [this.block(row) * span, this.cohort(row)];
+      for (let key = first; key < first + span; key++) if (this.has(key, cohort)) yield { seq: -key, cohort };
+    }
+  }
+
   /** Removes the tombstones of all other cohorts. */
   keepOnly(cohorts: ReadonlySet<number>): void {
     this.removeIf((row) => this.cohort(row) !== noCohort && !cohorts.has(this.cohort(row)));

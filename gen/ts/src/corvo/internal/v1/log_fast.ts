@@ -929,6 +929,9 @@ export class ServerRetentionReader extends Reader {
   shardMaxBytes = -0;
   shardMaxBytesLo = -0;
   shardMaxBytesHi = -0;
+  generalMs = -0;
+  generalMsLo = -0;
+  generalMsHi = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -950,6 +953,9 @@ export class ServerRetentionReader extends Reader {
     this.shardMaxBytes = 0;
     this.shardMaxBytesLo = 0;
     this.shardMaxBytesHi = 0;
+    this.generalMs = 0;
+    this.generalMsLo = 0;
+    this.generalMsHi = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1061,6 +1067,25 @@ export class ServerRetentionReader extends Reader {
           }
           break;
         }
+        case 6: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.generalMs = this.generalMsLo = short >> 2;
+            this.generalMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.generalMs = this.hi * 4294967296 + this.lo;
+            this.generalMsLo = this.lo;
+            this.generalMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1076,6 +1101,7 @@ export const ServerRetentionTag = {
   cancelledMs: 24,
   maxBytes: 32,
   shardMaxBytes: 40,
+  generalMs: 48,
 } as const;
 
 /** What `encodeServerRetention` writes. What is absent or zero is not written. */
@@ -1085,6 +1111,7 @@ export interface ServerRetentionInit {
   cancelledMs?: number | bigint;
   maxBytes?: number | bigint;
   shardMaxBytes?: number | bigint;
+  generalMs?: number | bigint;
 }
 
 /** Writes the fields of corvo.internal.v1.ServerRetention, without a length before them. */
@@ -1094,6 +1121,7 @@ export function encodeServerRetention(w: Writer, init: ServerRetentionInit): voi
   if (init.cancelledMs !== undefined && init.cancelledMs != 0) putInt64OrBigInt(w, 24, init.cancelledMs);
   if (init.maxBytes !== undefined && init.maxBytes != 0) putInt64OrBigInt(w, 32, init.maxBytes);
   if (init.shardMaxBytes !== undefined && init.shardMaxBytes != 0) putInt64OrBigInt(w, 40, init.shardMaxBytes);
+  if (init.generalMs !== undefined && init.generalMs != 0) putInt64OrBigInt(w, 48, init.generalMs);
 }
 
 /** Reads corvo.internal.v1.ScheduleSlotsCommand. */
