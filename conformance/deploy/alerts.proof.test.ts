@@ -309,7 +309,7 @@ test.runIf(await canMakeDisks())(
     const first = await leaderOf(nodes);
     await first.kill();
     damage(first);
-    await first.start({ CORVO_RETENTION: "30d" });
+    await first.start({ CORVO_RETENTION: "3d" });
     await prometheus.expectFiring(`CorvoNodeRepaired ${nameOf(first)}`);
     await voting(nodes);
     await prometheus.expectFiring("CorvoSettingsDiffer corvo");

@@ -65,7 +65,7 @@ describe("settings", () => {
       payloadBytesMax: 262_144,
       strictRequests: false,
       sharedFlags: expect.objectContaining({
-        retention: String(168 * 3_600_000),
+        retention: "",
         "retention-dead": "",
         "retention-max-bytes": "0",
         "erase-within": "3600000",

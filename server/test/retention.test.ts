@@ -1,12 +1,13 @@
-import { readdirSync } from "node:fs";
+import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Verb } from "@corvo/protocol";
 import { accessLost } from "@corvo/replica";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { CommandRelay } from "../src/cluster/relay.js";
+import { restoreDirectory } from "../src/index.js";
 import { admin, as, password } from "./auth-server.js";
 import { cleanUpFromHere } from "./clean-up.js";
-import { serve, type TestServer } from "./harness.js";
+import { serve, type TestServer, temporaryDirectory } from "./harness.js";
 import type { Rest } from "./rest.js";
 import { adminIn, complete, fourShards, within } from "./sharded.js";
 import { withoutSearch } from "./small-files.js";
@@ -86,6 +87,38 @@ test("a server purges right after its start", async () => {
   expect(await exists(second.rest, id)).toBe(true);
   await second.advance(1000);
   expect(await exists(second.rest, id)).toBe(false);
+});
+
+test.each([
+  ["a restart", "retention", {}],
+  ["a restore", "retention-completed", { retention: "1h" }],
+  ["a restore", "retention", { "raft-shards": "2" }],
+])("%s without --%s keeps the jobs until that flag shortens their period", async (how, flag, others) => {
+  const flags: Record<string, string> = { ...withoutSearch, ...others };
+  const first = await serve({ ...flags, "raft-shards": "1", [flag]: "30d" });
+  const id = await finishedJob(first.rest);
+  await first.advance(1000);
+  let { dir } = first;
+  if (how === "a restore") {
+    const file = join(temporaryDirectory(), "backup");
+    writeFileSync(file, await (await fetch(`${first.url}/api/v1/admin/backup?format=archive`)).bytes());
+    dir = temporaryDirectory();
+    await restoreDirectory(file, dir, { shards: Number(flags["raft-shards"] ?? 1) });
+  }
+  await first.stop();
+
+  const second = await serve(flags, dir);
+  second.clock.jump(10 * 24 * hourMs);
+  await second.advance(1000);
+  expect(await exists(second.rest, id)).toBe(true);
+  expect((await second.rest.get("cluster/status")).json.setting_differences).toEqual([
+    { flag, values: { "node-1": "not set" }, effective: "30d" },
+  ]);
+  await second.stop();
+
+  const third = await serve({ ...flags, [flag]: "7d" }, dir);
+  await third.advance(1000);
+  expect(await exists(third.rest, id)).toBe(false);
 });
 
 test("a purge frees the space of deleted jobs, and deletes other jobs only if they are old enough", async () => {

@@ -38,7 +38,7 @@ test("the longest retention applies, even after a restart without the only node 
   expect((await rest.post(`fail/${dead}`, { error: "no" })).json.status).toBe("dead");
 
   await Promise.all(nodes.map((node) => node.kill()));
-  for (const node of nodes) node.command = node.command.replace(flag, "");
+  for (const node of nodes) node.command = node.command.replace(flag, " --retention-dead=1s");
   await Promise.all(others.map((node) => node.start()));
   await leaderOf(others);
   // Once a younger job has expired, the new leader has decided about the dead job too.
@@ -47,7 +47,7 @@ test("the longest retention applies, even after a restart without the only node 
   await until(async () => (await statusOf(younger)) === 404);
   await rest.post("admin/purge", {});
   expect(await statusOf(dead)).toBe(200);
-  const values = { "node-1": "30d", "node-2": "not set", "node-3": "not set" };
+  const values = { "node-1": "30d", "node-2": "1s", "node-3": "1s" };
   const differences = async () => (await statusAt(others[0])).setting_differences;
   await expect.poll(differences).toEqual([{ flag: "retention-dead", values, effective: "30d" }]);
   await others[0].process.line(/a flag differs between the nodes.*retention-dead/);

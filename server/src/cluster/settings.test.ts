@@ -8,9 +8,12 @@ function cluster(...flags: Record<string, string>[]): SettingsDeps[] {
   const all = flags.map((given, id) => resolveServerOptions({ ...given, "node-id": `n${id}` }, {}));
   const records = all.map(({ nodeId, sharedFlags }, id) => ({ id, name: nodeId, settings: sharedFlags }));
   const nodes = { all: () => [...records, { id: 9, name: "new", settings: {} }] };
+  const loggedRetention = { generalMs: 0, completedMs: 0, deadMs: 0, cancelledMs: 0 };
   return all.map((options, id) => ({
     options,
-    shards: [{ membership: { self: { id }, nodes } as unknown as Membership }],
+    shards: [
+      { membership: { self: { id }, nodes } as unknown as Membership, replica: { engine: { loggedRetention } } },
+    ],
   }));
 }
 

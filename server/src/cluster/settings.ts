@@ -1,12 +1,17 @@
 // Combines and compares the flags of a cluster's nodes. Each node's flags are part of the replicated state, so they count
 // while that node is down, and every leader comes to the same result.
+import type { Engine } from "@corvo/engine";
+import { limits } from "@corvo/protocol";
 import type { ServerOptions } from "../config/options.js";
 import { formatFlagValue, type SharedFlags } from "../config/shared-flags.js";
 import type { Membership } from "./membership.js";
 
 export interface SettingsDeps {
   readonly options: Pick<ServerOptions, "nodeId" | "sharedFlags">;
-  readonly shards: readonly { readonly membership: Membership | undefined }[];
+  readonly shards: readonly {
+    readonly membership: Membership | undefined;
+    readonly replica: { readonly engine: Pick<Engine, "loggedRetention"> };
+  }[];
 }
 
 /** Each shard records the flags by itself. All of them count, because this node's replica of one shard can be behind. */
@@ -21,16 +26,27 @@ function flagsOfNodes({ options, shards }: SettingsDeps): [node: string, flags: 
 /**
  * Returns the values of the flags that delete data, in milliseconds and bytes. A job is deleted only when the flags of all
  * nodes allow that, and it is then erased as soon as any node asks for. A change of leader therefore changes neither.
+ *
+ * Leaving out a flag never shortens a period. The last period is stored with the jobs, so it also survives a restore.
  */
 export function deletionSettings(deps: SettingsDeps) {
   const all = flagsOfNodes(deps).map(([, flags]) => flags);
-  const longest = (flag: string): number => Math.max(...all.map((flags) => Number(flags[flag] || flags.retention)));
+  const logged = deps.shards.map(({ replica }) => replica.engine.loggedRetention);
+  const lastGeneralMs = Math.max(limits.retentionMsDefault, ...logged.map(({ generalMs }) => generalMs));
+  const generalOf = (flags: SharedFlags): number => Number(flags.retention || lastGeneralMs);
+  const longest = (state: "completed" | "dead" | "cancelled"): number => {
+    // Only a state's own flag can have made its period longer than the general one.
+    const lastMs = logged.map(({ generalMs, [`${state}Ms` as const]: ms }) => (ms > generalMs ? ms : 0));
+    const periodOf = (flags: SharedFlags) =>
+      Number(flags[`retention-${state}`] || Math.max(generalOf(flags), ...lastMs));
+    return Math.max(...all.map(periodOf));
+  };
   const sizeLimits = all.map((flags) => Number(flags["retention-max-bytes"]));
   return {
-    retention: longest("retention"),
-    "retention-completed": longest("retention-completed"),
-    "retention-dead": longest("retention-dead"),
-    "retention-cancelled": longest("retention-cancelled"),
+    retention: Math.max(...all.map(generalOf)),
+    "retention-completed": longest("completed"),
+    "retention-dead": longest("dead"),
+    "retention-cancelled": longest("cancelled"),
     "retention-max-bytes": sizeLimits.includes(0) ? 0 : Math.max(...sizeLimits),
     "erase-within": Math.min(...all.map((flags) => Number(flags["erase-within"]))),
   };
@@ -44,13 +60,19 @@ export interface SettingDifference {
   effective: string;
 }
 
-/** Returns the flags that differ between nodes. A node whose version does not have a flag is left out for that flag. */
+/**
+ * Returns the flags that differ between nodes, and the missing retention flags whose last value still applies. A node whose
+ * version does not have a flag is left out for that flag.
+ */
 export function settingDifferences(deps: SettingsDeps): SettingDifference[] {
   const nodes = [...new Map(flagsOfNodes(deps))].sort(([a], [b]) => a.localeCompare(b));
   const combined: Record<string, number> = deletionSettings(deps);
   return Object.entries(deps.options.sharedFlags).flatMap(([flag, own]) => {
     const known = nodes.filter(([, flags]) => flag in flags);
-    if (known.every(([, flags]) => flags[flag] === own)) return [];
+    const fallback = flag === "retention" ? String(limits.retentionMsDefault) : "";
+    const isEqual = known.every(([, flags]) => (flags[flag] || fallback) === (own || fallback));
+    const keepsLastValue = flag in combined && combined[flag] > Number(own || fallback || combined.retention);
+    if (isEqual && !keepsLastValue) return [];
     const values = Object.fromEntries(known.map(([node, flags]) => [node, formatFlagValue(flag, flags[flag])]));
     return { flag, values, effective: flag in combined ? formatFlagValue(flag, String(combined[flag])) : "" };
   });

@@ -157,7 +157,7 @@ export const serverFlags: readonly ServerFlag[] = [
     default: "168h",
     min: 1000,
     description:
-      "How long finished jobs, batches and chains are kept before they are deleted, such as 24h. The next three flags and a queue's own retention override it for jobs.",
+      "How long finished jobs, batches and chains are kept before they are deleted, such as 24h. The next three flags and a queue's own retention override it for jobs. Removing this flag never shortens the period.",
   },
   ...["completed", "dead", "cancelled"].map(
     (state): ServerFlag => ({
@@ -165,7 +165,7 @@ export const serverFlags: readonly ServerFlag[] = [
       kind: "duration",
       default: "",
       min: 0,
-      description: `How long ${state} jobs are kept, unless their queue has its own setting. If this is not set, --retention applies.`,
+      description: `How long ${state} jobs are kept, unless their queue has its own setting. If this is not set, --retention applies, but removing this flag never shortens the period.`,
     }),
   ),
   {

@@ -170,7 +170,8 @@ export function resolveServerOptions(
     memoryBytesMax: int("max-memory") || Math.floor(memoryBytes() / 2),
     payloadBytesMax: int("max-payload-size"),
     strictRequests: values["strict-requests"] === "true",
-    sharedFlags: sharedFlagsOf(values),
+    // A missing --retention differs from its default, because it never shortens the period that the data already has.
+    sharedFlags: sharedFlagsOf({ ...values, retention: named.has("retention") ? values.retention : "" }),
     retentionIntervalMs: int("retention-interval"),
     streamsOpenMax: int("stream-max-open"),
     framesInFlightMax: int("stream-max-inflight"),

@@ -85,7 +85,7 @@ export class Shard {
     this.log = log;
     compactor.start({
       get eraseWithinMs() {
-        return deletionSettings({ options, shards: [{ membership }] })["erase-within"];
+        return deletionSettings({ options, shards: [{ membership, replica }] })["erase-within"];
       },
       eraseQuotes: () => this.eraseQuotes?.(),
       eraseDerived: view && (() => view.erase()),

@@ -16,6 +16,7 @@ export interface RetentionDeps {
 export function defaultRetention(deps: Omit<RetentionDeps, "nowMs">) {
   const settings = deletionSettings(deps);
   return {
+    generalMs: settings.retention,
     completedMs: settings["retention-completed"],
     deadMs: settings["retention-dead"],
     cancelledMs: settings["retention-cancelled"],

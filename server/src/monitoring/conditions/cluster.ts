@@ -108,7 +108,10 @@ export function* nodes(read: Groups, self: string): Generator<Condition> {
 export function* differentSettings(differences: readonly SettingDifference[]): Generator<Condition> {
   for (const { flag, values, effective } of differences)
     yield {
-      starts: "a flag differs between the nodes",
+      starts:
+        new Set(Object.values(values)).size > 1
+          ? "a flag differs between the nodes"
+          : "a retention flag is missing, so its last value still applies",
       ends: "a flag is equal on all nodes again",
       level: "warn",
       subject: { flag },
