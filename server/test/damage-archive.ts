@@ -34,6 +34,12 @@ export function damageArchive(dataDir: string, text: string): void {
   overwrite(path, at, "?");
 }
 
+/** Overwrites everything from the start of one text to the start of a later one, including the headers between them. */
+export function damageBetween(dataDir: string, first: string, last: string): void {
+  const { path, at } = locate(dataDir, first);
+  overwrite(path, at, "?".repeat(locate(dataDir, last).at - at));
+}
+
 /** The text at the start of a block that cannot be read. */
 export const badSectorMark = "<bad sector>";
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { ArchiveSegments } from "@corvo/storage";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { restoreDirectory } from "../src/index.js";
-import { damageArchive, findInArchive } from "./damage-archive.js";
+import { damageArchive, damageBetween, findInArchive } from "./damage-archive.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
 import type { Rest } from "./rest.js";
 import { withoutSearch } from "./small-files.js";
@@ -262,4 +262,96 @@ test("a backup does not count as the last one while it leaves out records that m
   expect(existsSync(timeFile)).toBe(false);
   await backUp(server);
   expect(existsSync(timeFile)).toBe(true);
+});
+
+test.each([false, true])("damaged headers of large payloads name every job (after a restart: %s)", async (restarts) => {
+  let server = await start({});
+  const ids = [];
+  for (let n = 0; n < 5; n++) ids.push(await server.rest.add("q", { payload: `<large ${n}>`.repeat(200) }));
+  for (const id of ids) await server.rest.post(`jobs/${id}/cancel`);
+  await backUp(server);
+  if (restarts) await server.stop();
+  damageBetween(server.dir, "<large 1>", "<large 3>");
+  if (restarts) server = await start({}, server.dir);
+  await backUp(server);
+
+  for (const lost = ids.slice(1, 4); lost.length > 0; ) {
+    await expect.poll(async () => (await archiveOf(server)).lost_job_ids.sort()).toEqual(lost);
+    await server.rest.call("DELETE", `jobs/${lost.pop()}`);
+    await server.advance(1000);
+  }
+  await expect.poll(() => archiveOf(server)).toEqual({ checked_at: expect.any(String) });
+  for (const id of [ids[0], ids[4]]) expect(await server.rest.job(id)).toMatchObject({ state: "cancelled" });
+});
+
+test.each([false, true])(
+  "lost jobs are named, and erased with their payloads (after a restart: %s)",
+  async (restarts) => {
+    let server = await start({});
+    const ids = [];
+    for (let n = 0; n < 5; n++)
+      ids.push(await server.rest.add("q", { payload: `<large ${n}>`.repeat(200), tags: { name: `<job ${n}>` } }));
+    for (const id of ids) await server.rest.post(`jobs/${id}/cancel`);
+    await server.idle();
+    await backUp(server);
+    // The open segment has its index only in memory, so a restart forgets which jobs the damaged headers belong to.
+    if (restarts) await server.stop();
+    damageBetween(server.dir, "<job 1>", "<job 3>");
+    if (restarts) server = await start({}, server.dir);
+    await backUp(server);
+
+    const lost = ids.slice(1, 4);
+    await expect.poll(async () => (await archiveOf(server)).lost_job_ids.sort()).toEqual(lost);
+    for (const id of lost) {
+      expect((await server.rest.get(`jobs/${id}`)).json.reason).toBe("DATA_LOST");
+      expect((await server.rest.call("DELETE", `jobs/${id}`)).status).toBe(200);
+    }
+    await letErasureRun(server);
+    await expect.poll(() => archiveOf(server)).toEqual({ checked_at: expect.any(String) });
+    expect([0, 1, 2, 3, 4].filter((n) => findInArchive(server.dir, `<large ${n}>`))).toEqual([0, 4]);
+    for (const n of [0, 4])
+      expect(await server.rest.job(ids[n])).toMatchObject({ payload: `<large ${n}>`.repeat(200) });
+  },
+);
+
+test("deleting a job whose payload is lost does not count as a repair", async () => {
+  const server = await start();
+  await addFinished(server.rest, 0);
+  const lost = await server.rest.add("q", { payload: "<large>".repeat(500) });
+  await backUp(server);
+  damageArchive(server.dir, "<large>");
+  await backUp(server);
+  await server.rest.call("DELETE", `jobs/${lost}`);
+  await server.advance(1000);
+  expect(await archiveOf(server)).toEqual({});
+});
+
+test("a backup ends only when the IDs of the jobs that it lacks are known", async () => {
+  const server = await start({});
+  const [lost] = await addFinished(server.rest, 0, 1);
+  await server.idle();
+  await backUp(server);
+  damageArchive(server.dir, "<job 0>");
+  // The first search has to start a thread, which takes longer than the rest of this backup.
+  await backUp(server);
+  expect((await archiveOf(server)).lost_job_ids).toEqual([lost]);
+});
+
+test("a search index that has skipped a damaged job gets it when it is readable after a restart", async () => {
+  const first = await start();
+  const ids = await addFinished(first.rest, 0, 1);
+  await backUp(first);
+  await first.stop();
+  const { path, at } = findInArchive(first.dir, "<job 0>")!;
+  damageArchive(first.dir, "<job 0>");
+  const searchAfterStart = async (): Promise<string[]> => {
+    const server = await start({}, first.dir);
+    await server.idle();
+    const { jobs } = (await server.rest.post("jobs/search", { order: "asc" })).json;
+    await server.stop();
+    return jobs.map(({ id }: { id: string }) => id);
+  };
+  expect(await searchAfterStart()).toEqual([ids[1]]);
+  writeFileSync(path, readFileSync(path).fill("<", at, at + 1));
+  expect(await searchAfterStart()).toEqual(ids);
 });

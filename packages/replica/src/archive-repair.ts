@@ -24,8 +24,8 @@ import {
   rangeAt,
   restOfSegment,
   Semaphore,
-  unknownSeq,
 } from "@corvo/storage";
+import { findAffected, findDamagedValues, hidesJobs, type LostContent, type OwnedPlace } from "./affected-jobs.js";
 import { findInUse } from "./records-in-use.js";
 
 /** What a repair needs from the replica. */
@@ -44,6 +44,8 @@ interface Parts {
 export interface RepairOptions {
   /** Calls `ArchiveRepair.serve` on another node. Rejects if that node does not respond. */
   fetch(node: number, range: ArchiveRange): Promise<ArchiveItem[]>;
+  /** Asks the search index for the finished jobs in these ranges. Resolves to undefined if it cannot tell. */
+  locateJobs?(ranges: readonly ArchiveRange[]): Promise<OwnedPlace[] | undefined>;
   /** Called when a segment has been repaired. `ranges` is empty if only its header or footer was damaged. */
   onRepaired?(segment: number, ranges: readonly DamagedRange[]): void;
   /** Called when an attempt has left other damage than the one before it, or has failed for another reason. */
@@ -61,6 +63,8 @@ export interface KnownDamage {
   jobs: readonly number[];
   /** Whether no node has an intact copy of any of the ranges. */
   isLost: boolean;
+  /** What the ranges have contained, if they are lost. Later attempts reuse it while its `key` is the same. */
+  content?: LostContent & { key: string };
   /** The monotonic time at which the newest of the ranges was found. */
   foundMs?: number;
   /** Why the last attempt has failed. */
@@ -126,6 +130,11 @@ export class ArchiveRepair {
   /** Reports whether an attempt has read the damaged record at this place again, and has found no intact copy. */
   isLost(place: ArchivePlace): boolean {
     return this.isKnown(place) && this.known.get(place.segment)!.isLost;
+  }
+
+  /** Yields the lost jobs that the archive cannot find, because the damage has hidden them from their segment's index. */
+  *hiddenJobs(): Iterable<OwnedPlace> {
+    for (const { content } of this.known.values()) yield* content?.hiddenJobs ?? [];
   }
 
   /** Returns this node's content of a range for another node's repair, or undefined if it does not have that yet. */
@@ -194,6 +203,8 @@ export class ArchiveRepair {
     } catch (cause) {
       damage.problem = (cause as Error).message;
     }
+    if (damage.ranges.length > 0)
+      await this.identifyJobs(damage, options).catch((cause: Error) => (damage.problem ??= cause.message));
     if (this.isDropped(segment) || (damage.ranges.length === 0 && damage.problem === undefined)) {
       this.known.delete(segment);
       this.planned.delete(segment);
@@ -201,10 +212,11 @@ export class ArchiveRepair {
     }
     const isOld = damage.ranges.every((range) => this.isKnown(range));
     damage.foundMs = isOld ? before?.foundMs : this.parts.clock.monotonicMs();
-    this.known.set(segment, Object.assign(damage, this.affected(damage)));
+    this.known.set(segment, damage);
     const pauseMs = damage.problem === undefined ? lostRetryMs : Math.min(retryMsMax, 2 * lastPauseMs || tickMs);
     this.planned.set(segment, { dueMs: this.parts.clock.monotonicMs() + pauseMs, pauseMs });
-    const summary = (one?: KnownDamage) => `${one?.problem} ${one?.needed.map(({ offset }) => offset)}`;
+    const summary = (one?: KnownDamage) =>
+      `${one?.problem} ${one?.needed.map(({ offset }) => offset)} ${one?.jobs.length}`;
     if (summary(damage) !== summary(before)) this.options?.onUnrepaired?.(damage);
   }
 
@@ -229,7 +241,7 @@ export class ArchiveRepair {
     const left = damageLeft(ranges, patches);
     damage.isLost &&= patches.length === 0;
     if (patches.length > 0) await this.rewrite(segment, await this.withoutGarbage(segment, patches, left.length === 0));
-    this.countRepaired(damage, left);
+    this.countRepaired(damage, left, patches);
 
     if (left.length > 0) {
       if (!damage.isLost && !this.parts.peers().every((node) => responded.has(node)))
@@ -248,8 +260,16 @@ export class ArchiveRepair {
     }
   }
 
-  private countRepaired(damage: KnownDamage, left: readonly DamagedRange[]): void {
-    const repaired = damage.ranges.filter(({ offset }) => rangeAt(left, offset) === undefined);
+  /** A lost range that becomes a gap does not count, because its job has been deleted or has expired. */
+  private countRepaired(
+    damage: KnownDamage,
+    left: readonly DamagedRange[],
+    patches: readonly ArchivePatch[] = [],
+  ): void {
+    const restored = new Set(patches.map(({ offset, record }) => record && rangeAt(damage.ranges, offset)));
+    const repaired = damage.ranges.filter(
+      (range) => rangeAt(left, range.offset) === undefined && (restored.has(range) || !this.isLost(range)),
+    );
     damage.ranges = left;
     this.repaired += repaired.length;
     if (repaired.length > 0) this.options?.onRepaired?.(damage.segment, repaired);
@@ -327,24 +347,17 @@ export class ArchiveRepair {
   }
 
   /** Finds out which jobs a segment's damage concerns. */
-  private affected({ segment, ranges }: KnownDamage): Pick<KnownDamage, "needed" | "jobs"> {
-    const { engine } = this.parts;
-    const needed = new Set(
-      ranges.filter((range) => {
-        const { seq, isValue } = range;
-        if (seq === unknownSeq) return true;
-        return isValue ? !engine.wasDeleted(seq) && !engine.isUnfinished(seq) : engine.mayOwnArchived(seq, range);
-      }),
-    );
-    const jobs = new Set([...needed].map(({ seq }) => seq));
-    jobs.delete(unknownSeq);
-    for (const { seq, reference } of engine.liveValues()) {
-      const range = reference.segment === segment ? rangeAt(ranges, reference.offset) : undefined;
-      if (range === undefined) continue;
-      needed.add(range);
-      jobs.add(seq);
+  private async identifyJobs(damage: KnownDamage, { locateJobs }: RepairOptions): Promise<void> {
+    const { segment, ranges } = damage;
+    damage.needed = ranges;
+    if (damage.isLost) {
+      // Any repair can have brought back a record that refers to a lost value.
+      const key = JSON.stringify([this.repaired, mergeRanges(ranges)]);
+      const before = this.known.get(segment)?.content;
+      damage.content = before?.key === key ? before : { key, values: await findDamagedValues(this.parts, damage) };
+      if (ranges.some(hidesJobs)) damage.content.hiddenJobs ??= await locateJobs?.(ranges.filter(hidesJobs));
     }
-    return { needed: [...needed], jobs: [...jobs] };
+    Object.assign(damage, await findAffected(this.parts, damage));
   }
 }
 

@@ -296,7 +296,8 @@ export class Compactor {
   private async compact(segment: number, method: "compact" | "compactInPlace" = "compact"): Promise<boolean> {
     const { archive, replica } = this.parts;
     await this.garbage.count(segment, this.assertRunning);
-    if (!this.mayHaveGarbage(segment)) return true;
+    const writtenOff = replica.engine.writtenOffJobs();
+    if (!this.mayHaveGarbage(segment) && !(await this.hasValuesOf(writtenOff, segment))) return true;
     let isPinned = replica.engine.pinnedSegments.has(segment);
     if (isPinned || this.hasRecentLoss(segment)) return false;
     let remainingBytes = this.isTruncated(segment) ? Number.POSITIVE_INFINITY : archive.storedBytes(segment);
@@ -306,6 +307,9 @@ export class Compactor {
       // A job with a pending callback can be deleted while its segment is being copied.
       isPinned ||= inUse.includes(false) && replica.engine.pinnedSegments.has(segment);
       if (isPinned) return inUse.fill(true);
+      // The engine still counts the values of a job that was deleted without its record, so they must keep their size.
+      for (const record of records)
+        if (record.isValue && writtenOff.has(record.seq)) record.bytes = new Uint8Array(record.bytes.length);
       for (const [i, { bytes }] of records.entries())
         if (!inUse[i]) remainingBytes -= bytes.length + archiveRecordOverheadBytes;
       // Erasing cannot be undone, so the engine's count of bytes must agree with what it says about each record.
@@ -315,6 +319,15 @@ export class Compactor {
     });
     this.counters.compactions++;
     return !isPinned;
+  }
+
+  /** Reports whether a sealed segment has a value of one of these jobs that has not been overwritten with zeros yet. */
+  private async hasValuesOf(jobs: ReadonlySet<number>, segment: number): Promise<boolean> {
+    if (jobs.size === 0) return false;
+    for await (const items of this.parts.archive.readRange({ segment, offset: 0, end: restOfSegment }))
+      for (const item of items)
+        if ("place" in item && item.isValue && jobs.has(item.seq) && item.bytes.some((byte) => byte !== 0)) return true;
+    return false;
   }
 
   private async nextErasure(options: CompactorOptions): Promise<Erasure | undefined> {
@@ -342,8 +355,9 @@ export class Compactor {
       this.garbage.countBySize();
       erasure.segments = new Set(archive.segments().filter((number) => number < replayedFrom));
     }
+    const writtenOff = replica.engine.writtenOffSegments();
     for (const number of erasure.segments)
-      if (!this.mayHaveGarbage(number) || (await this.attempt(() => this.compact(number))))
+      if (!(this.mayHaveGarbage(number) || writtenOff.has(number)) || (await this.attempt(() => this.compact(number))))
         erasure.segments.delete(number);
     if (erasure.hasDerived && eraseDerived !== undefined) erasure.hasDerived = !(await this.attempt(eraseDerived));
     else erasure.hasDerived = false;

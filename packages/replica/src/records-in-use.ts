@@ -42,12 +42,13 @@ export async function findInUse(
   const unindexed = [...unindexedBefore, ...archive.unindexedSegments()].filter(
     (number) => number !== restored?.completes,
   );
+  const writtenOff = unindexed.length > 0 ? engine.writtenOffJobs() : undefined;
   return records.map(({ isValue, seq, place, bytes }, i) => {
     if (!isValue) return engine.isRecordInUse(bytes, place);
     if (unfinished[i]) return true;
     // A job's record always comes after its values.
     const mayBeHidden = owners.has(seq) && !found.has(seq) && unindexed.some((number) => number >= place.segment);
-    if (damaged.has(seq) || (mayBeHidden && !engine.wasDeleted(seq))) return undefined;
+    if (damaged.has(seq) || (mayBeHidden && (!engine.wasDeleted(seq) || writtenOff?.has(seq)))) return undefined;
     return engine.isValueInUse(seq, place, found.get(seq));
   });
 }

@@ -106,6 +106,12 @@ export class RepairingReader implements ArchiveExport {
         if (engine.hasNewerRecord(seq, place) || engine.mayOwnArchived(seq, place)) unreadable.set(seq, place);
       },
     );
+    let wanted: Set<number> | undefined;
+    for (const { seq, place } of this.repair.hiddenJobs()) {
+      if (!(wanted ??= new Set(seqs)).has(seq) || located.has(seq) || !engine.mayOwnArchived(seq, place)) continue;
+      located.add(seq);
+      unreadable.set(seq, place);
+    }
     if (isStopped) unreadable.clear();
     else if (wasHiding || this.hidingSegments().length > 0)
       for (const seq of seqs) if (!located.has(seq)) unreadable.set(seq, undefined);

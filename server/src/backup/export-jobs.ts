@@ -131,6 +131,7 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
       yield take();
       await pause();
     }
+    await shard.archiveHealth.whenNamed();
     parts.push(`],"meta":{"format":1${isComplete && !hasDamage ? "" : ',"incomplete":true'}}}\n`);
     yield take();
   } finally {

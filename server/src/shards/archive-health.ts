@@ -34,6 +34,7 @@ export class ArchiveHealth {
   ) {
     opened.repair.start({
       fetch: (node, range) => this.fetch(node, range),
+      locateJobs: async (ranges) => view?.finishedJobsIn(ranges, searchMsMax),
       onRepaired: (segment, ranges) => {
         const damage = ranges[0]?.what ?? "the file's header or index was unreadable";
         log.warn("repaired damage in the archive; check this machine's disk", {
@@ -60,6 +61,11 @@ export class ArchiveHealth {
     const seqs = [...this.unnamed];
     this.unnamed.clear();
     if (seqs.length > 0) detach("looking up damaged jobs", this.nameJobs(seqs));
+  }
+
+  /** Resolves when the IDs of the lost jobs have been looked up, so that the status after a backup can name them. */
+  async whenNamed(): Promise<void> {
+    await this.nameJobs([...this.opened.repair.damage.values()].flatMap(({ jobs, isLost }) => (isLost ? jobs : [])));
   }
 
   /** Returns a function that logs the damage which one backup or export leaves out, once for each segment. */

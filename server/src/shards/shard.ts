@@ -153,10 +153,12 @@ export class Shard {
     first.catch(() => {}); // `next` reports it
     return {
       omitsRepairable: () => omitsRepairable,
-      async next() {
+      next: async () => {
         const piece = first ?? pieces.next();
         first = undefined;
-        return (await piece).value;
+        const { value } = await piece;
+        if (value === undefined) await this.archiveHealth.whenNamed();
+        return value;
       },
       close: async () => {
         await pieces.return(undefined);

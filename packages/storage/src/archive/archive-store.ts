@@ -127,7 +127,7 @@ export type VisitRecord = (record: ArchivedRecord) => unknown;
 /** Receives the sequence of a job whose record is damaged. */
 export type VisitDamage = (seq: number, damage: ArchiveDamaged) => void;
 
-/** Decides for each record whether it is still in use. */
+/** Decides for each record whether it is still in use. It may replace a record's `bytes` with others of the same length. */
 export type KeepRecords = (records: ArchivedRecord[]) => Promise<boolean[]>;
 
 /** Says where an archive's files are on its disk, and to which cluster and shard they belong. */
