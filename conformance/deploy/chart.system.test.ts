@@ -1,9 +1,9 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { limits } from "@corvo/protocol";
 import { expect, it } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
-import { resolveServerOptions } from "../../server/src/index.js";
 import { cleanUps } from "../../server/test/clean-up.js";
 import { serveInRealTime } from "../../server/test/harness.js";
 import { withoutSearch } from "../../server/test/small-files.js";
@@ -206,7 +206,7 @@ it("the backup job saves a backup, and deletes the oldest only if that succeeds"
 it("has volumes that hold 100 small jobs a second for the server's default retention", () => {
   const { persistence, backup } = parse(readText("deploy/helm/corvo/values.yaml"));
   const jobBytes = Number(/takes about (\d+) bytes of disk space/.exec(readText("docs/operations/sizing.md"))![1]);
-  const gib = (100 * jobBytes * Number(resolveServerOptions({}, {}).sharedFlags.retention)) / 1000 / 2 ** 30;
+  const gib = (100 * jobBytes * limits.retentionMsDefault) / 1000 / 2 ** 30;
   expect(0.85 * Number.parseInt(persistence.size, 10)).toBeGreaterThan(gib);
   expect(Number.parseInt(backup.size, 10)).toBeGreaterThan((backup.keep + 1) * gib);
 });
