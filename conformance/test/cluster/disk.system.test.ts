@@ -1,3 +1,5 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,8 +15,12 @@ function newDisk(): Disk {
   return new Disk(join(folder, "disk"), 32 * 1024 * 1024);
 }
 
-test.runIf(hasDisks)("a power cut keeps what was synced and loses the rest", () => {
+test.runIf(hasDisks)("a power cut keeps what was synced and loses the rest", async () => {
   const disk = newDisk();
+  // Other tests create mount namespaces at any time, and each of those gets a copy of the disk's mount.
+  const bystander = spawn("unshare", ["--mount", "sh", "-c", "echo && exec cat"]);
+  cleanUps.push(() => bystander.kill());
+  await once(bystander.stdout, "data");
   const file = join(disk.path, "file");
   writeFileSync(file, "synced");
   disk.sync();

@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { appendFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, statfsSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, mkdtempSync, rmdirSync, rmSync, statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { cleanUpFromHere, cleanUps } from "../../../server/test/clean-up.js";
@@ -41,7 +41,10 @@ export class Disk {
   cutPower(): void {
     run("python3", "-S", "-c", shutDown, this.path);
     run("umount", this.path);
-    // `ip -n` holds a copy of all mounts while it runs. Until the last one has gone, `mount` would return the dead file system.
+    // Every mount namespace that any program has created meanwhile has a copy of the mount. Removing the mount point
+    // detaches those copies. Until the last one has gone, `mount` would return the dead file system.
+    rmdirSync(this.path);
+    mkdirSync(this.path);
     for (let tries = 0; run("losetup", "--associated", this.image) !== ""; tries++) {
       if (tries === 600) throw new Error(`${this.path} is still mounted in another namespace`);
       run("sleep", "0.05");
