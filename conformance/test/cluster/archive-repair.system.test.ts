@@ -1,5 +1,5 @@
 // Three real nodes whose archives are all damaged repair each other, and keep their data and their votes.
-import { readdirSync } from "node:fs";
+import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { verifyDataDirectory } from "@corvo/storage";
 import { beforeEach, expect, test } from "vitest";
@@ -12,7 +12,7 @@ import {
   withBadSectors,
 } from "../../../server/test/damage-archive.js";
 import { corvo } from "../kill/aimed.js";
-import { dataDirOf, joinedAgain } from "./faults.js";
+import { dataDirOf } from "./faults.js";
 import {
   archiveOf,
   type ClusterNode,
@@ -111,12 +111,12 @@ test("100 damaged records on each node are repaired under load, and nothing is l
   }
 });
 
-test("a node is replaced while the leader has a bad sector and the third node a flipped bit", async () => {
+test("a node rejoins with the last copy of a record, while the other nodes have a bad sector and flipped bits", async () => {
   const nodes = await startNodes(documentedWithoutSearch.map((command) => `${command} --erase-within 2s`));
   const jobs = new Map<string, string>();
   const payloads = Array.from({ length: 40 }, (_, n) => `<job ${n}>`.repeat(2500));
   await addJobs(nodes, jobs, payloads);
-  // The erasure closes the segment and deletes the log, so the new node needs a copy of the archive.
+  // The erasure closes the segment and deletes the log, so the rejoining node needs a copy of the archive.
   const [deleted] = jobs.keys();
   await post(nodes, "jobs/bulk", { action: "delete", job_ids: [deleted] });
   jobs.delete(deleted);
@@ -127,15 +127,17 @@ test("a node is replaced while the leader has a bad sector and the third node a 
     await whenIntact(node);
   }
   const leader = await leaderOf(nodes);
-  const [follower, replaced] = nodes.filter((node) => node !== leader);
-  await replaced.kill();
+  const [follower, rejoining] = nodes.filter((node) => node !== leader);
+  await rejoining.kill();
+  rmSync(join(dataDirOf(rejoining), "log"), { recursive: true });
   breakSector(dataDirOf(leader), payloads[10]);
   damageArchive(dataDirOf(follower), payloads[20]);
-  for (const node of [leader, follower]) damageArchive(dataDirOf(node), payloads[30]);
+  for (const node of [leader, follower]) damageArchive(dataDirOf(node), payloads[25]);
+  for (const node of nodes) damageArchive(dataDirOf(node), payloads[30]);
   const lost = [...jobs].find(([, payload]) => payload === payloads[30])![0];
   jobs.delete(lost);
 
-  await joinedAgain(replaced, nodes);
+  await rejoining.start();
   await voting(nodes);
   for (const node of nodes) await until(async () => archiveOf(await node.status()).lost_records === 1);
   await leader.process.line(/repaired damage in the archive.*EIO/);

@@ -234,9 +234,10 @@ export class SimulatedTestbed implements Testbed {
     }
   }
 
-  /** Waits until the leader accepts the node under a new ID, and only then gives up its data. */
+  /** Waits until the leader accepts the node under a new ID, and only then sets its data aside. */
   private async rejoin(node: Node): Promise<void> {
     const next = this.cluster.add(node.machine.name);
+    next.formerData = [...node.machine.formerData, node.machine.disk];
     node.condition = "damaged";
     while (!(await this.askToRejoin(node.machine, next))) await this.wait(500);
     this.cluster.gone.add(node.machine);

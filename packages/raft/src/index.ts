@@ -12,7 +12,7 @@ export { Peers } from "./peers/peers.js";
 export { SimulatedLinks } from "./peers/simulated-links.js";
 export { TlsLinks } from "./peers/tls-links.js";
 export { Watch } from "./peers/watch.js";
-export { bootstrapEntryType, RecoveryError } from "./recover.js";
+export { assertRecoverable, bootstrapEntryType, RecoveryError } from "./recover.js";
 export { coreTiming, defaultTiming, heartbeatsPerTimeoutMin, type Timing } from "./timing.js";
 
 /** The location of the compiled core. Read it and compile it with `WebAssembly.compile`. */

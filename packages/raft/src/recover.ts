@@ -33,7 +33,11 @@ interface Base {
   index: number;
   term: number;
   conf: ConfState;
+  /** Why the log has to start anew after the snapshot, if it has to. */
+  mismatch?: string;
 }
+
+type Stored = Pick<ResolvedOptions, "log" | "snapshot">;
 
 /** Thrown if the log and the snapshot do not match. The node must not serve. */
 export class RecoveryError extends Error {
@@ -46,9 +50,13 @@ export class RecoveryError extends Error {
  */
 export async function recover(options: ResolvedOptions): Promise<Recovered> {
   const { log, onCommitted } = options;
-  if (log.lastIndex === 0 && log.found.hardState === undefined && options.snapshot === undefined)
-    await bootstrap(options);
+  if (isNew(log) && options.snapshot === undefined) await bootstrap(options);
   const base = await baseOf(options);
+  if (base.mismatch !== undefined) {
+    if (!isNew(log))
+      options.onLog(1, `${base.mismatch}: replacing the log with this snapshot, which came from the leader`);
+    await log.resetTo(base.index, base.term);
+  }
   const hardState = hardStateOver(base, log.found.hardState ?? bootstrapHardState, log.lastIndex);
 
   const nodes = new Membership(options, base.conf);
@@ -78,6 +86,14 @@ export async function recover(options: ResolvedOptions): Promise<Recovered> {
   return { hardState, applied: hardState.commit, conf: nodes.conf, history, ...kept };
 }
 
+/** Throws `RecoveryError` if entries are missing between the snapshot and the commit index. It changes nothing. */
+export async function assertRecoverable({ log, snapshot }: Stored): Promise<void> {
+  if (isNew(log)) return;
+  hardStateOver(await baseOf({ log, snapshot }), log.found.hardState ?? bootstrapHardState, log.lastIndex);
+}
+
+const isNew = (log: Stored["log"]): boolean => log.lastIndex === 0 && log.found.hardState === undefined;
+
 const bootstrapHardState: HardState = { term: bootstrapTerm, vote: 0, commit: bootstrapIndex };
 
 /** Bootstraps an empty log. Each of the first nodes writes the same membership at index 1, without communicating. */
@@ -91,11 +107,8 @@ async function bootstrap({ log, nodes }: ResolvedOptions): Promise<void> {
   });
 }
 
-/**
- * Returns the initial state, from the snapshot or the first entry. After this call, the log continues that state
- * without a gap.
- */
-async function baseOf({ log, snapshot, onLog }: ResolvedOptions): Promise<Base> {
+/** Returns the initial state, from the snapshot or the first entry. Throws if the log cannot continue that state. */
+async function baseOf({ log, snapshot }: Stored): Promise<Base> {
   if (snapshot === undefined) {
     const entry = log.firstIndex === bootstrapIndex ? await readOne(log, bootstrapIndex) : undefined;
     if (entry === undefined || entry.type !== bootstrapEntryType)
@@ -114,11 +127,9 @@ async function baseOf({ log, snapshot, onLog }: ResolvedOptions): Promise<Base> 
     // A new log follows a restored snapshot. A received snapshot replaces the log, and the node stopped before it could
     // do so. Any other snapshot was made from entries that the log had, so the node has lost them, and perhaps its
     // vote.
-    const isNew = log.lastIndex === 0 && log.found.hardState === undefined;
-    if (!isNew && snapshot.received !== true) throw new RecoveryError(`${why}: the log has lost committed entries`);
-    if (!isNew) onLog(1, `${why}: replacing the log with this snapshot, which came from the leader`);
-    await log.resetTo(index, term);
-    return base;
+    if (!isNew(log) && snapshot.received !== true)
+      throw new RecoveryError(`${why}: the log has lost committed entries`);
+    return { ...base, mismatch: why };
   }
   if (log.firstIndex > index + 1)
     throw new RecoveryError(`the log starts at index ${log.firstIndex}, but the newest snapshot ends at ${index}`);

@@ -181,7 +181,10 @@ export class ArchiveRepair {
   }
 
   private tick(): void {
-    const { engine, clock, hasCaughtUp } = this.parts;
+    const { engine, archive, clock, hasCaughtUp, peers } = this.parts;
+    // If this node's log gets damaged, its archive's files are the only copy that it can offer. The archive reports a
+    // failed write itself.
+    if (peers().length > 0) archive.written().catch(() => {});
     for (const { segment, jobs } of this.known.values())
       if (this.isDropped(segment) || jobs.some((seq) => engine.wasDeleted(seq))) this.suspect(segment);
     for (const [segment, { dueMs }] of this.planned)

@@ -3,11 +3,21 @@
 
 import { Engine, type EngineOptions } from "@corvo/engine";
 import { failpoint, type Random, type Refusal } from "@corvo/protocol";
-import { coreTiming, decodeConf, type Network, RaftNode, type SnapshotWanted, type Timing } from "@corvo/raft";
+import {
+  assertRecoverable,
+  coreTiming,
+  decodeConf,
+  type Network,
+  RaftNode,
+  type SnapshotWanted,
+  type Timing,
+} from "@corvo/raft";
 import {
   type ArchivePlace,
   archiveRecordOverheadBytes,
   archiveSegmentBytesMax,
+  type Disk,
+  fillFromFormerArchive,
   type LogStore,
   type RepairableArchive,
   SnapshotDamaged,
@@ -62,6 +72,8 @@ export interface OpenReplicaOptions extends ReplicaOptions {
   coreEntriesKept?: number;
   /** Called when another node needs entries that this log no longer contains. Use `offerSnapshot` to serve it. */
   onSnapshotWanted?: (wanted: SnapshotWanted) => void;
+  /** Returns the data directories that this node has set aside to rejoin. They fill the damaged parts of the leader's copy. */
+  formerData?: () => Promise<readonly Disk[]>;
   /** Called when a damaged snapshot is skipped in favour of an older one. */
   onDamagedSnapshot: (cause: SnapshotDamaged) => void;
   /** Called when the disk had no space for a snapshot. The next attempt follows after as many log entries again. */
@@ -116,6 +128,8 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
   const { engine, restoredFrom } = await restore(options, (place) => repair.isLost(place), appended);
   const othersIn = ({ voters, learners, votersOutgoing }: RaftNode["nodes"]): number[] =>
     [...new Set([...voters, ...learners, ...votersOutgoing])].filter((id) => id !== options.id);
+  // The rewind deletes records, so the log must be able to write them again.
+  await assertRecoverable({ log, snapshot: restoredFrom });
   await archive.rewindTo(engine.archiveEnd, restoredFrom && othersIn(decodeConf(restoredFrom.conf)).length > 0);
   failpoint("start-after-restore");
   let stopped = false;
@@ -213,7 +227,11 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
       await Promise.all([compactor.stop(), repair.stop()]);
       await source.snapshotter.stop();
       const offered = await ask(engine.archiveEnd);
-      return offered !== undefined && takeSnapshot({ raft, snapshots, archive }, offered);
+      if (offered === undefined) return false;
+      const { transfer } = offered;
+      for (const former of (await options.formerData?.()) ?? [])
+        transfer.records = fillFromFormerArchive(transfer.records, engine.archiveEnd, former, archive.location);
+      return takeSnapshot({ raft, snapshots, archive }, offered);
     },
   };
 }

@@ -3,6 +3,7 @@ export * from "./archive/archive-store.js";
 export { copyInto } from "./archive/copy.js";
 export { readDropped } from "./archive/dropped.js";
 export { ArchiveFileReader } from "./archive/file-reader.js";
+export { fillFromFormerArchive } from "./archive/former-archive.js";
 export { applyPatches, damageAmong, mergeRanges, patchesFrom, rangeAt } from "./archive/patches.js";
 export { archiveDirectory } from "./archive/scan.js";
 export { Semaphore } from "./archive/semaphore.js";

@@ -1,7 +1,8 @@
 // Rejoins the cluster during the start of a node with corrupt data. The old data is moved aside only after the leader
-// has accepted the node, and is deleted only when the node votes again.
+// has accepted the node, and is deleted only when the node votes again. Until then, its archive supplies the records
+// that are damaged in the leader's copy.
 import { mkdir, readdir, rename, rm } from "node:fs/promises";
-import { join, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { sleepOrAbort } from "@corvo/protocol";
 import { TlsLinks } from "@corvo/raft";
 import type { ServerOptions } from "../config/options.js";
@@ -120,12 +121,16 @@ export async function setAside(dataDir: string, nowMs: number): Promise<string> 
   return target;
 }
 
+/** Returns the paths of the directories that `setAside` has created. */
+export async function formerDataIn(dataDir: string): Promise<string[]> {
+  return (await readdir(dataDir)).filter((name) => formerData.test(name)).map((name) => resolve(dataDir, name));
+}
+
 /** Deletes the data from before a rejoin. Call it when this node votes again. */
 export async function deleteFormerData(dataDir: string, nowMs: number, log: Log): Promise<void> {
-  const root = resolve(dataDir);
-  for (const name of (await readdir(root)).filter((one) => formerData.test(one))) {
-    await rm(join(root, name), { recursive: true, force: true });
-    const duration = durationText(nowMs - Date.parse(name.replace(formerData, "$1-$2-$3:$4:$5.$6Z")));
-    log.info("this node has been repaired and is voting again", { deleted: join(root, name), duration });
+  for (const path of await formerDataIn(dataDir)) {
+    await rm(path, { recursive: true, force: true });
+    const duration = durationText(nowMs - Date.parse(basename(path).replace(formerData, "$1-$2-$3:$4:$5.$6Z")));
+    log.info("this node has been repaired and is voting again", { deleted: path, duration });
   }
 }

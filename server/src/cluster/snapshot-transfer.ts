@@ -87,7 +87,7 @@ export class SnapshotTransfers {
     if (this.noRoom !== undefined && before === undefined)
       this.log.warn("waiting for enough disk space to copy the leader's data", {
         reason: this.noRoom,
-        hint: "free some disk space or enlarge the disk; as long as the other nodes are healthy, you can delete the old damaged data in the before-* directories, or replace this node with an empty one",
+        hint: "free some disk space or enlarge the disk; if the other nodes are healthy and corvo doctor reports no damaged records, you can delete the old damaged data in the before-* directories, or replace this node with an empty one",
       });
     return this.noRoom === undefined;
   }

@@ -3,8 +3,9 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { coreUrl } from "@corvo/raft";
 import { type OpenedReplica, openReplica } from "@corvo/replica";
-import type { Storage } from "@corvo/storage";
+import { nodeDisk, type Storage } from "@corvo/storage";
 import type { Membership } from "../cluster/membership.js";
+import { formerDataIn } from "../cluster/rejoin.js";
 import type { ServerOptions } from "../config/options.js";
 import { calendar } from "../cron/calendar.js";
 import { freeBytesOf, recentFreeSpace } from "../util/free-space.js";
@@ -45,6 +46,7 @@ export async function startReplica(
     network: membership?.network,
     timing: options.cluster.timing,
     onSnapshotWanted: membership?.snapshotWanted,
+    formerData: async () => (await formerDataIn(options.dataDir)).map(nodeDisk),
     eventsKept: options.eventsKept,
     viewFeed: options.readView,
     snapshotThresholdEntries: options.snapshotThresholdEntries,

@@ -41,6 +41,8 @@ export interface Process {
  */
 export class Machine {
   readonly disk: SimulatedDisk;
+  /** The data that the node had before it rejoined, until it votes again. */
+  formerData: readonly SimulatedDisk[] = [];
   process: Process | undefined;
   /** The difference between the machine's wall clock and the true time. */
   wallOffsetMs = 0;
@@ -195,6 +197,7 @@ export class Machine {
       diskPressure: () => storage.space.pressure !== "none",
       onDamagedSnapshot: options.damagesSnapshots ? () => {} : end,
       onFatal: end,
+      formerData: async () => this.formerData,
       onSnapshotWanted: (wanted: SnapshotWanted) => void this.cluster.copy(this, wanted),
     });
     if (!alive()) return;
@@ -241,6 +244,7 @@ export class Machine {
     if (known.length === 0) return;
     // The state does not list the bootstrapping nodes at first.
     const { voters } = opened.raft.nodes;
+    if (voters.includes(this.id)) this.formerData = [];
     this.contacts = new Map([...[...this.contacts].filter(([id]) => voters.includes(id)), ...known]);
     peers.update(this.contacts, nodes.removed());
   }

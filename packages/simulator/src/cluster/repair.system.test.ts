@@ -16,8 +16,8 @@ beforeAll(async () => {
 });
 
 /** Starts three nodes with a pending job, whose payload is large, and enough cancelled jobs for some snapshots. */
-async function start() {
-  const cluster = new Cluster({ seed: 1, core, founders: 3, repairsArchive: true });
+async function start(options: { eraseWithinMs?: number } = {}) {
+  const cluster = new Cluster({ seed: 1, core, founders: 3, repairsArchive: true, ...options });
   const { world } = cluster;
   await cluster.form(3);
   const leader = await cluster.serving();
@@ -179,4 +179,33 @@ test("a repair does not bring back deleted jobs that the other nodes have not er
     [true, true, true],
     [false, false, true],
   ]);
+});
+
+test("a node that rejoins keeps the last intact copies, and erases those of deleted jobs", async () => {
+  const { cluster, world, leader, followers, pending, ids, act, wait } = await start({ eraseWithinMs: 4000 });
+  const [former, other] = followers;
+  // No snapshot has written this record to a file.
+  const job = { queue: "q", payload: JSON.stringify("<newest>".padEnd(1100)) };
+  await world.await(leader.process!.node.call({ verb: "enqueue", job }));
+  await wait(1500);
+  former.end("kill");
+  for (const path of former.disk.files()) if (path.endsWith(".snap")) await world.await(former.disk.remove(path));
+  await world.await(former.start());
+  expect(former.fatal).toMatchObject({ name: "RecoveryError" });
+  former.end("kill");
+
+  for (const machine of [leader, other]) {
+    await world.await(machine.process!.storage.archive.written());
+    for (const text of ["<job 3>", "<pending>", "<newest>"]) flip(machine, text);
+  }
+  expect(await act(Verb.DELETE, pending)).toBe("ok");
+  await wait(8000);
+  const next = cluster.add(former.name);
+  next.formerData = [former.disk];
+  next.contacts = leader.contacts;
+  expect(await world.await(leader.process!.nodes.rejoin(former.id, next.facts))).toBeUndefined();
+  await world.await(next.start());
+  const isRepaired = (one: Machine) => one.hasIntactArchive && !locate(one, "pending>") && locate(one, "<newest>");
+  await cluster.until(() => [leader, other, next].every(isRepaired), "all archives are repaired and erased");
+  expect(await act(Verb.RETRY, ids[3])).toBe("ok");
 });
