@@ -102,6 +102,7 @@ const sectorBytes = 4096;
 /** No record in the archive is longer, except those of deleted jobs. */
 const recordBytesMax = 6000;
 
+const sectorOf = ({ offset }: StoredText): number => offset - (offset % sectorBytes);
 const isUndetectable = ({ kind }: Fault): boolean => kind === "rollback" || kind === "freshLoss";
 
 const pick = <T>(random: () => number, choices: readonly T[]): T => choices[Math.floor(random() * choices.length)];
@@ -183,6 +184,8 @@ export class CombinedFaults {
   load: CombinedLoad | undefined;
   /** The texts that this round has damaged, and that must be on their disks again when it ends. */
   private toRepair: StoredText[] = [];
+  /** This round's bad sectors at the end of an archive, which also damage the records that are appended later. */
+  private badEnds: StoredText[] = [];
   private sent = 0;
   /** The ID of the last job before this round's `freshLoss`, as long as no other node knows that it is committed. */
   private lastBeforeLoss: string | undefined;
@@ -198,9 +201,11 @@ export class CombinedFaults {
   async run(plan: Plan): Promise<Outcome> {
     try {
       await this.addJobs(plan.damagesArchives ? 10 : 3);
-      await this.until(() => this.testbed.isHealthy());
+      if (!(await this.until(() => this.testbed.isHealthy())))
+        throw new Error("The cluster is not healthy, although no fault has begun.");
       await this.testbed.wait(this.testbed.quietMs);
       const onAllNodes = new Map(this.jobs);
+      this.badEnds = [];
       if (plan.damagesArchives) await this.damageArchives(plan);
       const load = plan.faults.some(isUndetectable) ? undefined : this.load;
       load?.resume();
@@ -300,11 +305,21 @@ export class CombinedFaults {
   /** Damages bytes that were written at least `quietMs` before the node was killed, which it must therefore notice. */
   private async damage({ node, how, file }: Extract<Fault, { kind: "damage" }>): Promise<void> {
     const { testbed, random } = this;
+    // A damaged log is no copy, so the node's archive must have what another node writes into a bad sector.
+    for (let tries = 0; tries < 10 && !(await this.hasWrittenPastBadEnds(node)); tries++) {
+      if ((await this.addJobs(3)) === 0) break;
+      await testbed.wait(300);
+    }
     const used = await this.usedBytes(node);
     await testbed.wait(testbed.quietMs);
     await testbed.stop(node, "kill");
+    if (!(await this.hasWrittenPastBadEnds(node))) {
+      this.story.push("  its files stay intact, because its log may have the last copy of a record");
+      return this.count("damage left out");
+    }
     const { disk, paths } = testbed.files(node);
-    const candidates = paths.filter((path) => (used.get(path) ?? 0) > 0).sort();
+    const isSpared = (path: string) => file === "end of the log" && isArchiveSegment(path);
+    const candidates = paths.filter((path) => (used.get(path) ?? 0) > 0 && !isSpared(path)).sort();
     const kindOf = (path: string) => path.replaceAll(/\d+/g, "0");
     const kind = pick(random, [...new Set(candidates.map(kindOf))]);
     const ofKind = candidates.filter((one) => kindOf(one) === kind);
@@ -328,23 +343,32 @@ export class CombinedFaults {
     await opened.close();
   }
 
+  private async hasWrittenPastBadEnds(node: number): Promise<boolean> {
+    for (const end of this.badEnds.filter((one) => one.node !== node)) {
+      const files = await this.readFiles(node, (path) => isArchiveSegment(path) && path >= end.path);
+      if (![...files].some(([path, { length }]) => path > end.path || length >= sectorOf(end) + sectorBytes))
+        return false;
+    }
+    return true;
+  }
+
   /**
    * Gives each running node up to two bad sectors and three flipped bits. Offsets are the same on all nodes, so a record
-   * keeps an intact copy if one node that keeps its files has no damage near it.
+   * keeps an intact copy if one node has no damage near it. That can be a node whose log this round will damage.
    */
   private async damageArchives({ faults }: Plan): Promise<void> {
     const { testbed, toRepair } = this;
     await testbed.scrubArchives(); // This also writes the buffered records to the files.
-    const keepers = nodes.filter((node) => !faults.some((fault) => fault.kind === "damage" && fault.node === node));
+    const atRisk = faults.find((fault) => fault.kind === "damage" && fault.file !== "end of the log")?.node;
+    const keepers = nodes.filter((node) => node !== atRisk);
     const stored = await Promise.all(nodes.map((node) => this.storedTexts(node)));
-    const sectorOf = ({ offset }: StoredText) => offset - (offset % sectorBytes);
     const isNear = (a: StoredText, b: StoredText) =>
       a.path === b.path && Math.abs(sectorOf(a) - sectorOf(b)) < sectorBytes + recordBytesMax;
     const keepsCopy = (place: StoredText) =>
       keepers.some((node) => node !== place.node && !toRepair.some((one) => one.node === node && isNear(one, place)));
     // A bad sector at the end of the archive also damages future records, which only two nodes may receive. One of those
-    // must keep its copy, so only one node gets such a sector. See "A rejoining node" in docs/known-issues.md.
-    const withBadEnd = nodes.find((node) => !keepers.includes(node)) ?? faults.at(0)?.node;
+    // must keep its copy, so only one node gets such a sector.
+    const withBadEnd = atRisk ?? pick(this.random, nodes);
     const isAtEnd = (place: StoredText) =>
       !stored[place.node].some(
         (one) => one.path > place.path || (one.path === place.path && sectorOf(one) > sectorOf(place)),
@@ -361,6 +385,7 @@ export class CombinedFaults {
         toRepair.push(place);
         if (kind === "bad sector") badSectors.push(place);
       }
+    this.badEnds = badSectors.filter(isAtEnd);
     // Flips come first, because a bad sector would fail the read that a flip needs.
     for (const place of [...toRepair.filter((one) => !badSectors.includes(one)), ...badSectors]) {
       const { node, path, offset } = place;
@@ -517,7 +542,8 @@ export class CombinedFaults {
     }
     if (!hasSettled)
       throw new Error(`The cluster has neither healed nor said why not. Its nodes report: ${conditions}.`);
-    if ((await this.addJobs(1)) + (await this.addJobs(1)) === 0) throw new Error("The cluster does not accept jobs.");
+    if (!(await this.until(async () => (await this.addJobs(1)) === 1)))
+      throw new Error("The cluster does not accept jobs.");
     return "healed";
   }
 
