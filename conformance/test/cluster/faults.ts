@@ -131,7 +131,7 @@ async function startedWithChangedFiles(node: ClusterNode): Promise<void> {
 }
 
 /** Deletes the data of a stopped node, which joins by another one. */
-export async function joinedAgain(node: ClusterNode, nodes: readonly ClusterNode[]): Promise<void> {
+async function joinedAgain(node: ClusterNode, nodes: readonly ClusterNode[]): Promise<void> {
   rmSync(dataDirOf(node), { recursive: true, force: true });
   const other = nodes.find((one) => one !== node);
   const rest = node.command.replace(/ --bootstrap(=false)?| --join \S+/g, "");

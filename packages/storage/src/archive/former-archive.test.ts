@@ -8,7 +8,7 @@ import { fillFromFormerArchive } from "./former-archive.js";
 const start = { segment: 1, offset: 0 };
 /** Each record takes one sector. */
 const recordBytes = 4096;
-const identity = { clusterId: "11".repeat(16), nodeId: 1, shard: 0 };
+const identity = { clusterId: "11".repeat(16), nodeId: 1, shard: 0, salt: "00".repeat(8) };
 
 /**
  * Each word is a segment. A letter is a record, `_` a gap, `?` damage, `!` a damaged record of another job, `*` damage up
