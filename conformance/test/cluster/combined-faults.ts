@@ -41,6 +41,8 @@ export interface Testbed extends LoadTarget {
 
   stop(node: number, how: "kill" | "power"): Promise<void>;
   start(node: number): Promise<void>;
+  /** Resets a stopped node's count of its rejoins, if it has one. `stop` does that too. */
+  forgetRejoins?(node: number): Promise<void>;
   setPaused(node: number, isPaused: boolean): void;
   setIsolated(node: number, isIsolated: boolean): void;
   setDiskFull(node: number, isFull: boolean): void;
@@ -295,6 +297,7 @@ export class CombinedFaults {
       case "rollback":
         await testbed.stop(node, "kill");
         await this.restore(node, oldCopy as Map<string, Uint8Array>);
+        await testbed.forgetRejoins?.(node); // The old copy has brought the count back.
         break;
       case "freshLoss":
         await this.loseFreshRecords(node);

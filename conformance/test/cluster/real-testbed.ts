@@ -1,10 +1,10 @@
 // Combined faults on real server processes. As root on Linux, each node has a network and a disk of its own. Otherwise
 // partitions and full disks are left out, and a power cut is a `kill -9`.
 
-import { cpSync, readdirSync, rmSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, rmSync } from "node:fs";
 import { join, relative } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { nodeDisk } from "@corvo/storage";
+import { errorCode, nodeDisk } from "@corvo/storage";
 import type { Command, Outcome } from "../../../packages/simulator/src/model/command.js";
 import { encodeCommand, methodOf } from "../../../packages/simulator/src/wire/commands.js";
 import { decodeOutcome } from "../../../packages/simulator/src/wire/outcomes.js";
@@ -64,6 +64,17 @@ async function missingAt(url: string, jobs: Jobs): Promise<Jobs> {
 async function forgetRepairs(dir: string): Promise<void> {
   const file = await readClusterFile(dir);
   if (file?.rejoinedMs?.length) await writeClusterFile(dir, { ...file, rejoinedMs: [] });
+}
+
+function filesIn(dir: string): string[] {
+  try {
+    const files = readdirSync(dir, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
+    return files.map(({ parentPath, name }) => relative(dir, join(parentPath, name)));
+  } catch (cause) {
+    // A node that has just rejoined deletes the folders with its old data.
+    if (errorCode(cause) === "ENOENT" && existsSync(dir)) return filesIn(dir);
+    throw cause;
+  }
 }
 
 export class RealTestbed implements Testbed {
@@ -161,8 +172,12 @@ export class RealTestbed implements Testbed {
     this.held.add(node);
     await node.kill();
     if (how === "power") node.machine?.disk.cutPower();
+    await this.forgetRejoins(number);
+  }
+
+  async forgetRejoins(node: number): Promise<void> {
     // On a full disk this fails, and is done at the next stop.
-    await forgetRepairs(dataDirOf(node)).catch(() => {});
+    await forgetRepairs(dataDirOf(this.nodes[node])).catch(() => {});
   }
 
   async start(number: number): Promise<void> {
@@ -214,8 +229,7 @@ export class RealTestbed implements Testbed {
 
   files(node: number) {
     const dir = dataDirOf(this.nodes[node]);
-    const files = readdirSync(dir, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
-    return { disk: nodeDisk(dir), paths: files.map(({ parentPath, name }) => relative(dir, join(parentPath, name))) };
+    return { disk: nodeDisk(dir), paths: filesIn(dir) };
   }
 
   async conditions(): Promise<Condition[]> {
