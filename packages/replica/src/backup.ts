@@ -2,6 +2,7 @@
 
 import {
   Engine,
+  type EngineOptions,
   type Holdings,
   InvariantBroken,
   ProgramTooOld,
@@ -134,6 +135,11 @@ export interface BackupContent {
   onWarning?: (warning: string) => void;
   /** The `holdings` of all shards, whose parts can be from different moments. Only the part of shard 0 needs them. */
   holdings?: readonly Holdings[];
+  /**
+   * Applies later log entries to the backup's state, in `restoreBackup` only. It must await `flush` regularly, so that the
+   * archive's records do not pile up in memory. The result and the callbacks then describe the state after those entries.
+   */
+  replay?: (engine: Engine, flush: () => Promise<void>) => Promise<void>;
 }
 
 export function backupFile(file: BackupFile, place?: BackupContent["place"]): BackupContent {
@@ -158,6 +164,7 @@ export interface RestoredBackup {
 export async function examineBackup(
   backup: BackupContent,
   cluster?: string,
+  archive: EngineOptions["archive"] = engineOptions.archive,
 ): Promise<RestoredBackup & { engine: Engine }> {
   const meta = await backup.meta();
   if (cluster !== undefined && cluster !== meta.clusterId)
@@ -167,7 +174,7 @@ export async function examineBackup(
   const isMisplaced = place && (place.shard !== backup.place?.shard || place.shards !== backup.place?.shards);
   if (isMisplaced) throw new BackupDamaged(0, `the parts of its ${place.shards} shards are incomplete or out of order`);
   const engine = await asBackupAsync(async () => {
-    const restored = await Engine.restore({ ...engineOptions, ...backup.place }, chunksOf(backup));
+    const restored = await Engine.restore({ ...engineOptions, archive, ...backup.place }, chunksOf(backup));
     restored.examine(backup.onInconsistent ?? rejectInconsistent);
     return restored;
   });
@@ -175,11 +182,19 @@ export async function examineBackup(
   if (engine.appliedIndex !== meta.index || segment !== meta.archiveEnd.segment || offset !== meta.archiveEnd.offset) {
     throw new BackupDamaged(0, "the checksum of the saved state does not match");
   }
-  const counts = await examineArchive(backup, engine);
+  return { ...(await summarize(backup, meta, engine, itemsOf(backup))), engine };
+}
+
+async function summarize(
+  backup: BackupContent,
+  meta: BackupMeta,
+  engine: Engine,
+  items: AsyncIterable<ArchiveItem>,
+): Promise<RestoredBackup> {
+  const counts = await examineArchive(backup, engine, items);
   backup.onExamined?.(engine);
   return {
     meta,
-    engine,
     contentDigest: engine.contentDigest(),
     liveJobs: engine.liveJobs,
     ...counts,
@@ -188,13 +203,13 @@ export async function examineBackup(
 }
 
 /** Checks the archive's records against the state, and counts them. */
-async function examineArchive(backup: BackupContent, engine: Engine) {
+async function examineArchive(backup: BackupContent, engine: Engine, items: AsyncIterable<ArchiveItem>) {
   let missingValues = 0;
   for (const _ of engine.liveValues()) missingValues++;
   let finishedJobs = 0;
   const reader = new ArchivedJobReader();
   let damagedRecords = 0;
-  for await (const item of itemsOf(backup)) {
+  for await (const item of items) {
     if ("skipTo" in item) {
       if (item.lost !== undefined && !engine.wasDeleted(item.lost.seq)) damagedRecords++;
       continue;
@@ -237,13 +252,25 @@ export async function restoreBackup(
   fenceFloor: number,
   cluster?: string,
 ): Promise<RestoredBackup> {
-  const { engine, ...found } = await examineBackup(backup, cluster);
+  const sink = new ReplaySink();
+  const base = backup.replay ? { ...backup, onWarning: undefined, onExamined: undefined } : backup;
+  let { engine, ...found } = await examineBackup(base, cluster, sink);
   const storage = await open();
   try {
     if (!storage.found.fresh) throw new Error("the data directory is already in use");
     const { archive } = storage;
     await archive.rewindTo({ segment: 1, offset: 0 });
     await copyInto(archive, itemsOf(backup));
+    // This must precede `writeRestored`, which raises the fencing tokens and would make the log's acknowledgements stale.
+    if (backup.replay !== undefined) {
+      archive.skipTo(engine.archiveEnd);
+      sink.archive = archive;
+      await backup.replay(engine, () => sink.flush(syncBytes));
+      await sink.flush(0);
+      engine.examine(backup.onInconsistent ?? rejectInconsistent);
+      const { appliedIndex: index, appliedTerm: term, archiveEnd } = engine;
+      found = await summarize(backup, { ...found.meta, index, term, archiveEnd }, engine, archive.records(archiveEnd));
+    }
     if (backup.withoutFinished) engine.restoredWithoutArchive();
     if (backup.isDropped !== undefined) engine.restoredWithoutSegments(backup.isDropped);
     if (backup.holdings !== undefined) engine.reconcile(backup.holdings);
@@ -254,6 +281,31 @@ export async function restoreBackup(
     await storage.close();
   }
   return found;
+}
+
+/** Passes on what an engine writes to its archive while a restore replays log entries. */
+class ReplaySink {
+  /** It is set when the replay begins. */
+  archive: Storage["archive"] | undefined;
+  private unsyncedBytes = 0;
+  private readonly dropped: number[] = [];
+
+  append(place: ArchivePlace, seq: number, bytes: Uint8Array, isValue?: boolean): void {
+    (this.archive ?? unexpected()).append(place, seq, bytes, isValue);
+    this.unsyncedBytes += bytes.length;
+  }
+
+  drop(segments: readonly number[]): void {
+    this.dropped.push(...segments);
+  }
+
+  /** Deletes the dropped segments, and syncs the archive if at least `bytesMin` have been appended. */
+  async flush(bytesMin: number): Promise<void> {
+    if (this.dropped.length > 0) await this.archive?.dropSegments(this.dropped.splice(0));
+    if (this.unsyncedBytes < bytesMin) return;
+    this.unsyncedBytes = 0;
+    await this.archive?.sync();
+  }
 }
 
 /**

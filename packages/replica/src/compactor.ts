@@ -333,13 +333,19 @@ export class Compactor {
   private async nextErasure(options: CompactorOptions): Promise<Erasure | undefined> {
     const { replica, log, snapshots } = this.parts;
     const graceMs = Math.min(quietMs, options.eraseWithinMs / 20);
-    const history = () => new HistoryErasure(this.parts, graceMs, this.assertRunning);
+    const history = (backupWaitMs?: number) =>
+      new HistoryErasure(this.parts, graceMs, this.assertRunning, backupWaitMs);
     const index = replica.engine.erasureIndex;
     if (this.mustEraseAgain) [this.erasedIndex, this.mustEraseAgain] = [0, false];
     if (index > this.erasedIndex) {
       // After a restart, the last process has usually done this part.
       const isClean = log.firstIndex > index && (await snapshots.list()).every((one) => one.index >= index);
-      return { index, history: isClean ? undefined : history(), hasDerived: true, segments: undefined };
+      return {
+        index,
+        history: isClean ? undefined : history(options.eraseWithinMs / 4),
+        hasDerived: true,
+        segments: undefined,
+      };
     }
     if (!(await this.isWorthShrinking())) return undefined;
     return { index: 0, history: history(), hasDerived: true, segments: new Set() };
@@ -377,7 +383,7 @@ export class Compactor {
 
   /** Reports whether the node is quiet, and new snapshots would free much more space than they take. */
   private async isWorthShrinking(): Promise<boolean> {
-    const { replica, log, clock } = this.parts;
+    const { replica, log, clock, snapshotter } = this.parts;
     const { engine } = replica;
     const { finishedBytes } = engine.archiveUsage;
     this.finishedBytesPeak = Math.max(this.finishedBytesPeak, finishedBytes);
@@ -385,6 +391,8 @@ export class Compactor {
     if (clock.monotonicMs() < startMs + quietMs) return false;
     this.period = { startMs: clock.monotonicMs(), logBytes: 0 };
     if (logBytes >= quietBytesMax || engine.appliedIndex === this.shrinkCheckedIndex) return false;
+    // More snapshots would not free a log that the continuous backup still needs.
+    if (snapshotter.deletableIndex < (snapshotter.latest?.index ?? 0)) return false;
     this.shrinkCheckedIndex = engine.appliedIndex;
     const excessBytes = await this.excessSnapshotBytes();
     this.stubbornBytes = Math.min(this.stubbornBytes, excessBytes);

@@ -31,6 +31,11 @@ export class HistoryErasure {
     private readonly graceMs: number,
     /** Throws if the node is stopping. */
     private readonly assertRunning: () => void,
+    /**
+     * How long to wait for the continuous backup before deleting entries that it has not uploaded. If it is undefined, those
+     * entries are kept.
+     */
+    private readonly backupWaitMs?: number,
   ) {}
 
   /** Does as much as is possible now, and resolves to true when it is done. Rejects if a snapshot did not fit. */
@@ -60,7 +65,9 @@ export class HistoryErasure {
       }
     }
     this.assertRunning();
-    await raft.compact(index, 0);
+    const deletable = Math.min(index, snapshotter.deletableIndex);
+    if (deletable < index && clock.monotonicMs() - this.startMs < (this.backupWaitMs ?? 0)) return false;
+    await raft.compact(this.backupWaitMs === undefined ? deletable : index, 0);
     return true;
   }
 

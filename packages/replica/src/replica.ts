@@ -66,6 +66,8 @@ export class Replica {
   private stopping = false;
   private closed: Refusal | undefined;
   private dead = false;
+  /** The error for all commands, once `freeze` has been called. */
+  frozen: Refusal | undefined;
   private readonly hashes: StateHashes;
   private raft: RaftNode | undefined;
   private membersVersion = 0;
@@ -136,13 +138,13 @@ export class Replica {
 
   /** Whether this node is the leader and its first command has been applied. */
   get serving(): boolean {
-    return this.leadership.isConfirmed && !this.stopping && !this.dead;
+    return this.leadership.isConfirmed && !this.stopping && !this.dead && this.frozen === undefined;
   }
 
   /** Returns the error for commands if this node is not serving. */
   private notServing(): Refusal | undefined {
     if (this.serving) return undefined;
-    return this.stopping ? shuttingDown() : notLeader();
+    return this.stopping ? shuttingDown() : (this.frozen ?? notLeader());
   }
 
   /** The number of commands that have no response yet. */
@@ -180,7 +182,7 @@ export class Replica {
 
   /** Returns the error for new jobs in a namespace, if there is no room for them (see `Capacity.refusal`). */
   rejectsNewWork(namespace?: string): Refusal | undefined {
-    return this.capacity.refusal(namespace);
+    return this.frozen ?? this.capacity.refusal(namespace);
   }
 
   /** Executes a command. `reply` is called exactly once, later. */
@@ -287,6 +289,16 @@ export class Replica {
   async close(refusal: Refusal | undefined): Promise<void> {
     this.closed = refusal;
     if (refusal !== undefined) await this.whenIdle();
+  }
+
+  /**
+   * Makes a single node read-only for good. It no longer counts as serving, so its timers, schedules, retention and webhooks
+   * stop, and every command gets this error.
+   */
+  freeze(refusal: Refusal): void {
+    this.frozen = refusal;
+    this.waiters.wakeAll();
+    this.waits.check();
   }
 
   /**

@@ -42,6 +42,8 @@ export class Snapshotter {
   /** When the latest snapshot was written, in Unix milliseconds, or 0 if that was before startup. */
   latestMs = 0;
   kept = 0;
+  /** The last entry that the continuous backup has uploaded, or Infinity if there is no such backup. */
+  backedUpIndex = Infinity;
   private running: Promise<void> | undefined;
   private trimming: Promise<void> | undefined;
   /** The index of the snapshot before which `freeSpace` has deleted everything. */
@@ -67,6 +69,11 @@ export class Snapshotter {
     this.appended = o.log.bytes;
     this.oldMs = o.clock.monotonicMs() + oldAfterMs;
     this.cancelFirst = o.latest ? () => {} : o.clock.after(firstAfterMs, () => void (this.latest ?? this.cut()));
+  }
+
+  /** The last entry that may be deleted without an urgent reason. The continuous backup still needs the later ones. */
+  get deletableIndex(): number {
+    return this.o.log.bytes > backupLogBytesMax ? Infinity : this.backedUpIndex;
   }
 
   /** Call this after entries up to `index` were applied. It is cheap if there is nothing to do. */
@@ -226,7 +233,8 @@ export class Snapshotter {
     this.kept = Math.min(this.kept + 1, 2);
     // Deletes the log before the older of the two snapshots, so that the node can start from either of them.
     failpoint("log-drop-before");
-    if (previous) await raft.compact(previous.index, logBytes >= followerBytesMin ? 0 : undefined);
+    if (previous)
+      await raft.compact(Math.min(previous.index, this.deletableIndex), logBytes >= followerBytesMin ? 0 : undefined);
     failpoint("log-drop-after");
   }
 }
@@ -238,6 +246,8 @@ const valueWeight = 1 / 4;
  * between the two snapshots has this size.
  */
 const followerBytesMin = 32 * 1024 * 1024;
+/** A larger log is no longer kept for the continuous backup, so that an outage of the bucket cannot fill the disk. */
+const backupLogBytesMax = 1024 ** 3;
 /** The first snapshot is cut after this time, however small the log is, because operators expect one. */
 const firstAfterMs = 30_000;
 /**
