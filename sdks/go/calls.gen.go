@@ -2470,7 +2470,8 @@ type ClusterStatus struct {
 	// Status is the overall health, which is normally `healthy`. `degraded` means that everything works but a node
 	// is not responding. `read_only` means that new jobs are rejected because disk or memory is full. `no_leader`
 	// means that the cluster has no leader. `copying` means that this node is copying data from the leader, and
-	// `starting` means that it is not ready yet.
+	// `starting` means that it is not ready yet. `frozen` means that all writes are rejected, because the server
+	// runs with `--inspect` or another server has restored its backup and taken its place.
 	Status string
 
 	// LeaderID is the name of the leader. It is empty if no leader is known.
@@ -2738,6 +2739,10 @@ type NodeInfo struct {
 	// DiskForecast is when the node expects its disk to be full. It is not set during a new node's first five
 	// minutes, and only admins of the whole server see it.
 	DiskForecast *DiskForecast
+
+	// ContinuousBackup is the state of the node's continuous backup. It is not set without `--backup-url`, and only
+	// admins of the whole server see it.
+	ContinuousBackup *ContinuousBackupStatus
 }
 
 func decodeNodeInfo(message *corvov1.ClusterNode) (value NodeInfo) {
@@ -2771,6 +2776,7 @@ func decodeNodeInfo(message *corvov1.ClusterNode) (value NodeInfo) {
 	value.CopyTotalBytes = message.GetCopyTotalBytes()
 	value.Archive = decodeIfSet(message.GetArchive(), decodeArchiveStatus)
 	value.DiskForecast = decodeIfSet(message.GetDiskForecast(), decodeDiskForecast)
+	value.ContinuousBackup = decodeIfSet(message.GetContinuousBackup(), decodeContinuousBackupStatus)
 	return value
 }
 
@@ -2833,6 +2839,31 @@ func decodeDiskForecast(message *corvov1.DiskForecast) (value DiskForecast) {
 	value.GrowthBytesPerDay = message.GetGrowthBytesPerDay()
 	value.FullAt = timeOf(message.GetFullAt())
 	value.Cause = message.GetCause()
+	return value
+}
+
+// ContinuousBackupStatus is the state of one node's continuous backup. Each node uploads the shards that it
+// leads.
+type ContinuousBackupStatus struct {
+	// Timeline is the number of the timeline that the cluster writes. It is 0 until the node has reached the
+	// bucket.
+	Timeline int
+
+	// Lag is the age of the oldest change that cannot be restored from the bucket yet. It is 0 if everything has
+	// been uploaded, or if the node leads no shard.
+	Lag time.Duration
+
+	// Problem is why the backup is failing or is more than 30 seconds behind. It is empty while the backup works.
+	Problem string
+}
+
+func decodeContinuousBackupStatus(message *corvov1.ContinuousBackupStatus) (value ContinuousBackupStatus) {
+	if message == nil {
+		return value
+	}
+	value.Timeline = int(message.GetTimeline())
+	value.Lag = time.Duration(message.GetLagMs()) * time.Millisecond
+	value.Problem = message.GetProblem()
 	return value
 }
 

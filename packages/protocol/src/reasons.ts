@@ -204,6 +204,11 @@ const table = {
    * shortly.
    */
   NOT_LEADER: { code: "unavailable", status: 503, restCode: "LEADER_UNAVAILABLE" },
+  /**
+   * The server accepts no writes, because it runs with `--inspect` or another server has restored its backup and taken
+   * its place. Send the request to the live server.
+   */
+  READ_ONLY: { code: "unavailable", status: 503, restCode: "READ_ONLY" },
   /** The node is shutting down. Retry on another node, or wait until the node has restarted. */
   SHUTTING_DOWN: { code: "unavailable", status: 503, restCode: "SHUTTING_DOWN" },
   /**

@@ -27,7 +27,7 @@ import * as convert from "./conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "./option-names.js";
-import type { StepKind, StepState, WaitCode, WaitKind, JobState, SequenceMode, HoldKind, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, ServerInfo, PreviewRetryResult, PreviewedStep, Explanation, WaitReason, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Artifact, Restored, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
+import type { StepKind, StepState, WaitCode, WaitKind, JobState, SequenceMode, HoldKind, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, ServerInfo, PreviewRetryResult, PreviewedStep, Explanation, WaitReason, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Artifact, Restored, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
 
 export function decodeServerInfo(message: workerPb.GetServerInfoResponse): ServerInfo {
   return {
@@ -169,7 +169,7 @@ export function decodeClusterStatus(message: clusterPb.GetClusterStatusResponse)
   return {
     mode: message.mode,
     state: message.state as "Leader" | "Follower" | "Candidate" | "Shutdown",
-    status: message.status as "healthy" | "degraded" | "read_only" | "no_leader" | "copying" | "starting",
+    status: message.status as "healthy" | "degraded" | "read_only" | "no_leader" | "copying" | "starting" | "frozen",
     leaderId: message.leaderId,
     leaderAddr: message.leaderAddr,
     nodeId: message.nodeId,
@@ -241,6 +241,7 @@ export function decodeNodeInfo(message: clusterPb.ClusterNode): NodeInfo {
     copyTotalBytes: Number(message.copyTotalBytes),
     archive: message.archive === undefined ? undefined : decodeArchiveStatus(message.archive),
     diskForecast: message.diskForecast === undefined ? undefined : decodeDiskForecast(message.diskForecast),
+    continuousBackup: message.continuousBackup === undefined ? undefined : decodeContinuousBackupStatus(message.continuousBackup),
   };
 }
 
@@ -260,6 +261,14 @@ export function decodeDiskForecast(message: clusterPb.DiskForecast): DiskForecas
     growthBytesPerDay: Number(message.growthBytesPerDay),
     fullAt: message.fullAt === undefined ? undefined : timestampDate(message.fullAt),
     cause: message.cause,
+  };
+}
+
+export function decodeContinuousBackupStatus(message: clusterPb.ContinuousBackupStatus): ContinuousBackupStatus {
+  return {
+    timeline: message.timeline,
+    lagMs: Number(message.lagMs),
+    problem: message.problem,
   };
 }
 

@@ -323,9 +323,10 @@ export interface ClusterStatus {
    * The overall health, which is normally `healthy`. `degraded` means that everything works but a node is not
    * responding. `read_only` means that new jobs are rejected because disk or memory is full. `no_leader` means
    * that the cluster has no leader. `copying` means that this node is copying data from the leader, and
-   * `starting` means that it is not ready yet.
+   * `starting` means that it is not ready yet. `frozen` means that all writes are rejected, because the server
+   * runs with `--inspect` or another server has restored its backup and taken its place.
    */
-  status: "healthy" | "degraded" | "read_only" | "no_leader" | "copying" | "starting";
+  status: "healthy" | "degraded" | "read_only" | "no_leader" | "copying" | "starting" | "frozen";
   /** The name of the leader. It is empty if no leader is known. */
   leaderId: string;
   /** The leader's Raft address. It is empty for a standalone server. */
@@ -516,6 +517,11 @@ export interface NodeInfo {
    * admins of the whole server see it.
    */
   diskForecast: DiskForecast | undefined;
+  /**
+   * The state of the node's continuous backup. It is not set without `--backup-url`, and only admins of the
+   * whole server see it.
+   */
+  continuousBackup: ContinuousBackupStatus | undefined;
 }
 
 /**
@@ -557,6 +563,19 @@ export interface DiskForecast {
    * `fullAt` is set.
    */
   cause: string;
+}
+
+/** The state of one node's continuous backup. Each node uploads the shards that it leads. */
+export interface ContinuousBackupStatus {
+  /** The number of the timeline that the cluster writes. It is 0 until the node has reached the bucket. */
+  timeline: number;
+  /**
+   * The age of the oldest change that cannot be restored from the bucket yet, in milliseconds. It is 0 if
+   * everything has been uploaded, or if the node leads no shard.
+   */
+  lagMs: number;
+  /** Why the backup is failing or is more than 30 seconds behind. It is empty while the backup works. */
+  problem: string;
 }
 
 /** The status of the search index, a SQLite database that Corvo updates in the background. */

@@ -83,7 +83,8 @@ type GetClusterStatusResponse struct {
 	// The overall health, which is normally `healthy`. `degraded` means that everything works but a node is not
 	// responding. `read_only` means that new jobs are rejected because disk or memory is full. `no_leader` means that the
 	// cluster has no leader. `copying` means that this node is copying data from the leader, and `starting` means that it
-	// is not ready yet.
+	// is not ready yet. `frozen` means that all writes are rejected, because the server runs with `--inspect` or another
+	// server has restored its backup and taken its place.
 	Status string `protobuf:"bytes,3,opt,name=status,proto3" json:"status,omitempty"`
 	// The name of the leader. It is empty if no leader is known.
 	LeaderId string `protobuf:"bytes,4,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
@@ -1044,9 +1045,12 @@ type ClusterNode struct {
 	Archive *ArchiveStatus `protobuf:"bytes,21,opt,name=archive,proto3" json:"archive,omitempty"`
 	// When the node expects its disk to be full. It is not set during a new node's first five minutes, and only admins of
 	// the whole server see it.
-	DiskForecast  *DiskForecast `protobuf:"bytes,36,opt,name=disk_forecast,json=diskForecast,proto3" json:"disk_forecast,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	DiskForecast *DiskForecast `protobuf:"bytes,36,opt,name=disk_forecast,json=diskForecast,proto3" json:"disk_forecast,omitempty"`
+	// The state of the node's continuous backup. It is not set without `--backup-url`, and only admins of the whole
+	// server see it.
+	ContinuousBackup *ContinuousBackupStatus `protobuf:"bytes,37,opt,name=continuous_backup,json=continuousBackup,proto3" json:"continuous_backup,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ClusterNode) Reset() {
@@ -1268,6 +1272,78 @@ func (x *ClusterNode) GetDiskForecast() *DiskForecast {
 	return nil
 }
 
+func (x *ClusterNode) GetContinuousBackup() *ContinuousBackupStatus {
+	if x != nil {
+		return x.ContinuousBackup
+	}
+	return nil
+}
+
+// The state of one node's continuous backup. Each node uploads the shards that it leads.
+type ContinuousBackupStatus struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of the timeline that the cluster writes. It is 0 until the node has reached the bucket.
+	Timeline uint32 `protobuf:"varint,1,opt,name=timeline,proto3" json:"timeline,omitempty"`
+	// The age of the oldest change that cannot be restored from the bucket yet, in milliseconds. It is 0 if everything
+	// has been uploaded, or if the node leads no shard.
+	LagMs int64 `protobuf:"varint,2,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`
+	// Why the backup is failing or is more than 30 seconds behind. It is empty while the backup works.
+	Problem       string `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ContinuousBackupStatus) Reset() {
+	*x = ContinuousBackupStatus{}
+	mi := &file_corvo_v1_cluster_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ContinuousBackupStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ContinuousBackupStatus) ProtoMessage() {}
+
+func (x *ContinuousBackupStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_cluster_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ContinuousBackupStatus.ProtoReflect.Descriptor instead.
+func (*ContinuousBackupStatus) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *ContinuousBackupStatus) GetTimeline() uint32 {
+	if x != nil {
+		return x.Timeline
+	}
+	return 0
+}
+
+func (x *ContinuousBackupStatus) GetLagMs() int64 {
+	if x != nil {
+		return x.LagMs
+	}
+	return 0
+}
+
+func (x *ContinuousBackupStatus) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
 // A node's estimate of how its disk fills if jobs keep arriving at the recent rate. It takes retention and size limits
 // into account.
 type DiskForecast struct {
@@ -1285,7 +1361,7 @@ type DiskForecast struct {
 
 func (x *DiskForecast) Reset() {
 	*x = DiskForecast{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[9]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1297,7 +1373,7 @@ func (x *DiskForecast) String() string {
 func (*DiskForecast) ProtoMessage() {}
 
 func (x *DiskForecast) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[9]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1310,7 +1386,7 @@ func (x *DiskForecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiskForecast.ProtoReflect.Descriptor instead.
 func (*DiskForecast) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *DiskForecast) GetGrowthBytesPerDay() uint64 {
@@ -1357,7 +1433,7 @@ type ArchiveStatus struct {
 
 func (x *ArchiveStatus) Reset() {
 	*x = ArchiveStatus{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[10]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1369,7 +1445,7 @@ func (x *ArchiveStatus) String() string {
 func (*ArchiveStatus) ProtoMessage() {}
 
 func (x *ArchiveStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[10]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1382,7 +1458,7 @@ func (x *ArchiveStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveStatus.ProtoReflect.Descriptor instead.
 func (*ArchiveStatus) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ArchiveStatus) GetDamagedRecords() uint32 {
@@ -1455,7 +1531,7 @@ type JoinClusterRequest struct {
 
 func (x *JoinClusterRequest) Reset() {
 	*x = JoinClusterRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[11]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1467,7 +1543,7 @@ func (x *JoinClusterRequest) String() string {
 func (*JoinClusterRequest) ProtoMessage() {}
 
 func (x *JoinClusterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[11]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1480,7 +1556,7 @@ func (x *JoinClusterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinClusterRequest.ProtoReflect.Descriptor instead.
 func (*JoinClusterRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *JoinClusterRequest) GetNodeId() string {
@@ -1572,7 +1648,7 @@ type JoinClusterResponse struct {
 
 func (x *JoinClusterResponse) Reset() {
 	*x = JoinClusterResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[12]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1584,7 +1660,7 @@ func (x *JoinClusterResponse) String() string {
 func (*JoinClusterResponse) ProtoMessage() {}
 
 func (x *JoinClusterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[12]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1597,7 +1673,7 @@ func (x *JoinClusterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinClusterResponse.ProtoReflect.Descriptor instead.
 func (*JoinClusterResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *JoinClusterResponse) GetStatus() string {
@@ -1667,7 +1743,7 @@ type RemoveNodeRequest struct {
 
 func (x *RemoveNodeRequest) Reset() {
 	*x = RemoveNodeRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[13]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1679,7 +1755,7 @@ func (x *RemoveNodeRequest) String() string {
 func (*RemoveNodeRequest) ProtoMessage() {}
 
 func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[13]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1692,7 +1768,7 @@ func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeRequest.ProtoReflect.Descriptor instead.
 func (*RemoveNodeRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RemoveNodeRequest) GetName() string {
@@ -1715,7 +1791,7 @@ type RemoveNodeResponse struct {
 
 func (x *RemoveNodeResponse) Reset() {
 	*x = RemoveNodeResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[14]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1727,7 +1803,7 @@ func (x *RemoveNodeResponse) String() string {
 func (*RemoveNodeResponse) ProtoMessage() {}
 
 func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[14]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1740,7 +1816,7 @@ func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeResponse.ProtoReflect.Descriptor instead.
 func (*RemoveNodeResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RemoveNodeResponse) GetStatus() string {
@@ -1769,7 +1845,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1781,7 +1857,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1794,7 +1870,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *TransferLeadershipRequest) GetNodeId() string {
@@ -1817,7 +1893,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1829,7 +1905,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1842,7 +1918,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *TransferLeadershipResponse) GetStatus() string {
@@ -1870,7 +1946,7 @@ type DrainNodeRequest struct {
 
 func (x *DrainNodeRequest) Reset() {
 	*x = DrainNodeRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1882,7 +1958,7 @@ func (x *DrainNodeRequest) String() string {
 func (*DrainNodeRequest) ProtoMessage() {}
 
 func (x *DrainNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1895,7 +1971,7 @@ func (x *DrainNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNodeRequest.ProtoReflect.Descriptor instead.
 func (*DrainNodeRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DrainNodeRequest) GetName() string {
@@ -1916,7 +1992,7 @@ type DrainNodeResponse struct {
 
 func (x *DrainNodeResponse) Reset() {
 	*x = DrainNodeResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1928,7 +2004,7 @@ func (x *DrainNodeResponse) String() string {
 func (*DrainNodeResponse) ProtoMessage() {}
 
 func (x *DrainNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1941,7 +2017,7 @@ func (x *DrainNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNodeResponse.ProtoReflect.Descriptor instead.
 func (*DrainNodeResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *DrainNodeResponse) GetStatus() string {
@@ -1962,7 +2038,7 @@ type UndrainNodeRequest struct {
 
 func (x *UndrainNodeRequest) Reset() {
 	*x = UndrainNodeRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1974,7 +2050,7 @@ func (x *UndrainNodeRequest) String() string {
 func (*UndrainNodeRequest) ProtoMessage() {}
 
 func (x *UndrainNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1987,7 +2063,7 @@ func (x *UndrainNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndrainNodeRequest.ProtoReflect.Descriptor instead.
 func (*UndrainNodeRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *UndrainNodeRequest) GetName() string {
@@ -2008,7 +2084,7 @@ type UndrainNodeResponse struct {
 
 func (x *UndrainNodeResponse) Reset() {
 	*x = UndrainNodeResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2020,7 +2096,7 @@ func (x *UndrainNodeResponse) String() string {
 func (*UndrainNodeResponse) ProtoMessage() {}
 
 func (x *UndrainNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2033,7 +2109,7 @@ func (x *UndrainNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndrainNodeResponse.ProtoReflect.Descriptor instead.
 func (*UndrainNodeResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *UndrainNodeResponse) GetStatus() string {
@@ -2055,7 +2131,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2067,7 +2143,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2080,7 +2156,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ListWorkersRequest) GetMinIndex() uint64 {
@@ -2103,7 +2179,7 @@ type ListWorkersResponse struct {
 
 func (x *ListWorkersResponse) Reset() {
 	*x = ListWorkersResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[22]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2115,7 +2191,7 @@ func (x *ListWorkersResponse) String() string {
 func (*ListWorkersResponse) ProtoMessage() {}
 
 func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[22]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2128,7 +2204,7 @@ func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersResponse.ProtoReflect.Descriptor instead.
 func (*ListWorkersResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListWorkersResponse) GetWorkers() []*Worker {
@@ -2182,7 +2258,7 @@ type Worker struct {
 
 func (x *Worker) Reset() {
 	*x = Worker{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[23]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2194,7 +2270,7 @@ func (x *Worker) String() string {
 func (*Worker) ProtoMessage() {}
 
 func (x *Worker) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[23]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2207,7 +2283,7 @@ func (x *Worker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Worker.ProtoReflect.Descriptor instead.
 func (*Worker) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Worker) GetId() string {
@@ -2319,7 +2395,7 @@ type QuietWorkerRequest struct {
 
 func (x *QuietWorkerRequest) Reset() {
 	*x = QuietWorkerRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[24]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2331,7 +2407,7 @@ func (x *QuietWorkerRequest) String() string {
 func (*QuietWorkerRequest) ProtoMessage() {}
 
 func (x *QuietWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[24]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2344,7 +2420,7 @@ func (x *QuietWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuietWorkerRequest.ProtoReflect.Descriptor instead.
 func (*QuietWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *QuietWorkerRequest) GetId() string {
@@ -2379,7 +2455,7 @@ type QuietWorkerResponse struct {
 
 func (x *QuietWorkerResponse) Reset() {
 	*x = QuietWorkerResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[25]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2391,7 +2467,7 @@ func (x *QuietWorkerResponse) String() string {
 func (*QuietWorkerResponse) ProtoMessage() {}
 
 func (x *QuietWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[25]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2404,7 +2480,7 @@ func (x *QuietWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuietWorkerResponse.ProtoReflect.Descriptor instead.
 func (*QuietWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *QuietWorkerResponse) GetStatus() string {
@@ -2432,7 +2508,7 @@ type StopWorkerRequest struct {
 
 func (x *StopWorkerRequest) Reset() {
 	*x = StopWorkerRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[26]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2444,7 +2520,7 @@ func (x *StopWorkerRequest) String() string {
 func (*StopWorkerRequest) ProtoMessage() {}
 
 func (x *StopWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[26]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2457,7 +2533,7 @@ func (x *StopWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopWorkerRequest.ProtoReflect.Descriptor instead.
 func (*StopWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *StopWorkerRequest) GetId() string {
@@ -2492,7 +2568,7 @@ type StopWorkerResponse struct {
 
 func (x *StopWorkerResponse) Reset() {
 	*x = StopWorkerResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[27]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2504,7 +2580,7 @@ func (x *StopWorkerResponse) String() string {
 func (*StopWorkerResponse) ProtoMessage() {}
 
 func (x *StopWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[27]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2517,7 +2593,7 @@ func (x *StopWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopWorkerResponse.ProtoReflect.Descriptor instead.
 func (*StopWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *StopWorkerResponse) GetStatus() string {
@@ -2545,7 +2621,7 @@ type ResumeWorkerRequest struct {
 
 func (x *ResumeWorkerRequest) Reset() {
 	*x = ResumeWorkerRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[28]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2557,7 +2633,7 @@ func (x *ResumeWorkerRequest) String() string {
 func (*ResumeWorkerRequest) ProtoMessage() {}
 
 func (x *ResumeWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[28]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2570,7 +2646,7 @@ func (x *ResumeWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWorkerRequest.ProtoReflect.Descriptor instead.
 func (*ResumeWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ResumeWorkerRequest) GetId() string {
@@ -2605,7 +2681,7 @@ type ResumeWorkerResponse struct {
 
 func (x *ResumeWorkerResponse) Reset() {
 	*x = ResumeWorkerResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[29]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2617,7 +2693,7 @@ func (x *ResumeWorkerResponse) String() string {
 func (*ResumeWorkerResponse) ProtoMessage() {}
 
 func (x *ResumeWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[29]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2630,7 +2706,7 @@ func (x *ResumeWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWorkerResponse.ProtoReflect.Descriptor instead.
 func (*ResumeWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ResumeWorkerResponse) GetStatus() string {
@@ -2741,7 +2817,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\adropped\x18\x05 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\adropped\x12\x18\n" +
 	"\x03lag\x18\x06 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x03lag\x12'\n" +
 	"\vqueue_depth\x18\a \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\n" +
-	"queueDepth\"\xab\b\n" +
+	"queueDepth\"\xfa\b\n" +
 	"\vClusterNode\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12 \n" +
 	"\aaddress\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\aaddress\x12\x1c\n" +
@@ -2773,7 +2849,13 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\fcopied_bytes\x18\" \x01(\x04R\vcopiedBytes\x12(\n" +
 	"\x10copy_total_bytes\x18# \x01(\x04R\x0ecopyTotalBytes\x121\n" +
 	"\aarchive\x18\x15 \x01(\v2\x17.corvo.v1.ArchiveStatusR\aarchive\x12;\n" +
-	"\rdisk_forecast\x18$ \x01(\v2\x16.corvo.v1.DiskForecastR\fdiskForecast\"\x8a\x01\n" +
+	"\rdisk_forecast\x18$ \x01(\v2\x16.corvo.v1.DiskForecastR\fdiskForecast\x12M\n" +
+	"\x11continuous_backup\x18% \x01(\v2 .corvo.v1.ContinuousBackupStatusR\x10continuousBackup\"y\n" +
+	"\x16ContinuousBackupStatus\x12\"\n" +
+	"\btimeline\x18\x01 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\btimeline\x12!\n" +
+	"\x06lag_ms\x18\x02 \x01(\x03B\n" +
+	"\x8a\xb5\x18\x06\x18\x012\x02msR\x05lagMs\x12\x18\n" +
+	"\aproblem\x18\x03 \x01(\tR\aproblem\"\x8a\x01\n" +
 	"\fDiskForecast\x12/\n" +
 	"\x14growth_bytes_per_day\x18\x01 \x01(\x04R\x11growthBytesPerDay\x123\n" +
 	"\afull_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x06fullAt\x12\x14\n" +
@@ -2911,7 +2993,7 @@ func file_corvo_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_cluster_proto_rawDescData
 }
 
-var file_corvo_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_corvo_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
 var file_corvo_v1_cluster_proto_goTypes = []any{
 	(*GetClusterStatusRequest)(nil),    // 0: corvo.v1.GetClusterStatusRequest
 	(*GetClusterStatusResponse)(nil),   // 1: corvo.v1.GetClusterStatusResponse
@@ -2922,30 +3004,31 @@ var file_corvo_v1_cluster_proto_goTypes = []any{
 	(*SnapshotInfo)(nil),               // 6: corvo.v1.SnapshotInfo
 	(*SqliteMirror)(nil),               // 7: corvo.v1.SqliteMirror
 	(*ClusterNode)(nil),                // 8: corvo.v1.ClusterNode
-	(*DiskForecast)(nil),               // 9: corvo.v1.DiskForecast
-	(*ArchiveStatus)(nil),              // 10: corvo.v1.ArchiveStatus
-	(*JoinClusterRequest)(nil),         // 11: corvo.v1.JoinClusterRequest
-	(*JoinClusterResponse)(nil),        // 12: corvo.v1.JoinClusterResponse
-	(*RemoveNodeRequest)(nil),          // 13: corvo.v1.RemoveNodeRequest
-	(*RemoveNodeResponse)(nil),         // 14: corvo.v1.RemoveNodeResponse
-	(*TransferLeadershipRequest)(nil),  // 15: corvo.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 16: corvo.v1.TransferLeadershipResponse
-	(*DrainNodeRequest)(nil),           // 17: corvo.v1.DrainNodeRequest
-	(*DrainNodeResponse)(nil),          // 18: corvo.v1.DrainNodeResponse
-	(*UndrainNodeRequest)(nil),         // 19: corvo.v1.UndrainNodeRequest
-	(*UndrainNodeResponse)(nil),        // 20: corvo.v1.UndrainNodeResponse
-	(*ListWorkersRequest)(nil),         // 21: corvo.v1.ListWorkersRequest
-	(*ListWorkersResponse)(nil),        // 22: corvo.v1.ListWorkersResponse
-	(*Worker)(nil),                     // 23: corvo.v1.Worker
-	(*QuietWorkerRequest)(nil),         // 24: corvo.v1.QuietWorkerRequest
-	(*QuietWorkerResponse)(nil),        // 25: corvo.v1.QuietWorkerResponse
-	(*StopWorkerRequest)(nil),          // 26: corvo.v1.StopWorkerRequest
-	(*StopWorkerResponse)(nil),         // 27: corvo.v1.StopWorkerResponse
-	(*ResumeWorkerRequest)(nil),        // 28: corvo.v1.ResumeWorkerRequest
-	(*ResumeWorkerResponse)(nil),       // 29: corvo.v1.ResumeWorkerResponse
-	nil,                                // 30: corvo.v1.SettingDifference.ValuesEntry
-	(*timestamppb.Timestamp)(nil),      // 31: google.protobuf.Timestamp
-	(*Retention)(nil),                  // 32: corvo.v1.Retention
+	(*ContinuousBackupStatus)(nil),     // 9: corvo.v1.ContinuousBackupStatus
+	(*DiskForecast)(nil),               // 10: corvo.v1.DiskForecast
+	(*ArchiveStatus)(nil),              // 11: corvo.v1.ArchiveStatus
+	(*JoinClusterRequest)(nil),         // 12: corvo.v1.JoinClusterRequest
+	(*JoinClusterResponse)(nil),        // 13: corvo.v1.JoinClusterResponse
+	(*RemoveNodeRequest)(nil),          // 14: corvo.v1.RemoveNodeRequest
+	(*RemoveNodeResponse)(nil),         // 15: corvo.v1.RemoveNodeResponse
+	(*TransferLeadershipRequest)(nil),  // 16: corvo.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 17: corvo.v1.TransferLeadershipResponse
+	(*DrainNodeRequest)(nil),           // 18: corvo.v1.DrainNodeRequest
+	(*DrainNodeResponse)(nil),          // 19: corvo.v1.DrainNodeResponse
+	(*UndrainNodeRequest)(nil),         // 20: corvo.v1.UndrainNodeRequest
+	(*UndrainNodeResponse)(nil),        // 21: corvo.v1.UndrainNodeResponse
+	(*ListWorkersRequest)(nil),         // 22: corvo.v1.ListWorkersRequest
+	(*ListWorkersResponse)(nil),        // 23: corvo.v1.ListWorkersResponse
+	(*Worker)(nil),                     // 24: corvo.v1.Worker
+	(*QuietWorkerRequest)(nil),         // 25: corvo.v1.QuietWorkerRequest
+	(*QuietWorkerResponse)(nil),        // 26: corvo.v1.QuietWorkerResponse
+	(*StopWorkerRequest)(nil),          // 27: corvo.v1.StopWorkerRequest
+	(*StopWorkerResponse)(nil),         // 28: corvo.v1.StopWorkerResponse
+	(*ResumeWorkerRequest)(nil),        // 29: corvo.v1.ResumeWorkerRequest
+	(*ResumeWorkerResponse)(nil),       // 30: corvo.v1.ResumeWorkerResponse
+	nil,                                // 31: corvo.v1.SettingDifference.ValuesEntry
+	(*timestamppb.Timestamp)(nil),      // 32: google.protobuf.Timestamp
+	(*Retention)(nil),                  // 33: corvo.v1.Retention
 }
 var file_corvo_v1_cluster_proto_depIdxs = []int32{
 	6,  // 0: corvo.v1.GetClusterStatusResponse.snapshot:type_name -> corvo.v1.SnapshotInfo
@@ -2953,46 +3036,47 @@ var file_corvo_v1_cluster_proto_depIdxs = []int32{
 	7,  // 2: corvo.v1.GetClusterStatusResponse.sqlite_mirror:type_name -> corvo.v1.SqliteMirror
 	4,  // 3: corvo.v1.GetClusterStatusResponse.leader_changes:type_name -> corvo.v1.LeaderChange
 	3,  // 4: corvo.v1.GetClusterStatusResponse.groups:type_name -> corvo.v1.ShardStatus
-	31, // 5: corvo.v1.GetClusterStatusResponse.leader_since:type_name -> google.protobuf.Timestamp
-	31, // 6: corvo.v1.GetClusterStatusResponse.backup_at:type_name -> google.protobuf.Timestamp
+	32, // 5: corvo.v1.GetClusterStatusResponse.leader_since:type_name -> google.protobuf.Timestamp
+	32, // 6: corvo.v1.GetClusterStatusResponse.backup_at:type_name -> google.protobuf.Timestamp
 	5,  // 7: corvo.v1.GetClusterStatusResponse.disk_usage:type_name -> corvo.v1.DiskUsage
-	32, // 8: corvo.v1.GetClusterStatusResponse.default_retention:type_name -> corvo.v1.Retention
+	33, // 8: corvo.v1.GetClusterStatusResponse.default_retention:type_name -> corvo.v1.Retention
 	2,  // 9: corvo.v1.GetClusterStatusResponse.setting_differences:type_name -> corvo.v1.SettingDifference
-	30, // 10: corvo.v1.SettingDifference.values:type_name -> corvo.v1.SettingDifference.ValuesEntry
-	31, // 11: corvo.v1.LeaderChange.at:type_name -> google.protobuf.Timestamp
-	31, // 12: corvo.v1.ClusterNode.snapshot_at:type_name -> google.protobuf.Timestamp
-	31, // 13: corvo.v1.ClusterNode.heard_at:type_name -> google.protobuf.Timestamp
-	31, // 14: corvo.v1.ClusterNode.certificate_expires_at:type_name -> google.protobuf.Timestamp
-	10, // 15: corvo.v1.ClusterNode.archive:type_name -> corvo.v1.ArchiveStatus
-	9,  // 16: corvo.v1.ClusterNode.disk_forecast:type_name -> corvo.v1.DiskForecast
-	31, // 17: corvo.v1.DiskForecast.full_at:type_name -> google.protobuf.Timestamp
-	31, // 18: corvo.v1.ArchiveStatus.checked_at:type_name -> google.protobuf.Timestamp
-	23, // 19: corvo.v1.ListWorkersResponse.workers:type_name -> corvo.v1.Worker
-	0,  // 20: corvo.v1.ClusterService.GetClusterStatus:input_type -> corvo.v1.GetClusterStatusRequest
-	11, // 21: corvo.v1.ClusterService.JoinCluster:input_type -> corvo.v1.JoinClusterRequest
-	13, // 22: corvo.v1.ClusterService.RemoveNode:input_type -> corvo.v1.RemoveNodeRequest
-	15, // 23: corvo.v1.ClusterService.TransferLeadership:input_type -> corvo.v1.TransferLeadershipRequest
-	17, // 24: corvo.v1.ClusterService.DrainNode:input_type -> corvo.v1.DrainNodeRequest
-	19, // 25: corvo.v1.ClusterService.UndrainNode:input_type -> corvo.v1.UndrainNodeRequest
-	21, // 26: corvo.v1.ClusterService.ListWorkers:input_type -> corvo.v1.ListWorkersRequest
-	24, // 27: corvo.v1.ClusterService.QuietWorker:input_type -> corvo.v1.QuietWorkerRequest
-	26, // 28: corvo.v1.ClusterService.StopWorker:input_type -> corvo.v1.StopWorkerRequest
-	28, // 29: corvo.v1.ClusterService.ResumeWorker:input_type -> corvo.v1.ResumeWorkerRequest
-	1,  // 30: corvo.v1.ClusterService.GetClusterStatus:output_type -> corvo.v1.GetClusterStatusResponse
-	12, // 31: corvo.v1.ClusterService.JoinCluster:output_type -> corvo.v1.JoinClusterResponse
-	14, // 32: corvo.v1.ClusterService.RemoveNode:output_type -> corvo.v1.RemoveNodeResponse
-	16, // 33: corvo.v1.ClusterService.TransferLeadership:output_type -> corvo.v1.TransferLeadershipResponse
-	18, // 34: corvo.v1.ClusterService.DrainNode:output_type -> corvo.v1.DrainNodeResponse
-	20, // 35: corvo.v1.ClusterService.UndrainNode:output_type -> corvo.v1.UndrainNodeResponse
-	22, // 36: corvo.v1.ClusterService.ListWorkers:output_type -> corvo.v1.ListWorkersResponse
-	25, // 37: corvo.v1.ClusterService.QuietWorker:output_type -> corvo.v1.QuietWorkerResponse
-	27, // 38: corvo.v1.ClusterService.StopWorker:output_type -> corvo.v1.StopWorkerResponse
-	29, // 39: corvo.v1.ClusterService.ResumeWorker:output_type -> corvo.v1.ResumeWorkerResponse
-	30, // [30:40] is the sub-list for method output_type
-	20, // [20:30] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	31, // 10: corvo.v1.SettingDifference.values:type_name -> corvo.v1.SettingDifference.ValuesEntry
+	32, // 11: corvo.v1.LeaderChange.at:type_name -> google.protobuf.Timestamp
+	32, // 12: corvo.v1.ClusterNode.snapshot_at:type_name -> google.protobuf.Timestamp
+	32, // 13: corvo.v1.ClusterNode.heard_at:type_name -> google.protobuf.Timestamp
+	32, // 14: corvo.v1.ClusterNode.certificate_expires_at:type_name -> google.protobuf.Timestamp
+	11, // 15: corvo.v1.ClusterNode.archive:type_name -> corvo.v1.ArchiveStatus
+	10, // 16: corvo.v1.ClusterNode.disk_forecast:type_name -> corvo.v1.DiskForecast
+	9,  // 17: corvo.v1.ClusterNode.continuous_backup:type_name -> corvo.v1.ContinuousBackupStatus
+	32, // 18: corvo.v1.DiskForecast.full_at:type_name -> google.protobuf.Timestamp
+	32, // 19: corvo.v1.ArchiveStatus.checked_at:type_name -> google.protobuf.Timestamp
+	24, // 20: corvo.v1.ListWorkersResponse.workers:type_name -> corvo.v1.Worker
+	0,  // 21: corvo.v1.ClusterService.GetClusterStatus:input_type -> corvo.v1.GetClusterStatusRequest
+	12, // 22: corvo.v1.ClusterService.JoinCluster:input_type -> corvo.v1.JoinClusterRequest
+	14, // 23: corvo.v1.ClusterService.RemoveNode:input_type -> corvo.v1.RemoveNodeRequest
+	16, // 24: corvo.v1.ClusterService.TransferLeadership:input_type -> corvo.v1.TransferLeadershipRequest
+	18, // 25: corvo.v1.ClusterService.DrainNode:input_type -> corvo.v1.DrainNodeRequest
+	20, // 26: corvo.v1.ClusterService.UndrainNode:input_type -> corvo.v1.UndrainNodeRequest
+	22, // 27: corvo.v1.ClusterService.ListWorkers:input_type -> corvo.v1.ListWorkersRequest
+	25, // 28: corvo.v1.ClusterService.QuietWorker:input_type -> corvo.v1.QuietWorkerRequest
+	27, // 29: corvo.v1.ClusterService.StopWorker:input_type -> corvo.v1.StopWorkerRequest
+	29, // 30: corvo.v1.ClusterService.ResumeWorker:input_type -> corvo.v1.ResumeWorkerRequest
+	1,  // 31: corvo.v1.ClusterService.GetClusterStatus:output_type -> corvo.v1.GetClusterStatusResponse
+	13, // 32: corvo.v1.ClusterService.JoinCluster:output_type -> corvo.v1.JoinClusterResponse
+	15, // 33: corvo.v1.ClusterService.RemoveNode:output_type -> corvo.v1.RemoveNodeResponse
+	17, // 34: corvo.v1.ClusterService.TransferLeadership:output_type -> corvo.v1.TransferLeadershipResponse
+	19, // 35: corvo.v1.ClusterService.DrainNode:output_type -> corvo.v1.DrainNodeResponse
+	21, // 36: corvo.v1.ClusterService.UndrainNode:output_type -> corvo.v1.UndrainNodeResponse
+	23, // 37: corvo.v1.ClusterService.ListWorkers:output_type -> corvo.v1.ListWorkersResponse
+	26, // 38: corvo.v1.ClusterService.QuietWorker:output_type -> corvo.v1.QuietWorkerResponse
+	28, // 39: corvo.v1.ClusterService.StopWorker:output_type -> corvo.v1.StopWorkerResponse
+	30, // 40: corvo.v1.ClusterService.ResumeWorker:output_type -> corvo.v1.ResumeWorkerResponse
+	31, // [31:41] is the sub-list for method output_type
+	21, // [21:31] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_cluster_proto_init() }
@@ -3007,7 +3091,7 @@ func file_corvo_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_cluster_proto_rawDesc), len(file_corvo_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   31,
+			NumMessages:   32,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1390,6 +1390,7 @@ export interface ClusterNode {
   copy_total_bytes?: number;
   archive?: ArchiveStatus;
   disk_forecast?: DiskForecast;
+  continuous_backup?: ContinuousBackupStatus;
 }
 
 export interface SqliteMirror {
@@ -1841,6 +1842,12 @@ export interface DiskForecast {
   growth_bytes_per_day?: number;
   full_at?: string;
   cause?: string;
+}
+
+export interface ContinuousBackupStatus {
+  timeline: number;
+  lag_ms: number;
+  problem?: string;
 }
 
 export interface AuditMetadata {

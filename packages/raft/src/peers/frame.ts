@@ -13,7 +13,7 @@ const miB = 1024 * kiB;
 export const bodyBytesMax = {
   hello: 4 * kiB,
   goodbye: 512,
-  report: kiB,
+  report: 4 * kiB,
   raft: { [PeerLane.CONTROL]: 64 * kiB, [PeerLane.LOG]: 65 * miB },
 } as const;
 

@@ -52,6 +52,7 @@ __all__ = [
     "NodeInfo",
     "ArchiveStatus",
     "DiskForecast",
+    "ContinuousBackupStatus",
     "SearchIndexStatus",
     "LeaderChange",
     "ShardStatus",
@@ -617,7 +618,9 @@ class ClusterStatus:
         status: The overall health, which is normally `healthy`. `degraded` means that everything works but a
             node is not responding. `read_only` means that new jobs are rejected because disk or memory is full.
             `no_leader` means that the cluster has no leader. `copying` means that this node is copying data from
-            the leader, and `starting` means that it is not ready yet.
+            the leader, and `starting` means that it is not ready yet. `frozen` means that all writes are
+            rejected, because the server runs with `--inspect` or another server has restored its backup and
+            taken its place.
         leader_id: The name of the leader. It is None if no leader is known.
         leader_addr: The leader's Raft address. It is empty for a standalone server.
         node_id: The name of the node that answered this request.
@@ -667,7 +670,7 @@ class ClusterStatus:
 
     mode: str
     state: Literal["Leader", "Follower", "Candidate", "Shutdown"]
-    status: Literal["healthy", "degraded", "read_only", "no_leader", "copying", "starting"]
+    status: Literal["healthy", "degraded", "read_only", "no_leader", "copying", "starting", "frozen"]
     leader_id: str | None
     leader_addr: str
     node_id: str
@@ -815,6 +818,8 @@ class NodeInfo:
             admins of the whole server see it.
         disk_forecast: When the node expects its disk to be full. It is not set during a new node's first
             five minutes, and only admins of the whole server see it.
+        continuous_backup: The state of the node's continuous backup. It is not set without `--backup-url`,
+            and only admins of the whole server see it.
     """
 
     id: str
@@ -844,6 +849,7 @@ class NodeInfo:
     copy_total_bytes: int
     archive: ArchiveStatus | None
     disk_forecast: DiskForecast | None
+    continuous_backup: ContinuousBackupStatus | None
 
 
 def decode_node_info(message: cluster_pb2.ClusterNode) -> NodeInfo:
@@ -875,6 +881,7 @@ def decode_node_info(message: cluster_pb2.ClusterNode) -> NodeInfo:
         copy_total_bytes=message.copy_total_bytes,
         archive=decode_archive_status(message.archive) if message.HasField("archive") else None,
         disk_forecast=decode_disk_forecast(message.disk_forecast) if message.HasField("disk_forecast") else None,
+        continuous_backup=decode_continuous_backup_status(message.continuous_backup) if message.HasField("continuous_backup") else None,
     )
 
 
@@ -936,6 +943,32 @@ def decode_disk_forecast(message: cluster_pb2.DiskForecast) -> DiskForecast:
         growth_bytes_per_day=message.growth_bytes_per_day,
         full_at=message.full_at.ToDatetime(UTC) if message.HasField("full_at") else None,
         cause=message.cause or None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class ContinuousBackupStatus:
+    """The state of one node's continuous backup. Each node uploads the shards that it leads.
+
+    Attributes:
+        timeline: The number of the timeline that the cluster writes. It is 0 until the node has reached the
+            bucket.
+        lag: The age of the oldest change that cannot be restored from the bucket yet in seconds. It is 0 if
+            everything has been uploaded, or if the node leads no shard.
+        problem: Why the backup is failing or is more than 30 seconds behind. It is empty while the backup
+            works.
+    """
+
+    timeline: int
+    lag: float
+    problem: str | None
+
+
+def decode_continuous_backup_status(message: cluster_pb2.ContinuousBackupStatus) -> ContinuousBackupStatus:
+    return ContinuousBackupStatus(
+        timeline=message.timeline,
+        lag=message.lag_ms / 1000,
+        problem=message.problem or None,
     )
 
 

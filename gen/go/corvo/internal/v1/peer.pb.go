@@ -574,9 +574,11 @@ type PeerReport struct {
 	// See ClusterNode.archive.
 	Archive *v1.ArchiveStatus `protobuf:"bytes,19,opt,name=archive,proto3" json:"archive,omitempty"`
 	// See ClusterNode.disk_forecast.
-	DiskForecast  *v1.DiskForecast `protobuf:"bytes,34,opt,name=disk_forecast,json=diskForecast,proto3" json:"disk_forecast,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	DiskForecast *v1.DiskForecast `protobuf:"bytes,34,opt,name=disk_forecast,json=diskForecast,proto3" json:"disk_forecast,omitempty"`
+	// See ClusterNode.continuous_backup.
+	ContinuousBackup *v1.ContinuousBackupStatus `protobuf:"bytes,35,opt,name=continuous_backup,json=continuousBackup,proto3" json:"continuous_backup,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *PeerReport) Reset() {
@@ -777,6 +779,13 @@ func (x *PeerReport) GetDiskForecast() *v1.DiskForecast {
 	return nil
 }
 
+func (x *PeerReport) GetContinuousBackup() *v1.ContinuousBackupStatus {
+	if x != nil {
+		return x.ContinuousBackup
+	}
+	return nil
+}
+
 // A report that has arrived.
 type PeerEcho struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -941,7 +950,7 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\x0eREASON_REMOVED\x10\x04\x12\x14\n" +
 	"\x10REASON_DUPLICATE\x10\x05\x12\x12\n" +
 	"\x0eREASON_TOO_OLD\x10\x06\x12\x13\n" +
-	"\x0fREASON_STOPPING\x10\a\"\xb9\b\n" +
+	"\x0fREASON_STOPPING\x10\a\"\x88\t\n" +
 	"\n" +
 	"PeerReport\x12*\n" +
 	"\fwall_time_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\n" +
@@ -971,7 +980,8 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\fcopied_bytes\x18  \x01(\x04R\vcopiedBytes\x12(\n" +
 	"\x10copy_total_bytes\x18! \x01(\x04R\x0ecopyTotalBytes\x121\n" +
 	"\aarchive\x18\x13 \x01(\v2\x17.corvo.v1.ArchiveStatusR\aarchive\x12;\n" +
-	"\rdisk_forecast\x18\" \x01(\v2\x16.corvo.v1.DiskForecastR\fdiskForecast\"h\n" +
+	"\rdisk_forecast\x18\" \x01(\v2\x16.corvo.v1.DiskForecastR\fdiskForecast\x12M\n" +
+	"\x11continuous_backup\x18# \x01(\v2 .corvo.v1.ContinuousBackupStatusR\x10continuousBackup\"h\n" +
 	"\bPeerEcho\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\x04R\x06member\x12!\n" +
 	"\asent_us\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02usR\x06sentUs\x12!\n" +
@@ -1005,18 +1015,19 @@ func file_corvo_internal_v1_peer_proto_rawDescGZIP() []byte {
 var file_corvo_internal_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
 var file_corvo_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_corvo_internal_v1_peer_proto_goTypes = []any{
-	(PeerFrame)(0),           // 0: corvo.internal.v1.PeerFrame
-	(PeerLane)(0),            // 1: corvo.internal.v1.PeerLane
-	(PeerGoodbye_Reason)(0),  // 2: corvo.internal.v1.PeerGoodbye.Reason
-	(*PeerHello)(nil),        // 3: corvo.internal.v1.PeerHello
-	(*PeerAcknowledged)(nil), // 4: corvo.internal.v1.PeerAcknowledged
-	(*PeerGoodbye)(nil),      // 5: corvo.internal.v1.PeerGoodbye
-	(*PeerReport)(nil),       // 6: corvo.internal.v1.PeerReport
-	(*PeerEcho)(nil),         // 7: corvo.internal.v1.PeerEcho
-	(*PeerStateHash)(nil),    // 8: corvo.internal.v1.PeerStateHash
-	nil,                      // 9: corvo.internal.v1.PeerHello.SettingsEntry
-	(*v1.ArchiveStatus)(nil), // 10: corvo.v1.ArchiveStatus
-	(*v1.DiskForecast)(nil),  // 11: corvo.v1.DiskForecast
+	(PeerFrame)(0),                    // 0: corvo.internal.v1.PeerFrame
+	(PeerLane)(0),                     // 1: corvo.internal.v1.PeerLane
+	(PeerGoodbye_Reason)(0),           // 2: corvo.internal.v1.PeerGoodbye.Reason
+	(*PeerHello)(nil),                 // 3: corvo.internal.v1.PeerHello
+	(*PeerAcknowledged)(nil),          // 4: corvo.internal.v1.PeerAcknowledged
+	(*PeerGoodbye)(nil),               // 5: corvo.internal.v1.PeerGoodbye
+	(*PeerReport)(nil),                // 6: corvo.internal.v1.PeerReport
+	(*PeerEcho)(nil),                  // 7: corvo.internal.v1.PeerEcho
+	(*PeerStateHash)(nil),             // 8: corvo.internal.v1.PeerStateHash
+	nil,                               // 9: corvo.internal.v1.PeerHello.SettingsEntry
+	(*v1.ArchiveStatus)(nil),          // 10: corvo.v1.ArchiveStatus
+	(*v1.DiskForecast)(nil),           // 11: corvo.v1.DiskForecast
+	(*v1.ContinuousBackupStatus)(nil), // 12: corvo.v1.ContinuousBackupStatus
 }
 var file_corvo_internal_v1_peer_proto_depIdxs = []int32{
 	1,  // 0: corvo.internal.v1.PeerHello.lane:type_name -> corvo.internal.v1.PeerLane
@@ -1028,11 +1039,12 @@ var file_corvo_internal_v1_peer_proto_depIdxs = []int32{
 	7,  // 6: corvo.internal.v1.PeerReport.echoes:type_name -> corvo.internal.v1.PeerEcho
 	10, // 7: corvo.internal.v1.PeerReport.archive:type_name -> corvo.v1.ArchiveStatus
 	11, // 8: corvo.internal.v1.PeerReport.disk_forecast:type_name -> corvo.v1.DiskForecast
-	9,  // [9:9] is the sub-list for method output_type
-	9,  // [9:9] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	12, // 9: corvo.internal.v1.PeerReport.continuous_backup:type_name -> corvo.v1.ContinuousBackupStatus
+	10, // [10:10] is the sub-list for method output_type
+	10, // [10:10] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_peer_proto_init() }

@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/cluster.proto.
  */
 export const file_corvo_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChZjb3J2by92MS9jbHVzdGVyLnByb3RvEghjb3J2by52MSItChdHZXRDbHVzdGVyU3RhdHVzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIqAJChhHZXRDbHVzdGVyU3RhdHVzUmVzcG9uc2USFAoEbW9kZRgBIAEoCUIGirUYAhgBEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESFgoGc3RhdHVzGAMgASgJQgaKtRgCGAESGQoJbGVhZGVyX2lkGAQgASgJQgaKtRgCGAESGwoLbGVhZGVyX2FkZHIYBSABKAlCBoq1GAIYARIXCgdub2RlX2lkGAYgASgJQgaKtRgCGAESHQoNYXBwbGllZF9pbmRleBgHIAEoCUIGirUYAhgBEhwKDGNvbW1pdF9pbmRleBgIIAEoCUIGirUYAhgBEhQKBHRlcm0YCSABKARCBoq1GAIYARIbCgtyYWZ0X25vc3luYxgKIAEoCEIGirUYAhgBEhoKCnJhZnRfc3RvcmUYCyABKAlCBoq1GAIYARIgChBsaWZlY3ljbGVfZXZlbnRzGAwgASgIQgaKtRgCGAESIgoSc25hcHNob3RfdGhyZXNob2xkGA0gASgFQgaKtRgCGAESIQoRYXBwbHlfbWF4X3BlbmRpbmcYDiABKAVCBoq1GAIYARIhChFhcHBseV9wZW5kaW5nX25vdxgPIAEoBUIGirUYAhgBEh0KDWFwcGxpZWRfdG90YWwYECABKANCBoq1GAIYARIeCg5vdmVybG9hZF90b3RhbBgRIAEoA0IGirUYAhgBEhoKCnN0YXRlX2hhc2gYEiABKAlCBoq1GAIYARIwCghzbmFwc2hvdBgTIAEoCzIWLmNvcnZvLnYxLlNuYXBzaG90SW5mb0IGirUYAhgBEiwKBW5vZGVzGBQgAygLMhUuY29ydm8udjEuQ2x1c3Rlck5vZGVCBoq1GAIYARIZCglsaXZlX2pvYnMYFSABKANCBoq1GAIYARIbCgtzdGF0ZV9ieXRlcxgWIAEoA0IGirUYAhgBEjUKDXNxbGl0ZV9taXJyb3IYFyABKAsyFi5jb3J2by52MS5TcWxpdGVNaXJyb3JCBoq1GAIYARIuCg5sZWFkZXJfY2hhbmdlcxgYIAMoCzIWLmNvcnZvLnYxLkxlYWRlckNoYW5nZRIOCgZzaGFyZHMYGSABKAUSJQoGZ3JvdXBzGBogAygLMhUuY29ydm8udjEuU2hhcmRTdGF0dXMSMAoMbGVhZGVyX3NpbmNlGBsgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIfCg1jb21taXRfcDk5X3VzGBwgASgDQgiKtRgEMgJ1cxItCgliYWNrdXBfYXQYHSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhQKDGVuZ2luZV9sZXZlbBgeIAEoDRInCgpkaXNrX3VzYWdlGB8gASgLMhMuY29ydm8udjEuRGlza1VzYWdlEi4KEWRlZmF1bHRfcmV0ZW50aW9uGCAgASgLMhMuY29ydm8udjEuUmV0ZW50aW9uEjgKE3NldHRpbmdfZGlmZmVyZW5jZXMYKyADKAsyGy5jb3J2by52MS5TZXR0aW5nRGlmZmVyZW5jZRIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEirAEKEVNldHRpbmdEaWZmZXJlbmNlEhQKBGZsYWcYASABKAlCBoq1GAIYARI/CgZ2YWx1ZXMYAiADKAsyJy5jb3J2by52MS5TZXR0aW5nRGlmZmVyZW5jZS5WYWx1ZXNFbnRyeUIGirUYAhgBEhEKCWVmZmVjdGl2ZRgDIAEoCRotCgtWYWx1ZXNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIuICCgtTaGFyZFN0YXR1cxIVCgVzaGFyZBgBIAEoBUIGirUYAhgBEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESHQoNYXBwbGllZF9pbmRleBgDIAEoCUIGirUYAhgBEhwKDGNvbW1pdF9pbmRleBgEIAEoCUIGirUYAhgBEhQKBHRlcm0YBSABKARCBoq1GAIYARIhChFhcHBseV9wZW5kaW5nX25vdxgGIAEoBUIGirUYAhgBEh0KDWFwcGxpZWRfdG90YWwYByABKANCBoq1GAIYARIZCglsaXZlX2pvYnMYCCABKANCBoq1GAIYARIbCgtzdGF0ZV9ieXRlcxgJIAEoA0IGirUYAhgBEhkKCWxlYWRlcl9pZBgKIAEoCUIGirUYAhgBEiEKEWV2ZW50c19wZXJfc2Vjb25kGAsgASgBQgaKtRgCGAESGgoKbmFtZXNwYWNlcxgMIAMoCUIGirUYAhgBInUKDExlYWRlckNoYW5nZRIZCglsZWFkZXJfaWQYASABKAlCBoq1GAIYARIuCgJhdBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCBoq1GAIYARIaCgZnYXBfbXMYAyABKANCCoq1GAYYATICbXMi7wEKCURpc2tVc2FnZRIgChB1bmZpbmlzaGVkX2J5dGVzGAEgASgDQgaKtRgCGAESHgoOZmluaXNoZWRfYnl0ZXMYAiABKANCBoq1GAIYARIhChFyZWNsYWltYWJsZV9ieXRlcxgDIAEoA0IGirUYAhgBEhkKCWxvZ19ieXRlcxgEIAEoA0IGirUYAhgBEh4KDnNuYXBzaG90X2J5dGVzGAUgASgDQgaKtRgCGAESIgoSc2VhcmNoX2luZGV4X2J5dGVzGAYgASgDQgaKtRgCGAESHgoOcmVzZXJ2ZWRfYnl0ZXMYByABKANCBoq1GAIYASJlCgxTbmFwc2hvdEluZm8SFQoFY291bnQYASABKAVCBoq1GAIYARIUCgxsYXRlc3RfaW5kZXgYAiABKAQSEwoLbGF0ZXN0X3Rlcm0YAyABKAQSEwoLbGF0ZXN0X3NpemUYBCABKAQiuAEKDFNxbGl0ZU1pcnJvchIVCgVzdGF0ZRgBIAEoCUIGirUYAhgBEhUKBWFzeW5jGAIgASgIQgaKtRgCGAESFgoGcXVldWVkGAMgASgDQgaKtRgCGAESFwoHYXBwbGllZBgEIAEoA0IGirUYAhgBEhcKB2Ryb3BwZWQYBSABKANCBoq1GAIYARITCgNsYWcYBiABKANCBoq1GAIYARIbCgtxdWV1ZV9kZXB0aBgHIAEoA0IGirUYAhgBIvsFCgtDbHVzdGVyTm9kZRISCgJpZBgBIAEoCUIGirUYAhgBEhcKB2FkZHJlc3MYAiABKAlCBoq1GAIYARIVCgV2b3RlchgDIAEoCEIGirUYAhgBEgwKBHJvbGUYBCABKAkSDAoEc2VsZhgFIAEoCBISCgpjbGllbnRfdXJsGAYgASgJEg8KB3ZlcnNpb24YByABKAkSGQoJcmVhY2hhYmxlGAggASgIQgaKtRgCGAESCwoDbGFnGAkgASgEEhUKDWFwcGxpZWRfaW5kZXgYCiABKAQSGgoSZW50cmllc19wZXJfc2Vjb25kGAsgASgBEh8KDXJvdW5kX3RyaXBfdXMYDCABKANCCIq1GAQyAnVzEh0KC3N5bmNfcDk5X3VzGA0gASgDQgiKtRgEMgJ1cxIXCg9kaXNrX2ZyZWVfYnl0ZXMYDiABKAQSEgoKZGlza19ieXRlcxgPIAEoBBIvCgtzbmFwc2hvdF9hdBgQIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIQoPY2xvY2tfb2Zmc2V0X21zGBEgASgDQgiKtRgEMgJtcxIsCghoZWFyZF9hdBgSIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASGAoQZW5naW5lX2xldmVsX21heBgTIAEoDRIOCgZiZWhpbmQYFCABKAgSOgoWY2VydGlmaWNhdGVfZXhwaXJlc19hdBgfIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHZHJhaW5lZBggIAEoCBIdCgtzeW5jX3A1MF91cxghIAEoA0IIirUYBDICdXMSFAoMY29waWVkX2J5dGVzGCIgASgEEhgKEGNvcHlfdG90YWxfYnl0ZXMYIyABKAQSKAoHYXJjaGl2ZRgVIAEoCzIXLmNvcnZvLnYxLkFyY2hpdmVTdGF0dXMSLQoNZGlza19mb3JlY2FzdBgkIAEoCzIWLmNvcnZvLnYxLkRpc2tGb3JlY2FzdCJoCgxEaXNrRm9yZWNhc3QSHAoUZ3Jvd3RoX2J5dGVzX3Blcl9kYXkYASABKAQSKwoHZnVsbF9hdBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFY2F1c2UYAyABKAkirwEKDUFyY2hpdmVTdGF0dXMSFwoPZGFtYWdlZF9yZWNvcmRzGAEgASgNEhQKDGxvc3RfcmVjb3JkcxgCIAEoDRIUCgxsb3N0X2pvYl9pZHMYAyADKAkSGAoQcmVwYWlyZWRfcmVjb3JkcxgEIAEoDRIuCgpjaGVja2VkX2F0GAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdwcm9ibGVtGAYgASgJIu8CChJKb2luQ2x1c3RlclJlcXVlc3QSoAEKB25vZGVfaWQYASABKAlCjgGKtRiJAUABWAGSAR5bQS1aYS16MC05XVtBLVphLXowLTkuLV17MCw2M32qAWFJbnZhbGlkIG5vZGVfaWQgJTogdXNlIDEgdG8gNjQgbGV0dGVycywgZGlnaXRzLCBkb3RzIG9yIGRhc2hlcywgYW5kIHN0YXJ0IHdpdGggYSBsZXR0ZXIgb3IgZGlnaXQuEhcKBGFkZHIYAiABKAlCCYq1GAVYAWD/ARINCgVzaGFyZBgDIAEoBRITCgtzaGFyZF9jb3VudBgEIAEoBRIOCgZtZW1iZXIYBSABKAQSGwoKY2xpZW50X3VybBgGIAEoCUIHirUYA2D/ARIXCgd2ZXJzaW9uGAcgASgJQgaKtRgCYEASGAoQZW5naW5lX2xldmVsX21heBgIIAEoDRIZCglwcm9iZV9rZXkYCSABKAlCBoq1GAJgQCLGAQoTSm9pbkNsdXN0ZXJSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIVCgVhZGRlZBgCIAEoCEIGirUYAhgBEhcKB25vZGVfaWQYAyABKAlCBoq1GAIYARIUCgRhZGRyGAQgASgJQgaKtRgCGAESEgoKY2x1c3Rlcl9pZBgFIAEoCRIQCghmb3VuZGVycxgGIAMoBBITCgtjbHVzdGVyX2tleRgHIAEoCRIWCg5wZWVyX2FkZHJlc3NlcxgIIAMoCSItChFSZW1vdmVOb2RlUmVxdWVzdBIYCgRuYW1lGAEgASgJQgqKtRgGQAFYAWBAIkUKElJlbW92ZU5vZGVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIXCgdub2RlX2lkGAIgASgJQgaKtRgCGAEiNgoZVHJhbnNmZXJMZWFkZXJzaGlwUmVxdWVzdBIZCgdub2RlX2lkGAEgASgJQgiKtRgEQAFgQCJPChpUcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIZCglsZWFkZXJfaWQYAiABKAlCBoq1GAIYASIsChBEcmFpbk5vZGVSZXF1ZXN0EhgKBG5hbWUYASABKAlCCoq1GAZAAVgBYEAiKwoRRHJhaW5Ob2RlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiLgoSVW5kcmFpbk5vZGVSZXF1ZXN0EhgKBG5hbWUYASABKAlCCoq1GAZAAVgBYEAiLQoTVW5kcmFpbk5vZGVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASIoChJMaXN0V29ya2Vyc1JlcXVlc3QSEgoJbWluX2luZGV4GL8BIAEoBCJcChNMaXN0V29ya2Vyc1Jlc3BvbnNlEikKB3dvcmtlcnMYASADKAsyEC5jb3J2by52MS5Xb3JrZXJCBoq1GAIYARIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEingIKBldvcmtlchISCgJpZBgBIAEoCUIGirUYAhgBEhoKCGhvc3RuYW1lGAIgASgJQgiKtRgEGAFACRIYCgZxdWV1ZXMYAyABKAlCCIq1GAQYAUAFEh4KDmxhc3RfaGVhcnRiZWF0GAQgASgJQgaKtRgCGAESGgoKc3RhcnRlZF9hdBgFIAEoCUIGirUYAhgBEhYKBmFjdGl2ZRgGIAEoA0IGirUYAhgBEgsKA3NkaxgHIAEoCRITCgtzZGtfdmVyc2lvbhgIIAEoCRINCgVzbG90cxgJIAEoBRINCgVvcmRlchgKIAEoCRIUCgxjYXBhYmlsaXRpZXMYCyADKAkSDwoHdmVyc2lvbhgMIAEoCRIPCgdqb2JfaWRzGA0gAygJImoKElF1aWV0V29ya2VyUmVxdWVzdBIXCgJpZBgBIAEoCUILirUYB0ABWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIi0KE1F1aWV0V29ya2VyUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiYQoRU3RvcFdvcmtlclJlcXVlc3QSFwoCaWQYASABKAlCC4q1GAdAAVgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiLAoSU3RvcFdvcmtlclJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBImMKE1Jlc3VtZVdvcmtlclJlcXVlc3QSFwoCaWQYASABKAlCC4q1GAdAAVgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiLgoUUmVzdW1lV29ya2VyUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEy0AsKDkNsdXN0ZXJTZXJ2aWNlEpMBChBHZXRDbHVzdGVyU3RhdHVzEiEuY29ydm8udjEuR2V0Q2x1c3RlclN0YXR1c1JlcXVlc3QaIi5jb3J2by52MS5HZXRDbHVzdGVyU3RhdHVzUmVzcG9uc2UiOJACAaK1GBMKB2NsdXN0ZXISBHJlYWQYAyABgtPkkwIYEhYvYXBpL3YxL2NsdXN0ZXIvc3RhdHVzEpUBCgtKb2luQ2x1c3RlchIcLmNvcnZvLnYxLkpvaW5DbHVzdGVyUmVxdWVzdBodLmNvcnZvLnYxLkpvaW5DbHVzdGVyUmVzcG9uc2UiSZK1GA4yCkpPSU5fRVJST1JoAaK1GBQKB2NsdXN0ZXISBXdyaXRlGAcgBYLT5JMCGToBKiIUL2FwaS92MS9jbHVzdGVyL2pvaW4ShQEKClJlbW92ZU5vZGUSGy5jb3J2by52MS5SZW1vdmVOb2RlUmVxdWVzdBocLmNvcnZvLnYxLlJlbW92ZU5vZGVSZXNwb25zZSI8orUYFAoHY2x1c3RlchIFd3JpdGUYByAFgtPkkwIeKhwvYXBpL3YxL2NsdXN0ZXIvbm9kZXMve25hbWV9EqIBChJUcmFuc2ZlckxlYWRlcnNoaXASIy5jb3J2by52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0GiQuY29ydm8udjEuVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2UiQZK1GAJAAaK1GBQKB2NsdXN0ZXISBXdyaXRlGAcgBYLT5JMCHToBKiIYL2FwaS92MS9jbHVzdGVyL3RyYW5zZmVyEpEBCglEcmFpbk5vZGUSGi5jb3J2by52MS5EcmFpbk5vZGVSZXF1ZXN0GhsuY29ydm8udjEuRHJhaW5Ob2RlUmVzcG9uc2UiS5K1GAJAAaK1GBQKB2NsdXN0ZXISBXdyaXRlGAcgBYLT5JMCJzoBKiIiL2FwaS92MS9jbHVzdGVyL25vZGVzL3tuYW1lfS9kcmFpbhKOAQoLVW5kcmFpbk5vZGUSHC5jb3J2by52MS5VbmRyYWluTm9kZVJlcXVlc3QaHS5jb3J2by52MS5VbmRyYWluTm9kZVJlc3BvbnNlIkKitRgUCgdjbHVzdGVyEgV3cml0ZRgHIAWC0+STAiQqIi9hcGkvdjEvY2x1c3Rlci9ub2Rlcy97bmFtZX0vZHJhaW4ShgEKC0xpc3RXb3JrZXJzEhwuY29ydm8udjEuTGlzdFdvcmtlcnNSZXF1ZXN0Gh0uY29ydm8udjEuTGlzdFdvcmtlcnNSZXNwb25zZSI6kAIBorUYEwoHd29ya2VycxIEcmVhZBgDIASC0+STAhpiB3dvcmtlcnMSDy9hcGkvdjEvd29ya2VycxKPAQoLUXVpZXRXb3JrZXISHC5jb3J2by52MS5RdWlldFdvcmtlclJlcXVlc3QaHS5jb3J2by52MS5RdWlldFdvcmtlclJlc3BvbnNlIkOitRgUCgd3b3JrZXJzEgV3cml0ZRgGIASqtRgCCD2C0+STAh86ASoiGi9hcGkvdjEvd29ya2Vycy97aWR9L3F1aWV0EosBCgpTdG9wV29ya2VyEhsuY29ydm8udjEuU3RvcFdvcmtlclJlcXVlc3QaHC5jb3J2by52MS5TdG9wV29ya2VyUmVzcG9uc2UiQqK1GBQKB3dvcmtlcnMSBXdyaXRlGAYgBKq1GAIIPoLT5JMCHjoBKiIZL2FwaS92MS93b3JrZXJzL3tpZH0vc3RvcBKUAQoMUmVzdW1lV29ya2VyEh0uY29ydm8udjEuUmVzdW1lV29ya2VyUmVxdWVzdBoeLmNvcnZvLnYxLlJlc3VtZVdvcmtlclJlc3BvbnNlIkWitRgVCgd3b3JrZXJzEgZyZXN1bWUYBiAEqrUYAgg/gtPkkwIgOgEqIhsvYXBpL3YxL3dvcmtlcnMve2lkfS9yZXN1bWVCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_queue, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChZjb3J2by92MS9jbHVzdGVyLnByb3RvEghjb3J2by52MSItChdHZXRDbHVzdGVyU3RhdHVzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIqAJChhHZXRDbHVzdGVyU3RhdHVzUmVzcG9uc2USFAoEbW9kZRgBIAEoCUIGirUYAhgBEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESFgoGc3RhdHVzGAMgASgJQgaKtRgCGAESGQoJbGVhZGVyX2lkGAQgASgJQgaKtRgCGAESGwoLbGVhZGVyX2FkZHIYBSABKAlCBoq1GAIYARIXCgdub2RlX2lkGAYgASgJQgaKtRgCGAESHQoNYXBwbGllZF9pbmRleBgHIAEoCUIGirUYAhgBEhwKDGNvbW1pdF9pbmRleBgIIAEoCUIGirUYAhgBEhQKBHRlcm0YCSABKARCBoq1GAIYARIbCgtyYWZ0X25vc3luYxgKIAEoCEIGirUYAhgBEhoKCnJhZnRfc3RvcmUYCyABKAlCBoq1GAIYARIgChBsaWZlY3ljbGVfZXZlbnRzGAwgASgIQgaKtRgCGAESIgoSc25hcHNob3RfdGhyZXNob2xkGA0gASgFQgaKtRgCGAESIQoRYXBwbHlfbWF4X3BlbmRpbmcYDiABKAVCBoq1GAIYARIhChFhcHBseV9wZW5kaW5nX25vdxgPIAEoBUIGirUYAhgBEh0KDWFwcGxpZWRfdG90YWwYECABKANCBoq1GAIYARIeCg5vdmVybG9hZF90b3RhbBgRIAEoA0IGirUYAhgBEhoKCnN0YXRlX2hhc2gYEiABKAlCBoq1GAIYARIwCghzbmFwc2hvdBgTIAEoCzIWLmNvcnZvLnYxLlNuYXBzaG90SW5mb0IGirUYAhgBEiwKBW5vZGVzGBQgAygLMhUuY29ydm8udjEuQ2x1c3Rlck5vZGVCBoq1GAIYARIZCglsaXZlX2pvYnMYFSABKANCBoq1GAIYARIbCgtzdGF0ZV9ieXRlcxgWIAEoA0IGirUYAhgBEjUKDXNxbGl0ZV9taXJyb3IYFyABKAsyFi5jb3J2by52MS5TcWxpdGVNaXJyb3JCBoq1GAIYARIuCg5sZWFkZXJfY2hhbmdlcxgYIAMoCzIWLmNvcnZvLnYxLkxlYWRlckNoYW5nZRIOCgZzaGFyZHMYGSABKAUSJQoGZ3JvdXBzGBogAygLMhUuY29ydm8udjEuU2hhcmRTdGF0dXMSMAoMbGVhZGVyX3NpbmNlGBsgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIfCg1jb21taXRfcDk5X3VzGBwgASgDQgiKtRgEMgJ1cxItCgliYWNrdXBfYXQYHSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhQKDGVuZ2luZV9sZXZlbBgeIAEoDRInCgpkaXNrX3VzYWdlGB8gASgLMhMuY29ydm8udjEuRGlza1VzYWdlEi4KEWRlZmF1bHRfcmV0ZW50aW9uGCAgASgLMhMuY29ydm8udjEuUmV0ZW50aW9uEjgKE3NldHRpbmdfZGlmZmVyZW5jZXMYKyADKAsyGy5jb3J2by52MS5TZXR0aW5nRGlmZmVyZW5jZRIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEirAEKEVNldHRpbmdEaWZmZXJlbmNlEhQKBGZsYWcYASABKAlCBoq1GAIYARI/CgZ2YWx1ZXMYAiADKAsyJy5jb3J2by52MS5TZXR0aW5nRGlmZmVyZW5jZS5WYWx1ZXNFbnRyeUIGirUYAhgBEhEKCWVmZmVjdGl2ZRgDIAEoCRotCgtWYWx1ZXNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIuICCgtTaGFyZFN0YXR1cxIVCgVzaGFyZBgBIAEoBUIGirUYAhgBEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESHQoNYXBwbGllZF9pbmRleBgDIAEoCUIGirUYAhgBEhwKDGNvbW1pdF9pbmRleBgEIAEoCUIGirUYAhgBEhQKBHRlcm0YBSABKARCBoq1GAIYARIhChFhcHBseV9wZW5kaW5nX25vdxgGIAEoBUIGirUYAhgBEh0KDWFwcGxpZWRfdG90YWwYByABKANCBoq1GAIYARIZCglsaXZlX2pvYnMYCCABKANCBoq1GAIYARIbCgtzdGF0ZV9ieXRlcxgJIAEoA0IGirUYAhgBEhkKCWxlYWRlcl9pZBgKIAEoCUIGirUYAhgBEiEKEWV2ZW50c19wZXJfc2Vjb25kGAsgASgBQgaKtRgCGAESGgoKbmFtZXNwYWNlcxgMIAMoCUIGirUYAhgBInUKDExlYWRlckNoYW5nZRIZCglsZWFkZXJfaWQYASABKAlCBoq1GAIYARIuCgJhdBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCBoq1GAIYARIaCgZnYXBfbXMYAyABKANCCoq1GAYYATICbXMi7wEKCURpc2tVc2FnZRIgChB1bmZpbmlzaGVkX2J5dGVzGAEgASgDQgaKtRgCGAESHgoOZmluaXNoZWRfYnl0ZXMYAiABKANCBoq1GAIYARIhChFyZWNsYWltYWJsZV9ieXRlcxgDIAEoA0IGirUYAhgBEhkKCWxvZ19ieXRlcxgEIAEoA0IGirUYAhgBEh4KDnNuYXBzaG90X2J5dGVzGAUgASgDQgaKtRgCGAESIgoSc2VhcmNoX2luZGV4X2J5dGVzGAYgASgDQgaKtRgCGAESHgoOcmVzZXJ2ZWRfYnl0ZXMYByABKANCBoq1GAIYASJlCgxTbmFwc2hvdEluZm8SFQoFY291bnQYASABKAVCBoq1GAIYARIUCgxsYXRlc3RfaW5kZXgYAiABKAQSEwoLbGF0ZXN0X3Rlcm0YAyABKAQSEwoLbGF0ZXN0X3NpemUYBCABKAQiuAEKDFNxbGl0ZU1pcnJvchIVCgVzdGF0ZRgBIAEoCUIGirUYAhgBEhUKBWFzeW5jGAIgASgIQgaKtRgCGAESFgoGcXVldWVkGAMgASgDQgaKtRgCGAESFwoHYXBwbGllZBgEIAEoA0IGirUYAhgBEhcKB2Ryb3BwZWQYBSABKANCBoq1GAIYARITCgNsYWcYBiABKANCBoq1GAIYARIbCgtxdWV1ZV9kZXB0aBgHIAEoA0IGirUYAhgBIrgGCgtDbHVzdGVyTm9kZRISCgJpZBgBIAEoCUIGirUYAhgBEhcKB2FkZHJlc3MYAiABKAlCBoq1GAIYARIVCgV2b3RlchgDIAEoCEIGirUYAhgBEgwKBHJvbGUYBCABKAkSDAoEc2VsZhgFIAEoCBISCgpjbGllbnRfdXJsGAYgASgJEg8KB3ZlcnNpb24YByABKAkSGQoJcmVhY2hhYmxlGAggASgIQgaKtRgCGAESCwoDbGFnGAkgASgEEhUKDWFwcGxpZWRfaW5kZXgYCiABKAQSGgoSZW50cmllc19wZXJfc2Vjb25kGAsgASgBEh8KDXJvdW5kX3RyaXBfdXMYDCABKANCCIq1GAQyAnVzEh0KC3N5bmNfcDk5X3VzGA0gASgDQgiKtRgEMgJ1cxIXCg9kaXNrX2ZyZWVfYnl0ZXMYDiABKAQSEgoKZGlza19ieXRlcxgPIAEoBBIvCgtzbmFwc2hvdF9hdBgQIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIQoPY2xvY2tfb2Zmc2V0X21zGBEgASgDQgiKtRgEMgJtcxIsCghoZWFyZF9hdBgSIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASGAoQZW5naW5lX2xldmVsX21heBgTIAEoDRIOCgZiZWhpbmQYFCABKAgSOgoWY2VydGlmaWNhdGVfZXhwaXJlc19hdBgfIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHZHJhaW5lZBggIAEoCBIdCgtzeW5jX3A1MF91cxghIAEoA0IIirUYBDICdXMSFAoMY29waWVkX2J5dGVzGCIgASgEEhgKEGNvcHlfdG90YWxfYnl0ZXMYIyABKAQSKAoHYXJjaGl2ZRgVIAEoCzIXLmNvcnZvLnYxLkFyY2hpdmVTdGF0dXMSLQoNZGlza19mb3JlY2FzdBgkIAEoCzIWLmNvcnZvLnYxLkRpc2tGb3JlY2FzdBI7ChFjb250aW51b3VzX2JhY2t1cBglIAEoCzIgLmNvcnZvLnYxLkNvbnRpbnVvdXNCYWNrdXBTdGF0dXMiXwoWQ29udGludW91c0JhY2t1cFN0YXR1cxIYCgh0aW1lbGluZRgBIAEoDUIGirUYAhgBEhoKBmxhZ19tcxgCIAEoA0IKirUYBhgBMgJtcxIPCgdwcm9ibGVtGAMgASgJImgKDERpc2tGb3JlY2FzdBIcChRncm93dGhfYnl0ZXNfcGVyX2RheRgBIAEoBBIrCgdmdWxsX2F0GAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgVjYXVzZRgDIAEoCSKvAQoNQXJjaGl2ZVN0YXR1cxIXCg9kYW1hZ2VkX3JlY29yZHMYASABKA0SFAoMbG9zdF9yZWNvcmRzGAIgASgNEhQKDGxvc3Rfam9iX2lkcxgDIAMoCRIYChByZXBhaXJlZF9yZWNvcmRzGAQgASgNEi4KCmNoZWNrZWRfYXQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3Byb2JsZW0YBiABKAki7wIKEkpvaW5DbHVzdGVyUmVxdWVzdBKgAQoHbm9kZV9pZBgBIAEoCUKOAYq1GIkBQAFYAZIBHltBLVphLXowLTldW0EtWmEtejAtOS4tXXswLDYzfaoBYUludmFsaWQgbm9kZV9pZCAlOiB1c2UgMSB0byA2NCBsZXR0ZXJzLCBkaWdpdHMsIGRvdHMgb3IgZGFzaGVzLCBhbmQgc3RhcnQgd2l0aCBhIGxldHRlciBvciBkaWdpdC4SFwoEYWRkchgCIAEoCUIJirUYBVgBYP8BEg0KBXNoYXJkGAMgASgFEhMKC3NoYXJkX2NvdW50GAQgASgFEg4KBm1lbWJlchgFIAEoBBIbCgpjbGllbnRfdXJsGAYgASgJQgeKtRgDYP8BEhcKB3ZlcnNpb24YByABKAlCBoq1GAJgQBIYChBlbmdpbmVfbGV2ZWxfbWF4GAggASgNEhkKCXByb2JlX2tleRgJIAEoCUIGirUYAmBAIsYBChNKb2luQ2x1c3RlclJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhUKBWFkZGVkGAIgASgIQgaKtRgCGAESFwoHbm9kZV9pZBgDIAEoCUIGirUYAhgBEhQKBGFkZHIYBCABKAlCBoq1GAIYARISCgpjbHVzdGVyX2lkGAUgASgJEhAKCGZvdW5kZXJzGAYgAygEEhMKC2NsdXN0ZXJfa2V5GAcgASgJEhYKDnBlZXJfYWRkcmVzc2VzGAggAygJIi0KEVJlbW92ZU5vZGVSZXF1ZXN0EhgKBG5hbWUYASABKAlCCoq1GAZAAVgBYEAiRQoSUmVtb3ZlTm9kZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhcKB25vZGVfaWQYAiABKAlCBoq1GAIYASI2ChlUcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0EhkKB25vZGVfaWQYASABKAlCCIq1GARAAWBAIk8KGlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhkKCWxlYWRlcl9pZBgCIAEoCUIGirUYAhgBIiwKEERyYWluTm9kZVJlcXVlc3QSGAoEbmFtZRgBIAEoCUIKirUYBkABWAFgQCIrChFEcmFpbk5vZGVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASIuChJVbmRyYWluTm9kZVJlcXVlc3QSGAoEbmFtZRgBIAEoCUIKirUYBkABWAFgQCItChNVbmRyYWluTm9kZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIigKEkxpc3RXb3JrZXJzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIlwKE0xpc3RXb3JrZXJzUmVzcG9uc2USKQoHd29ya2VycxgBIAMoCzIQLmNvcnZvLnYxLldvcmtlckIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASKeAgoGV29ya2VyEhIKAmlkGAEgASgJQgaKtRgCGAESGgoIaG9zdG5hbWUYAiABKAlCCIq1GAQYAUAJEhgKBnF1ZXVlcxgDIAEoCUIIirUYBBgBQAUSHgoObGFzdF9oZWFydGJlYXQYBCABKAlCBoq1GAIYARIaCgpzdGFydGVkX2F0GAUgASgJQgaKtRgCGAESFgoGYWN0aXZlGAYgASgDQgaKtRgCGAESCwoDc2RrGAcgASgJEhMKC3Nka192ZXJzaW9uGAggASgJEg0KBXNsb3RzGAkgASgFEg0KBW9yZGVyGAogASgJEhQKDGNhcGFiaWxpdGllcxgLIAMoCRIPCgd2ZXJzaW9uGAwgASgJEg8KB2pvYl9pZHMYDSADKAkiagoSUXVpZXRXb3JrZXJSZXF1ZXN0EhcKAmlkGAEgASgJQguKtRgHQAFYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiLQoTUXVpZXRXb3JrZXJSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJhChFTdG9wV29ya2VyUmVxdWVzdBIXCgJpZBgBIAEoCUILirUYB0ABWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCIsChJTdG9wV29ya2VyUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiYwoTUmVzdW1lV29ya2VyUmVxdWVzdBIXCgJpZBgBIAEoCUILirUYB0ABWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCIuChRSZXN1bWVXb3JrZXJSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYATLQCwoOQ2x1c3RlclNlcnZpY2USkwEKEEdldENsdXN0ZXJTdGF0dXMSIS5jb3J2by52MS5HZXRDbHVzdGVyU3RhdHVzUmVxdWVzdBoiLmNvcnZvLnYxLkdldENsdXN0ZXJTdGF0dXNSZXNwb25zZSI4kAIBorUYEwoHY2x1c3RlchIEcmVhZBgDIAGC0+STAhgSFi9hcGkvdjEvY2x1c3Rlci9zdGF0dXMSlQEKC0pvaW5DbHVzdGVyEhwuY29ydm8udjEuSm9pbkNsdXN0ZXJSZXF1ZXN0Gh0uY29ydm8udjEuSm9pbkNsdXN0ZXJSZXNwb25zZSJJkrUYDjIKSk9JTl9FUlJPUmgBorUYFAoHY2x1c3RlchIFd3JpdGUYByAFgtPkkwIZOgEqIhQvYXBpL3YxL2NsdXN0ZXIvam9pbhKFAQoKUmVtb3ZlTm9kZRIbLmNvcnZvLnYxLlJlbW92ZU5vZGVSZXF1ZXN0GhwuY29ydm8udjEuUmVtb3ZlTm9kZVJlc3BvbnNlIjyitRgUCgdjbHVzdGVyEgV3cml0ZRgHIAWC0+STAh4qHC9hcGkvdjEvY2x1c3Rlci9ub2Rlcy97bmFtZX0SogEKElRyYW5zZmVyTGVhZGVyc2hpcBIjLmNvcnZvLnYxLlRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QaJC5jb3J2by52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZSJBkrUYAkABorUYFAoHY2x1c3RlchIFd3JpdGUYByAFgtPkkwIdOgEqIhgvYXBpL3YxL2NsdXN0ZXIvdHJhbnNmZXISkQEKCURyYWluTm9kZRIaLmNvcnZvLnYxLkRyYWluTm9kZVJlcXVlc3QaGy5jb3J2by52MS5EcmFpbk5vZGVSZXNwb25zZSJLkrUYAkABorUYFAoHY2x1c3RlchIFd3JpdGUYByAFgtPkkwInOgEqIiIvYXBpL3YxL2NsdXN0ZXIvbm9kZXMve25hbWV9L2RyYWluEo4BCgtVbmRyYWluTm9kZRIcLmNvcnZvLnYxLlVuZHJhaW5Ob2RlUmVxdWVzdBodLmNvcnZvLnYxLlVuZHJhaW5Ob2RlUmVzcG9uc2UiQqK1GBQKB2NsdXN0ZXISBXdyaXRlGAcgBYLT5JMCJCoiL2FwaS92MS9jbHVzdGVyL25vZGVzL3tuYW1lfS9kcmFpbhKGAQoLTGlzdFdvcmtlcnMSHC5jb3J2by52MS5MaXN0V29ya2Vyc1JlcXVlc3QaHS5jb3J2by52MS5MaXN0V29ya2Vyc1Jlc3BvbnNlIjqQAgGitRgTCgd3b3JrZXJzEgRyZWFkGAMgBILT5JMCGmIHd29ya2VycxIPL2FwaS92MS93b3JrZXJzEo8BCgtRdWlldFdvcmtlchIcLmNvcnZvLnYxLlF1aWV0V29ya2VyUmVxdWVzdBodLmNvcnZvLnYxLlF1aWV0V29ya2VyUmVzcG9uc2UiQ6K1GBQKB3dvcmtlcnMSBXdyaXRlGAYgBKq1GAIIPYLT5JMCHzoBKiIaL2FwaS92MS93b3JrZXJzL3tpZH0vcXVpZXQSiwEKClN0b3BXb3JrZXISGy5jb3J2by52MS5TdG9wV29ya2VyUmVxdWVzdBocLmNvcnZvLnYxLlN0b3BXb3JrZXJSZXNwb25zZSJCorUYFAoHd29ya2VycxIFd3JpdGUYBiAEqrUYAgg+gtPkkwIeOgEqIhkvYXBpL3YxL3dvcmtlcnMve2lkfS9zdG9wEpQBCgxSZXN1bWVXb3JrZXISHS5jb3J2by52MS5SZXN1bWVXb3JrZXJSZXF1ZXN0Gh4uY29ydm8udjEuUmVzdW1lV29ya2VyUmVzcG9uc2UiRaK1GBUKB3dvcmtlcnMSBnJlc3VtZRgGIASqtRgCCD+C0+STAiA6ASoiGy9hcGkvdjEvd29ya2Vycy97aWR9L3Jlc3VtZUIpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_queue, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * The parameters of `GetClusterStatus`.
@@ -66,7 +66,8 @@ export type GetClusterStatusResponse = Message<"corvo.v1.GetClusterStatusRespons
    * The overall health, which is normally `healthy`. `degraded` means that everything works but a node is not
    * responding. `read_only` means that new jobs are rejected because disk or memory is full. `no_leader` means that the
    * cluster has no leader. `copying` means that this node is copying data from the leader, and `starting` means that it
-   * is not ready yet.
+   * is not ready yet. `frozen` means that all writes are rejected, because the server runs with `--inspect` or another
+   * server has restored its backup and taken its place.
    *
    * @generated from field: string status = 3;
    */
@@ -850,6 +851,14 @@ export type ClusterNode = Message<"corvo.v1.ClusterNode"> & {
    * @generated from field: corvo.v1.DiskForecast disk_forecast = 36;
    */
   diskForecast?: DiskForecast | undefined;
+
+  /**
+   * The state of the node's continuous backup. It is not set without `--backup-url`, and only admins of the whole
+   * server see it.
+   *
+   * @generated from field: corvo.v1.ContinuousBackupStatus continuous_backup = 37;
+   */
+  continuousBackup?: ContinuousBackupStatus | undefined;
 };
 
 /**
@@ -858,6 +867,42 @@ export type ClusterNode = Message<"corvo.v1.ClusterNode"> & {
  */
 export const ClusterNodeSchema: GenMessage<ClusterNode> = /*@__PURE__*/
   messageDesc(file_corvo_v1_cluster, 8);
+
+/**
+ * The state of one node's continuous backup. Each node uploads the shards that it leads.
+ *
+ * @generated from message corvo.v1.ContinuousBackupStatus
+ */
+export type ContinuousBackupStatus = Message<"corvo.v1.ContinuousBackupStatus"> & {
+  /**
+   * The number of the timeline that the cluster writes. It is 0 until the node has reached the bucket.
+   *
+   * @generated from field: uint32 timeline = 1;
+   */
+  timeline: number;
+
+  /**
+   * The age of the oldest change that cannot be restored from the bucket yet, in milliseconds. It is 0 if everything
+   * has been uploaded, or if the node leads no shard.
+   *
+   * @generated from field: int64 lag_ms = 2;
+   */
+  lagMs: bigint;
+
+  /**
+   * Why the backup is failing or is more than 30 seconds behind. It is empty while the backup works.
+   *
+   * @generated from field: string problem = 3;
+   */
+  problem: string;
+};
+
+/**
+ * Describes the message corvo.v1.ContinuousBackupStatus.
+ * Use `create(ContinuousBackupStatusSchema)` to create a new message.
+ */
+export const ContinuousBackupStatusSchema: GenMessage<ContinuousBackupStatus> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_cluster, 9);
 
 /**
  * A node's estimate of how its disk fills if jobs keep arriving at the recent rate. It takes retention and size limits
@@ -894,7 +939,7 @@ export type DiskForecast = Message<"corvo.v1.DiskForecast"> & {
  * Use `create(DiskForecastSchema)` to create a new message.
  */
 export const DiskForecastSchema: GenMessage<DiskForecast> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 9);
+  messageDesc(file_corvo_v1_cluster, 10);
 
 /**
  * The result of a node's background check of its archive. If damage has destroyed the boundaries
@@ -952,7 +997,7 @@ export type ArchiveStatus = Message<"corvo.v1.ArchiveStatus"> & {
  * Use `create(ArchiveStatusSchema)` to create a new message.
  */
 export const ArchiveStatusSchema: GenMessage<ArchiveStatus> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 10);
+  messageDesc(file_corvo_v1_cluster, 11);
 
 /**
  * The parameters of `JoinCluster`.
@@ -1030,7 +1075,7 @@ export type JoinClusterRequest = Message<"corvo.v1.JoinClusterRequest"> & {
  * Use `create(JoinClusterRequestSchema)` to create a new message.
  */
 export const JoinClusterRequestSchema: GenMessage<JoinClusterRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 11);
+  messageDesc(file_corvo_v1_cluster, 12);
 
 /**
  * The result of `JoinCluster`.
@@ -1101,7 +1146,7 @@ export type JoinClusterResponse = Message<"corvo.v1.JoinClusterResponse"> & {
  * Use `create(JoinClusterResponseSchema)` to create a new message.
  */
 export const JoinClusterResponseSchema: GenMessage<JoinClusterResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 12);
+  messageDesc(file_corvo_v1_cluster, 13);
 
 /**
  * The parameters of `RemoveNode`.
@@ -1122,7 +1167,7 @@ export type RemoveNodeRequest = Message<"corvo.v1.RemoveNodeRequest"> & {
  * Use `create(RemoveNodeRequestSchema)` to create a new message.
  */
 export const RemoveNodeRequestSchema: GenMessage<RemoveNodeRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 13);
+  messageDesc(file_corvo_v1_cluster, 14);
 
 /**
  * The result of `RemoveNode`.
@@ -1150,7 +1195,7 @@ export type RemoveNodeResponse = Message<"corvo.v1.RemoveNodeResponse"> & {
  * Use `create(RemoveNodeResponseSchema)` to create a new message.
  */
 export const RemoveNodeResponseSchema: GenMessage<RemoveNodeResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 14);
+  messageDesc(file_corvo_v1_cluster, 15);
 
 /**
  * The parameters of `TransferLeadership`.
@@ -1172,7 +1217,7 @@ export type TransferLeadershipRequest = Message<"corvo.v1.TransferLeadershipRequ
  * Use `create(TransferLeadershipRequestSchema)` to create a new message.
  */
 export const TransferLeadershipRequestSchema: GenMessage<TransferLeadershipRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 15);
+  messageDesc(file_corvo_v1_cluster, 16);
 
 /**
  * The result of `TransferLeadership`.
@@ -1200,7 +1245,7 @@ export type TransferLeadershipResponse = Message<"corvo.v1.TransferLeadershipRes
  * Use `create(TransferLeadershipResponseSchema)` to create a new message.
  */
 export const TransferLeadershipResponseSchema: GenMessage<TransferLeadershipResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 16);
+  messageDesc(file_corvo_v1_cluster, 17);
 
 /**
  * The parameters of `DrainNode`.
@@ -1221,7 +1266,7 @@ export type DrainNodeRequest = Message<"corvo.v1.DrainNodeRequest"> & {
  * Use `create(DrainNodeRequestSchema)` to create a new message.
  */
 export const DrainNodeRequestSchema: GenMessage<DrainNodeRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 17);
+  messageDesc(file_corvo_v1_cluster, 18);
 
 /**
  * The result of `DrainNode`.
@@ -1242,7 +1287,7 @@ export type DrainNodeResponse = Message<"corvo.v1.DrainNodeResponse"> & {
  * Use `create(DrainNodeResponseSchema)` to create a new message.
  */
 export const DrainNodeResponseSchema: GenMessage<DrainNodeResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 18);
+  messageDesc(file_corvo_v1_cluster, 19);
 
 /**
  * The parameters of `UndrainNode`.
@@ -1263,7 +1308,7 @@ export type UndrainNodeRequest = Message<"corvo.v1.UndrainNodeRequest"> & {
  * Use `create(UndrainNodeRequestSchema)` to create a new message.
  */
 export const UndrainNodeRequestSchema: GenMessage<UndrainNodeRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 19);
+  messageDesc(file_corvo_v1_cluster, 20);
 
 /**
  * The result of `UndrainNode`.
@@ -1284,7 +1329,7 @@ export type UndrainNodeResponse = Message<"corvo.v1.UndrainNodeResponse"> & {
  * Use `create(UndrainNodeResponseSchema)` to create a new message.
  */
 export const UndrainNodeResponseSchema: GenMessage<UndrainNodeResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 20);
+  messageDesc(file_corvo_v1_cluster, 21);
 
 /**
  * The parameters of `ListWorkers`.
@@ -1306,7 +1351,7 @@ export type ListWorkersRequest = Message<"corvo.v1.ListWorkersRequest"> & {
  * Use `create(ListWorkersRequestSchema)` to create a new message.
  */
 export const ListWorkersRequestSchema: GenMessage<ListWorkersRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 21);
+  messageDesc(file_corvo_v1_cluster, 22);
 
 /**
  * The result of `ListWorkers`.
@@ -1334,7 +1379,7 @@ export type ListWorkersResponse = Message<"corvo.v1.ListWorkersResponse"> & {
  * Use `create(ListWorkersResponseSchema)` to create a new message.
  */
 export const ListWorkersResponseSchema: GenMessage<ListWorkersResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 22);
+  messageDesc(file_corvo_v1_cluster, 23);
 
 /**
  * A worker process that is known to the server.
@@ -1441,7 +1486,7 @@ export type Worker = Message<"corvo.v1.Worker"> & {
  * Use `create(WorkerSchema)` to create a new message.
  */
 export const WorkerSchema: GenMessage<Worker> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 23);
+  messageDesc(file_corvo_v1_cluster, 24);
 
 /**
  * The parameters of `QuietWorker`.
@@ -1479,7 +1524,7 @@ export type QuietWorkerRequest = Message<"corvo.v1.QuietWorkerRequest"> & {
  * Use `create(QuietWorkerRequestSchema)` to create a new message.
  */
 export const QuietWorkerRequestSchema: GenMessage<QuietWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 24);
+  messageDesc(file_corvo_v1_cluster, 25);
 
 /**
  * The result of `QuietWorker`.
@@ -1500,7 +1545,7 @@ export type QuietWorkerResponse = Message<"corvo.v1.QuietWorkerResponse"> & {
  * Use `create(QuietWorkerResponseSchema)` to create a new message.
  */
 export const QuietWorkerResponseSchema: GenMessage<QuietWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 25);
+  messageDesc(file_corvo_v1_cluster, 26);
 
 /**
  * The parameters of `StopWorker`.
@@ -1538,7 +1583,7 @@ export type StopWorkerRequest = Message<"corvo.v1.StopWorkerRequest"> & {
  * Use `create(StopWorkerRequestSchema)` to create a new message.
  */
 export const StopWorkerRequestSchema: GenMessage<StopWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 26);
+  messageDesc(file_corvo_v1_cluster, 27);
 
 /**
  * The result of `StopWorker`.
@@ -1559,7 +1604,7 @@ export type StopWorkerResponse = Message<"corvo.v1.StopWorkerResponse"> & {
  * Use `create(StopWorkerResponseSchema)` to create a new message.
  */
 export const StopWorkerResponseSchema: GenMessage<StopWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 27);
+  messageDesc(file_corvo_v1_cluster, 28);
 
 /**
  * The parameters of `ResumeWorker`.
@@ -1597,7 +1642,7 @@ export type ResumeWorkerRequest = Message<"corvo.v1.ResumeWorkerRequest"> & {
  * Use `create(ResumeWorkerRequestSchema)` to create a new message.
  */
 export const ResumeWorkerRequestSchema: GenMessage<ResumeWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 28);
+  messageDesc(file_corvo_v1_cluster, 29);
 
 /**
  * The result of `ResumeWorker`.
@@ -1618,7 +1663,7 @@ export type ResumeWorkerResponse = Message<"corvo.v1.ResumeWorkerResponse"> & {
  * Use `create(ResumeWorkerResponseSchema)` to create a new message.
  */
 export const ResumeWorkerResponseSchema: GenMessage<ResumeWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 29);
+  messageDesc(file_corvo_v1_cluster, 30);
 
 /**
  * Reports on the cluster, adds and removes nodes, and lists and controls workers.
