@@ -23,7 +23,7 @@ async function buildServer() {
     minifyWhitespace: true,
     lineLimit: 200,
     // Native addons, and packages that are loaded only on demand.
-    external: ["classic-level", "better-sqlite3", "@opentelemetry/*"],
+    external: ["classic-level", "better-sqlite3", "@opentelemetry/*", "@aws-sdk/*", "aws4fetch", "fast-xml-parser"],
     plugins: [engineFromSource, placesStay],
     sourcemap: true,
     logLevel: "warning",

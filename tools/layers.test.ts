@@ -78,6 +78,7 @@ const realTimeFiles: Record<string, string> = {
   "server/src/monitoring/profiling/pprof.ts": "profiles the process",
   "server/src/backup/restore-parts.ts": "also runs without a server, in `corvo restore`",
   "server/src/backup/restore-warnings.ts": "also runs without a server, in `corvo restore`",
+  "server/src/backup/continuous/commands.ts": "runs without a server",
   "server/src/backup/recover-cluster.ts": "runs without a server",
   "server/src/features/webhooks/names.ts": "runs in the thread that sends webhooks",
   "packages/view/src/worker.ts": "runs in the search index's threads",

@@ -1,7 +1,9 @@
 export { type RunningServer, type RunOptions, runServer, startServer, withVirtualClock } from "./app/run-server.js";
+export { listBackupPeriods, restoreFromBucket } from "./backup/continuous/commands.js";
 export { type RecoveredCluster, recoverCluster } from "./backup/recover-cluster.js";
 export { examineBackupFile, RestoreRejected, restoreDirectory } from "./backup/restore.js";
 export { RestoreWarnings } from "./backup/restore-warnings.js";
+export { resolveBucket, wrongBucket } from "./config/backup-flags.js";
 export type { ServerFlag } from "./config/flag.js";
 export { serverFlags } from "./config/flags.js";
 export { type GivenFlags, OptionError, resolveServerOptions, type ServerOptions } from "./config/options.js";

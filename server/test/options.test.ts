@@ -10,6 +10,14 @@ import { temporaryDirectory } from "./harness.js";
 
 const resolve = (given: GivenFlags = {}, env: Record<string, string> = {}) => resolveServerOptions(given, env);
 
+/** Returns the variables without which a flag is rejected. */
+const neededFor = ({ name }: { name: string }): Record<string, string> =>
+  /^(backup-(endpoint|interval|retention)|restore-if-empty)$/.test(name)
+    ? { CORVO_BACKUP_URL: "s3://acme", CORVO_BACKUP_KEY: "ab".repeat(32) }
+    : name === "backup-url"
+      ? { CORVO_BACKUP_KEY: "ab".repeat(32) }
+      : {};
+
 function complaint(given: GivenFlags, env: Record<string, string> = {}): string {
   try {
     resolve(given, env);
@@ -38,6 +46,7 @@ describe("settings", () => {
       port: 8080,
       dataDir: "data",
       nodeId: "node-1",
+      inspect: false,
       shards: 1,
       cluster: {
         bootstraps: true,
@@ -263,11 +272,11 @@ describe("a wrong value is named with its flag", () => {
     const unit = { duration: "ms", bytes: "", int: "", text: "", bool: "" };
     for (const flag of serverFlags) {
       if (flag.min !== undefined) {
-        resolve({ [flag.name]: `${flag.min}${unit[flag.kind]}` });
+        resolve({ [flag.name]: `${flag.min}${unit[flag.kind]}` }, neededFor(flag));
         if (flag.min > 0) expect(complaint({ [flag.name]: `${flag.min - 1}${unit[flag.kind]}` })).toContain("at least");
       }
       if (flag.max !== undefined) {
-        resolve({ [flag.name]: `${flag.max}${unit[flag.kind]}` });
+        resolve({ [flag.name]: `${flag.max}${unit[flag.kind]}` }, neededFor(flag));
         expect(complaint({ [flag.name]: `${flag.max + 1}${unit[flag.kind]}` })).toContain("at most");
       }
     }
@@ -348,6 +357,10 @@ describe("where a value comes from", () => {
       "cluster-key": "5".repeat(64),
       discover: "", // dns needs other flags, too
       expect: "5",
+      "backup-url": "s3://acme",
+      "backup-endpoint": "http://host",
+      "backup-retention": "1h",
+      inspect: "false",
       "raft-shards": "4",
       "events-kept": "2048",
       "max-memory": "1GiB",
@@ -369,9 +382,11 @@ describe("where a value comes from", () => {
     for (const flag of serverFlags) {
       const value = special[flag.name] ?? flag.oneOf?.[0] ?? (flag.max === 1 ? "1" : values[flag.kind]);
       if (value === "") continue;
-      const given = resolve({ [flag.name]: value });
-      expect(resolve({}, { [environmentName(flag)]: value })).toEqual(given);
-      expect(resolve({ config: file("one.yaml", `${flag.name}: ${JSON.stringify(value)}\n`) })).toEqual(given);
+      const given = resolve({ [flag.name]: value }, neededFor(flag));
+      expect(resolve({}, { ...neededFor(flag), [environmentName(flag)]: value })).toEqual(given);
+      expect(
+        resolve({ config: file("one.yaml", `${flag.name}: ${JSON.stringify(value)}\n`) }, neededFor(flag)),
+      ).toEqual(given);
     }
   });
 

@@ -20,7 +20,7 @@ export const executableFiles = { program: "corvo", licences: "corvo-LICENSES.txt
 const dashboardLibraries = ["@connectrpc/connect-query", "@tanstack/react-query", "lucide-react", "react", "react-dom"];
 
 /** The libraries that the bundles leave out, because they are native addons or are loaded on demand. */
-const unbundled = /^(classic-level|better-sqlite3|@opentelemetry\/.*|pg|yaml)$/;
+const unbundled = /^(classic-level|better-sqlite3|@opentelemetry\/.*|@aws-sdk\/.*|aws4fetch|fast-xml-parser|pg|yaml)$/;
 
 export async function packExecutable(folder) {
   if (process.platform !== "linux")

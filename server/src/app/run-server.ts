@@ -14,6 +14,9 @@ import { assertNodeInternals } from "@corvo/transport";
 import { ExitGate } from "@corvo/view";
 import { openPort } from "../api/open-port.js";
 import { noteUsedKeys } from "../auth/key-use.js";
+import { ContinuousBackup } from "../backup/continuous/continuous-backup.js";
+import { prepareEmptyDirectory } from "../backup/continuous/empty-directory.js";
+import { BackupError } from "../backup/continuous/errors.js";
 import { restoreCopiedSnapshots } from "../backup/copied-snapshots.js";
 import { applyPendingRestore } from "../backup/restore.js";
 import { mayHavePeers, prepareRejoin, startsAlone } from "../cluster/bootstrap.js";
@@ -179,12 +182,19 @@ export async function startServer(
     const core = compileCore();
     await activateRestored(options, log);
     const isMember = await mayHavePeers(options);
+    if (isMember && options.inspect)
+      throw new BackupError(
+        "--inspect cannot open a cluster's node",
+        "restore a backup into a new directory, and inspect that without cluster flags",
+      );
     if (isMember) port ??= await openPort(options, log);
     const early =
       port && isMember ? closers.add(respondWhileStarting(port, options, log, await startsAlone(options))) : undefined;
     if (health && early) health.whyNotReady = () => early.reason;
     const found = port && early && (await findClusters(options, port.address.port, log, signal, early, damaged));
     const cluster = port && found && { port: port.address.port, found };
+    const wasEmpty =
+      options.backup !== undefined && (await prepareEmptyDirectory(options, options.backup, log, signal));
     const { shards } = closers.add(
       await openShards({
         options,
@@ -200,6 +210,8 @@ export async function startServer(
     const services = wiring.ofShards.map((shard) => shard.services);
     await whenReady(memberships);
     await wiring.node.namespaces.catchUp();
+    const backup = options.backup && closers.add(new ContinuousBackup(wiring.node, options.backup));
+    await backup?.start(wasEmpty, signal);
     const observers = closers.add(await observe(wiring));
     closers.add(startTimers(wiring));
     closers.add(await forecastDisk(wiring.node));
@@ -224,6 +236,7 @@ export async function startServer(
       ...services.map(({ bulkRunner }) => bulkRunner),
       ...observers.background,
       reclaimer,
+      ...(backup ? [backup] : []),
       ...shards.flatMap(({ compactor, repair }) => [compactor, repair]),
       ...shards.flatMap(({ view }) => view ?? []),
     ];

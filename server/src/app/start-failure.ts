@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { LogEndLost } from "@corvo/storage";
+import { BackupError } from "../backup/continuous/errors.js";
 import { clusterFileName } from "../cluster/cluster-file.js";
 import type { ServerOptions } from "../config/options.js";
 
@@ -23,6 +24,7 @@ const checkHint = (dir: string): string =>
 const anotherPlace = "use another directory with --data-dir";
 
 export function startFailure(cause: Error, options: Pick<ServerOptions, "dataDir"> & Addresses): StartFailure {
+  if (cause instanceof BackupError) return { message: cause.message, hint: cause.hint };
   if (cause.name === "JoinRefused")
     return {
       message: cause.message,

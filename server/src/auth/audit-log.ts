@@ -58,7 +58,7 @@ export class AuditLog {
       body: w.copy(),
     };
     const written = this.target.call(command).then((outcome) => {
-      if (!isRefusal(outcome)) return;
+      if (!isRefusal(outcome) || outcome.reason === "READ_ONLY") return;
       const lost = `${principal.name || "anonymous"} ${url.slice(0, textMax).split("?")[0]} ${status}`;
       this.onError(new Error(`could not write a request to the audit log: ${lost}: ${outcome.message}`), "audit");
     });

@@ -22,6 +22,10 @@ export class RestoreWarnings {
     private readonly clock: Clock = systemClock,
   ) {}
 
+  add(warning: string): void {
+    this.others.add(warning);
+  }
+
   /** Wraps a part of a backup, so that its content is inspected while it is read. */
   watch(part: BackupContent): BackupContent {
     const shard = part.place?.shard ?? 0;

@@ -21,6 +21,7 @@ import { type RpcError, rejected } from "@corvo/transport";
 import { isDataFile } from "../cluster/data-files.js";
 import { assertCaller, type Caller, callerFacts, hasChosenTenant } from "../rpc/admin-caller.js";
 import { killAtFailpoint } from "../util/failpoints.js";
+import { syncDirectory } from "../util/files.js";
 import type { Log } from "../util/log.js";
 import { ArchiveInJson } from "./complete-backup.js";
 import type { BackupDeps } from "./deps.js";
@@ -59,6 +60,8 @@ export class IncomingBackup {
   static async begin(context: BackupDeps, caller: Caller, bytes = 0): Promise<IncomingBackup> {
     if (hasChosenTenant(caller))
       throw rejected("INVALID_VALUE", "A full backup replaces all namespaces. Omit the X-Corvo-Namespace header.");
+    const { frozen } = context.shards[0].replica;
+    if (frozen !== undefined) throw rejected(frozen.reason, frozen.message);
     assertAlone(context);
     const leave = context.admin.restore.enter();
     const dir = join(resolve(context.options.dataDir), staging);
@@ -205,21 +208,27 @@ export function asRefusal(cause: unknown): unknown {
 /**
  * `corvo restore`: restores into a directory that is empty or does not exist. After an error, no data are left behind.
  */
-export async function restoreDirectory(
-  path: string,
-  dataDir: string,
-  request: RestoreRequest = {},
-): Promise<RestoredBackup> {
+export function restoreDirectory(path: string, dataDir: string, request: RestoreRequest = {}): Promise<RestoredBackup> {
+  return fillDirectory(dataDir, (root, scratch) =>
+    withArchive(path, scratch, (file) => restoreInto(root, file, request)),
+  );
+}
+
+/** Writes a data directory at `root`. It may use the path `scratch` for a temporary file. */
+type Fill<T> = (root: string, scratch: string) => Promise<T>;
+
+/** Gives a new or empty directory everything that `fill` writes, or nothing if it fails or the process crashes. */
+export async function fillDirectory<T>(dataDir: string, fill: Fill<T>): Promise<T> {
   killAtFailpoint(process.env.CORVO_FAILPOINT);
   const target = resolve(dataDir);
   await assertEmpty(target);
-  if (existsSync(target)) return restoreInside(path, target, request);
+  if (existsSync(target)) return fillInside(target, fill);
   const made = `${target}.restoring`;
   const unlock = await lockForRestore(made);
   try {
     // left by a restore that was killed
     for (const name of await readdir(made)) if (name !== lockFile) await rm(join(made, name), { recursive: true });
-    const found = await withArchive(path, `${made}-archive`, (file) => restoreInto(made, file, request));
+    const found = await fill(made, `${made}-archive`);
     failpoint("restore-before-rename");
     await takePlace(made, target);
     failpoint("restore-after-rename");
@@ -232,7 +241,7 @@ export async function restoreDirectory(
 }
 
 /** A directory that exists is not replaced: it may be a mount point or a link, and it keeps its owner and its mode. */
-async function restoreInside(path: string, target: string, request: RestoreRequest): Promise<RestoredBackup> {
+async function fillInside<T>(target: string, fill: Fill<T>): Promise<T> {
   const dir = join(target, staging);
   const unlock = await lockForRestore(target);
   try {
@@ -240,9 +249,7 @@ async function restoreInside(path: string, target: string, request: RestoreReque
     await rm(dir, { recursive: true, force: true });
     await mkdir(dir);
     try {
-      const found = await withArchive(path, join(dir, "archive"), (file) =>
-        restoreInto(join(dir, "data"), file, request),
-      );
+      const found = await fill(join(dir, "data"), join(dir, "archive"));
       await writeSynced(join(dir, "ready"));
       return found;
     } finally {
@@ -392,13 +399,4 @@ async function move(names: readonly string[], from: string, to: string, moved: (
 export async function writeSynced(path: string): Promise<void> {
   await writeFile(path, "");
   for (const one of [".", "..", "../.."]) await syncDirectory(resolve(path, one));
-}
-
-async function syncDirectory(path: string): Promise<void> {
-  const handle = await open(path, "r");
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
 }

@@ -3,7 +3,12 @@
 import { statfs } from "node:fs/promises";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { PeerReport, PeerReportSchema } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
-import type { ArchiveStatus, ClusterNodeSchema, DiskForecast } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import type {
+  ArchiveStatus,
+  ClusterNodeSchema,
+  ContinuousBackupStatus,
+  DiskForecast,
+} from "@corvo/gen/corvo/v1/cluster_pb.js";
 import type { Clock } from "@corvo/protocol";
 import { timestamp } from "../util/messages.js";
 import { RecentTimes } from "../util/recent-times.js";
@@ -29,6 +34,7 @@ type NodeFacts = Pick<
   | "certificateExpiresAt"
   | "diskForecast"
   | "archive"
+  | "continuousBackup"
 >;
 type OwnReport = Pick<
   MessageInitShape<typeof PeerReportSchema>,
@@ -42,6 +48,7 @@ type OwnReport = Pick<
   | "archive"
   | "snapshotAtMs"
   | "backupAtMs"
+  | "continuousBackup"
   | "certificateExpiresMs"
   | "syncP50Us"
   | "syncP99Us"
@@ -89,6 +96,8 @@ export class NodeReports {
   certificateExpiresMs = () => 0;
   /** What this node has found in the archives of its shards. */
   archive = (): ArchiveStatus | undefined => undefined;
+  /** The state of this node's continuous backup, if it has one. */
+  continuousBackup = (): ContinuousBackupStatus | undefined => undefined;
   /** The latest forecast for this node's disk. */
   diskForecast: DiskForecast | undefined;
   /** Syncs of the logs of all shards of this node. */
@@ -145,6 +154,7 @@ export class NodeReports {
         heldUs: sentUs - lastSeenUs,
       })),
       archive,
+      continuousBackup: this.continuousBackup(),
       diskForecast: this.diskForecast,
       snapshotAtMs: BigInt(this.snapshotMs()),
       certificateExpiresMs: BigInt(this.certificateExpiresMs()),
@@ -183,6 +193,7 @@ export class NodeReports {
       diskFreeBytes,
       diskBytes,
       archive: report.archive,
+      continuousBackup: report.continuousBackup,
       diskForecast: report.diskForecast,
       snapshotAt: timeOf(report.snapshotAtMs),
       clockOffsetMs,
@@ -212,6 +223,7 @@ export class NodeReports {
       snapshotAt,
       certificateExpiresAt: timeOf(BigInt(this.certificateExpiresMs())),
       archive: this.archive(),
+      continuousBackup: this.continuousBackup(),
       diskForecast: this.diskForecast,
     };
   }

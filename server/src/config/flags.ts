@@ -1,6 +1,7 @@
 // Lists all settings of the server with their defaults and help texts. The help and the configuration reference are
 // generated from this list.
 import { accessFlags } from "./access-flags.js";
+import { backupFlags } from "./backup-flags.js";
 import { clusterFlags } from "./cluster-flags.js";
 import type { ServerFlag } from "./flag.js";
 import { ssoFlags } from "./sso-flags.js";
@@ -330,6 +331,7 @@ export const serverFlags: readonly ServerFlag[] = [
     description: "How often a waiting fetch checks for new jobs.",
     ignored: "waiting fetches receive new jobs immediately, without polling",
   },
+  ...backupFlags,
   ...accessFlags,
   ...ssoFlags,
   { name: "license-key", kind: "text", default: "", description: "License key.", ignored: "all features are free" },

@@ -7,6 +7,7 @@ import type { Levels, LogClock, VirtualClock } from "@corvo/replica";
 import { readNetworks } from "../util/addresses.js";
 import { memoryBytes } from "../util/memory.js";
 import { parseYaml } from "../util/yaml.js";
+import { type BackupOptions, resolveBackup, wrongBackup } from "./backup-flags.js";
 import { type TlsFiles, tlsFiles, wrongTls } from "./certificates.js";
 import {
   type Bind,
@@ -37,6 +38,10 @@ export interface ServerOptions {
   /** Number of logs among which the queues are divided. */
   shards: number;
   cluster: ClusterOptions;
+  /** It is undefined if continuous backup is off. */
+  backup: BackupOptions | undefined;
+  /** Whether the server only shows its data, and changes nothing. */
+  inspect: boolean;
   durable: boolean;
   logBackend: "segments" | "level";
   snapshotThresholdEntries: number;
@@ -150,12 +155,15 @@ export function resolveServerOptions(
   const positive = (name: string, otherwise: number): number => (int(name) > 0 ? int(name) : otherwise);
   const store = values["raft-store"];
   if (store !== "segments" && store !== "level") notices.push(`--raft-store ${store} is an alias of segments`);
+  if (values.inspect === "true") notices.push("--inspect makes this server read-only, and turns continuous backup off");
   return {
     ...parseBind(values.bind),
     dataDir: values["data-dir"],
     nodeId: values["node-id"],
     shards: int("raft-shards"),
     cluster: resolveClusterOptions(values, named, env),
+    backup: resolveBackup(values, env),
+    inspect: values.inspect === "true",
     durable: values.durable === "true",
     logBackend: store === "level" ? "level" : "segments",
     snapshotThresholdEntries: int("snapshot-threshold"),
@@ -251,7 +259,7 @@ function readValues(
   }
   const conflict = wrong.length === 0 ? clusterConflict(values, named) : undefined;
   if (conflict !== undefined) wrong.push(conflict);
-  if (wrong.length === 0) wrong.push(...wrongMemory(values));
+  if (wrong.length === 0) wrong.push(...wrongMemory(values), ...wrongBackup(values, named));
   wrong.push(...wrongTls(values));
   if (wrong.length === 0) wrong.push(...wrongSso(values));
   const hasValue = (name: string): boolean => named.has(name) && !empty.some(([flag]) => flag.name === name);

@@ -10,13 +10,14 @@ export interface HealthDeps extends Pick<NodeDeps, "membership" | "options"> {
 
 /**
  * `read_only`: new jobs are rejected, everything else works. `degraded`: everything works, but a member does not answer.
- * `copying`: the node gets the state from the leader.
+ * `copying`: the node gets the state from the leader. `frozen`: all writes are rejected (see `Replica.freeze`).
  */
-export type NodeStatus = "starting" | "no_leader" | "copying" | "read_only" | "degraded" | "healthy";
+export type NodeStatus = "starting" | "no_leader" | "copying" | "frozen" | "read_only" | "degraded" | "healthy";
 
 export function nodeStatus({ replica, membership }: Pick<HealthDeps, "replica" | "membership">): NodeStatus {
   const groups = membership?.inAllShards.map(groupFacts) ?? [];
   if (groups.some(({ receivesCopy }) => receivesCopy)) return "copying";
+  if (replica.frozen) return "frozen";
   if (!replica.serving && !membership?.hasPeers) return "starting";
   if (!replica.serving && membership?.leader === undefined) return "no_leader";
   if (replica.rejectsNewWork()) return "read_only";
@@ -27,7 +28,8 @@ export function nodeStatus({ replica, membership }: Pick<HealthDeps, "replica" |
 }
 
 /** Whether clients should use this node. Undefined: yes. */
-export function whyNotReady(deps: Pick<HealthDeps, "replica" | "membership">): string | undefined {
+export function whyNotReady(deps: HealthDeps): string | undefined {
+  if (deps.replica.frozen && !deps.options.inspect) return deps.replica.frozen.message;
   switch (nodeStatus(deps)) {
     case "starting":
       return "the server is starting or stopping";

@@ -1,6 +1,7 @@
 // Starts the replica of one shard, and translates the server's options and log into what the replica package expects.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { refuse } from "@corvo/protocol";
 import { coreUrl } from "@corvo/raft";
 import { type OpenedReplica, openReplica } from "@corvo/replica";
 import { nodeDisk, type Storage } from "@corvo/storage";
@@ -87,8 +88,16 @@ export async function startReplica(
       }),
     onRaftLog: (level, text) => (level >= 2 ? log.warn(text) : log.debug(text)),
   });
+  // The log is kept until the continuous backup has found out what the bucket has.
+  if (options.backup) opened.snapshotter.backedUpIndex = 0;
   // Other shards and the search index may take long to open. Leases wait until the server listens.
   opened.replica.pauses.isReachable = () => false;
+  if (options.inspect) {
+    const replayed = opened.replica.whenServing();
+    opened.replica.freeze(refuse("READ_ONLY", "This server is read-only, because it was started with --inspect."));
+    await replayed;
+    return opened;
+  }
   await membership?.begin(opened, stores.archive);
   if (!membership?.hasPeers) await opened.replica.whenServing();
   return opened;

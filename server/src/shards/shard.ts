@@ -137,8 +137,11 @@ export class Shard {
     };
   }
 
-  /** Starts this shard's part of a backup. Unless a snapshot is being written, the backup has the state of this moment. */
-  beginBackup(made: Parameters<typeof writeBackup>[1]): Backup {
+  /**
+   * Starts this shard's part of a backup. Unless a snapshot is being written, the backup has the state of this moment.
+   * `onOmitted` is called for each damaged range of the archive that the backup lacks.
+   */
+  beginBackup(made: Parameters<typeof writeBackup>[1], onOmitted?: () => void): Backup {
     const { snapshots, identity } = this.stores;
     const { replica, snapshotter, reader: archive } = this;
     const source = { engine: replica.engine, snapshotter, snapshots, archive, clusterId: identity.clusterId };
@@ -147,6 +150,7 @@ export class Shard {
     const onDamaged: typeof logOmission = (range) => {
       omitsRepairable ||= !archive.isLost(range);
       logOmission(range);
+      onOmitted?.();
     };
     const pieces = writeBackup({ ...source, random: nodeRandom, onDamaged }, made);
     let first: ReturnType<typeof pieces.next> | undefined = pieces.next();

@@ -14,10 +14,14 @@ export async function replaceFile(root: string, name: string, text: string): Pro
   }
   await chmod(`${path}.tmp`, 0o600); // it may have existed
   await rename(`${path}.tmp`, path);
-  const directory = await open(root, "r");
+  await syncDirectory(root);
+}
+
+export async function syncDirectory(path: string): Promise<void> {
+  const handle = await open(path, "r");
   try {
-    await directory.sync();
+    await handle.sync();
   } finally {
-    await directory.close();
+    await handle.close();
   }
 }

@@ -61,8 +61,10 @@ function storage({ replica }: LiveDeps, call: Call): Item[] {
 }
 
 function* disks(deps: LiveDeps, call: Call): Generator<Item> {
-  for (const { id: name, reachable, archive, diskForecast } of deps.clusterStatus(call).nodes ?? []) {
+  for (const { id: name, reachable, archive, diskForecast, continuousBackup } of deps.clusterStatus(call).nodes ?? []) {
     if (!reachable) continue;
+    if (continuousBackup?.problem)
+      yield { kind: "backup", name, message: `continuous backup: ${continuousBackup.problem}` };
     const records = (archive?.damagedRecords ?? 0) + (archive?.lostRecords ?? 0);
     if (records > 0)
       yield {

@@ -142,7 +142,11 @@ export class Watcher {
 
 /** Name of the leader. Empty: none is known. */
 function leaderOf({ membership, replica, options }: LiveDeps): string {
-  return membership === undefined ? (replica.serving ? options.nodeId : "") : (membership.leader?.name ?? "");
+  return membership === undefined
+    ? replica.serving || replica.frozen
+      ? options.nodeId
+      : ""
+    : (membership.leader?.name ?? "");
 }
 
 /** Joins parts to as few responses as their size permits. */

@@ -55,7 +55,7 @@ export function lifecycleHandler(context: NativeDeps, counters: StreamCounters):
         endWithLeader(context.cluster, out);
         return deadStream;
       }
-      if (!context.replica.serving) throw toRpcError(notServing);
+      if (!context.replica.serving) throw toRpcError(context.replica.frozen ?? notServing);
       const leave = enter(call);
       counters.open++;
       counters.opened++;

@@ -128,7 +128,7 @@ export function clusterStatus(
     nodes:
       who === undefined || who.ownsServerSettings
         ? nodes
-        : nodes.map((node) => ({ ...node, archive: undefined, diskForecast: undefined })),
+        : nodes.map((node) => ({ ...node, archive: undefined, diskForecast: undefined, continuousBackup: undefined })),
     engineLevel: Math.min(...shards.map((shard) => shard.replica.engine.level)),
     leaderChanges: leaderChanges(deps),
     leaderSince: leaderSince(deps),

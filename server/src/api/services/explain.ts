@@ -24,7 +24,7 @@ export const explainService = (deps: ServiceDeps): Handlers<typeof ExplainServic
     if (!deps.replica.serving)
       explanation.reasons.unshift({
         code: ReasonCode.noLeader,
-        message: "This node is not the leader, so it cannot hand out jobs.",
+        message: deps.replica.frozen?.message ?? "This node is not the leader, so it cannot hand out jobs.",
       });
     const { queue, state, reasons, place, pending, ratePerSecond, estimatedStartMs } = explanation;
     return {

@@ -35,7 +35,7 @@ export class BulkRunner {
   private stopped = false;
 
   constructor(
-    private readonly replica: ChunkLog,
+    private readonly replica: ChunkLog & { readonly frozen?: unknown },
     private readonly archive: FinishedJobs,
     private readonly clock: Clock,
     private readonly log: Log,
@@ -78,7 +78,7 @@ export class BulkRunner {
     let ahead: Ahead | undefined;
     for (;;) {
       const task = this.replica.engine.bulkTask(id);
-      if (this.stopped || task === undefined || task.state !== BulkState.running) return;
+      if (this.stopped || this.replica.frozen || task === undefined || task.state !== BulkState.running) return;
       const room = roomOf(task, this.clock.nowMs());
       if (room <= 0) {
         await this.pause(spreadStepMs);

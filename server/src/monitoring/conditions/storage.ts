@@ -111,3 +111,14 @@ export function* memory({ shards, options, namespaces }: Observed): Generator<Co
         ...{ level: "warn", subject: { namespace }, facts, whyUnknown },
       };
 }
+
+export function* continuousBackup({ reports }: Observed): Generator<Condition> {
+  const problem = reports.continuousBackup()?.problem;
+  if (!problem) return;
+  yield {
+    starts: "the continuous backup is failing or behind",
+    ends: "the continuous backup is working again",
+    level: "error",
+    facts: { problem, runbook: "docs/operations/troubleshooting.md#the-continuous-backup-is-failing" },
+  };
+}

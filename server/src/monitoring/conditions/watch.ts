@@ -8,7 +8,7 @@ import type { Closable } from "../../util/closers.js";
 import { differentSettings, nodes, noLeader, watchLeaders, wrongClock } from "./cluster.js";
 import { type Condition, ConditionLog } from "./condition-log.js";
 import { watchLoad } from "./load.js";
-import { diskSpace, memory, slowDisk, watchSyncs } from "./storage.js";
+import { continuousBackup, diskSpace, memory, slowDisk, watchSyncs } from "./storage.js";
 import { ExpiredLeases, type QueueWatchDeps, watchQueues } from "./workers.js";
 
 const checkIntervalMs = 1000;
@@ -23,6 +23,7 @@ export function watchConditions(server: NodeDeps, queues: readonly QueueWatchDep
     () => differentSettings(settingDifferences(server)),
     () => wrongClock(membership?.clock.offsetMs ?? 0),
     () => diskSpace(server),
+    () => continuousBackup(server),
     () => memory(server),
     watchSyncs(server),
     () => slowDisk(server),

@@ -102,6 +102,16 @@ export class Metrics {
       () => Math.max(0, clock.nowMs() - (source.reports.backupMs || startedMs)) / 1000,
     );
     gauge(
+      "corvo_backup_lag_seconds",
+      "Age of the oldest change that the continuous backup cannot restore yet, in the shards that this node leads. It is 0 without --backup-url.",
+      () => Number(source.reports.continuousBackup()?.lagMs ?? 0) / 1000,
+    );
+    gauge(
+      "corvo_backup_failing",
+      "1 if this node's continuous backup is failing or more than 30 seconds behind, and otherwise 0.",
+      () => (source.reports.continuousBackup()?.problem ? 1 : 0),
+    );
+    gauge(
       "corvo_tls_certificate_expiry_seconds",
       "Seconds until this node's TLS certificate, a certificate in its chain, or the last authority in --tls-client-ca expires. It is negative afterwards, and +Inf without TLS.",
       () => ((source.reports.certificateExpiresMs() || Number.POSITIVE_INFINITY) - clock.nowMs()) / 1000,

@@ -1,0 +1,103 @@
+// Reads and writes the encrypted objects of a backup, in S3 or in a folder.
+import { setMaxListeners } from "node:events";
+import type { Clock } from "@corvo/protocol";
+import { type BucketOptions, folderOf } from "../../config/backup-flags.js";
+import type { ListedObject, ObjectStore } from "../../util/object-store.js";
+import { decrypt, encrypt } from "./encryption.js";
+import { BackupError, ObjectDamaged } from "./errors.js";
+import { FolderStore } from "./folder-store.js";
+import { S3Store } from "./s3-store.js";
+
+const deletesAtOnce = 8;
+
+/** All methods reject with a `BackupError`. */
+export class Bucket {
+  readonly url: string;
+  private readonly store: ObjectStore;
+  private readonly closing = new AbortController();
+  private readonly hint: string;
+  /** Objects are encrypted one at a time, so that many shards cannot take all the threads that also sync the log. */
+  private encrypting: Promise<unknown> = Promise.resolve();
+
+  constructor(
+    private readonly options: BucketOptions,
+    clock: Clock,
+  ) {
+    this.url = options.url;
+    const folder = folderOf(options.url);
+    setMaxListeners(0, this.closing.signal);
+    this.store = options.store ?? (folder ? new FolderStore(folder) : new S3Store(options, clock, this.closing.signal));
+    this.hint = folder
+      ? "check that the folder exists, and that this user can read and write it"
+      : "check that the bucket exists, and check --backup-endpoint, AWS_REGION and your AWS credentials";
+  }
+
+  /** See `ObjectStore.put`. */
+  async put(path: string, content: Uint8Array, ifAbsent = false): Promise<boolean> {
+    const encrypted = this.encrypting.then(() => encrypt(this.options.keys[0], path, content));
+    this.encrypting = Promise.allSettled([encrypted]).then(() => {});
+    const object = await encrypted;
+    return this.request(() => this.store.put(path, object, ifAbsent));
+  }
+
+  putJson(path: string, value: object, ifAbsent = false): Promise<boolean> {
+    return this.put(path, Buffer.from(JSON.stringify(value)), ifAbsent);
+  }
+
+  /** Rejects with `ObjectDamaged` if the object is missing or has been changed. */
+  async get(path: string): Promise<Buffer> {
+    return (await this.prefetch(path))();
+  }
+
+  /** Downloads an object, and returns a function that decrypts it. Until then, it takes only its compressed size in memory. */
+  async prefetch(path: string): Promise<() => Promise<Buffer>> {
+    const object = await this.request(() => this.store.get(path));
+    if (object === undefined) throw new ObjectDamaged(path, "is missing");
+    return () => decrypt(this.options.keys, path, object);
+  }
+
+  async getJson<T>(path: string): Promise<T> {
+    return JSON.parse(String(await this.get(path)));
+  }
+
+  /** Lists a folder in ascending order, optionally only the names between two others. */
+  list(folder: string, { after, before }: { after?: string; before?: string } = {}): Promise<ListedObject[]> {
+    return this.request(async () => {
+      const objects: ListedObject[] = [];
+      for await (const object of this.store.list(folder, after)) {
+        if (this.closing.signal.aborted || (before !== undefined && object.name >= before)) break;
+        objects.push(object);
+      }
+      return objects;
+    });
+  }
+
+  async delete(paths: readonly string[]): Promise<void> {
+    for (let at = 0; at < paths.length; at += deletesAtOnce)
+      await this.request(() => Promise.all(paths.slice(at, at + deletesAtOnce).map((path) => this.store.delete(path))));
+  }
+
+  /** Reports whether the store honours `ifAbsent`, without which two servers could claim the same timeline. */
+  async hasConditionalWrites(): Promise<boolean> {
+    const write = () => this.putJson("write-test", {}, true);
+    return !((await write()) && (await write()));
+  }
+
+  /** Makes all running and later requests fail at once. */
+  close(): void {
+    this.closing.abort();
+  }
+
+  private request<T>(run: () => Promise<T>): Promise<T> {
+    const { signal } = this.closing;
+    return new Promise((resolve, reject) => {
+      const fail = (why: string): void => reject(new BackupError(`cannot access ${this.url}: ${why}`, this.hint));
+      const abort = (): void => fail("it did not respond in time");
+      if (signal.aborted) return abort();
+      signal.addEventListener("abort", abort);
+      void run()
+        .then(resolve, (cause: Error) => fail(cause.message))
+        .finally(() => signal.removeEventListener("abort", abort));
+    });
+  }
+}

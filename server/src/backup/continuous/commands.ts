@@ -1,0 +1,70 @@
+// What `corvo backups`, `corvo restore` and `corvo verify` do with a continuous backup. They only read from the bucket.
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { systemClock } from "@corvo/protocol";
+import type { BucketOptions } from "../../config/backup-flags.js";
+import { fillDirectory } from "../restore.js";
+import { Bucket } from "./bucket.js";
+import { BackupError } from "./errors.js";
+import type { Period } from "./history.js";
+import { chooseTimeline, type RestoredTimeline, restoreTimeline, type TimelineRestore } from "./restore-timeline.js";
+import { noBackup, periodsOf, readTimeline, readTimelines, timelineNumbers } from "./timelines.js";
+
+export interface BackupPeriod extends Period {
+  timeline: number;
+  clusterId: string;
+  shards: number;
+  /** Says whether a gap follows the period, its server has shut down cleanly, or it may still grow. */
+  end: "gap" | "stopped" | "open";
+}
+
+/** Lists the periods that can be restored, oldest first. Throws `BackupError`. */
+export async function listBackupPeriods(options: BucketOptions): Promise<BackupPeriod[]> {
+  const bucket = new Bucket(options, systemClock);
+  const timelines = await readTimelines(bucket);
+  if (timelines.length === 0) throw noBackup(bucket);
+  const all: BackupPeriod[] = [];
+  for (const timeline of timelines) {
+    const { number, clusterId, shards } = timeline.claim;
+    const periods = await periodsOf(timeline);
+    const lastEnd = timeline.isStopped ? "stopped" : "open";
+    for (const period of periods)
+      all.push({ ...period, timeline: number, clusterId, shards, end: period === periods.at(-1) ? lastEnd : "gap" });
+  }
+  return all;
+}
+
+export interface BucketRestore extends Omit<TimelineRestore, "nowMs"> {
+  /** A new or empty directory. Without it, the restore is rehearsed in a temporary directory. */
+  dataDir?: string;
+  timeline?: number;
+  /** The only cluster from which the backup may come. */
+  cluster?: string;
+  /** Stops the download, so that the restore fails and cleans up. */
+  signal?: AbortSignal;
+}
+
+/** Throws `BackupError`, `RestoreRejected` or `ProgramTooOld`, and then leaves no data behind. */
+export async function restoreFromBucket(options: BucketOptions, request: BucketRestore): Promise<RestoredTimeline> {
+  const bucket = new Bucket(options, systemClock);
+  request.signal?.addEventListener("abort", () => bucket.close());
+  const restore = async (root: string): Promise<RestoredTimeline> => {
+    const { timeline: number, cluster } = request;
+    const listHint = `list the timelines with corvo backups ${bucket.url}`;
+    if (number !== undefined && !(await timelineNumbers(bucket)).includes(number))
+      throw new BackupError(`the backup has no timeline ${number}`, listHint);
+    const all = number === undefined ? await readTimelines(bucket) : [await readTimeline(bucket, number)];
+    const timeline = await chooseTimeline(bucket, all, request);
+    if (cluster !== undefined && cluster !== timeline.claim.clusterId)
+      throw new BackupError(`the backup belongs to cluster ${timeline.claim.clusterId}, not to ${cluster}`, listHint);
+    return restoreTimeline(timeline, root, { ...request, nowMs: systemClock.nowMs() });
+  };
+  try {
+    if (request.dataDir !== undefined) return await fillDirectory(request.dataDir, restore);
+    const scratch = await mkdtemp(join(tmpdir(), "corvo-verify-"));
+    return await restore(scratch).finally(() => rm(scratch, { recursive: true, force: true }));
+  } finally {
+    bucket.close();
+  }
+}

@@ -1,0 +1,222 @@
+// Runs a node's continuous backup. It finds or claims the cluster's timeline, watches for other servers that write to the same
+// bucket, and drives one `Uploader` for each shard.
+import { create } from "@bufbuild/protobuf";
+import { type ContinuousBackupStatus, ContinuousBackupStatusSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import { refuse, repeat, sleep } from "@corvo/protocol";
+import type { BackupOptions } from "../../config/backup-flags.js";
+import type { NodeDeps } from "../../shards/deps.js";
+import type { BackgroundWork } from "../../util/idle.js";
+import { durationText } from "../../util/times.js";
+import { Bucket } from "./bucket.js";
+import { BackupError, HistoryDiffers } from "./errors.js";
+import { pruneOthers } from "./retention.js";
+import { Task } from "./task.js";
+import {
+  type Claim,
+  claimNext,
+  claimPath,
+  historyOf,
+  overlap,
+  readTimelines,
+  silenceMs,
+  statusIntervalMs,
+  timelineNumbers,
+} from "./timelines.js";
+import { Uploader, upkeepPauses } from "./uploader.js";
+
+/** How long the start of a single server that has data waits for the bucket. */
+const startMsMax = 5000;
+/** How long a shutdown waits for the last upload. In a cluster, the other nodes usually make it anyway. */
+const closeMsMax = { alone: 20_000, withPeers: 3000 };
+/** A longer lag is reported as a problem, even if no request has failed. */
+const lagMsMax = 30_000;
+
+export class ContinuousBackup implements BackgroundWork {
+  private readonly bucket: Bucket;
+  private readonly uploaders: Uploader[];
+  private readonly claiming: Task;
+  private readonly watching: Task;
+  private readonly upkeep: Task;
+  private claim: Claim | undefined;
+  /** It is set when another server has taken this one's place, which is final. */
+  private replaced: BackupError | undefined;
+  private stopTimer: (() => void) | undefined;
+
+  constructor(
+    private readonly node: NodeDeps,
+    private readonly options: BackupOptions,
+  ) {
+    const { clock, reports } = node;
+    this.bucket = new Bucket(options, clock);
+    this.claiming = new Task(clock, { afterSuccessMs: statusIntervalMs, afterFailureMsMax: 0 }, () =>
+      this.checkClaim(),
+    );
+    this.watching = new Task(clock, { afterSuccessMs: silenceMs, afterFailureMsMax: 4000 }, () =>
+      this.assertOnlyWriter(),
+    );
+    this.upkeep = new Task(clock, upkeepPauses, () => this.pruneTimelines());
+    const onBase = () => reports.noteBackup(clock.nowMs());
+    this.uploaders = node.shards.map((shard) => {
+      const history = async () => historyOf(this.bucket, await this.currentClaim(), shard.number);
+      return new Uploader({ shard, options, clock, history, onBase });
+    });
+    reports.continuousBackup = () => this.status();
+  }
+
+  /** Call this before the server accepts requests. `wasEmpty` says that this start has created or restored the data. */
+  async start(wasEmpty: boolean, signal: AbortSignal): Promise<void> {
+    const abort = (): void => this.bucket.close();
+    signal.throwIfAborted();
+    signal.addEventListener("abort", abort);
+    this.stopTimer = repeat(this.node.clock, this.options.intervalMs, () => this.poll());
+    try {
+      if (this.isAlone) await this.startAlone(wasEmpty);
+      else this.poll();
+      signal.throwIfAborted();
+    } catch (cause) {
+      this.stopTimer();
+      this.stopTimer = undefined;
+      throw cause;
+    } finally {
+      signal.removeEventListener("abort", abort);
+    }
+  }
+
+  /** Rejects if the disk was rolled back. A new or restored server also waits for its first bases. */
+  private async startAlone(wasEmpty: boolean): Promise<void> {
+    const { uploaders } = this;
+    const done = new AbortController();
+    const uploaded = Promise.all(uploaders.map(({ log }) => log.run())).then(() => done.abort());
+    await (wasEmpty ? uploaded : sleep(this.node.clock, startMsMax, done.signal));
+    if (wasEmpty || (this.claim?.number ?? 0) > 1)
+      await Promise.all(uploaders.map(({ needsBase, base, log }) => needsBase && base.running?.then(() => log.run())));
+    for (const { log, base } of uploaders) {
+      const error = log.error ?? base.error;
+      if (error && (wasEmpty || error instanceof HistoryDiffers)) throw error;
+    }
+  }
+
+  /** Uploads the last changes. Call it when the server accepts no more requests. */
+  async close(): Promise<void> {
+    const { clock, log } = this.node;
+    this.stopTimer?.();
+    if (this.stopTimer !== undefined && this.replaced === undefined) {
+      const cancel = clock.after(closeMsMax[this.isAlone ? "alone" : "withPeers"], () => this.bucket.close());
+      const warn = ({ message }: Error): void =>
+        log.warn("stopping without having uploaded the latest changes; keep the data directory", { error: message });
+      await Promise.all(this.uploaders.map((uploader) => uploader.finish().catch(warn)));
+      cancel();
+    }
+    this.bucket.close();
+    await this.whenIdle();
+  }
+
+  get isIdle(): boolean {
+    return this.tasks.every(({ running }) => running === undefined);
+  }
+
+  async whenIdle(): Promise<void> {
+    while (!this.isIdle) await Promise.all(this.tasks.map(({ running }) => running));
+  }
+
+  private get tasks(): Task[] {
+    return [this.watching, this.upkeep, ...this.uploaders.flatMap(({ log, base, upkeep }) => [log, base, upkeep])];
+  }
+
+  private get isAlone(): boolean {
+    return !this.node.membership?.hasPeers;
+  }
+
+  private poll(): void {
+    if (this.replaced !== undefined) return;
+    for (const uploader of this.uploaders) uploader.poll();
+    const [first] = this.uploaders;
+    for (const task of [this.watching, this.upkeep]) {
+      if (!first.leads) task.error = undefined;
+      else if (first.log.error === undefined) task.poll();
+    }
+  }
+
+  private status(): ContinuousBackupStatus {
+    const { uploaders } = this;
+    const error = this.replaced ?? [...uploaders, this.watching, this.upkeep].find((one) => one.error)?.error;
+    const lagMs = Math.max(...uploaders.map((one) => one.lagMs));
+    const slow = uploaders.some((one) => one.needsBase) ? "a base is still being uploaded" : "the bucket is too slow";
+    const late = lagMs > lagMsMax ? `the backup is ${durationText(lagMs)} behind, because ${slow}` : "";
+    const problem = error instanceof BackupError ? `${error.message}; ${error.hint}` : (error?.message ?? late);
+    const timeline = this.claim?.number;
+    return create(ContinuousBackupStatusSchema, { timeline, lagMs: BigInt(lagMs), problem: problem.slice(0, 400) });
+  }
+
+  /** Resolves to this cluster's claim, after checking it if that has not happened recently. */
+  private async currentClaim(): Promise<Claim> {
+    this.claiming.poll();
+    await this.claiming.running;
+    if (this.claiming.error !== undefined) throw this.claiming.error;
+    return this.claim!;
+  }
+
+  private async checkClaim(): Promise<void> {
+    const { bucket } = this;
+    const claim = (this.claim ??= await this.findClaim());
+    const numbers = await timelineNumbers(bucket, ["timelines"]);
+    for (const number of numbers)
+      if (number > claim.number && this.isAlone && (await bucket.getJson<Claim>(claimPath(number))).isTakeover)
+        throw this.stepDown(number);
+    if (!numbers.includes(claim.number)) await bucket.putJson(claimPath(claim.number), claim, true);
+  }
+
+  private async findClaim(): Promise<Claim> {
+    const { bucket } = this;
+    const { shards, clock, log } = this.node;
+    const { clusterId } = shards[0].stores.identity;
+    let claim: Claim | undefined;
+    while (claim === undefined) {
+      const known = await readTimelines(bucket);
+      claim =
+        known.find((one) => one.claim.clusterId === clusterId)?.claim ??
+        (await claimNext(bucket, known, {
+          clusterId,
+          shards: shards.length,
+          createdMs: clock.nowMs(),
+          isTakeover: false,
+        }));
+    }
+    if (!(await bucket.hasConditionalWrites()))
+      log.warn("the backup's bucket ignores conditional writes, so --restore-if-empty cannot restore from it");
+    log.info("continuous backup is on", { url: bucket.url, timeline: claim.number });
+    return claim;
+  }
+
+  private stepDown(successor: number): BackupError {
+    const why = `another server has restored this server's backup and taken its place (timeline ${successor})`;
+    const refusal = refuse("READ_ONLY", `This server is read-only, because ${why}. Send requests to that server.`);
+    for (const { replica } of this.node.shards) replica.freeze(refusal);
+    return (this.replaced = new BackupError(why, "this server rejects writes, so stop it"));
+  }
+
+  private async readOwn() {
+    const { number } = await this.currentClaim();
+    const all = await readTimelines(this.bucket);
+    return { all, own: all.find(({ claim }) => claim.number === number) };
+  }
+
+  private async assertOnlyWriter(): Promise<void> {
+    const { all, own } = await this.readOwn();
+    const recentMs = this.node.clock.nowMs() - silenceMs;
+    const other = own && all.find((one) => overlap(one, own) && !one.isStopped && one.writtenMs > recentMs);
+    if (other !== undefined)
+      throw new BackupError(
+        `another server is writing timeline ${other.claim.number} to ${this.bucket.url}`,
+        "stop one of the two, or give it its own --backup-url",
+      );
+  }
+
+  private async pruneTimelines(): Promise<void> {
+    // The claim never expires, so it is encrypted again in case the key has been rotated.
+    const claim = await this.currentClaim();
+    await this.bucket.putJson(claimPath(claim.number), claim);
+    const { all, own } = await this.readOwn();
+    if (own !== undefined) await pruneOthers(own, all, this.node.clock.nowMs(), this.options.retentionMs);
+  }
+}

@@ -1,0 +1,127 @@
+// Decides what a server with `--backup-url` does with an empty data directory. It starts without data only if the bucket
+// confirms that it has no backup, because an empty server would otherwise become the newest timeline and hide a good one.
+import { readdir } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { repeat, sleepOrAbort } from "@corvo/protocol";
+import type { BackupOptions } from "../../config/backup-flags.js";
+import type { ServerOptions } from "../../config/options.js";
+import type { Log } from "../../util/log.js";
+import { isoTime } from "../../util/times.js";
+import { applyPendingRestore, staging, writeSynced } from "../restore.js";
+import { RestoreWarnings } from "../restore-warnings.js";
+import { Bucket } from "./bucket.js";
+import { BackupError } from "./errors.js";
+import { chooseTimeline, restoreTimeline } from "./restore-timeline.js";
+import { claimNext, readTimelines, silenceMs, type Timeline, timelineNumbers } from "./timelines.js";
+
+const pollMs = 2000;
+
+/**
+ * Call this after the node has had its chance to join a cluster. It restores the backup if `--restore-if-empty` asks for that,
+ * and resolves to whether the directory was empty. Throws `BackupError` if the server must not start.
+ */
+export async function prepareEmptyDirectory(
+  options: ServerOptions,
+  backup: BackupOptions,
+  log: Log,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (await hasData(options.dataDir)) return false;
+  const bucket = new Bucket(backup, options.clock);
+  const close = (): void => bucket.close();
+  signal.addEventListener("abort", close);
+  try {
+    const hasBackup = (await timelineNumbers(bucket)).length > 0;
+    if (hasBackup && !backup.restoresIfEmpty)
+      throw new BackupError(
+        `the data directory is empty, but ${bucket.url} contains a backup`,
+        `run corvo restore ${bucket.url} --data-dir ${options.dataDir}, or add --restore-if-empty on a single server; to start without that data, give --backup-url a new prefix`,
+      );
+    if (!(await bucket.hasConditionalWrites()) && backup.restoresIfEmpty)
+      throw new BackupError(
+        `${bucket.url} ignores conditional writes, so --restore-if-empty could start two servers from one backup`,
+        "leave out --restore-if-empty, and use corvo restore when you need the backup",
+      );
+    for (let isDone = !hasBackup; !isDone; )
+      isDone = await takeOver(bucket, await whenAbandoned(bucket, options, log, signal), options, log);
+    return true;
+  } finally {
+    signal.removeEventListener("abort", close);
+    close();
+  }
+}
+
+/** Empty folders and files that hold no jobs do not count, because a start that failed can leave them behind. */
+async function hasData(directory: string): Promise<boolean> {
+  for (const name of await readdir(directory)) {
+    if (/^(identity|cluster\.json)(\.copy)?$|\.(seg|snap|ldb)$/.test(name)) return true;
+    if (/^(shard-\d+|log|log-level|snapshots|archive)$/.test(name) && (await hasData(join(directory, name))))
+      return true;
+  }
+  return false;
+}
+
+const activityOf = (timelines: readonly Timeline[]): string =>
+  JSON.stringify(timelines.map(({ claim, statuses }) => [claim.number, statuses]));
+
+/** Resolves to the timelines once the last server has stopped, or nothing has been written for `silenceMs`. */
+async function whenAbandoned(
+  bucket: Bucket,
+  { clock }: ServerOptions,
+  log: Log,
+  signal: AbortSignal,
+): Promise<Timeline[]> {
+  let seen = { activity: "", sinceMs: 0 };
+  for (;;) {
+    const timelines = await readTimelines(bucket);
+    if (timelines.at(-1)?.isStopped) return timelines;
+    if (activityOf(timelines) !== seen.activity) {
+      seen = { activity: activityOf(timelines), sinceMs: clock.monotonicMs() };
+      log.warn("waiting to restore the backup until the previous server has stopped or has been silent for a minute");
+    } else if (clock.monotonicMs() - seen.sinceMs >= silenceMs) return timelines;
+    await sleepOrAbort(clock, pollMs, signal);
+  }
+}
+
+/** Restores the latest state and claims the next timeline. Resolves to false if another server has written meanwhile. */
+async function takeOver(
+  bucket: Bucket,
+  timelines: readonly Timeline[],
+  options: ServerOptions,
+  log: Log,
+): Promise<boolean> {
+  const { clock, dataDir, logBackend, shards } = options;
+  const warnings = new RestoreWarnings(false, clock);
+  const timeline = await chooseTimeline(bucket, timelines, { warnings });
+  if (timeline.claim.shards !== shards)
+    throw new BackupError(
+      `the backup was written with --raft-shards ${timeline.claim.shards}, not ${shards}`,
+      `start the server with --raft-shards ${timeline.claim.shards}`,
+    );
+  const directory = join(resolve(dataDir), staging);
+  let percent = 0;
+  const report = (): void => log.info("restoring the backup", { timeline: timeline.claim.number, percent });
+  const stopReporting = repeat(clock, 10_000, report);
+  report();
+  try {
+    const onProgress = (share: number): void => {
+      percent = Math.floor(100 * share);
+    };
+    const request = { nowMs: clock.nowMs(), logBackend, warnings, onProgress };
+    const { clusterId, ...restored } = await restoreTimeline(timeline, join(directory, "data"), request);
+    if (activityOf(await readTimelines(bucket)) !== activityOf(timelines)) return false;
+    if (!(await claimNext(bucket, timelines, { clusterId, shards, createdMs: clock.nowMs(), isTakeover: true })))
+      return false;
+    await writeSynced(join(directory, "ready"));
+    for (const warning of [...restored.damagedObjects, ...warnings.sentences()]) log.warn(warning);
+    log.info("restored the backup", {
+      at: isoTime(restored.timeMs),
+      live_jobs: restored.liveJobs,
+      finished_jobs: restored.finishedJobs,
+    });
+    return true;
+  } finally {
+    stopReporting();
+    await applyPendingRestore(dataDir, log); // This deletes a restore that is not ready.
+  }
+}

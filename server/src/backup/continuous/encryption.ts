@@ -1,0 +1,57 @@
+// Compresses and encrypts the objects of a backup, in the thread pool.
+//
+// An object starts with a header: the format (8 bytes), a random salt (32), a value that identifies the key (8) and a CRC-32
+// of those (4). The checksum tells a damaged header from a wrong key. The rest is zstd inside AES-256-GCM, with a key and a
+// nonce that HKDF (RFC 5869) derives from the backup key and the salt. The object's path is authenticated too, so objects
+// cannot be swapped. That path does not include the bucket's prefix, so a backup can be copied elsewhere.
+import { hkdfSync, randomBytes, subtle } from "node:crypto";
+import { promisify } from "node:util";
+import { crc32, zstdCompress, zstdDecompress } from "node:zlib";
+import { objectBytesLimit } from "../../util/object-store.js";
+import { BackupError, ObjectDamaged } from "./errors.js";
+
+const format = Buffer.from("CORVOBK1");
+const [saltAt, keyIdAt, checksumAt, headerBytes] = [8, 40, 48, 52];
+/** zlib returns to the main thread after each chunk, and its default of 16 KiB would make that the main cost. */
+const chunkSize = 256 * 1024;
+
+async function derive(backupKey: Uint8Array, salt: Uint8Array, path: string) {
+  const bytes = Buffer.from(hkdfSync("sha256", backupKey, salt, format, 52));
+  return {
+    key: await subtle.importKey("raw", bytes.subarray(0, 32), "AES-GCM", false, ["encrypt", "decrypt"]),
+    cipher: { name: "AES-GCM", iv: bytes.subarray(32, 44), additionalData: Buffer.from(path) },
+    keyId: bytes.subarray(44),
+  };
+}
+
+export async function encrypt(backupKey: Uint8Array, path: string, content: Uint8Array): Promise<Uint8Array> {
+  const salt = randomBytes(keyIdAt - saltAt);
+  const { key, cipher, keyId } = await derive(backupKey, salt, path);
+  const header = Buffer.concat([format, salt, keyId], headerBytes);
+  header.writeUInt32LE(crc32(header.subarray(0, checksumAt)), checksumAt);
+  const compressed = await promisify(zstdCompress)(content, { chunkSize });
+  return Buffer.concat([header, Buffer.from(await subtle.encrypt(cipher, key, compressed))]);
+}
+
+/** Throws `ObjectDamaged`, or a plain `BackupError` if the object needs another key or a newer version of Corvo. */
+export async function decrypt(backupKeys: readonly Uint8Array[], path: string, object: Uint8Array): Promise<Buffer> {
+  const header = Buffer.from(object.subarray(0, headerBytes));
+  const damaged = (): never => {
+    throw new ObjectDamaged(path, "has been changed, or swapped with another object");
+  };
+  if (header.length < headerBytes || header.readUInt32LE(checksumAt) !== crc32(header.subarray(0, checksumAt)))
+    damaged();
+  if (!format.equals(header.subarray(0, saltAt)))
+    throw new BackupError(`the backup's object ${path} has a newer format`, "upgrade Corvo");
+  for (const backupKey of backupKeys) {
+    const { key, cipher, keyId } = await derive(backupKey, header.subarray(saltAt, keyIdAt), path);
+    if (!keyId.equals(header.subarray(keyIdAt, checksumAt))) continue;
+    const encrypted = object.subarray(headerBytes) as Uint8Array<ArrayBuffer>;
+    const compressed = await subtle.decrypt(cipher, key, encrypted).catch(damaged);
+    return promisify(zstdDecompress)(compressed, { chunkSize, maxOutputLength: objectBytesLimit }).catch(damaged);
+  }
+  throw new BackupError(
+    `the backup's object ${path} was encrypted with a different key`,
+    "set CORVO_BACKUP_KEY to the key that wrote it; you can list several keys, separated by commas",
+  );
+}

@@ -1,0 +1,36 @@
+// The errors of continuous backup. Their messages are written for operators.
+
+/** Something that prevents a backup, a restore or a start. `hint` says what to do about it. */
+export class BackupError extends Error {
+  override name = "BackupError";
+
+  constructor(
+    message: string,
+    readonly hint: string,
+  ) {
+    super(message);
+  }
+}
+
+/** An object is missing, has been changed, or does not fit the others. Another base may avoid it. */
+export class ObjectDamaged extends BackupError {
+  constructor(path: string, what: string) {
+    super(`the backup's object ${path} ${what}`, "recover the object from the bucket's versions or from a copy");
+  }
+}
+
+/** The bucket has log entries of this cluster that this node does not have. */
+export class HistoryDiffers extends BackupError {
+  constructor(index: number) {
+    super(
+      `the backup has changes that this data directory lacks (log entry ${index}), so the directory was rolled back or copied`,
+      "restore the backup into an empty data directory; to continue with this directory instead, give --backup-url a new prefix",
+    );
+  }
+}
+
+/** Use this with `catch` to treat a damaged object as absent. */
+export function ignoreDamage(cause: unknown): undefined {
+  if (cause instanceof ObjectDamaged) return undefined;
+  throw cause;
+}

@@ -1,0 +1,69 @@
+// Keeps a backup's objects as files in a folder. The folder itself is never created, because a volume that is not mounted
+// must not look like an empty backup.
+import { randomUUID } from "node:crypto";
+import { link, mkdir, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { syncDirectory } from "../../util/files.js";
+import type { ListedObject, ObjectStore } from "../../util/object-store.js";
+
+const hasCode = (cause: unknown, code: string): boolean => (cause as NodeJS.ErrnoException).code === code;
+
+export class FolderStore implements ObjectStore {
+  private last: Promise<unknown> = Promise.resolve();
+
+  constructor(private readonly root: string) {}
+
+  put(path: string, bytes: Uint8Array, ifAbsent = false): Promise<boolean> {
+    return this.inTurn(async () => {
+      const file = join(this.root, path);
+      await stat(this.root);
+      const created = await mkdir(dirname(file), { recursive: true });
+      const temporary = `${file}.${randomUUID()}.tmp`;
+      try {
+        await writeFile(temporary, bytes, { flush: true });
+        await (ifAbsent ? link : rename)(temporary, file);
+      } catch (cause) {
+        if (ifAbsent && hasCode(cause, "EEXIST")) return false;
+        throw cause;
+      } finally {
+        await rm(temporary, { force: true });
+      }
+      for (let entry = file; entry.length >= (created ?? file).length; entry = dirname(entry))
+        await syncDirectory(dirname(entry));
+      return true;
+    });
+  }
+
+  get(path: string): Promise<Uint8Array | undefined> {
+    return this.ifPresent(() => readFile(join(this.root, path)));
+  }
+
+  async *list(folder: string, after = ""): AsyncIterable<ListedObject> {
+    const names = (await this.ifPresent(() => readdir(join(this.root, folder)))) ?? [];
+    for (const name of names.filter((one) => one > after).sort()) {
+      const found = await this.ifPresent(() => stat(join(this.root, folder, name)));
+      if (found !== undefined) yield { name, bytes: found.size };
+    }
+  }
+
+  async delete(path: string): Promise<void> {
+    await this.ifPresent(() => rm(join(this.root, path)));
+  }
+
+  private ifPresent<T>(run: () => Promise<T>): Promise<T | undefined> {
+    return this.inTurn(() =>
+      run().catch(async (cause) => {
+        if (!hasCode(cause, "ENOENT")) throw cause;
+        await stat(this.root);
+        return undefined;
+      }),
+    );
+  }
+
+  /** Runs one operation at a time. A network volume that hangs would otherwise block the threads that sync the log. */
+  private inTurn<T>(run: () => Promise<T>): Promise<T> {
+    const result = this.last.then(run);
+    this.last = result.catch(() => {});
+    return result;
+  }
+}

@@ -1,0 +1,123 @@
+// Applies a shard's uploaded log to the engine of a restored base, and checks that it is one unbroken history.
+import { type Engine, InvariantBroken } from "@corvo/engine";
+import { EntryReader } from "@corvo/protocol";
+import type { LoggedEntry } from "@corvo/storage";
+import { ObjectDamaged } from "./errors.js";
+import {
+  decodeLog,
+  digestOf,
+  hasCommands,
+  type LogContent,
+  type LogObject,
+  type Moment,
+  type ShardHistory,
+  sortable,
+} from "./history.js";
+
+const downloadsMax = 16;
+const downloadBytesMax = 48 * 1024 * 1024;
+
+/** Yields each object with its content or its damage, in order, while the next ones are being downloaded. */
+export async function* download<T extends { path: string; bytes: number }>(
+  { bucket }: ShardHistory,
+  objects: readonly T[],
+): AsyncGenerator<[T, Buffer | ObjectDamaged]> {
+  const running: Promise<() => Promise<Buffer>>[] = [];
+  let [next, bytes] = [0, 0];
+  for (const object of objects) {
+    for (; next < objects.length && running.length < downloadsMax && bytes < downloadBytesMax; next++) {
+      bytes += objects[next].bytes;
+      running.push(bucket.prefetch(objects[next].path));
+      running.at(-1)!.catch(() => {}); // The error is handled when it is that object's turn.
+    }
+    bytes -= object.bytes;
+    const content = running.shift()!.then((open) => open());
+    yield [object, await content.catch((cause) => (cause instanceof ObjectDamaged ? cause : Promise.reject(cause)))];
+  }
+}
+
+export function missingLog({ folder }: ShardHistory, first: number, last: number): ObjectDamaged {
+  return new ObjectDamaged(
+    `${folder}/log/${sortable(last)}-*`,
+    `is missing, so the log lacks entries ${first} to ${last}`,
+  );
+}
+
+export class Replay {
+  /** The moments that have been reached, beginning with the base. After a failure, the last one can still be restored. */
+  reached: Moment[];
+  hasStarted = false;
+  /** Damaged objects. They do no harm if other objects have the same entries. */
+  readonly damage: ObjectDamaged[] = [];
+  /** The digests of the entries that later objects repeat or follow, by index. */
+  private readonly known = new Map<number, { digest: string; path: string }>();
+  private readonly reader = new EntryReader();
+
+  constructor(
+    private readonly history: ShardHistory,
+    base: Moment,
+    /** The objects to apply, ordered by their first entries and without a gap. */
+    private readonly objects: readonly LogObject[],
+    /** The replay stops before the first entry after this time. */
+    private readonly atMs: number,
+  ) {
+    this.reached = [base];
+  }
+
+  /** Awaits `afterObject` after each object. Throws `ObjectDamaged` or `ProgramTooOld`. */
+  async run(engine: Engine, afterObject: (bytes: number) => Promise<void>): Promise<void> {
+    this.hasStarted = true;
+    let count = 0;
+    for await (const [object, bytes] of download(this.history, this.objects)) {
+      const nextFirst = this.objects[++count]?.first ?? Infinity;
+      if (object.first > engine.appliedIndex + 1) break;
+      if (bytes instanceof ObjectDamaged) {
+        this.damage.push(bytes);
+        continue;
+      }
+      const content = decodeLog(object, bytes);
+      this.compare(object, content, nextFirst);
+      for (const entry of content.entries)
+        if (entry.index > engine.appliedIndex && !this.apply(engine, entry, object)) return;
+      if (object.index === engine.appliedIndex) {
+        const { low, high } = content.stateHash ?? engine.stateHash;
+        if (low !== engine.stateHash.low || high !== engine.stateHash.high)
+          throw new ObjectDamaged(object.path, "leads to a different state than the server had");
+        this.reached.push(object);
+      }
+      await afterObject(object.bytes);
+    }
+    if (this.objects.some(({ index }) => index > engine.appliedIndex)) throw this.damage.at(-1);
+  }
+
+  /** Returns false instead of applying an entry that is too late. */
+  private apply(engine: Engine, entry: LoggedEntry, { path }: LogObject): boolean {
+    try {
+      if (!hasCommands(entry)) engine.skip(entry.index, entry.term);
+      else if (this.atMs !== Infinity && this.reader.read(entry.data).logTimeMs > this.atMs) return false;
+      else engine.apply(entry.data, entry.index, entry.term);
+      return true;
+    } catch (cause) {
+      if (!(cause instanceof InvariantBroken)) throw cause;
+      throw new ObjectDamaged(path, `cannot be replayed: ${cause.message}`);
+    }
+  }
+
+  /** Throws if an earlier object had a different version of one of this object's entries, or of the entry before them. */
+  private compare({ path, first }: LogObject, { entries, previous }: LogContent, nextFirst: number): void {
+    const check = (index: number, digest: string): void => {
+      const other = this.known.get(index) ?? { digest, path };
+      this.known.set(index, other);
+      if (other.digest === digest) return;
+      this.reached = this.reached.filter((moment) => moment.index < index);
+      throw new ObjectDamaged(
+        path,
+        `and ${other.path} disagree about log entry ${index}, so two servers have run on copies of one data directory`,
+      );
+    };
+    if (previous !== undefined) check(first - 1, previous);
+    for (const entry of entries)
+      if (entry.index >= nextFirst - 1 || this.known.has(entry.index)) check(entry.index, digestOf(entry));
+    for (const index of this.known.keys()) if (index < nextFirst - 1) this.known.delete(index);
+  }
+}

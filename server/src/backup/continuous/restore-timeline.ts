@@ -1,0 +1,128 @@
+// Chooses the timeline for a restore, and restores all of its shards into a directory.
+import { randomBytes } from "node:crypto";
+import { fenceFloorAt, type Holdings } from "@corvo/engine";
+import { type BackupContent, backupFile, type RestoredBackup, restoreBackup } from "@corvo/replica";
+import { directoryOfShard, noteShards } from "../../config/shard-directories.js";
+import { isoTime } from "../../util/times.js";
+import { openFresh, together } from "../restore-parts.js";
+import type { RestoreWarnings } from "../restore-warnings.js";
+import type { Bucket } from "./bucket.js";
+import { BackupError, ObjectDamaged } from "./errors.js";
+import { ShardRestore } from "./restore-shard.js";
+import { hasBases, noBackup, overlap, periodsOf, type Timeline } from "./timelines.js";
+
+export interface TimelineRestore {
+  /** The moment to restore, in Unix milliseconds. By default, each shard gets its latest state. */
+  atMs?: number;
+  /** The present time, from which the new fencing tokens are derived. */
+  nowMs: number;
+  logBackend?: "segments" | "level";
+  warnings: RestoreWarnings;
+  /** Receives the share of the work that is done, from 0 to 1. */
+  onProgress?: (share: number) => void;
+}
+
+export interface RestoredTimeline extends RestoredBackup {
+  timeline: number;
+  shards: number;
+  /** The time of the restored state, in Unix milliseconds. */
+  timeMs: number;
+  /** The ID of the new cluster. */
+  clusterId: string;
+  /** Describes each damaged object that the restore could do without. */
+  damagedObjects: string[];
+}
+
+/** Returns the only timeline that has the moment, or by default the newest one that can be restored. */
+export async function chooseTimeline(
+  bucket: Bucket,
+  all: readonly Timeline[],
+  { atMs, warnings }: Pick<TimelineRestore, "atMs" | "warnings">,
+): Promise<Timeline> {
+  const usable: Timeline[] = [];
+  for (const one of all) if (await hasBases(one)) usable.push(one);
+  const newest = usable.at(-1);
+  if (newest === undefined) throw noBackup(bucket);
+  if (atMs === undefined)
+    for (const { claim } of all.slice(all.indexOf(newest) + 1))
+      warnings.add(`timeline ${claim.number} is newer, but cannot be restored because its first base is not complete`);
+  const candidates =
+    atMs === undefined
+      ? usable.filter((one) => one === newest || overlap(one, newest))
+      : await containing(usable, atMs);
+  if (candidates.length === 1) return candidates[0];
+  throw new BackupError(
+    `timelines ${candidates.map(({ claim }) => claim.number).join(" and ")} were written at the same time by different servers`,
+    `compare them with corvo backups ${bucket.url}, and choose one with corvo restore --timeline`,
+  );
+}
+
+async function containing(timelines: readonly Timeline[], atMs: number): Promise<Timeline[]> {
+  const found = new Set<Timeline>();
+  const texts: string[] = [];
+  for (const one of timelines)
+    for (const { fromMs, toMs } of await periodsOf(one)) {
+      if (fromMs <= atMs && atMs <= toMs) found.add(one);
+      texts.push(`${isoTime(fromMs)} to ${isoTime(toMs)} (timeline ${one.claim.number})`);
+    }
+  if (found.size > 0) return [...found];
+  throw new BackupError(
+    `the backup does not contain ${isoTime(atMs)}; it covers ${texts.join(", ") || "no period yet"}`,
+    "choose a time within a period, or omit --at to restore the latest state",
+  );
+}
+
+/** Restores a timeline into `root`, which the caller must delete after an error. */
+export async function restoreTimeline(
+  timeline: Timeline,
+  root: string,
+  request: TimelineRestore,
+): Promise<RestoredTimeline> {
+  const { atMs = Infinity, logBackend = "segments", warnings } = request;
+  const { number, shards } = timeline.claim;
+  const clusterId = randomBytes(16).toString("hex");
+  const holdings: Holdings[] = [];
+  const restored: RestoredBackup[] = [];
+  const damagedObjects: string[] = [];
+  let timeMs = 0;
+  // Shard 0 comes last, because it must learn which namespaces the others have.
+  for (let shard = shards - 1; shard >= 0; shard--) {
+    const directory = shards === 1 ? root : directoryOfShard(root, shard);
+    const restore = new ShardRestore({
+      history: timeline.shards[shard],
+      directory,
+      atMs,
+      write(file, replay) {
+        const base = warnings.watch(backupFile(file, shards === 1 ? undefined : { shard, shards }));
+        const content: BackupContent = {
+          ...base,
+          replay,
+          holdings: shards === 1 ? undefined : holdings,
+          onExamined(engine) {
+            holdings[shard] = engine.holdings;
+            base.onExamined?.(engine);
+          },
+        };
+        const open = () => openFresh(directory, logBackend, { shard, clusterId });
+        return restoreBackup(content, open, fenceFloorAt(request.nowMs), timeline.claim.clusterId);
+      },
+      onProgress: (share) => request.onProgress?.((shards - 1 - shard + share) / shards),
+      onWarning: (warning) => warnings.add(warning),
+    });
+    restored[shard] = await restore.run().catch(async (cause) => {
+      throw cause instanceof ObjectDamaged ? await withLatestTime(cause, timeline, restore.timeMs) : cause;
+    });
+    damagedObjects.push(...restore.damage.map(({ message }) => message));
+    timeMs = Math.max(timeMs, restore.timeMs);
+  }
+  if (shards > 1) await noteShards(root, shards);
+  return { ...together(restored), timeline: number, shards, timeMs, clusterId, damagedObjects };
+}
+
+/** Adds to an error's hint the latest time up to `reachedMs` that all shards have. */
+async function withLatestTime(error: ObjectDamaged, timeline: Timeline, reachedMs: number): Promise<BackupError> {
+  const period = (await periodsOf(timeline)).findLast(({ fromMs }) => fromMs <= reachedMs);
+  if (period === undefined) return error;
+  const at = isoTime(Math.min(reachedMs, period.toMs));
+  return new BackupError(error.message, `${error.hint}, or restore the state before it with corvo restore --at ${at}`);
+}

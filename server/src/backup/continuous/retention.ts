@@ -1,0 +1,66 @@
+// Deletes the objects that no restore within the retention period needs. Manifests go first, so an interrupted deletion never
+// leaves a base that looks complete and is not.
+import { type Base, type ShardHistory, sortable } from "./history.js";
+import { claimPath, overlap, type Timeline } from "./timelines.js";
+
+export const dayMs = 86_400_000;
+
+async function pathsIn({ bucket, folder }: ShardHistory, kind: string, before?: string): Promise<string[]> {
+  return (await bucket.list(`${folder}/${kind}`, { before })).map(({ name }) => `${folder}/${kind}/${name}`);
+}
+
+/** Returns the bases whose parts all exist, oldest first. */
+export async function completeBases(history: ShardHistory): Promise<Base[]> {
+  const bases = await history.bases();
+  const parts = new Set(await pathsIn(history, "parts"));
+  return bases.filter((base) => history.partPaths(base).every((path) => parts.has(path)));
+}
+
+/**
+ * Keeps the newest complete base from before the retention period, and everything after it. Parts without a manifest are
+ * deleted a day after their upload began.
+ */
+export async function pruneShard(history: ShardHistory, nowMs: number, retentionMs: number): Promise<void> {
+  const { bucket } = history;
+  const complete = await completeBases(history);
+  const oldest = complete.findLast(({ timeMs }) => timeMs <= nowMs - retentionMs);
+  const bases = await history.bases();
+  if (oldest !== undefined) {
+    const expired = bases.filter((base) => history.manifestPath(base) < history.manifestPath(oldest));
+    await bucket.delete(expired.map((base) => history.manifestPath(base)));
+    await bucket.delete(expired.flatMap((base) => history.partPaths(base)));
+    await bucket.delete(await pathsIn(history, "log", sortable(oldest.index + 1)));
+  }
+  const used = new Set(bases.flatMap((base) => history.partPaths(base)));
+  const old = await pathsIn(history, "parts", String(nowMs - dayMs));
+  await bucket.delete(old.filter((path) => !used.has(path)));
+}
+
+/**
+ * Applies retention to the other timelines, whose servers are gone. One is deleted entirely when it has been silent, and `own`
+ * has had complete bases, for the whole retention period.
+ */
+export async function pruneOthers(
+  own: Timeline,
+  all: readonly Timeline[],
+  nowMs: number,
+  retentionMs: number,
+): Promise<void> {
+  const others = all.filter((one) => one !== own);
+  if (others.length === 0) return;
+  const startMs = nowMs - retentionMs;
+  const bases = await Promise.all(own.shards.map(completeBases));
+  const coversPeriod = bases.every((ofShard) => ofShard.some(({ timeMs }) => timeMs <= startMs));
+  for (const other of others) {
+    if (coversPeriod && other.writtenMs < startMs) await deleteTimeline(other);
+    else if (!overlap(own, other)) for (const shard of other.shards) await pruneShard(shard, nowMs, retentionMs);
+  }
+}
+
+async function deleteTimeline({ claim, shards }: Timeline): Promise<void> {
+  const [{ bucket }] = shards;
+  for (const kind of ["bases", "parts", "log"])
+    for (const shard of shards) await bucket.delete(await pathsIn(shard, kind));
+  await bucket.delete(shards.map(({ statusPath }) => statusPath));
+  await bucket.delete([claimPath(claim.number)]);
+}

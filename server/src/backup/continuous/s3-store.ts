@@ -1,0 +1,149 @@
+// Keeps a backup's objects in Amazon S3 or a compatible service. Its libraries are loaded on first use, so a server without
+// a bucket does not pay for them.
+import { subtle } from "node:crypto";
+import { type Clock, sleepOrAbort } from "@corvo/protocol";
+import type { BucketOptions } from "../../config/backup-flags.js";
+import { type ListedObject, type ObjectStore, objectBytesLimit } from "../../util/object-store.js";
+
+const attemptsMax = 3;
+/** A transfer has ten seconds, and one more for every 128 KB. */
+const timeoutMsFor = (bytes: number): number => 10_000 + bytes / 128;
+
+interface S3Request {
+  method: string;
+  url: string;
+  body?: Uint8Array<ArrayBuffer>;
+  headers?: Record<string, string>;
+}
+
+interface S3Response {
+  status: number;
+  body: Buffer;
+}
+
+interface ListPage {
+  Contents?: { Key: string; Size: string }[];
+  IsTruncated?: string;
+  NextContinuationToken?: string;
+}
+
+async function loadLibraries() {
+  const { AwsV4Signer } = await import("aws4fetch");
+  const { defaultProvider } = await import("@aws-sdk/credential-provider-node");
+  const { XMLParser } = await import("fast-xml-parser");
+  const xml = new XMLParser({ parseTagValue: false, isArray: (tag) => tag === "Contents" });
+  return { AwsV4Signer, credentials: defaultProvider(), xml };
+}
+
+export class S3Store implements ObjectStore {
+  private readonly bucketUrl: string;
+  /** It is empty, or ends with a slash. */
+  private readonly prefix: string;
+  private readonly region: string;
+  private loaded: ReturnType<typeof loadLibraries> | undefined;
+
+  constructor(
+    { url, endpoint, region }: Pick<BucketOptions, "url" | "endpoint" | "region">,
+    private readonly clock: Clock,
+    private readonly signal: AbortSignal,
+    private readonly pageSize = 1000,
+  ) {
+    const [bucket, ...folders] = url.slice("s3://".length).split("/").filter(Boolean);
+    this.prefix = folders.map((folder) => `${folder}/`).join("");
+    this.region = region;
+    const amazon = `s3.${region}.amazonaws.com`;
+    if (endpoint !== "") this.bucketUrl = `${endpoint.replace(/\/+$/, "")}/${bucket}`;
+    // Amazon's certificate does not cover a host name with further dots.
+    else this.bucketUrl = bucket.includes(".") ? `https://${amazon}/${bucket}` : `https://${bucket}.${amazon}`;
+  }
+
+  async put(path: string, bytes: Uint8Array, ifAbsent = false): Promise<boolean> {
+    const body = bytes as Uint8Array<ArrayBuffer>;
+    const digest = Buffer.from(await subtle.digest("SHA-256", body)).toString("hex");
+    const headers = { "x-amz-content-sha256": digest, ...(ifAbsent && { "if-none-match": "*" }) };
+    const request = { method: "PUT", url: this.urlOf(path), body, headers };
+    return (await this.send(request, ifAbsent ? "PreconditionFailed" : undefined)) !== undefined;
+  }
+
+  get(path: string): Promise<Uint8Array | undefined> {
+    return this.send({ method: "GET", url: this.urlOf(path) }, "NoSuchKey");
+  }
+
+  async *list(folder: string, after?: string): AsyncIterable<ListedObject> {
+    const { xml } = await this.libraries;
+    const prefix = `${this.prefix}${folder}/`;
+    const query = new URLSearchParams({ "list-type": "2", "max-keys": String(this.pageSize), prefix });
+    if (after !== undefined) query.set("start-after", prefix + after);
+    for (;;) {
+      const body = await this.send({ method: "GET", url: `${this.bucketUrl}?${query}` });
+      const page: ListPage | undefined = xml.parse(String(body)).ListBucketResult;
+      for (const { Key, Size } of page?.Contents ?? []) yield { name: Key.slice(prefix.length), bytes: Number(Size) };
+      if (page?.IsTruncated === "false") return;
+      if (!page?.NextContinuationToken) throw new Error("the endpoint did not respond with a list of objects");
+      query.delete("start-after");
+      query.set("continuation-token", page.NextContinuationToken);
+    }
+  }
+
+  async delete(path: string): Promise<void> {
+    await this.send({ method: "DELETE", url: this.urlOf(path) }, "NoSuchKey");
+  }
+
+  private get libraries(): ReturnType<typeof loadLibraries> {
+    return (this.loaded ??= loadLibraries());
+  }
+
+  private urlOf(path: string): string {
+    return `${this.bucketUrl}/${this.prefix}${path}`;
+  }
+
+  /** Resolves to the response's body, or to undefined if it has the error code `expected`. Retries temporary failures. */
+  private async send(request: S3Request, expected?: string): Promise<Buffer | undefined> {
+    const { xml } = await this.libraries;
+    for (let attempt = 1; ; attempt++) {
+      const isLast = attempt === attemptsMax;
+      const response = await this.sendOnce(request).catch((error: Error) => {
+        if (isLast) throw error.cause instanceof Error && error.cause.message ? error.cause : error;
+      });
+      if (response) {
+        const { status, body } = response;
+        if (status < 300) return body;
+        if (isLast || (status < 500 && ![408, 409, 429].includes(status))) {
+          // The rest of an error's body can quote the request's credentials.
+          const code: string = xml.parse(String(body)).Error?.Code ?? "";
+          if (code === expected) return undefined;
+          throw new Error(`${request.method} failed with status ${status} ${code}`.trim());
+        }
+      }
+      await sleepOrAbort(this.clock, 100 * attempt ** 2, this.signal);
+    }
+  }
+
+  private async sendOnce(request: S3Request): Promise<S3Response> {
+    const { AwsV4Signer, credentials } = await this.libraries;
+    const signer = new AwsV4Signer({ ...request, ...(await credentials()), service: "s3", region: this.region });
+    const { url, headers } = await signer.sign();
+    this.signal.throwIfAborted();
+    const attempt = new AbortController();
+    const abort = (): void => attempt.abort(new Error(`${request.method} timed out`));
+    this.signal.addEventListener("abort", abort);
+    let cancelTimer = this.clock.after(timeoutMsFor(request.body?.length ?? 0), abort);
+    try {
+      const response = await fetch(url, { ...request, headers, redirect: "manual", signal: attempt.signal });
+      cancelTimer();
+      const announced = Number(response.headers.get("content-length") ?? 16 * 1024 ** 2);
+      cancelTimer = this.clock.after(timeoutMsFor(Math.min(announced, objectBytesLimit)), abort);
+      const chunks: Uint8Array[] = [];
+      let bytes = 0;
+      for await (const chunk of response.body ?? []) {
+        chunks.push(chunk);
+        bytes += chunk.length;
+        if (bytes > objectBytesLimit) throw new Error(`${url.pathname} is larger than any object that Corvo writes`);
+      }
+      return { status: response.status, body: Buffer.concat(chunks) };
+    } finally {
+      cancelTimer();
+      this.signal.removeEventListener("abort", abort);
+    }
+  }
+}

@@ -1,0 +1,44 @@
+// Uploads a base: one shard's backup file, cut into objects. A shard reclaims no disk space meanwhile, so the first part that
+// cannot be uploaded ends the attempt.
+import { randomBytes } from "node:crypto";
+import { openBackup } from "@corvo/storage";
+import type { Shard } from "../../shards/shard.js";
+import { serverVersion } from "../../util/version.js";
+import type { Base, ShardHistory } from "./history.js";
+
+export async function uploadBase(
+  shard: Shard,
+  history: ShardHistory,
+  objectBytes: number,
+  nowMs: () => number,
+): Promise<Base> {
+  const { bucket } = history;
+  const base: Base = { id: `${nowMs()}.${randomBytes(4).toString("hex")}`, index: 0, timeMs: 0, parts: 0, damaged: 0 };
+  const backup = shard.beginBackup({ nowMs: nowMs(), serverVersion }, () => base.damaged++);
+  try {
+    let piece = await backup.next();
+    base.timeMs = nowMs(); // The snapshot exists now, so none of its entries is later than this.
+    const buffer = Buffer.allocUnsafe(objectBytes);
+    while (piece !== undefined) {
+      let length = 0;
+      while (piece !== undefined && length < objectBytes) {
+        const taken: Uint8Array = piece.subarray(0, objectBytes - length);
+        buffer.set(taken, length);
+        length += taken.length;
+        piece = taken.length < piece.length ? piece.subarray(taken.length) : await backup.next();
+      }
+      const part = buffer.subarray(0, length);
+      if (base.parts === 0) base.index = await indexOf(part);
+      await bucket.put(history.partPath(base.id, base.parts++), part);
+    }
+  } finally {
+    await backup.close();
+  }
+  await bucket.putJson(history.manifestPath(base), { serverVersion });
+  return base;
+}
+
+async function indexOf(firstPart: Uint8Array): Promise<number> {
+  const read = async (at: number, length: number) => firstPart.subarray(at, at + length);
+  return (await openBackup({ path: "base", size: async () => firstPart.length, read })).index;
+}

@@ -1,0 +1,313 @@
+// Keeps one shard's history in the bucket up to date. The shard's leader uploads the log, writes bases and applies retention,
+// in three tasks that do not wait for each other. A follower only reads the status, to learn how much of its log it must keep.
+//
+// Entries are read back from the log on disk, so no request waits for the bucket and nothing piles up in memory. Only committed
+// entries are uploaded. They are the same on every node, so it does no harm if a former leader is still uploading.
+import { type Clock, EntryReader, Verb } from "@corvo/protocol";
+import { LogDamaged, type LoggedEntry } from "@corvo/storage";
+import type { BackupOptions } from "../../config/backup-flags.js";
+import type { Shard } from "../../shards/shard.js";
+import { BackupError, HistoryDiffers, ignoreDamage } from "./errors.js";
+import {
+  type Base,
+  decodeLog,
+  digestOf,
+  endOfLog,
+  entryHeadBytes,
+  hasCommands,
+  type LogContent,
+  type Moment,
+  type ShardHistory,
+  type Status,
+} from "./history.js";
+import { completeBases, dayMs, pruneShard } from "./retention.js";
+import { Task } from "./task.js";
+import { silenceMs, statusIntervalMs } from "./timelines.js";
+import { uploadBase } from "./upload-base.js";
+
+/** What a leader knows about the bucket. It is read again in each Raft term. */
+interface Position {
+  readonly term: number;
+  readonly history: ShardHistory;
+  /** The end of the uploaded log, and the digest of its last entry. */
+  uploaded: Moment & { digest?: string };
+  /** The latest moment that can be restored. It falls behind `uploaded` while a base is needed. */
+  restorable: Moment;
+  /** It is set after a gap. The log then cannot be replayed until there is a base with at least this index. */
+  needsBaseFrom?: number;
+  base?: Base;
+  /** The size of the log since `base`. */
+  logBytes: number;
+}
+
+export interface UploaderDeps {
+  shard: Shard;
+  options: BackupOptions;
+  clock: Clock;
+  /** Resolves to the shard's history. Rejects if this server must not write to it. */
+  history(): Promise<ShardHistory>;
+  onBase(): Promise<void>;
+}
+
+export const upkeepPauses = { afterSuccessMs: 3_600_000, afterFailureMsMax: 600_000 };
+
+export class Uploader {
+  readonly log: Task;
+  readonly base: Task;
+  readonly upkeep: Task;
+  private position: Position | undefined;
+  /** Everything that was applied before this time, in Unix milliseconds, can be restored. */
+  private safeMs: number;
+  /** The monotonic time at which the status is next written or, on a follower, read. */
+  private statusDueMs = 0;
+  /** The last status that a follower has read, and the monotonic time at which it first did. */
+  private seen: { writtenMs?: number; sinceMs: number } | undefined;
+  /** The number of the engine's last event at the last upload. */
+  private lastEvent = -1;
+  private readonly reader = new EntryReader();
+
+  constructor(private readonly deps: UploaderDeps) {
+    const { clock } = deps;
+    this.safeMs = this.nowMs();
+    this.log = new Task(clock, { afterFailureMsMax: 4000 }, () => (this.leads ? this.lead() : this.follow()));
+    this.base = new Task(clock, { afterFailureMsMax: 600_000 }, () => this.writeBase());
+    this.upkeep = new Task(clock, upkeepPauses, () => this.pruneAndCheck());
+  }
+
+  get leads(): boolean {
+    return this.deps.shard.replica.serving;
+  }
+
+  get error(): Error | undefined {
+    return this.log.error ?? (this.leads ? (this.base.error ?? this.upkeep.error) : undefined);
+  }
+
+  /** The age of the oldest change that cannot be restored yet, too high by at most one interval. It is 0 on a follower. */
+  get lagMs(): number {
+    return this.leads && !this.isCurrent ? Math.max(0, this.nowMs() - this.safeMs) : 0;
+  }
+
+  get needsBase(): boolean {
+    return this.position?.needsBaseFrom !== undefined;
+  }
+
+  private get isCurrent(): boolean {
+    return !this.needsBase && this.position?.uploaded.index === this.deps.shard.replica.engine.appliedIndex;
+  }
+
+  /** Call this once in every interval. */
+  poll(): void {
+    if (this.isCurrent) this.safeMs = this.nowMs();
+    this.log.poll();
+  }
+
+  /** Uploads the rest of the log at a shutdown, after the last request. Rejects if some changes cannot be restored. */
+  async finish(): Promise<void> {
+    const { replica, membership } = this.deps.shard;
+    await replica.whenIdle();
+    await this.log.running;
+    // A follower does this too, because a cluster whose nodes all stop at once has no leader.
+    const position = await this.locate();
+    if (membership?.hasPeers) return this.needsBase ? undefined : this.uploadLog(position, false);
+    await this.uploadLog(position, false);
+    if (this.needsBase) await this.base.running;
+    if (this.needsBase) await this.writeBase();
+    await this.uploadLog(position, false);
+    await this.writeStatus(position, true);
+  }
+
+  /** Reads the clock that stamps log entries. The result is never earlier than an applied entry. */
+  private nowMs(): number {
+    const { shard, clock } = this.deps;
+    return Math.ceil(Math.max((shard.membership?.clock ?? clock).nowMs(), shard.replica.engine.logTimeMs));
+  }
+
+  private get isStatusDue(): boolean {
+    return this.deps.clock.monotonicMs() >= this.statusDueMs;
+  }
+
+  private async follow(): Promise<void> {
+    const { shard, clock } = this.deps;
+    this.position = undefined;
+    if (!this.isStatusDue) return;
+    const status = await (await this.deps.history()).status().catch(ignoreDamage);
+    if (status?.base) [shard.snapshotter.backedUpIndex, this.safeMs] = [status.index, status.timeMs];
+    if (this.seen === undefined || this.seen.writtenMs !== status?.writtenMs)
+      this.seen = { writtenMs: status?.writtenMs, sinceMs: clock.monotonicMs() };
+    if (clock.monotonicMs() - this.seen.sinceMs > silenceMs)
+      throw new BackupError(
+        "no leader has written to the backup for a minute",
+        "give every node the same backup settings",
+      );
+    this.statusDueMs = clock.monotonicMs() + statusIntervalMs;
+  }
+
+  private async lead(): Promise<void> {
+    const { shard, options } = this.deps;
+    const position = await this.locate();
+    const { isStatusDue } = this;
+    // After a snapshot, an erasure may be waiting to delete the log.
+    const mayPostpone = !isStatusDue && (shard.snapshotter.latest?.index ?? 0) <= position.uploaded.index;
+    await this.uploadLog(position, mayPostpone);
+    if (isStatusDue) await this.writeStatus(position);
+    const { base, logBytes } = position;
+    const isLong = logBytes > Math.max(options.baseLogBytesMin, (base?.parts ?? 0) * options.objectBytes);
+    if (this.needsBase || isLong || this.nowMs() - (base?.timeMs ?? 0) >= dayMs) this.base.poll();
+    else this.base.error = undefined;
+    if (!this.needsBase) this.upkeep.poll();
+  }
+
+  /** Finds out where the bucket's history ends. Throws `HistoryDiffers` if this node's log does not continue it. */
+  private async locate(): Promise<Position> {
+    const { raft, replica, snapshotter } = this.deps.shard;
+    const history = await this.deps.history();
+    const { term } = raft;
+    if (this.position?.term === term) return this.position;
+    const [status, bases] = await Promise.all([history.status().catch(ignoreDamage), history.bases()]);
+    const base = bases.at(-1);
+    // The status saves listing a day of objects.
+    const start = (status?.base && status) ?? base ?? { index: 0, timeMs: 0 };
+    const log = await history.log(start.index);
+    const end = endOfLog(start, log);
+    const highest = log.reduce((most, { index }) => Math.max(most, index), Math.max(end.index, base?.index ?? 0));
+    if (this.leads && highest > replica.engine.appliedIndex) throw new HistoryDiffers(highest);
+    const last = log.find(({ index }) => index === end.index);
+    const content = last && (await history.bucket.get(last.path).catch(ignoreDamage));
+    const digest = content && digestOf(decodeLog(last, content).entries.at(-1)!);
+    if (digest !== undefined && digest !== ((await this.ownDigest(end.index)) ?? digest))
+      throw new HistoryDiffers(end.index);
+    const position = {
+      term,
+      history,
+      base,
+      uploaded: { ...end, digest },
+      restorable: end,
+      logBytes: status?.logBytes ?? 0,
+    };
+    snapshotter.backedUpIndex = end.index;
+    if (base === undefined) this.startOver(position);
+    else if (last && !content) this.startOver(position, `${last.path} is damaged`);
+    if (base !== undefined) this.safeMs = end.timeMs;
+    this.statusDueMs = 0;
+    return (this.position = position);
+  }
+
+  private async ownDigest(index: number): Promise<string | undefined> {
+    const { stores, replica } = this.deps.shard;
+    if (index < stores.log.firstIndex || index > replica.engine.appliedIndex) return undefined;
+    try {
+      for await (const [entry] of stores.log.read(index, index)) return digestOf(entry);
+    } catch (cause) {
+      if (!(cause instanceof LogDamaged)) throw cause;
+    }
+    return undefined;
+  }
+
+  /** Continues from the present with a new base. `reason` says why the entries before that are left out. */
+  private startOver(position: Position, reason?: string): void {
+    const index = this.deps.shard.replica.engine.appliedIndex;
+    position.uploaded = { index, timeMs: this.nowMs() };
+    this.requireBase(position, reason);
+  }
+
+  private requireBase(position: Position, reason?: string): void {
+    position.needsBaseFrom = position.uploaded.index;
+    if (reason !== undefined && this.leads)
+      this.deps.shard.log.warn("the continuous backup has a gap, and needs a new base", { reason });
+  }
+
+  /** Uploads all applied entries. With `mayPostpone`, ticks that had no effect wait for a later call. */
+  private async uploadLog(position: Position, mayPostpone: boolean): Promise<void> {
+    const { shard, options } = this.deps;
+    const { log } = shard.stores;
+    if (log.firstIndex > position.uploaded.index + 1)
+      this.startOver(position, "the log was deleted before it was uploaded");
+    const { appliedIndex, events } = shard.replica.engine;
+    // A follower may be stopping because its state is wrong.
+    const stateHash = this.leads ? shard.replica.engine.stateHash : undefined;
+    const [timeMs, lastEvent, from] = [this.nowMs(), events.lastSeq, position.uploaded.index + 1];
+    let entries: LoggedEntry[] = [];
+    let bytes = 0;
+    try {
+      for await (const batch of from <= appliedIndex ? log.read(from, appliedIndex) : [])
+        for (const entry of batch) {
+          if (bytes > 0 && bytes + entry.data.length > options.objectBytes) {
+            await this.put(position, { entries });
+            [entries, bytes] = [[], 0];
+            if (this.leads && this.isStatusDue) await this.writeStatus(position);
+          }
+          entries.push(entry);
+          bytes += entryHeadBytes + entry.data.length;
+        }
+    } catch (cause) {
+      if (!(cause instanceof LogDamaged)) throw cause;
+      return this.startOver(position, cause.message);
+    }
+    if (entries.length === 0) this.reach(position, { ...position.uploaded, timeMs });
+    else if (!mayPostpone || lastEvent !== this.lastEvent || !entries.every((entry) => this.isTick(entry)))
+      await this.put(position, { entries, stateHash }, timeMs);
+    else if (!this.needsBase) this.safeMs = timeMs;
+    this.lastEvent = lastEvent;
+  }
+
+  private isTick(entry: LoggedEntry): boolean {
+    return hasCommands(entry) && this.reader.read(entry.data).count === 1 && this.reader.command(0).verb === Verb.TICK;
+  }
+
+  /** `untilMs` is a time at which the shard had applied no further entry. */
+  private async put(position: Position, content: LogContent, untilMs?: number): Promise<void> {
+    // The name has the time from the log. A leader that has been replaced without knowing it would claim too much otherwise.
+    const timed = content.entries.findLast(hasCommands);
+    const timeMs = timed ? this.reader.read(timed.data).logTimeMs : 0;
+    await position.history.putLog({ ...content, previous: position.uploaded.digest }, timeMs);
+    for (const { data } of content.entries) position.logBytes += data.length;
+    const last = content.entries.at(-1)!;
+    this.reach(position, {
+      index: last.index,
+      timeMs: untilMs ?? Math.max(timeMs, position.uploaded.timeMs),
+      digest: digestOf(last),
+    });
+  }
+
+  private reach(position: Position, uploaded: Position["uploaded"]): void {
+    const { index, timeMs } = (position.uploaded = uploaded);
+    this.deps.shard.snapshotter.backedUpIndex = index;
+    if (position.needsBaseFrom !== undefined) return;
+    position.restorable = { index, timeMs };
+    this.safeMs = timeMs;
+  }
+
+  private async writeStatus({ history, restorable, base, logBytes }: Position, isStopped = false): Promise<void> {
+    const { clock } = this.deps;
+    const status: Status = { ...restorable, base, logBytes, isStopped, writtenMs: clock.nowMs() };
+    await history.bucket.putJson(history.statusPath, status);
+    // A base that was finished meanwhile belongs in the status at once.
+    if (base === this.position?.base) this.statusDueMs = clock.monotonicMs() + statusIntervalMs;
+  }
+
+  private async writeBase(): Promise<void> {
+    const { position } = this;
+    if (position === undefined) return;
+    const { shard, options } = this.deps;
+    const { logBytes } = position;
+    const base = await uploadBase(shard, position.history, options.objectBytes, () => this.nowMs());
+    position.base = base;
+    position.logBytes -= logBytes;
+    if (base.index >= (position.needsBaseFrom ?? 0)) position.needsBaseFrom = undefined;
+    this.reach(position, position.uploaded);
+    this.statusDueMs = 0;
+    shard.log.info("uploaded a base for the continuous backup", { log_index: base.index, objects: base.parts });
+    await this.deps.onBase();
+  }
+
+  /** Applies retention, and asks for a new base if someone has deleted an object that the latest state needs. */
+  private async pruneAndCheck(): Promise<void> {
+    const { position } = this;
+    if (position === undefined) return;
+    const { history, restorable } = position;
+    const base = (await completeBases(history)).at(-1);
+    if (base === undefined || endOfLog(base, await history.log(base.index)).index < restorable.index)
+      this.requireBase(position, "objects have been deleted from the bucket");
+    await pruneShard(history, this.nowMs(), this.deps.options.retentionMs);
+  }
+}

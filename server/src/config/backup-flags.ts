@@ -1,0 +1,170 @@
+// The settings of continuous backup. The CLI reads the bucket's URL, endpoint and keys with the same rules as the server.
+import { existsSync } from "node:fs";
+import { resolve, sep } from "node:path";
+import { fileURLToPath } from "node:url";
+import type { ObjectStore } from "../util/object-store.js";
+import { splitList } from "./cluster-options.js";
+import type { ServerFlag } from "./flag.js";
+
+export const backupFlags: readonly ServerFlag[] = [
+  {
+    name: "backup-url",
+    kind: "text",
+    default: "",
+    description:
+      "Turns on continuous backup to s3://BUCKET/PREFIX, or to an existing folder given as file:///PATH. Credentials and the region come from the usual AWS variables and roles. Give every node the same backup settings.",
+  },
+  {
+    name: "backup-key",
+    kind: "text",
+    default: "",
+    description:
+      "Key that encrypts the continuous backup, as 64 hexadecimal digits. Prefer the environment variable, and keep a copy elsewhere. To rotate it, list several keys separated by commas, with the new one first.",
+  },
+  {
+    name: "backup-endpoint",
+    kind: "text",
+    default: "",
+    description: "URL of the S3-compatible service that has the bucket of --backup-url. Omit it for Amazon S3.",
+  },
+  {
+    name: "backup-interval",
+    kind: "duration",
+    default: "1s",
+    min: 100,
+    max: 15_000,
+    description:
+      "How often new changes are uploaded, from 100ms to 15s. If you lose every disk, you lose at most this time plus one upload.",
+  },
+  {
+    name: "backup-retention",
+    kind: "duration",
+    default: "7d",
+    min: 60_000,
+    description: "How far back the continuous backup can restore. Older objects are deleted from the bucket.",
+  },
+  {
+    name: "restore-if-empty",
+    kind: "bool",
+    default: "false",
+    description:
+      "If the data directory is empty, restore the latest state from --backup-url before starting. Only a single server can use this.",
+  },
+  {
+    name: "inspect",
+    kind: "bool",
+    default: "false",
+    description:
+      "Serve a restored data directory read-only. The server rejects writes, runs no timers or retention, sends no webhooks, and uploads no backup.",
+  },
+];
+
+export interface BucketOptions {
+  /** An `s3:` or `file:` URL. */
+  url: string;
+  /** It is empty for Amazon S3 and for folders. */
+  endpoint: string;
+  region: string;
+  /** Keys of 32 bytes. The first one encrypts, and all of them decrypt. */
+  keys: readonly Uint8Array[];
+  /** Replaces the store that `url` names. Only tests set it. */
+  store?: ObjectStore;
+}
+
+export interface BackupOptions extends BucketOptions {
+  intervalMs: number;
+  retentionMs: number;
+  restoresIfEmpty: boolean;
+  /** The size at which the log and the bases are cut into objects. There is no flag for this field or the next. */
+  objectBytes: number;
+  /** A base is written early if the log since the last one is larger than both that base and this size. */
+  baseLogBytesMin: number;
+}
+
+type Values = Readonly<Record<string, string>>;
+type Environment = Readonly<Record<string, string | undefined>>;
+type Wrong = [flag: string, why: string];
+
+export function resolveBucket(values: Values, env: Environment): BucketOptions {
+  return {
+    url: values["backup-url"],
+    endpoint: values["backup-endpoint"],
+    region: env.AWS_REGION || env.AWS_DEFAULT_REGION || "us-east-1",
+    keys: splitList(values["backup-key"]).map((key) => Buffer.from(key, "hex")),
+  };
+}
+
+export function resolveBackup(values: Values, env: Environment): BackupOptions | undefined {
+  if (values["backup-url"] === "" || values.inspect === "true") return undefined;
+  return {
+    ...resolveBucket(values, env),
+    intervalMs: Number(values["backup-interval"]),
+    retentionMs: Number(values["backup-retention"]),
+    restoresIfEmpty: values["restore-if-empty"] === "true",
+    objectBytes: 16 * 1024 ** 2,
+    baseLogBytesMin: 256 * 1024 ** 2,
+  };
+}
+
+/** Checks `backup-url`, `backup-endpoint` and `backup-key`. No message quotes a value, because it may contain a secret. */
+export function* wrongBucket(values: Values): Generator<Wrong> {
+  const { "backup-url": url, "backup-endpoint": endpoint } = values;
+  const isFolder = folderOf(url) !== undefined;
+  const credentials = "the URL must not contain credentials; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY instead";
+  if (!isFolder && url.includes("@")) yield ["backup-url", credentials];
+  else if (!isFolder && !/^s3:\/\/\w[\w.-]*(\/\w[\w.=-]*)*\/?$/.test(url))
+    yield [
+      "backup-url",
+      "the URL must be s3://BUCKET/PREFIX, with only letters, digits, dots, dashes and underscores in each name, or file:///ABSOLUTE/PATH",
+    ];
+  if (endpoint.includes("@")) yield ["backup-endpoint", credentials];
+  else if (endpoint !== "" && !(/^https?:\/\/[^?#]+$/.test(endpoint) && URL.canParse(endpoint)))
+    yield ["backup-endpoint", "the endpoint must be a URL such as https://s3.example.com"];
+  else if (endpoint !== "" && isFolder) yield ["backup-endpoint", "a folder has no endpoint; leave the endpoint out"];
+  const keys = splitList(values["backup-key"]);
+  if (keys.length === 0 || !keys.every((key) => /^[0-9a-f]{64}$/i.test(key)))
+    yield [
+      "backup-key",
+      "set CORVO_BACKUP_KEY to the backup's key of 64 hexadecimal digits; for a new backup, generate one with `openssl rand -hex 32`",
+    ];
+}
+
+/** Checks all backup flags of a server. `given` has the names of the flags that the user has set. */
+export function* wrongBackup(values: Values, given: ReadonlySet<string>): Generator<Wrong> {
+  if (values.inspect === "true") {
+    if (!["identity", "shards.json"].some((name) => existsSync(resolve(values["data-dir"], name))))
+      yield [
+        "inspect",
+        `${values["data-dir"]} has no data; set --data-dir to a directory that corvo restore has written`,
+      ];
+    return;
+  }
+  const restores = values["restore-if-empty"] === "true";
+  if (values["backup-url"] === "") {
+    const unused = ["backup-endpoint", "backup-interval", "backup-retention"].filter((flag) => given.has(flag));
+    for (const flag of restores ? [...unused, "restore-if-empty"] : unused) yield [flag, "needs --backup-url"];
+    return;
+  }
+  yield* wrongBucket(values);
+  if (`${folderOf(values["backup-url"])}${sep}`.startsWith(resolve(values["data-dir"]) + sep))
+    yield ["backup-url", "the folder would be lost together with the data directory; choose one on another disk"];
+  if (Number(values["erase-within"]) < 10 * Number(values["backup-interval"]))
+    yield [
+      "erase-within",
+      "must be at least ten times --backup-interval, so that the log is uploaded before it is erased",
+    ];
+  if (restores && (values.join || values.discover || given.has("raft-bind") || values.bootstrap === "false"))
+    yield [
+      "restore-if-empty",
+      "cannot be combined with --join, --discover, --raft-bind or --bootstrap=false, because a cluster's node copies its data from the other nodes; leave it out",
+    ];
+}
+
+/** Returns the path in a valid `file:` URL, and undefined for any other text. */
+export function folderOf(url: string): string | undefined {
+  try {
+    return /^file:\/[^?#]+$/.test(url) ? resolve(fileURLToPath(url)) : undefined;
+  } catch {
+    return undefined;
+  }
+}

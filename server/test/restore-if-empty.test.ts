@@ -1,0 +1,123 @@
+// How a server with a continuous backup starts on an empty, outdated or restored data directory.
+import { cpSync, readdirSync } from "node:fs";
+import { ManualClock } from "@corvo/protocol";
+import { beforeEach, expect, test } from "vitest";
+import { addAndUpload, backupStatus, dayMs, TestBucket } from "./backup-bucket.js";
+import { cleanUpFromHere, cleanUps } from "./clean-up.js";
+import { temporaryDirectory } from "./harness.js";
+import { Receiver } from "./receiver.js";
+import { complete } from "./sharded.js";
+
+beforeEach(cleanUpFromHere);
+
+const restoring = { "restore-if-empty": "true" };
+
+test("an empty directory gets the backup or no server at all", async () => {
+  const bucket = new TestBucket();
+  const first = await bucket.serve(restoring);
+  const id = await first.rest.add("mail");
+  await first.stop();
+  const dir = temporaryDirectory();
+  await expect(bucket.serve({}, { dir })).rejects.toThrow("is empty, but s3://test contains a backup");
+  await expect(bucket.serve({ ...restoring, "raft-shards": "2" }, { dir })).rejects.toThrow("--raft-shards 1");
+  const start = (fault: Partial<TestBucket>) => Object.assign(bucket.copy(), fault).serve(restoring, { dir });
+  await expect(start({ failing: /./ })).rejects.toThrow("is down");
+  await expect(start({ failing: /log\/./ })).rejects.toThrow("is down");
+  await expect(start({ keys: ["cd".repeat(32)] })).rejects.toThrow("a different key");
+  await expect(start({ ignoresConditions: true })).rejects.toThrow("ignores conditional writes");
+  expect(readdirSync(dir)).toEqual(["lock"]);
+
+  const second = await bucket.serve(restoring, { dir });
+  expect(await bucket.periods()).toMatchObject([{ timeline: 1, end: "stopped" }, { timeline: 2 }]);
+  await second.stop();
+  bucket.failing = /./;
+  expect((await (await bucket.serve(restoring, { dir })).rest.job(id)).state).toBe("pending");
+});
+
+test("a disk that was rolled back does not start, even once its log is as long as the bucket's", async () => {
+  const bucket = new TestBucket();
+  const first = await bucket.serve();
+  await first.stop();
+  const dir = temporaryDirectory();
+  cpSync(first.dir, dir, { recursive: true });
+  const second = await bucket.serve({}, { dir: first.dir });
+  await addAndUpload(second);
+  await second.stop();
+  for (let i = 0; i < 3; i++) await expect(bucket.serve({}, { dir })).rejects.toThrow("rolled back");
+});
+
+test("a new server waits until the previous one is silent, which then rejects writes", async () => {
+  const bucket = new TestBucket();
+  const previous = await bucket.serve(restoring);
+  const clock = new ManualClock();
+  const starting = bucket.serve(restoring, { clock });
+  for (let i = 0; i < 3; i++) {
+    await clock.whenTimerIsSet(2000);
+    await previous.rest.add("mail");
+    await previous.advance(40_000);
+    clock.jump(40_000);
+  }
+  await clock.whenTimerIsSet(2000);
+  expect(bucket.paths("timelines/")).toHaveLength(1);
+  clock.jump(60_000);
+  await starting;
+  await previous.advance(60_000);
+  const { json } = await previous.rest.post("enqueue", { queue: "mail" });
+  expect(json).toMatchObject({ reason: "READ_ONLY", error: expect.stringContaining("taken its place") });
+  expect((await fetch(`${previous.url}/readyz`)).status).toBe(503);
+  await previous.stop();
+  const again = await bucket.serve(restoring, { dir: previous.dir });
+  expect((await again.rest.post("enqueue", { queue: "mail" })).json.reason).toBe("READ_ONLY");
+  expect(await bucket.restore()).toMatchObject({ timeline: 2, liveJobs: 3 });
+});
+
+test("two servers that write at the same time both report it, and a restore needs a timeline", async () => {
+  const bucket = new TestBucket();
+  const first = await bucket.serve();
+  const second = await bucket.serve({}, { dir: (await bucket.restore()).dir });
+  await first.rest.add("mail");
+  for (let i = 0; i < 5; i++) {
+    await first.advance(15_000);
+    await second.idle();
+  }
+  expect((await backupStatus(first)).problem).toContain("another server is writing timeline 2");
+  expect((await backupStatus(second)).problem).toContain("another server is writing timeline 1");
+  await expect(bucket.restore()).rejects.toThrow("timelines 1 and 2 were written at the same time");
+  expect((await bucket.restore({ timeline: 1 })).liveJobs).toBe(1);
+});
+
+test("--inspect shows a past moment, and neither changes nor sends anything", async () => {
+  const bucket = new TestBucket();
+  const receiver = await new Receiver().start();
+  cleanUps.push(() => receiver.stop());
+  receiver.behave = () => 500;
+  const flags = { "webhook-allow-private": "true", retention: "1h" };
+  const live = await bucket.serve(flags);
+  await live.rest.post("webhooks", { url: receiver.url, events: ["completed"] });
+  await live.rest.post("schedules", { name: "nightly", cron: "0 3 * * *", job: { queue: "reports" } });
+  await addAndUpload(live, 2);
+  const ids = [
+    await complete(live.rest, "mail"),
+    (await live.rest.take("mail")).job_id,
+    await live.rest.add("mail", { delay: "1m" }),
+  ];
+  await live.idle();
+  await live.stop();
+  const { dir, liveJobs } = await bucket.restore();
+  const objects = new Map(bucket.objects);
+
+  bucket.clock.jump(2 * dayMs);
+  const { rest, advance, stop } = await bucket.serve({ ...flags, inspect: "true" }, { dir });
+  await advance(2 * dayMs);
+  expect(await Promise.all(ids.map(async (id) => (await rest.job(id)).state))).toEqual([
+    "completed",
+    "active",
+    "scheduled",
+  ]);
+  expect((await rest.get("cluster/status")).json).toMatchObject({ status: "frozen", live_jobs: liveJobs });
+  expect((await rest.post("enqueue", { queue: "mail" })).json.reason).toBe("READ_ONLY");
+  await expect(rest.take("mail")).rejects.toThrow("--inspect");
+  await stop();
+  expect(receiver.received).toHaveLength(1);
+  expect(bucket.objects).toEqual(objects);
+});
