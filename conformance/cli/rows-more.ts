@@ -308,6 +308,13 @@ export const more: readonly CliRow[] = [
       { line: "backup b.backup -o name", out: "b.backup\n" },
       { line: "restore nowhere.backup", code: 3, err: /there is no file nowhere\.backup/ },
       {
+        line: "backups s3://acme/corvo",
+        // The compiler takes the classes of the sources and of the build for different types.
+        around: { load: { backups: () => import("../../server/src/index.js") as never } },
+        code: 2,
+        err: /set CORVO_BACKUP_KEY/,
+      },
+      {
         line: "verify /nowhere",
         around: { load: { storage: () => import("@corvo/storage") } },
         code: 3,

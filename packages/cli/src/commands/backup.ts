@@ -6,6 +6,12 @@ import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { jobStates, parseChoice } from "../input/values.js";
 import { plural } from "../text/format.js";
+import {
+  continuousBackupFlags,
+  continuousBackupNote,
+  isContinuousBackup,
+  restoreContinuous,
+} from "./continuous-backup.js";
 
 const shardingNote =
   "Each namespace is stored in one shard. Run corvo namespaces list to see which. The number of shards cannot be changed again.";
@@ -133,7 +139,7 @@ function statesGiven(flags: Flags): string {
 
 export const restore: CommandSpec = {
   name: "restore",
-  args: "<file>",
+  args: "<file-or-url>",
   summary: "restore a backup into a new data directory, or into a running server",
   mutates: true,
   examples: [
@@ -141,6 +147,7 @@ export const restore: CommandSpec = {
     "corvo restore corvo.backup --data-dir data --raft-shards 4",
     "corvo restore corvo.backup --server http://10.0.0.1:8080 --yes",
     "corvo restore jobs.json",
+    "corvo restore s3://acme/corvo --data-dir past --at 2027-01-05T14:03:00Z",
   ],
   flags: [
     {
@@ -163,14 +170,17 @@ export const restore: CommandSpec = {
       flags: "--state <names>",
       description: `for a JSON export, import only jobs in these states, separated by commas (default: ${unfinished})`,
     },
+    ...continuousBackupFlags,
   ],
   notes: [
     "Restoring a full backup replaces all data on the server. You are asked to confirm, and scripts must pass --yes. The previous data is kept in the before-restore subdirectory of the server's data directory.",
     "Corvo verifies the whole file first, so a corrupt backup changes nothing. Use --dry-run to run only that check.",
     "The restored node becomes a single-node cluster. API keys that were revoked after the backup was taken become valid again.",
     "Restoring a JSON export (from corvo backup --format json) adds its jobs to the server as new jobs. Finished and held jobs are skipped by default. Use --state dead to run the dead jobs again. Held and rejected jobs that you include are imported as held.",
+    continuousBackupNote,
   ],
   async run(session, [path], flags) {
+    if (isContinuousBackup(path, flags)) return await restoreContinuous(session, path, flags);
     if (!(await session.io.isFile(path))) throw new Failure(exitCodes.notFound, `there is no file ${path}`);
     const cluster = flagValue(flags, "clusterId");
     const directory = flagValue(flags, "dataDir");

@@ -4,7 +4,7 @@ import type { BulkTask } from "@corvo/gen/corvo/rest-types.js";
 import type { CommandGroup, CommandSpec } from "../core/command.js";
 import { exitCodes, Failure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
-import { plural, shortDuration } from "../text/format.js";
+import { plural, progressBar, shortDuration } from "../text/format.js";
 import { declared, rpcCommand } from "./rpc-command.js";
 
 const exampleOperation = "bulk_m3w_1";
@@ -66,8 +66,7 @@ function progressLine(task: BulkTask, elapsedMs: number): string {
   const number = (n: number): string => n.toLocaleString("en-US");
   const rate = elapsedMs > 0 ? (processed * 1000) / elapsedMs : 0;
   const left = rate > 0 ? ` ~${shortDuration(((total - processed) * 1000) / rate)}` : "";
-  const bar = "▓".repeat(Math.round(share * 10)).padEnd(10, "░");
-  return `${task.action} ${number(processed)}/${number(total)} ${bar} ${Math.floor(share * 100)}% ${number(Math.round(rate))}/s${left}`;
+  return `${task.action} ${number(processed)}/${number(total)} ${progressBar(share)} ${number(Math.round(rate))}/s${left}`;
 }
 
 const show = rpcCommand("getBulkTask", {

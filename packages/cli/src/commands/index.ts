@@ -16,6 +16,7 @@ import { operationGroup } from "./bulk-operations.js";
 import { clusterGroup } from "./cluster.js";
 import { completionCommand } from "./completion.js";
 import { contextGroup } from "./context.js";
+import { backups } from "./continuous-backup.js";
 import { debugGroup } from "./debug.js";
 import { dev } from "./dev.js";
 import { doctor } from "./doctor.js";
@@ -88,7 +89,7 @@ const layout: Readonly<Record<string, readonly AnyCommand[]>> = {
   "Agents and budgets": [replay, iterations, held, usage, cacheGroup, budgetGroup, approvalPolicyGroup, mcp],
   Schedules: [schedules, scheduleGroup],
   Monitoring: [events, tail, top, waitingSteps],
-  Operations: [webhookGroup, subscriptionGroup, backup, restore, purge, outboxGroup, importGroup],
+  Operations: [webhookGroup, subscriptionGroup, backup, backups, restore, purge, outboxGroup, importGroup],
   Access: [keysGroup, rolesGroup, namespacesGroup, authGroup, whoami, login, logout, auditLog],
   Server: [server, dev, status, workers, doctor, clusterGroup, debugGroup, seedGroup, bench, verify, version],
   "Settings and help": [contextGroup, completionCommand(() => commands)],

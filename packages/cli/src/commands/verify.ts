@@ -1,10 +1,16 @@
-// `corvo verify` checks a data directory or a backup file for corruption, without a running server.
+// `corvo verify` checks a data directory or a backup for corruption, without a running server.
 
 import type { CommandSpec } from "../core/command.js";
 import { exitCodes, Failure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { printTable } from "../output/table.js";
 import { plural } from "../text/format.js";
+import {
+  continuousBackupFlags,
+  continuousBackupNote,
+  isContinuousBackup,
+  verifyContinuous,
+} from "./continuous-backup.js";
 
 type Report = Awaited<ReturnType<Awaited<ReturnType<Session["io"]["load"]["storage"]>>["verifyDataDirectory"]>>;
 
@@ -17,6 +23,7 @@ export const verify: CommandSpec = {
     "corvo verify data",
     "corvo verify /var/lib/corvo --repair",
     "corvo verify corvo.backup",
+    "corvo verify s3://acme/corvo",
     "corvo verify data -o json",
   ],
   flags: [
@@ -24,11 +31,14 @@ export const verify: CommandSpec = {
       flags: "--repair",
       description: "repair the problems that can be fixed without losing acknowledged data",
     },
+    ...continuousBackupFlags,
   ],
   notes: [
     "The exit code is 0 if all data is intact or was repaired, and 1 if damage remains. For each problem, the output shows where it is, what was lost and what to do next. Use -o name to list only the damaged files.",
+    `${continuousBackupNote} The command rehearses a restore in the folder that TMPDIR names, and checks every object that this restore needs.`,
   ],
   async run(session, [directory], flags) {
+    if (isContinuousBackup(directory, flags)) return await verifyContinuous(session, directory, flags);
     const repair = flags.repair === true;
     if (await session.io.isFile(directory)) return await verifyBackup(session, directory);
     const report = await check(session, directory, repair);

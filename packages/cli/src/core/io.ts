@@ -103,7 +103,19 @@ type OpenId = typeof import("openid-client");
 /** Modules that are loaded on demand, so that small commands start fast. */
 export interface Loaders {
   server(): Promise<Pick<Server, "serverFlags" | "runServer" | "resolveServerOptions">>;
-  backups(): Promise<Pick<Server, "restoreDirectory" | "examineBackupFile" | "RestoreWarnings" | "recoverCluster">>;
+  backups(): Promise<
+    Pick<
+      Server,
+      | "restoreDirectory"
+      | "examineBackupFile"
+      | "RestoreWarnings"
+      | "recoverCluster"
+      | "listBackupPeriods"
+      | "restoreFromBucket"
+      | "resolveBucket"
+      | "wrongBucket"
+    >
+  >;
   bench(): Promise<Pick<Bench, "runBench">>;
   storage(): Promise<Pick<Storage, "verifyDataDirectory">>;
   yaml(): Promise<Pick<Yaml, "parseDocument">>;

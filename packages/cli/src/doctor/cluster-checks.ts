@@ -11,6 +11,7 @@ import { Failure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { byteText, shortDuration } from "../text/format.js";
 import { archiveChecks } from "./archive-checks.js";
+import { backupChecks } from "./backup-checks.js";
 import { diskAdvice, type Finding, fail, freeSpace, ok, warn } from "./finding.js";
 
 /** A node is reported if half of its syncs take longer than this. */
@@ -35,6 +36,7 @@ export async function clusterChecks(
   findings.push(...(status.setting_differences ?? []).map(differentSetting));
   findings.push(...nodes.flatMap((node) => certificate(node, session.io.nowMs())));
   findings.push(...nodes.flatMap((node) => diskForecast(node, serverNowMs)));
+  findings.push(...backupChecks(nodes));
   if (status.raft_nosync)
     findings.push(
       warn(
@@ -66,6 +68,12 @@ function leadership({
   }
   const facts = `${leader} leads, ${live_jobs.toLocaleString("en-US")} live jobs`;
   if (status === undefined || status === "healthy") return ok("cluster", `healthy, ${facts}`);
+  if (status === "frozen")
+    return warn(
+      "cluster",
+      `${asked} is read-only, because it runs with --inspect or has been replaced`,
+      "send writes to the live server",
+    );
   if (status === "read_only")
     return fail(
       "cluster",

@@ -60,3 +60,8 @@ export function wrapParagraphs(text: string, width: number): string {
     .map((paragraph) => wrapWords(paragraph.replaceAll("\n", " "), width).join("\n"));
   return paragraphs.join("\n\n");
 }
+
+/** Formats a share from 0 to 1 like `▓▓▓▓▓▓▓░░░ 66%`. */
+export function progressBar(share: number): string {
+  return `${"▓".repeat(Math.round(share * 10)).padEnd(10, "░")} ${Math.floor(share * 100)}%`;
+}

@@ -1,0 +1,183 @@
+// `corvo backups` lists what a continuous backup contains. `corvo restore` and `corvo verify` come here when they get a URL
+// instead of a file. None of them needs a running server.
+
+import { type CommandSpec, type Flags, flagValue } from "../core/command.js";
+import { exitCodes, Failure, usageFailure } from "../core/failure.js";
+import type { Session } from "../core/session.js";
+import { integerFlag, timeFlag } from "../input/values.js";
+import { printTable } from "../output/table.js";
+import { plural, progressBar } from "../text/format.js";
+
+const endpointFlag = {
+  flags: "--backup-endpoint <url>",
+  description: "for an s3: URL, the S3-compatible service to use (default: CORVO_BACKUP_ENDPOINT, or Amazon S3)",
+};
+
+export const continuousBackupFlags = [
+  {
+    flags: "--at <time>",
+    description:
+      "for a continuous backup, use the state at this time, such as 2027-01-05T14:03:00Z (default: the latest)",
+  },
+  { flags: "--timeline <number>", description: "for a continuous backup, use this timeline from corvo backups" },
+  endpointFlag,
+];
+
+export const continuousBackupNote =
+  "A continuous backup is named by the server's --backup-url, such as s3://acme/corvo or file:///mnt/backup. Set CORVO_BACKUP_KEY to its key. Credentials and the region come from the usual AWS variables and roles.";
+
+const iso = (ms: number): string => new Date(ms).toISOString();
+
+export const backups: CommandSpec = {
+  name: "backups",
+  args: "<url>",
+  summary: "list the periods that a continuous backup can restore",
+  offline: true,
+  examples: ["corvo backups s3://acme/corvo", "corvo backups file:///mnt/backup -o json"],
+  flags: [endpointFlag],
+  notes: [
+    continuousBackupNote,
+    "Every restored server starts a new timeline. END is gap if the time after a period cannot be restored, stopped if a single server has shut down cleanly, and otherwise open. To check the objects themselves, run corvo verify.",
+  ],
+  async run(session, [url], flags) {
+    const { listBackupPeriods } = await session.io.load.backups();
+    const found = await listBackupPeriods(await bucketOf(session, url, flags)).catch(asFailure);
+    const periods = found.map(({ timeline, fromMs, toMs, end, shards, clusterId }) => ({
+      timeline,
+      from: iso(fromMs),
+      to: iso(toMs),
+      end,
+      shards,
+      cluster_id: clusterId,
+    }));
+    if (session.object({ periods })) return;
+    if (periods.length === 0) return session.note("The backup has no complete period yet. Try again shortly.");
+    if (session.output === "name") return session.lines([...new Set(periods.map(({ timeline }) => String(timeline)))]);
+    printTable(
+      session,
+      [
+        { title: "TIMELINE", value: (period) => period.timeline },
+        { title: "FROM", value: (period) => period.from },
+        { title: "TO", value: (period) => period.to },
+        { title: "END", value: (period) => period.end },
+        { title: "SHARDS", value: (period) => period.shards },
+      ],
+      periods,
+    );
+  },
+};
+
+/** Reports whether an argument is a URL. If it is not, this rejects the flags that only a continuous backup has. */
+export function isContinuousBackup(source: string, { at, timeline, backupEndpoint }: Flags): boolean {
+  if (/^(\w+:\/\/|s3:|file:)/.test(source)) return true;
+  if ((at ?? timeline ?? backupEndpoint) === undefined) return false;
+  throw usageFailure(
+    "--at, --timeline and --backup-endpoint can only be used with a continuous backup",
+    "pass its URL, such as s3://acme/corvo or file:///mnt/backup",
+  );
+}
+
+export async function restoreContinuous(session: Session, url: string, flags: Flags): Promise<void> {
+  const dataDir = flagValue(flags, "dataDir");
+  if (dataDir === undefined)
+    throw usageFailure("a continuous backup is restored into a new data directory", "add --data-dir DIR");
+  if ((flags.state ?? flags.raftShards) !== undefined || session.flags.namespace)
+    throw usageFailure(
+      "--state, --namespace and --raft-shards cannot be used with a continuous backup",
+      "it is always restored completely, with the shards that it has",
+    );
+  const { restored, summary, fields } = await restore(session, url, flags, session.dryRun ? undefined : dataDir);
+  for (const damage of restored.damagedObjects) session.note(`warning: ${damage}`);
+  if (session.object(fields)) return;
+  if (session.dryRun) return session.success(`${url} can be restored; nothing was changed (dry run)`);
+  session.success(`Restored into ${dataDir}: ${summary}`);
+  if (session.io.stdoutIsTty)
+    session.hint(`corvo server --data-dir ${dataDir}${restored.shards > 1 ? ` --raft-shards ${restored.shards}` : ""}`);
+}
+
+export async function verifyContinuous(session: Session, url: string, flags: Flags): Promise<void> {
+  if (flags.repair === true) throw usageFailure("--repair can only be used with a data directory", "leave it out");
+  const { restored, summary, fields } = await restore(session, url, flags);
+  if (restored.damagedObjects.length > 0)
+    throw new Failure(exitCodes.failed, restored.damagedObjects.join("; "), {
+      hint: "a restore still works with the other objects, but find out what has changed the bucket",
+    });
+  if (!session.object({ ...fields, intact: true }) && session.output !== "name")
+    session.line(`${session.colors.green("intact")}  ${summary}`);
+}
+
+/** Restores into `dataDir`, or rehearses that in a temporary directory. */
+async function restore(session: Session, url: string, flags: Flags, dataDir?: string) {
+  const [at, number] = [flagValue(flags, "at"), flagValue(flags, "timeline")];
+  const atMs = at === undefined ? undefined : Date.parse(timeFlag("--at", at));
+  const timeline = number === undefined ? undefined : integerFlag("--timeline", number, 1);
+  const bucket = await bucketOf(session, url, flags);
+  const { restoreFromBucket, RestoreWarnings } = await session.io.load.backups();
+  const warnings = new RestoreWarnings(flags.acceptInconsistent === true);
+  const signal = session.io.interruption();
+  const { onProgress, clear } = showProgress(session, dataDir === undefined ? "verifying" : "restoring");
+  const request = { dataDir, atMs, timeline, cluster: flagValue(flags, "clusterId"), warnings, signal, onProgress };
+  const restored = await restoreFromBucket(bucket, request)
+    .finally(clear)
+    .catch((error) =>
+      asFailure(signal.aborted ? new Failure(exitCodes.failed, "interrupted; nothing was changed") : error),
+    );
+  for (const warning of warnings.sentences()) session.note(warning);
+  const { liveJobs, finishedJobs, queues, timeMs, meta } = restored;
+  return {
+    restored,
+    summary: `${liveJobs} live and ${plural(finishedJobs, "finished job")} as of ${iso(timeMs)} (timeline ${restored.timeline})`,
+    fields: {
+      status: "ok",
+      at: iso(timeMs),
+      timeline: restored.timeline,
+      shards: restored.shards,
+      content_digest: restored.contentDigest,
+      live_jobs: liveJobs,
+      finished_jobs: finishedJobs,
+      queues,
+      cluster_id: meta.clusterId,
+      log_index: meta.index,
+    },
+  };
+}
+
+/** Draws a progress bar in place on a terminal, and prints it every ten seconds elsewhere. */
+function showProgress(session: Session, action: string) {
+  const { io } = session;
+  const isInPlace = io.stderrIsTty && !session.quiet;
+  let shownMs = isInPlace ? 0 : io.nowMs();
+  const onProgress = (share: number): void => {
+    if (io.nowMs() - shownMs < (isInPlace ? 100 : 10_000)) return;
+    shownMs = io.nowMs();
+    if (isInPlace) io.stderr(`\r${action} ${progressBar(share)}\u001b[K`);
+    else session.note(`${action} ${progressBar(share)}`);
+  };
+  onProgress(0);
+  return { onProgress, clear: () => isInPlace && io.stderr("\r\u001b[K") };
+}
+
+async function bucketOf({ io }: Session, url: string, flags: Flags) {
+  const { resolveBucket, wrongBucket } = await io.load.backups();
+  const defaultEndpoint = url.startsWith("s3:") ? io.env.CORVO_BACKUP_ENDPOINT : undefined;
+  const values = {
+    "backup-url": url,
+    "backup-endpoint": flagValue(flags, "backupEndpoint") ?? defaultEndpoint ?? "",
+    "backup-key": io.env.CORVO_BACKUP_KEY ?? "",
+  };
+  for (const [flag, why] of wrongBucket(values))
+    throw usageFailure(`the ${flag.replace("-", " ")} is missing or invalid`, why);
+  return resolveBucket(values, io.env);
+}
+
+function asFailure(error: Error & { hint?: string; code?: string }): never {
+  const { name, message, hint, code } = error;
+  if (name === "BackupError") throw new Failure(exitCodes.failed, message, { hint });
+  if (name === "ProgramTooOld") throw new Failure(exitCodes.failed, message, { hint: "upgrade Corvo, and try again" });
+  if (name === "RestoreRefused") throw new Failure(exitCodes.wrongState, message);
+  if (name === "DiskFull" || code === "ENOSPC")
+    throw new Failure(exitCodes.failed, "there is not enough disk space to restore the backup", {
+      hint: "it needs twice the size of the data; corvo verify and --dry-run use the folder in TMPDIR",
+    });
+  throw error;
+}
