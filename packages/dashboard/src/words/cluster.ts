@@ -30,6 +30,11 @@ export function clusterSummary({ status, nodes, leaderId, groups }: GetClusterSt
       first: "There is no leader.",
       more: "You can view data, but changes are rejected until a leader is elected.",
     };
+  if (status === "frozen")
+    return {
+      first: "This server is read-only.",
+      more: "It was started with --inspect, or another server has taken its place.",
+    };
   if (status === "read_only")
     return {
       first: "New jobs are being rejected.",

@@ -95,7 +95,6 @@ function Numbers({ cluster }: { cluster: GetClusterStatusResponse }) {
   const voters = nodes.filter((node) => node.voter);
   const reachable = voters.filter((node) => node.reachable || node.self).length;
   const since = msOf(cluster.leaderSince);
-  const backup = msOf(cluster.backupAt);
   const pace = nodes.find((node) => node.self)?.entriesPerSecond ?? 0;
   return (
     <section className="band stats" aria-label="Current statistics">
@@ -116,12 +115,31 @@ function Numbers({ cluster }: { cluster: GetClusterStatusResponse }) {
         value={exact(applyPendingNow)}
         note={`limit ${amount(applyMaxPending)}, ${amount(overloadTotal)} rejected`}
       />
-      <Stat
-        title="Last backup"
-        value={backup === undefined ? "none" : clock(backup, now, { seconds: false })}
-        note={backup === undefined ? "no backup recorded" : `${age(Math.max(1000, now - backup))} ago`}
-      />
+      <BackupStat cluster={cluster} />
     </section>
+  );
+}
+
+function BackupStat({ cluster }: { cluster: GetClusterStatusResponse }) {
+  const now = useNow();
+  const continuous = cluster.nodes.flatMap((node) => ((node.reachable || node.self) && node.continuousBackup) || []);
+  if (continuous.length > 0) {
+    const lagMs = Math.max(...continuous.map((one) => Number(one.lagMs)));
+    return (
+      <Stat
+        title="Continuous backup"
+        value={continuous.some(({ problem }) => problem !== "") ? "failing" : "working"}
+        note={lagMs === 0 ? "up to date" : `${age(Math.max(1000, lagMs))} behind`}
+      />
+    );
+  }
+  const backup = msOf(cluster.backupAt);
+  return (
+    <Stat
+      title="Last backup"
+      value={backup === undefined ? "none" : clock(backup, now, { seconds: false })}
+      note={backup === undefined ? "no backup recorded" : `${age(Math.max(1000, now - backup))} ago`}
+    />
   );
 }
 

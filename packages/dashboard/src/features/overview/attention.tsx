@@ -27,6 +27,7 @@ const kinds: Readonly<Record<string, Kind>> = {
   node: { tone: "dead", icon: "offline", action: "View cluster", to: () => "cluster" },
   storage: { tone: "dead", icon: "warn", action: "View cluster", to: () => "cluster" },
   archive: { tone: "dead", icon: "warn", action: "View damage", to: () => "cluster" },
+  backup: { tone: "dead", icon: "warn", action: "View cluster", to: () => "cluster" },
   disk: { tone: "held", icon: "warn", action: "View forecast", to: () => "cluster" },
   no_worker: { tone: "blocked", icon: "blocked", action: "View queue", to: queue },
   dying: {
