@@ -4,7 +4,7 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -189,10 +189,13 @@ async function startWithTls() {
   const { ca } = authority;
   const files = authority.sign("server", 30);
   const disk = new Disk(join(temporaryDirectory(), "disk"), 256 * 1024 * 1024);
+  const backupFolder = temporaryDirectory();
   const { port } = await startProcess(join(disk.path, "data"), {
     ...withoutSearch,
     "tls-cert": files.cert,
     "tls-key": files.key,
+    "backup-url": `file://${backupFolder}`,
+    "backup-key": "ab".repeat(32),
   });
   const backup = `https://127.0.0.1:${port}/api/v1/admin/backup?format=archive`;
   repeat(5000, () => run("curl", ["--noproxy", "*", "--cacert", ca, "--output", "/dev/null", backup]));
@@ -200,7 +203,8 @@ async function startWithTls() {
     const renewed = authority.sign("server", days);
     for (const file of ["cert", "key"] as const) cpSync(renewed[file], files[file]);
   };
-  return { port, ca, renew };
+  const loseBackupFolder = () => renameSync(backupFolder, join(temporaryDirectory(), "lost"));
+  return { port, ca, renew, loseBackupFolder };
 }
 
 /** A producer and a worker, which use all nodes in turn. */
@@ -357,6 +361,8 @@ test.runIf(await canMakeDisks())(
     await until(async () => findInArchive(singleData, payload));
     damageArchive(singleData, payload);
 
+    secure.loseBackupFolder();
+
     // A node is rolled back to an old copy of its disk, and elects a leader together with a node that lags.
     await Promise.all([second.kill(), third.kill()]);
     const oldCopy = temporaryDirectory();
@@ -374,7 +380,7 @@ test.runIf(await canMakeDisks())(
     await prometheus.expectFiring(`CorvoNodeDiverged ${nameOf(first)}`, "CorvoRecordsDamaged corvo-single");
 
     await fillDisk(filling);
-    await prometheus.expectFiring("CorvoDiskFullSoon corvo-filling");
+    await prometheus.expectFiring("CorvoDiskFullSoon corvo-filling", "CorvoBackupFailing corvo-tls");
 
     expect(prometheus.proven).toEqual(new Set(alertRules.map(({ alert }) => alert)));
   },

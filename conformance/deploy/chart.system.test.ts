@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { limits } from "@corvo/protocol";
 import { expect, it } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
+import { readFlags } from "../../packages/cli/src/commands/server.js";
+import { resolveServerOptions, serverFlags } from "../../server/src/index.js";
 import { cleanUps } from "../../server/test/clean-up.js";
 import { serveInRealTime } from "../../server/test/harness.js";
 import { withoutSearch } from "../../server/test/small-files.js";
@@ -140,6 +142,30 @@ it("passes the numbers of a values file to the server as they were written", asy
     "--retention=3d",
     "--retention-max-bytes=200000000000",
   ]);
+});
+
+it("turns on continuous backup with flags that the server accepts", async (context) => {
+  const run = await helm(context);
+  const render = (more: string) =>
+    run(
+      "template",
+      "corvo",
+      chart,
+      ...set("continuousBackup.url=s3://acme/corvo,continuousBackup.restoreIfEmpty=true", more),
+    );
+  await expect(render("replicas=3")).rejects.toThrow("a single replica");
+  await expect(render("replicas=1")).rejects.toThrow("CORVO_BACKUP_KEY");
+  const objects = parseAllDocuments(await render("replicas=1,continuousBackup.existingSecret=keys")).map((one) =>
+    one.toJS(),
+  );
+  const [{ args, envFrom }] = objects.find(({ kind }) => kind === "StatefulSet").spec.template.spec.containers;
+  expect(envFrom).toEqual([{ secretRef: { name: "keys" } }]);
+  const given = readFlags(
+    serverFlags,
+    args.slice(1).map((arg: string) => arg.replace("$(POD_NAME)", "corvo-0")),
+  );
+  const { backup, cluster } = resolveServerOptions(given, { CORVO_BACKUP_KEY: "ab".repeat(32) });
+  expect([backup?.url, backup?.restoresIfEmpty, cluster.peerPortGiven]).toEqual(["s3://acme/corvo", true, false]);
 });
 
 it("scrapes the nodes of its release, and installs rules for them only", async (context) => {

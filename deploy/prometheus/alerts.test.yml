@@ -250,6 +250,24 @@ tests:
         exp_samples:
           - { labels: '{alertname="CorvoSchedulerStalled", instance="a"}', value: 1 }
 
+  - name: one upload fails, and later the bucket is down for a minute
+    interval: 15s
+    input_series:
+      - { series: 'up{job="corvo", instance="a"}', values: 1x60 }
+      - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x60 }
+      - { series: 'corvo_backup_failing{job="corvo", instance="a"}', values: 0x3 1 0x14 1x4 0x30 }
+    promql_expr_test:
+      - eval_time: 1m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 6m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="CorvoBackupFailing"}', value: 1 }
+      - eval_time: 8m
+        expr: *firing
+        exp_samples: []
+
   - name: the last backup gets old
     interval: 1m
     input_series:

@@ -84,6 +84,20 @@ monitoring:
     # Where your team can read the runbook. Each alert links to its section.
     runbookUrl: docs/operations/troubleshooting.md
 
+# Uploads every change to an S3 bucket, so that you can restore any moment. See docs/operations/continuous-backup.md.
+continuousBackup:
+  # For example s3://acme/corvo. If this is empty, continuous backup is off.
+  url: ""
+  # URL of an S3-compatible service. Leave it empty for Amazon S3.
+  endpoint: ""
+  # Name of your Secret with CORVO_BACKUP_KEY. All of its keys become environment variables, so it can also have
+  # AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. To use a role instead, set serviceAccount.name.
+  existingSecret: ""
+  interval: 1s
+  retention: 7d
+  # Restores the latest state when the pod starts with an empty volume. It needs a single replica.
+  restoreIfEmpty: false
+
 # A CronJob that saves a backup to a volume, verifies it, and then deletes the oldest backups.
 backup:
   enabled: false

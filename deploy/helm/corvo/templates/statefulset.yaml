@@ -1,5 +1,9 @@
 {{- $scheme := ternary "https" "http" (ne .Values.tls.secretName "") }}
 {{- $node := printf "$(POD_NAME).%s" (include "corvo.peers" .) }}
+{{- $backup := .Values.continuousBackup }}
+{{- if and $backup.restoreIfEmpty (or (not $backup.url) (gt (int (include "corvo.replicas" .)) 1)) }}
+{{- fail "continuousBackup.restoreIfEmpty needs continuousBackup.url and a single replica" }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -35,7 +39,7 @@ spec:
       {{- with include "corvo.serviceAccount" . }}
       serviceAccountName: {{ . }}
       {{- end }}
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: {{ if $backup.url }}50{{ else }}30{{ end }}
       securityContext:
         {{- toYaml .Values.podSecurityContext | nindent 8 }}
       {{- with concat .Values.image.pullSecrets .Values.imagePullSecrets }}
@@ -72,8 +76,20 @@ spec:
             - --bind=:{{ .Values.port }}
             - --health-bind=:{{ .Values.healthPort }}
             - --advertise={{ $scheme }}://{{ $node }}:{{ .Values.port }}
+            {{- if $backup.restoreIfEmpty }}
+            - --restore-if-empty
+            {{- else }}
             - --raft-bind=:{{ .Values.peerPort }}
             - --raft-advertise={{ $node }}:{{ .Values.peerPort }}
+            {{- end }}
+            {{- if $backup.url }}
+            - --backup-url={{ $backup.url }}
+            - --backup-interval={{ $backup.interval }}
+            - --backup-retention={{ $backup.retention }}
+            {{- with $backup.endpoint }}
+            - --backup-endpoint={{ . }}
+            {{- end }}
+            {{- end }}
             {{- if gt (int (include "corvo.replicas" .)) 1 }}
             - --discover=dns
             - --discover-dns-name={{ include "corvo.peers" . }}
@@ -125,9 +141,15 @@ spec:
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-          {{- with .Values.extraEnvFrom }}
+          {{- if or $backup.url .Values.extraEnvFrom }}
           envFrom:
+            {{- if $backup.url }}
+            - secretRef:
+                name: {{ required "continuousBackup.existingSecret must name a Secret with CORVO_BACKUP_KEY" $backup.existingSecret }}
+            {{- end }}
+            {{- with .Values.extraEnvFrom }}
             {{- toYaml . | nindent 12 }}
+            {{- end }}
           {{- end }}
           ports:
             - name: http
