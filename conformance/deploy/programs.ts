@@ -65,6 +65,9 @@ interface Skipping {
 export const redisServer = (context: Skipping): Promise<string> =>
   findProgram(context, ["redis-server", "--version"], "redis-server=8");
 
+export const seaweedFs = (context: TestContext): Promise<string> =>
+  findProgram(context, ["weed", "version"], "seaweedfs=4.18");
+
 export const actionlint = (context: TestContext): Promise<string> =>
   findProgram(context, ["actionlint", "-version"], "actionlint=1.7.12");
 

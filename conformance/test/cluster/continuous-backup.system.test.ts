@@ -1,0 +1,150 @@
+// Real servers and the real command line back up to SeaweedFS, lose their disks, and restore.
+import { execFile } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { systemClock } from "@corvo/protocol";
+import { afterAll, beforeEach, expect, test, vi } from "vitest";
+import { FolderStore } from "../../../server/src/backup/continuous/folder-store.js";
+import { S3Store } from "../../../server/src/backup/continuous/s3-store.js";
+import { listBackupPeriods, resolveBucket } from "../../../server/src/index.js";
+import type { ObjectStore } from "../../../server/src/util/object-store.js";
+import { backupKey, backupStatus, TestBucket } from "../../../server/test/backup-bucket.js";
+import { cleanUpFromHere } from "../../../server/test/clean-up.js";
+import { serve, temporaryDirectory } from "../../../server/test/harness.js";
+import { corvoArgs } from "../../../server/test/process.js";
+import type { Rest } from "../../../server/test/rest.js";
+import { withoutSearch } from "../../../server/test/small-files.js";
+import { documentedWithoutSearch, leaderOf, nodesOf, threeVoters, until } from "./nodes.js";
+import { awsEnv, type S3Service, startS3 } from "./seaweedfs.js";
+
+let s3: S3Service;
+beforeEach(async (context) => {
+  s3 ??= await startS3(context);
+  s3.isDown = false;
+  const env = { ...awsEnv, CORVO_BACKUP_KEY: backupKey, CORVO_BACKUP_ENDPOINT: s3.endpoint };
+  for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
+  return cleanUpFromHere();
+}, 600_000);
+afterAll(() => void vi.unstubAllEnvs());
+
+const bucketAt = (url: string) =>
+  resolveBucket({ "backup-url": url, "backup-endpoint": s3.endpoint, "backup-key": backupKey }, {});
+/** Its listings have pages of two objects. */
+const storeAt = (url: string) => new S3Store(bucketAt(url), systemClock, new AbortController().signal, 2);
+
+async function pathsIn(store: ObjectStore, folder: string, after?: string): Promise<string[]> {
+  const paths: string[] = [];
+  for await (const { name } of store.list(folder, after)) paths.push(`${folder}/${name}`);
+  return paths;
+}
+
+/** Resolves to the exit code, followed by the output. */
+const corvo = (...args: string[]) =>
+  new Promise<string>((resolve) =>
+    execFile(process.execPath, [...corvoArgs, ...args], (error, out, err) =>
+      resolve(`${error?.code ?? 0} ${out}${err}`),
+    ),
+  );
+
+test("S3, a folder and the unit tests' bucket behave alike, and an error is not an empty store", async () => {
+  for (const store of [storeAt("s3://acme/a/b"), new FolderStore(temporaryDirectory()), new TestBucket()]) {
+    expect([await pathsIn(store, "x/y"), await store.get("x/y/1")]).toEqual([[], undefined]);
+    for (const name of "351426") expect(await store.put(`x/y/${name}`, Buffer.from("first"), true)).toBe(true);
+    expect(await store.put("x/y/1", Buffer.from("second"))).toBe(true);
+    expect(await store.put("x/y/1", Buffer.from("third"), true)).toBe(false);
+    expect(String(await store.get("x/y/1"))).toBe("second");
+    for (let i = 0; i < 2; i++) await store.delete("x/y/4");
+    expect(await pathsIn(store, "x/y", "2")).toEqual(["x/y/3", "x/y/5", "x/y/6"]);
+  }
+  await expect(pathsIn(new FolderStore(join(temporaryDirectory(), "unmounted")), "x")).rejects.toThrow("ENOENT");
+  await expect(pathsIn(storeAt("s3://absent"), "x")).rejects.toThrow("NoSuchBucket");
+  vi.stubEnv("AWS_SECRET_ACCESS_KEY", "wrong");
+  await expect(storeAt("s3://acme").get("x")).rejects.toThrow("403");
+});
+
+test("a single server outlasts an outage of the bucket and the loss of its directory, and verify finds damage", async () => {
+  const url = "s3://acme/single";
+  const [node] = await nodesOf([
+    `corvo server --bind :8080 --data-dir data --read-view=false --backup-url ${url} --restore-if-empty`,
+  ]);
+  await node.start();
+  const ids: string[] = [];
+  for (const isDown of [true, false]) {
+    s3.isDown = isDown;
+    await until(
+      async () => ids.push(await node.rest.add("mail")) && Boolean((await backupStatus(node)).problem) === isDown,
+    );
+    if (isDown) expect(await corvo("doctor", "--server", node.url)).toContain(`cannot access ${url}`);
+  }
+  ids.push(await node.rest.add("mail"));
+  expect(await node.process.signal("SIGTERM")).toBe(0);
+  rmSync(join(node.folder, "data"), { recursive: true });
+  await node.start();
+  for (const id of ids) expect((await node.rest.job(id)).state).toBe("pending");
+  await node.kill();
+  expect(await corvo("backups", url)).toMatch(/^0 TIMELINE.*\n +1 .* stopped .*\n +2 .* open .*\n$/);
+  expect(await corvo("verify", url)).toContain(`0 intact  ${ids.length} live`);
+
+  const store = storeAt(url);
+  const [{ clusterId }] = await listBackupPeriods(bucketAt(url));
+  const [part] = await pathsIn(store, `000001-${clusterId}/shard-0/parts`);
+  await store.put(part, (await store.get("timelines/000001"))!);
+  expect(await corvo("verify", url, "--timeline", "1")).toMatch(new RegExp(`^1 .*${part} has been changed`, "s"));
+});
+
+test("three nodes with three shards lose their leader and then all disks", { timeout: 300_000 }, async () => {
+  const url = "s3://acme/cluster";
+  const namespaces = ["default", "shop", "billing"];
+  const nodes = await threeVoters(
+    async ({ rest }) => {
+      for (const name of namespaces.slice(1)) await rest.post("namespaces", { name });
+    },
+    documentedWithoutSearch.map((command) => `${command} --raft-shards 3 --backup-url ${url}`),
+  );
+  const payload = randomBytes(20_000).toString("base64");
+  const jobs: { namespace: string; id: string }[] = [];
+  const runJobs = async (rest: Rest): Promise<void> => {
+    for (const namespace of namespaces) {
+      // Leaders move between the nodes meanwhile, so an attempt can fail.
+      const attempt = async (): Promise<string | false> => {
+        const client = rest.with({ "x-corvo-namespace": namespace });
+        await client.add("orders", { payload });
+        const { job_id, fence } = await client.take("orders", 600);
+        const steps = [{ name: "charge", run: { result: "charged" } }];
+        return (await client.post("steps", { updates: [{ job_id, fence, steps }] })).status === 200 && job_id;
+      };
+      jobs.push({ namespace, id: await until(() => attempt().catch(() => undefined)) });
+    }
+  };
+  const leader = await leaderOf(nodes);
+  const others = nodes.filter((node) => node !== leader);
+  await runJobs(leader.rest);
+  await leader.kill();
+  await runJobs(others[0].rest);
+  const acknowledgedMs = Date.now();
+  await until(async () => (await listBackupPeriods(bucketAt(url))).some(({ toMs }) => toMs > acknowledgedMs), 1000);
+  await Promise.all(others.map((node) => node.kill()));
+  rmSync(join(leader.folder, "data"), { recursive: true });
+  await expect(nodes[0].start()).rejects.toThrow();
+  await expect.poll(() => nodes[0].process.lines.join("\n")).toContain("contains a backup");
+
+  const dir = temporaryDirectory();
+  expect(await corvo("restore", url, "--data-dir", dir)).toContain("0 Restored");
+  const restored = await serve({ ...withoutSearch, "raft-shards": "3" }, dir);
+  for (const { namespace, id } of jobs) {
+    const rest = restored.rest.with({ "x-corvo-namespace": namespace });
+    expect((await rest.job(id)).payload).toBe(payload);
+    expect((await rest.get(`jobs/${id}/steps`)).text).toContain("charged");
+  }
+  const store = storeAt(url);
+  const [{ clusterId }] = await listBackupPeriods(bucketAt(url));
+  const zstdMagic = Buffer.from("28b52ffd", "hex");
+  for (const shard of [0, 1, 2])
+    for (const kind of ["log", "parts"])
+      for (const path of await pathsIn(store, `000001-${clusterId}/shard-${shard}/${kind}`)) {
+        const object = Buffer.from((await store.get(path))!);
+        // Compression alone would hide the payload too.
+        expect(object.includes(payload.slice(0, 16)) || object.subarray(52, 56).equals(zstdMagic), path).toBe(false);
+      }
+});
