@@ -155,9 +155,10 @@ it("turns on continuous backup with flags that the server accepts", async (conte
     );
   await expect(render("replicas=3")).rejects.toThrow("a single replica");
   await expect(render("replicas=1")).rejects.toThrow("CORVO_BACKUP_KEY");
-  const objects = parseAllDocuments(await render("replicas=1,continuousBackup.existingSecret=keys")).map((one) =>
-    one.toJS(),
-  );
+  // With --reuse-values, an older release lacks the defaults, as it does here with null.
+  expect(await run("template", "corvo", chart, ...set("continuousBackup=null"))).not.toContain("--backup-");
+  const values = "replicas=1,continuousBackup.existingSecret=keys,continuousBackup.interval=null";
+  const objects = parseAllDocuments(await render(values)).map((one) => one.toJS());
   const [{ args, envFrom }] = objects.find(({ kind }) => kind === "StatefulSet").spec.template.spec.containers;
   expect(envFrom).toEqual([{ secretRef: { name: "keys" } }]);
   const given = readFlags(

@@ -128,15 +128,6 @@ groups:
           description: "Run corvo doctor to see why. New changes may exist only on the nodes' disks."
           runbook_url: docs/operations/troubleshooting.md#the-continuous-backup-is-failing
 
-      - alert: CorvoBackupFailing
-        expr: max by (namespace, job) (corvo_backup_failing{job=~"corvo.*"}) == 1
-        for: 30s
-        labels: { severity: warning }
-        annotations:
-          summary: "The continuous backup of {{ $labels.job }} is failing or behind."
-          description: "Run corvo doctor to see why. New changes may exist only on the nodes' disks."
-          runbook_url: docs/operations/troubleshooting.md#the-continuous-backup-is-failing
-
       - alert: CorvoSettingsDiffer
         expr: max by (namespace, job, flag) (corvo_cluster_setting_differs{job=~"corvo.*"}) == 1
         for: 15m

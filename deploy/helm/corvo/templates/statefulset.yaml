@@ -1,6 +1,7 @@
 {{- $scheme := ternary "https" "http" (ne .Values.tls.secretName "") }}
 {{- $node := printf "$(POD_NAME).%s" (include "corvo.peers" .) }}
-{{- $backup := .Values.continuousBackup }}
+{{- /* After helm upgrade --reuse-values from an older chart, these values have no defaults. */}}
+{{- $backup := .Values.continuousBackup | default dict }}
 {{- if and $backup.restoreIfEmpty (or (not $backup.url) (gt (int (include "corvo.replicas" .)) 1)) }}
 {{- fail "continuousBackup.restoreIfEmpty needs continuousBackup.url and a single replica" }}
 {{- end }}
@@ -84,10 +85,10 @@ spec:
             {{- end }}
             {{- if $backup.url }}
             - --backup-url={{ $backup.url }}
-            - --backup-interval={{ $backup.interval }}
-            - --backup-retention={{ $backup.retention }}
-            {{- with $backup.endpoint }}
-            - --backup-endpoint={{ . }}
+            {{- range $name, $value := pick $backup "endpoint" "interval" "retention" }}
+            {{- if $value }}
+            - --backup-{{ $name }}={{ $value }}
+            {{- end }}
             {{- end }}
             {{- end }}
             {{- if gt (int (include "corvo.replicas" .)) 1 }}
