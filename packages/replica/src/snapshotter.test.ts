@@ -24,6 +24,7 @@ function room(given: {
   };
   const cuts: number[] = [];
   const entriesKept: (number | undefined)[] = [];
+  const deletedThrough: number[] = [];
   if (given.hasRoom) clock.soon = (run) => run();
   const create = async ({ index }: { index: number }) => ({
     write: async () => {},
@@ -40,7 +41,10 @@ function room(given: {
     raft: {
       confState: new Uint8Array(),
       historyThrough: () => undefined,
-      compact: async (_index: number, kept?: number) => void entriesKept.push(kept),
+      compact: async (index: number, kept?: number) => {
+        deletedThrough.push(index);
+        entriesKept.push(kept);
+      },
     } as unknown as RaftNode,
     log: { bytes: 0 } as LogStore,
     archive: { sync: async () => {} } as unknown as ArchiveStore,
@@ -56,7 +60,7 @@ function room(given: {
       await snapshotter.settled();
     }
   };
-  return { clock, engine, cuts, entriesKept, snapshotter, apply };
+  return { clock, engine, cuts, entriesKept, deletedThrough, snapshotter, apply };
 }
 
 test("with a threshold alone, a snapshot follows after so many entries", async () => {
@@ -128,4 +132,15 @@ test("a snapshot ends when it has no room, and can be cut at the same index afte
   isFull = false;
   await snapshotter.cut();
   expect(cuts).toEqual([2]);
+});
+
+test("entries that the backup lacks outlast the older snapshot, and a few seconds of a full disk", async () => {
+  const { clock, deletedThrough, snapshotter, apply } = room({ thresholdEntries: 10, logBytesMin: 0 });
+  snapshotter.backedUpIndex = 4;
+  await apply(10);
+  await snapshotter.dropFallback();
+  await snapshotter.freeSpace(async () => false);
+  clock.advance(5000);
+  await snapshotter.freeSpace(async () => false);
+  expect(deletedThrough).toEqual([4, 4, 11]);
 });

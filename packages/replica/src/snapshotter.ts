@@ -41,6 +41,8 @@ export class Snapshotter {
   latest: StoredSnapshot | undefined;
   /** When the latest snapshot was written, in Unix milliseconds, or 0 if that was before startup. */
   latestMs = 0;
+  /** The engine's log time when the last snapshot began, or 0 if that was before startup. */
+  cutLogTimeMs = 0;
   kept = 0;
   /** The last entry that the continuous backup has uploaded, or Infinity if there is no such backup. */
   backedUpIndex = Infinity;
@@ -50,6 +52,8 @@ export class Snapshotter {
   private trimmedIndex = 0;
   /** The monotonic time before which `freeSpace` writes no further snapshot. */
   private pausedUntilMs = 0;
+  /** The monotonic time until which `freeSpace` waits for the continuous backup, if it is waiting. */
+  private backupDueMs: number | undefined;
   private isStopped = false;
   /** While above 0, only callers of `cut` start a snapshot. */
   private holds = 0;
@@ -130,7 +134,13 @@ export class Snapshotter {
     const isBusy = (): boolean => this.isStopped || this.holds > 0 || this.running !== undefined;
     const { clock, engine } = this.o;
     if (isBusy()) return;
-    await this.dropFallback();
+    if (this.deletableIndex < (this.latest?.index ?? 0)) {
+      // A bucket that works has these entries in a moment, and deleting them now would leave a gap in its history.
+      this.backupDueMs ??= clock.monotonicMs() + backupWaitMs;
+      if (clock.monotonicMs() < this.backupDueMs) return this.dropFallback();
+    }
+    this.backupDueMs = undefined;
+    await this.dropFallback(Infinity);
     const startMs = clock.monotonicMs();
     if (isBusy() || startMs < this.pausedUntilMs) return;
     const index = engine.appliedIndex;
@@ -139,20 +149,20 @@ export class Snapshotter {
     this.pausedUntilMs = startMs + 5 * (clock.monotonicMs() - startMs);
   }
 
-  /** Deletes the older snapshot, and all of the log that the latest snapshot contains. */
-  async dropFallback(): Promise<void> {
+  /** Deletes the older snapshot, and the log that the latest snapshot contains, but no entry after `indexMax`. */
+  async dropFallback(indexMax = this.deletableIndex): Promise<void> {
     while (this.running !== undefined) await this.running;
-    this.trimming = this.trim().catch(this.o.onFatal);
+    this.trimming = this.trim(indexMax).catch(this.o.onFatal);
     await this.trimming;
   }
 
-  private async trim(): Promise<void> {
+  private async trim(indexMax: number): Promise<void> {
     const index = this.latest?.index ?? 0;
     if (index <= this.trimmedIndex) return;
-    this.trimmedIndex = index;
+    const through = (this.trimmedIndex = Math.min(index, indexMax));
     await this.o.snapshots.prune(index);
     this.kept = 1;
-    await this.o.raft.compact(index, 0);
+    await this.o.raft.compact(through, 0);
   }
 
   /** Makes the next `cut` write a new snapshot, because the latest one cannot be read any more. */
@@ -201,6 +211,7 @@ export class Snapshotter {
     this.logBytesAtLast = this.appended;
     this.valueBytesAtLast = this.o.valueBytes?.() ?? 0;
     const previous = this.latest;
+    this.cutLogTimeMs = engine.logTimeMs;
     const cut = engine.cut();
     try {
       const writer = await snapshots.create({ index, term, conf, history });
@@ -248,6 +259,8 @@ const valueWeight = 1 / 4;
 const followerBytesMin = 32 * 1024 * 1024;
 /** A larger log is no longer kept for the continuous backup, so that an outage of the bucket cannot fill the disk. */
 const backupLogBytesMax = 1024 ** 3;
+/** How long a node that is short of disk space keeps entries that the continuous backup has not uploaded. */
+const backupWaitMs = 5000;
 /** The first snapshot is cut after this time, however small the log is, because operators expect one. */
 const firstAfterMs = 30_000;
 /**
