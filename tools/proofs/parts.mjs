@@ -40,6 +40,11 @@ export const parts = {
     about: "10,000 orders on three nodes through kills, deploys, timeouts, cancellations and bulk retries",
     files: /^conformance\/test\/cluster\/orders\./,
   },
+  backup: {
+    about: "three real nodes under load lose their leader and then all disks, and are restored from SeaweedFS",
+    files: /^conformance\/test\/cluster\/continuous-backup\.proof\./,
+    secondsMin: 1, // It measures the loss in real time, so there is no short form.
+  },
   kills: {
     about: "a real server killed with -9 at random moments and at every failpoint",
     files: /^conformance\/test\/kill\//,
