@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
+import { DiskLoss } from "./demo/lose-disk.mjs";
 import { Nodes } from "./demo/nodes.mjs";
 import { checkOrders, concurrency, placeOrders } from "./demo/orders.mjs";
 import { Progress, printReport } from "./demo/print.mjs";
@@ -22,9 +23,13 @@ Usage: npm run demo -- [flags]
   --jobs N      number of deliveries to enqueue (env: CORVO_DEMO_JOBS; default: 50000)
   --nodes N     number of servers: 1, 3 or 5; in a cluster, the demo kills the leader (default: 1)
   --backlog     enqueue all deliveries before the workers take any, with a --max-memory that is smaller than this backlog
+  --lose-disk   instead of the three kills, delete the data directory halfway, and restore it from a continuous backup in a folder
   -h, --help    show this help
 
 With --backlog, the server is killed one more time while it holds the whole backlog. The backlog needs at least 2,000 deliveries.
+
+With --lose-disk, a single server loses about its last second. The demo lists the lost deliveries and sends them again. It fails if one of them
+is older than the restored state, or if the two reports differ. It places no orders.
 
 After each kill, the progress line shows how long it took until a write was acknowledged again. The demo takes a few minutes on two
 cores, and gives up if no job is completed for a minute. The servers listen on free ports on this machine. Their data is kept in a temporary
@@ -44,6 +49,7 @@ const options = {
   jobs: { type: "string", default: process.env.CORVO_DEMO_JOBS ?? "50000" },
   nodes: { type: "string", default: "1" },
   backlog: { type: "boolean", default: false },
+  "lose-disk": { type: "boolean", default: false },
 };
 main(demo, { help, options });
 
@@ -53,6 +59,8 @@ async function demo(values) {
   if (![1, 3, 5].includes(count)) throw new Error(`--nodes must be 1, 3 or 5, not ${count}`);
   if (values.backlog && jobs < backlogJobsMin)
     throw new Error(`--backlog needs --jobs ${backlogJobsMin} or more to exceed the memory limit, not ${jobs}`);
+  if (values["lose-disk"] && (count > 1 || values.backlog))
+    throw new Error("--lose-disk cannot be combined with --nodes or --backlog");
   const memoryMiB = values.backlog ? Math.ceil((memoryBytes.base + jobs * memoryBytes.perJob) / mib) : 0;
   await ensureBuilt();
   const { deliveries, digest, Report } = await import("./demo/deliveries.mjs");
@@ -66,21 +74,32 @@ async function demo(values) {
   const children = new Set();
   let producer;
   try {
-    const nodes = await Nodes.start(count, home, children, values.backlog ? ["--max-memory", `${memoryMiB}MiB`] : []);
+    const diskLoss = values["lose-disk"] ? new DiskLoss(home) : undefined;
+    const flags = values.backlog ? ["--max-memory", `${memoryMiB}MiB`] : diskLoss?.serverFlags;
+    const nodes = await Nodes.start(count, home, children, flags);
     const url = nodes.urls.join(",");
     const notes = Array.from({ length: workers }, (_, i) => join(home, `worker-${i}.notes`));
     const client = connect({ url, timeoutMs: 60_000, tries: 1000 });
     producer = new Producer(nodes.urls);
     const progress = new Progress();
     const run = { jobs, count, completed: 0, kills: [] };
-    const sent = producer.send(all, jobs, `/api/v1/webhooks/${queue}`);
+    const send = (numbers) => producer.send(all, numbers, `/api/v1/webhooks/${queue}`);
+    const sent = send([...Array(jobs).keys()]);
     const backlog = values.backlog ? await buildBacklog(run, nodes, sent, producer, progress) : undefined;
     const crew = notes.map((file, i) => startWorker(children, [url, file, String(i)]));
+    const loseDisk = async () => {
+      while (producer.acknowledged < jobs / 2) await delay(5, undefined, { ref: false });
+      await diskLoss.destroyAndRestore(nodes);
+      await sent;
+      await send(diskLoss.findLost(producer, await collect(client, producer.ids, new Report())));
+      run.completed = 0; // The count from before the restore may include lost jobs.
+      await watch(run, client, producer, progress);
+    };
     const [orders] = await Promise.all([
-      placeOrders(client, killsWanted, (burst) => untilKillIsDue(run, burst + 1)),
+      diskLoss ? [] : placeOrders(client, killsWanted, (burst) => untilKillIsDue(run, burst + 1)),
       sent,
       watch(run, client, producer, progress),
-      killLeaders(run, nodes),
+      diskLoss ? loseDisk() : killLeaders(run, nodes),
     ]);
     process.stderr.write("\nAll deliveries are done. Reading every job back to check its result…\n");
     const { steps, outOfOrder, mostAtOnce } = await checkOrders(client, orders);
@@ -94,15 +113,18 @@ async function demo(values) {
     printReport(report.lines(), same);
     const lost = producer.ids.filter((id) => !found.has(id)).length + (jobs - new Set(producer.ids).size);
     const { repeated, acceptedTwice } = readNotes(notes);
-    process.stdout.write(
-      `${jobs.toLocaleString("en-US")} acknowledged, ${lost} lost, ${repeated} delivered more than once, ${acceptedTwice} accepted twice\n`,
-    );
-    process.stdout.write(
-      `(${count === 1 ? "server" : "leader"} killed with -9 ${run.kills.length} times, next write after ${run.kills.join(", ")}; ${progress.seconds.toFixed(1)} s)\n`,
-    );
-    process.stdout.write(
-      `${steps} steps of ${orders.length} orders, ${outOfOrder} out of order, at most ${mostAtOnce} at a time per customer (limit: ${concurrency})\n`,
-    );
+    if (diskLoss) diskLoss.report(acceptedTwice);
+    else {
+      process.stdout.write(
+        `${jobs.toLocaleString("en-US")} acknowledged, ${lost} lost, ${repeated} delivered more than once, ${acceptedTwice} accepted twice\n`,
+      );
+      process.stdout.write(
+        `(${count === 1 ? "server" : "leader"} killed with -9 ${run.kills.length} times, next write after ${run.kills.join(", ")}; ${progress.seconds.toFixed(1)} s)\n`,
+      );
+      process.stdout.write(
+        `${steps} steps of ${orders.length} orders, ${outOfOrder} out of order, at most ${mostAtOnce} at a time per customer (limit: ${concurrency})\n`,
+      );
+    }
     if (backlog !== undefined) {
       const [disk, memory] = [backlog.diskBytes, backlog.memoryBytes].map((bytes) => Math.round(bytes / mib));
       process.stdout.write(
@@ -112,7 +134,7 @@ async function demo(values) {
     }
     if (outOfOrder > 0 || mostAtOnce > concurrency) throw new Error("the orders violated a sequence or a limit");
     if (!same) throw new Error("the report differs from the one computed without a queue");
-    if (lost > 0 || acceptedTwice > 0)
+    if (lost > 0 || (acceptedTwice > 0 && !diskLoss))
       throw new Error(`${lost} jobs were lost and ${acceptedTwice} were accepted twice`);
     process.stdout.write("All checks passed.\n");
   } finally {

@@ -23,11 +23,12 @@ export class Nodes {
   static async start(count, home, children, flags = []) {
     const addresses = (await freePorts(2 * count)).map((port) => `127.0.0.1:${port}`);
     const nodes = addresses.slice(0, count).map((bind, i) => {
-      const args = ["--node-id", `node-${i + 1}`, "--bind", bind, "--data-dir", join(home, `node-${i + 1}`)];
+      const dataDir = join(home, `node-${i + 1}`);
+      const args = ["--node-id", `node-${i + 1}`, "--bind", bind, "--data-dir", dataDir];
       args.push(...flags);
       if (count > 1) args.push("--raft-bind", addresses[count + i]);
       if (i > 0) args.push("--bootstrap=false", "--join", `http://${addresses[0]}`);
-      return { url: `http://${bind}`, args };
+      return { url: `http://${bind}`, args, dataDir };
     });
     const all = new Nodes(nodes, children);
     for (const node of nodes) await all.restart(node);

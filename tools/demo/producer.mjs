@@ -6,7 +6,9 @@ const attemptsMax = 600;
 
 export class Producer {
   /** Job ID of each acknowledged delivery. */
-  ids;
+  ids = [];
+  /** When each delivery was acknowledged, in Unix milliseconds. */
+  ackedMs = [];
   acknowledged = 0;
   #urls;
   #agent = new Agent({ keepAlive: true, maxSockets: producers });
@@ -16,16 +18,16 @@ export class Producer {
     this.#urls = urls;
   }
 
-  /** Sends `count` deliveries to this path, taking `all` in turn. Resolves when the last one is acknowledged. */
-  async send(all, count, path) {
-    this.ids = new Array(count);
+  /** Sends the deliveries with these numbers to this path, taking `all` in turn. Resolves when the last one is acknowledged. */
+  async send(all, numbers, path) {
     let sent = 0;
     const produce = async (_, node) => {
       const server = { node }; // stays the same until it fails
-      while (sent < count) {
-        const i = sent++;
+      while (sent < numbers.length) {
+        const i = numbers[sent++];
         this.ids[i] = await this.#deliver(server, all[i % all.length], i, path);
-        this.acknowledged++;
+        if (this.ackedMs[i] === undefined) this.acknowledged++;
+        this.ackedMs[i] = Date.now();
       }
     };
     await Promise.all(Array.from({ length: producers }, produce));
