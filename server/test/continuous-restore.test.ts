@@ -59,6 +59,38 @@ test("a moment within an object can be restored, before a queue was cleared and 
   expect((await restored.rest.take("mail")).payload).toBe("y".repeat(2000));
 });
 
+test("a moment that is a base's own time includes the later entries of that millisecond", async () => {
+  const bucket = new TestBucket();
+  await addAndUpload(await bucket.serve(), 2);
+  const [{ fromMs }] = await bucket.periods();
+  expect((await bucket.restore({ atMs: fromMs })).liveJobs).toBe(1);
+});
+
+test("the time of a restore is that of the shard that is furthest behind", async () => {
+  const bucket = new TestBucket();
+  const server = await bucket.serve({ "raft-shards": "2" });
+  const timeMs = server.clock.nowMs();
+  bucket.failing = /shard-1/;
+  await server.advance(20_000);
+  expect(await bucket.copy().restore()).toMatchObject({ timeMs });
+});
+
+test("a job that was undoing its steps is restored in the middle of that rollback", async () => {
+  const bucket = new TestBucket();
+  const { rest, stop } = await bucket.serve();
+  await rest.add("orders", { max_retries: 0 });
+  const { job_id, fence } = await rest.take("orders");
+  for (const write of [{ begin: true, undo_key: "payment-1" }, { run: { result: "x".repeat(5000) } }])
+    await rest.post("steps", { updates: [{ job_id, fence, steps: [{ name: "charge", ...write }] }] });
+  await rest.post(`fail/${job_id}`, { fence, error: "out of stock" });
+  const before = await rest.get(`jobs/${job_id}/steps`);
+  expect(before.text).toContain("~rollback");
+  await stop();
+  const restored = await bucket.serve({ "restore-if-empty": "true" });
+  expect((await restored.rest.get(`jobs/${job_id}/steps`)).json.steps).toEqual(before.json.steps);
+  expect((await restored.rest.take("orders")).job_id).toBe(job_id);
+});
+
 test("a changed, missing or swapped object is named, and leaves no directory", async () => {
   const intact = new TestBucket();
   const server = await intact.serve();
@@ -131,7 +163,7 @@ test("overlapping objects are accepted, unless they come from a cloned data dire
   await addAndUpload(first, 2);
   bucket.put = put;
   await first.stop();
-  expect(bucket.paths("/log/")).toHaveLength(2);
+  expect(bucket.paths("/log/")).toHaveLength(3);
   expect((await bucket.restore()).liveJobs).toBe(2);
 
   const [other, dir] = [bucket.copy(), temporaryDirectory()];

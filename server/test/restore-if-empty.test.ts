@@ -4,6 +4,7 @@ import { ManualClock } from "@corvo/protocol";
 import { beforeEach, expect, test } from "vitest";
 import { addAndUpload, backupStatus, dayMs, TestBucket } from "./backup-bucket.js";
 import { cleanUpFromHere, cleanUps } from "./clean-up.js";
+import { isInLog } from "./damage-archive.js";
 import { temporaryDirectory } from "./harness.js";
 import { Receiver } from "./receiver.js";
 import { complete } from "./sharded.js";
@@ -11,6 +12,17 @@ import { complete } from "./sharded.js";
 beforeEach(cleanUpFromHere);
 
 const restoring = { "restore-if-empty": "true" };
+
+/** Runs a server while the bucket is down, until it has five more jobs and has erased their log entries. */
+async function runIntoGap(bucket: TestBucket, dir: string): Promise<void> {
+  bucket.failing = /./;
+  const server = await bucket.serve({ "erase-within": "10s" }, { dir });
+  await addAndUpload(server, 5);
+  await server.rest.delete(`jobs/${await server.rest.add("mail", { payload: "a secret" })}`);
+  while (isInLog(dir, "a secret")) await server.advance(2000);
+  await server.stop();
+  bucket.failing = undefined;
+}
 
 test("an empty directory gets the backup or no server at all", async () => {
   const bucket = new TestBucket();
@@ -45,6 +57,82 @@ test("a disk that was rolled back does not start, even once its log is as long a
   await second.stop();
   for (let i = 0; i < 3; i++) await expect(bucket.serve({}, { dir })).rejects.toThrow("rolled back");
 });
+
+test("a disk that was rolled back is recognized after it has outgrown the bucket and erased its log", async () => {
+  const bucket = new TestBucket();
+  const first = await bucket.serve();
+  await first.stop();
+  const dir = temporaryDirectory();
+  cpSync(first.dir, dir, { recursive: true });
+  const second = await bucket.serve({}, { dir: first.dir });
+  await addAndUpload(second);
+  await second.stop();
+  await runIntoGap(bucket, dir);
+  await expect(bucket.serve({}, { dir })).rejects.toThrow("rolled back");
+});
+
+test("a restored server does not wait for a base when it starts after a gap", async () => {
+  const bucket = new TestBucket();
+  await (await bucket.serve()).stop();
+  const { dir, stop } = await bucket.serve(restoring);
+  await stop();
+  await runIntoGap(bucket, dir);
+  const put = bucket.put.bind(bucket);
+  const started = Promise.withResolvers<void>();
+  bucket.put = async (path, ...rest) => {
+    if (path.includes("/parts/")) await started.promise;
+    return put(path, ...rest);
+  };
+  const server = await bucket.serve({}, { dir });
+  started.resolve();
+  await server.stop();
+  expect(await bucket.restore()).toMatchObject({ timeline: 2, liveJobs: 5 });
+});
+
+test("a start that fails before its first base does not keep the next empty directory from starting", async () => {
+  const bucket = new TestBucket();
+  for (const liveJobs of [1, 2]) {
+    bucket.failing = new RegExp(`^00000${2 * liveJobs - 1}.*parts/.`);
+    await expect(bucket.serve(restoring)).rejects.toThrow("is down");
+    bucket.failing = undefined;
+    const starting = bucket.serve(restoring);
+    await bucket.clock.whenTimerIsSet(2000);
+    bucket.clock.jump(60_000);
+    const server = await starting;
+    await server.rest.add("mail");
+    await server.stop();
+    expect(await bucket.restore()).toMatchObject({ timeline: 2 * liveJobs, liveJobs });
+  }
+});
+
+test("an older timeline does not stand in for one that has accepted jobs without a base", async () => {
+  const bucket = new TestBucket();
+  await (await bucket.serve()).stop();
+  bucket.failing = /^000002.*parts\/./;
+  const dir = temporaryDirectory();
+  await expect(bucket.serve(restoring, { dir })).rejects.toThrow("is down");
+  await addAndUpload(await bucket.serve(restoring, { dir }));
+  await expect(bucket.restore()).rejects.toThrow("timeline 2 is the newest, but cannot be restored");
+  expect((await bucket.restore({ timeline: 1 })).liveJobs).toBe(0);
+});
+
+test.each([1, 2])(
+  "an outdated directory of timeline %i does not delete the other timeline's later jobs",
+  async (number) => {
+    const bucket = new TestBucket();
+    const first = await bucket.serve();
+    const second = await bucket.serve({}, { dir: (await bucket.restore()).dir });
+    const [outdated, live] = number === 1 ? [first, second] : [second, first];
+    await outdated.stop();
+    await addAndUpload(live);
+    await live.stop();
+    bucket.clock.jump(8 * dayMs);
+    const server = await bucket.serve({}, { dir: outdated.dir });
+    await addAndUpload(server, 2);
+    expect((await bucket.restore({ timeline: 3 - number })).liveJobs).toBe(1);
+    if (number === 1) expect((await backupStatus(server)).problem).toContain("has the newer timeline 2");
+  },
+);
 
 test("a new server waits until the previous one is silent, which then rejects writes", async () => {
   const bucket = new TestBucket();

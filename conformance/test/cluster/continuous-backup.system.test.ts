@@ -1,9 +1,10 @@
 // Real servers and the real command line back up to SeaweedFS, lose their disks, and restore.
-import { execFile } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { rmSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { systemClock } from "@corvo/protocol";
+import { ManualClock, systemClock } from "@corvo/protocol";
 import { afterAll, beforeEach, expect, test, vi } from "vitest";
 import { FolderStore } from "../../../server/src/backup/continuous/folder-store.js";
 import { S3Store } from "../../../server/src/backup/continuous/s3-store.js";
@@ -48,7 +49,11 @@ const corvo = (...args: string[]) =>
   );
 
 test("S3, a folder and the unit tests' bucket behave alike, and an error is not an empty store", async () => {
-  for (const store of [storeAt("s3://acme/a/b"), new FolderStore(temporaryDirectory()), new TestBucket()]) {
+  for (const store of [
+    storeAt("s3://acme/a/b"),
+    new FolderStore(temporaryDirectory(), systemClock),
+    new TestBucket(),
+  ]) {
     expect([await pathsIn(store, "x/y"), await store.get("x/y/1")]).toEqual([[], undefined]);
     for (const name of "351426") expect(await store.put(`x/y/${name}`, Buffer.from("first"), true)).toBe(true);
     expect(await store.put("x/y/1", Buffer.from("second"))).toBe(true);
@@ -57,10 +62,25 @@ test("S3, a folder and the unit tests' bucket behave alike, and an error is not 
     for (let i = 0; i < 2; i++) await store.delete("x/y/4");
     expect(await pathsIn(store, "x/y", "2")).toEqual(["x/y/3", "x/y/5", "x/y/6"]);
   }
-  await expect(pathsIn(new FolderStore(join(temporaryDirectory(), "unmounted")), "x")).rejects.toThrow("ENOENT");
+  await expect(pathsIn(new FolderStore(join(temporaryDirectory(), "unmounted"), systemClock), "x")).rejects.toThrow(
+    "ENOENT",
+  );
   await expect(pathsIn(storeAt("s3://absent"), "x")).rejects.toThrow("NoSuchBucket");
   vi.stubEnv("AWS_SECRET_ACCESS_KEY", "wrong");
   await expect(storeAt("s3://acme").get("x")).rejects.toThrow("403");
+});
+
+test("a folder that hangs fails its requests until it responds again", async () => {
+  const [folder, clock] = [temporaryDirectory(), new ManualClock()];
+  execFileSync("mkfifo", [join(folder, "pipe")]);
+  const store = new FolderStore(folder, clock);
+  const put = () => store.put("object", Buffer.from("x"));
+  const results = Promise.all([store.get("pipe").catch(String), put().catch(String)]);
+  await clock.whenTimerIsSet(120_000);
+  clock.jump(120_000);
+  for (const result of await results) expect(result).toContain("has not responded");
+  await writeFile(join(folder, "pipe"), "");
+  await until(() => put().catch(() => false));
 });
 
 test("a single server outlasts an outage of the bucket and the loss of its directory, and verify finds damage", async () => {
@@ -110,7 +130,7 @@ test("three nodes with three shards lose their leader and then all disks", { tim
       const attempt = async (): Promise<string | false> => {
         const client = rest.with({ "x-corvo-namespace": namespace });
         await client.add("orders", { payload });
-        const { job_id, fence } = await client.take("orders", 600);
+        const { job_id, fence } = await client.take("orders", 30);
         const steps = [{ name: "charge", run: { result: "charged" } }];
         return (await client.post("steps", { updates: [{ job_id, fence, steps }] })).status === 200 && job_id;
       };
@@ -122,10 +142,13 @@ test("three nodes with three shards lose their leader and then all disks", { tim
   await runJobs(leader.rest);
   await leader.kill();
   await runJobs(others[0].rest);
-  const acknowledgedMs = Date.now();
-  await until(async () => (await listBackupPeriods(bucketAt(url))).some(({ toMs }) => toMs > acknowledgedMs), 1000);
+  const acknowledgedMs = Date.now() + 1000; // The cluster's clock can be slightly ahead.
+  await until(
+    async () => (await listBackupPeriods(bucketAt(url)).catch(() => [])).some(({ toMs }) => toMs > acknowledgedMs),
+    1000,
+  );
   await Promise.all(others.map((node) => node.kill()));
-  rmSync(join(leader.folder, "data"), { recursive: true });
+  rmSync(join(leader.folder, "data"), { recursive: true }); // This folder has the directories of all nodes.
   await expect(nodes[0].start()).rejects.toThrow();
   await expect.poll(() => nodes[0].process.lines.join("\n")).toContain("contains a backup");
 

@@ -90,13 +90,17 @@ export class LogHistory {
     return this.spans.at(-1);
   }
 
+  hasForgotten({ term }: TermSpan): boolean {
+    return term <= this.forgottenTerm;
+  }
+
   /**
    * Compares this log with a span of another one. A log that `contains` the span also has all entries before it. A span
    * of a forgotten term counts as contained. A log that `lacks` it has none or only a part of it, and one that `conflicts`
    * has other entries of the same term.
    */
   compare(span: TermSpan): "contains" | "lacks" | "conflicts" {
-    if (span.term <= this.forgottenTerm) return "contains";
+    if (this.hasForgotten(span)) return "contains";
     const own = this.spans.find(({ term }) => term === span.term);
     if (own === undefined) return "lacks";
     if (own.firstIndex !== span.firstIndex || own.checksum !== span.checksum) return "conflicts";

@@ -135,6 +135,7 @@ async function restore(session: Session, url: string, flags: Flags, dataDir?: st
       content_digest: restored.contentDigest,
       live_jobs: liveJobs,
       finished_jobs: finishedJobs,
+      damaged_records: restored.damagedRecords,
       queues,
       cluster_id: meta.clusterId,
       log_index: meta.index,

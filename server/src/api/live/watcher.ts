@@ -142,11 +142,8 @@ export class Watcher {
 
 /** Name of the leader. Empty: none is known. */
 function leaderOf({ membership, replica, options }: LiveDeps): string {
-  return membership === undefined
-    ? replica.serving || replica.frozen
-      ? options.nodeId
-      : ""
-    : (membership.leader?.name ?? "");
+  if (membership !== undefined) return membership.leader?.name ?? "";
+  return replica.serving || replica.frozen ? options.nodeId : "";
 }
 
 /** Joins parts to as few responses as their size permits. */

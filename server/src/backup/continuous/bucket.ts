@@ -26,7 +26,8 @@ export class Bucket {
     this.url = options.url;
     const folder = folderOf(options.url);
     setMaxListeners(0, this.closing.signal);
-    this.store = options.store ?? (folder ? new FolderStore(folder) : new S3Store(options, clock, this.closing.signal));
+    this.store =
+      options.store ?? (folder ? new FolderStore(folder, clock) : new S3Store(options, clock, this.closing.signal));
     this.hint = folder
       ? "check that the folder exists, and that this user can read and write it"
       : "check that the bucket exists, and check --backup-endpoint, AWS_REGION and your AWS credentials";

@@ -9,12 +9,13 @@ import type { BackgroundWork } from "../../util/idle.js";
 import { durationText } from "../../util/times.js";
 import { Bucket } from "./bucket.js";
 import { BackupError, HistoryDiffers } from "./errors.js";
-import { pruneOthers } from "./retention.js";
+import { pruneEarlier } from "./retention.js";
 import { Task } from "./task.js";
 import {
   type Claim,
   claimNext,
   claimPath,
+  hasBackup,
   historyOf,
   overlap,
   readTimelines,
@@ -38,6 +39,8 @@ export class ContinuousBackup implements BackgroundWork {
   private readonly watching: Task;
   private readonly upkeep: Task;
   private claim: Claim | undefined;
+  /** See `Claim.isStarting`. */
+  private isStarting = false;
   /** It is set when another server has taken this one's place, which is final. */
   private replaced: BackupError | undefined;
   private stopTimer: (() => void) | undefined;
@@ -85,15 +88,19 @@ export class ContinuousBackup implements BackgroundWork {
   /** Rejects if the disk was rolled back. A new or restored server also waits for its first bases. */
   private async startAlone(wasEmpty: boolean): Promise<void> {
     const { uploaders } = this;
+    this.isStarting = wasEmpty;
     const done = new AbortController();
     const uploaded = Promise.all(uploaders.map(({ log }) => log.run())).then(() => done.abort());
     await (wasEmpty ? uploaded : sleep(this.node.clock, startMsMax, done.signal));
     if (wasEmpty || (this.claim?.number ?? 0) > 1)
-      await Promise.all(uploaders.map(({ needsBase, base, log }) => needsBase && base.running?.then(() => log.run())));
+      await Promise.all(
+        uploaders.map(({ needsFirstBase, base, log }) => needsFirstBase && base.running?.then(() => log.run())),
+      );
     for (const { log, base } of uploaders) {
       const error = log.error ?? base.error;
       if (error && (wasEmpty || error instanceof HistoryDiffers)) throw error;
     }
+    this.isStarting = false;
   }
 
   /** Uploads the last changes. Call it when the server accepts no more requests. */
@@ -164,6 +171,10 @@ export class ContinuousBackup implements BackgroundWork {
       if (number > claim.number && this.isAlone && (await bucket.getJson<Claim>(claimPath(number))).isTakeover)
         throw this.stepDown(number);
     if (!numbers.includes(claim.number)) await bucket.putJson(claimPath(claim.number), claim, true);
+    if (claim.isStarting && !this.isStarting) {
+      await bucket.putJson(claimPath(claim.number), { ...claim, isStarting: false });
+      claim.isStarting = false;
+    }
   }
 
   private async findClaim(): Promise<Claim> {
@@ -180,6 +191,7 @@ export class ContinuousBackup implements BackgroundWork {
           shards: shards.length,
           createdMs: clock.nowMs(),
           isTakeover: false,
+          isStarting: this.isStarting,
         }));
     }
     if (!(await bucket.hasConditionalWrites()))
@@ -210,6 +222,12 @@ export class ContinuousBackup implements BackgroundWork {
         `another server is writing timeline ${other.claim.number} to ${this.bucket.url}`,
         "stop one of the two, or give it its own --backup-url",
       );
+    const newest = all.at(-1);
+    if (own !== undefined && newest !== undefined && newest !== own && (await hasBackup([newest])))
+      throw new BackupError(
+        `${this.bucket.url} has the newer timeline ${newest.claim.number}, so this data directory may be outdated`,
+        "restore that timeline, or give --backup-url a new prefix to continue with this directory",
+      );
   }
 
   private async pruneTimelines(): Promise<void> {
@@ -217,6 +235,6 @@ export class ContinuousBackup implements BackgroundWork {
     const claim = await this.currentClaim();
     await this.bucket.putJson(claimPath(claim.number), claim);
     const { all, own } = await this.readOwn();
-    if (own !== undefined) await pruneOthers(own, all, this.node.clock.nowMs(), this.options.retentionMs);
+    if (own !== undefined) await pruneEarlier(own, all, this.node.clock.nowMs(), this.options.retentionMs);
   }
 }

@@ -12,7 +12,7 @@ import { RestoreWarnings } from "../restore-warnings.js";
 import { Bucket } from "./bucket.js";
 import { BackupError } from "./errors.js";
 import { chooseTimeline, restoreTimeline } from "./restore-timeline.js";
-import { claimNext, readTimelines, silenceMs, type Timeline, timelineNumbers } from "./timelines.js";
+import { claimNext, hasBackup, readTimelines, silenceMs, type Timeline } from "./timelines.js";
 
 const pollMs = 2000;
 
@@ -31,19 +31,25 @@ export async function prepareEmptyDirectory(
   const close = (): void => bucket.close();
   signal.addEventListener("abort", close);
   try {
-    const hasBackup = (await timelineNumbers(bucket)).length > 0;
-    if (hasBackup && !backup.restoresIfEmpty)
+    const found = await readTimelines(bucket);
+    const needsRestore = async (timelines: readonly Timeline[]): Promise<boolean> => {
+      if (!(await hasBackup(timelines))) return false;
+      if (backup.restoresIfEmpty) return true;
       throw new BackupError(
         `the data directory is empty, but ${bucket.url} contains a backup`,
         `run corvo restore ${bucket.url} --data-dir ${options.dataDir}, or add --restore-if-empty on a single server; to start without that data, give --backup-url a new prefix`,
       );
+    };
+    await needsRestore(found); // Without the flag, this fails at once instead of after the wait.
     if (!(await bucket.hasConditionalWrites()) && backup.restoresIfEmpty)
       throw new BackupError(
         `${bucket.url} ignores conditional writes, so --restore-if-empty could start two servers from one backup`,
         "leave out --restore-if-empty, and use corvo restore when you need the backup",
       );
-    for (let isDone = !hasBackup; !isDone; )
-      isDone = await takeOver(bucket, await whenAbandoned(bucket, options, log, signal), options, log);
+    for (let isDone = found.length === 0; !isDone; ) {
+      const timelines = await whenAbandoned(bucket, options, log, signal);
+      isDone = !(await needsRestore(timelines)) || (await takeOver(bucket, timelines, options, log));
+    }
     return true;
   } finally {
     signal.removeEventListener("abort", close);
@@ -77,7 +83,7 @@ async function whenAbandoned(
     if (timelines.at(-1)?.isStopped) return timelines;
     if (activityOf(timelines) !== seen.activity) {
       seen = { activity: activityOf(timelines), sinceMs: clock.monotonicMs() };
-      log.warn("waiting to restore the backup until the previous server has stopped or has been silent for a minute");
+      log.warn("waiting until the backup's previous server has stopped or has been silent for a minute");
     } else if (clock.monotonicMs() - seen.sinceMs >= silenceMs) return timelines;
     await sleepOrAbort(clock, pollMs, signal);
   }
@@ -110,8 +116,8 @@ async function takeOver(
     const request = { nowMs: clock.nowMs(), logBackend, warnings, onProgress };
     const { clusterId, ...restored } = await restoreTimeline(timeline, join(directory, "data"), request);
     if (activityOf(await readTimelines(bucket)) !== activityOf(timelines)) return false;
-    if (!(await claimNext(bucket, timelines, { clusterId, shards, createdMs: clock.nowMs(), isTakeover: true })))
-      return false;
+    const claim = { clusterId, shards, createdMs: clock.nowMs(), isTakeover: true, isStarting: true };
+    if (!(await claimNext(bucket, timelines, claim))) return false;
     await writeSynced(join(directory, "ready"));
     for (const warning of [...restored.damagedObjects, ...warnings.sentences()]) log.warn(warning);
     log.info("restored the backup", {

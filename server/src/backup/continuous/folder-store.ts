@@ -3,15 +3,24 @@
 import { randomUUID } from "node:crypto";
 import { link, mkdir, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import type { Clock } from "@corvo/protocol";
 import { syncDirectory } from "../../util/files.js";
 import type { ListedObject, ObjectStore } from "../../util/object-store.js";
+import { withTimeLimit } from "./time-limit.js";
+
+const operationMsMax = 120_000;
+const hangs = "the folder has not responded for two minutes";
 
 const hasCode = (cause: unknown, code: string): boolean => (cause as NodeJS.ErrnoException).code === code;
 
 export class FolderStore implements ObjectStore {
   private last: Promise<unknown> = Promise.resolve();
+  private isBusy = false;
 
-  constructor(private readonly root: string) {}
+  constructor(
+    private readonly root: string,
+    private readonly clock: Clock,
+  ) {}
 
   put(path: string, bytes: Uint8Array, ifAbsent = false): Promise<boolean> {
     return this.inTurn(async () => {
@@ -62,7 +71,15 @@ export class FolderStore implements ObjectStore {
 
   /** Runs one operation at a time. A network volume that hangs would otherwise block the threads that sync the log. */
   private inTurn<T>(run: () => Promise<T>): Promise<T> {
-    const result = this.last.then(run);
+    const result = this.last.then(() => {
+      // An operation that has timed out still has its thread, so the next ones fail until it returns.
+      if (this.isBusy) throw new Error(hangs);
+      this.isBusy = true;
+      const running = run().finally(() => {
+        this.isBusy = false;
+      });
+      return withTimeLimit(running, this.clock, operationMsMax, hangs);
+    });
     this.last = result.catch(() => {});
     return result;
   }

@@ -2,11 +2,13 @@
 //
 //   TIMELINE/shard-N/bases/INDEX-TIME-PARTS-DAMAGED-ID   The manifest of a base, which is written after its parts.
 //   TIMELINE/shard-N/parts/ID-NUMBER                     A piece of a base, which has the format of a backup file.
-//   TIMELINE/shard-N/log/LAST-FIRST-TIME-DIGEST          Consecutive committed log entries.
+//   TIMELINE/shard-N/log/LAST-FIRST-TIME-RANDOM          Consecutive committed log entries.
 //   status/TIMELINE-shard-N                              How far the history reaches. It is rewritten regularly.
 //
 // A log object's name starts with its last index, so a listing can begin at the first object that contains a given entry.
-import { hash, subtle } from "node:crypto";
+// Its random end keeps two servers from overwriting each other's entries. A digest would let outsiders test guesses of the content.
+import { hash, randomBytes } from "node:crypto";
+import type { TermSpan } from "@corvo/raft";
 import type { LoggedEntry } from "@corvo/storage";
 import type { Bucket } from "./bucket.js";
 
@@ -35,6 +37,8 @@ export interface LogContent {
   entries: LoggedEntry[];
   /** The `digestOf` the entry before the first one, if it was known. */
   previous?: string;
+  /** Identifies the log up to the last entry, even to a node that has deleted these entries. */
+  span?: TermSpan;
   /** The engine's hash after the last entry, if it was known. */
   stateHash?: { low: number; high: number };
 }
@@ -42,6 +46,8 @@ export interface LogContent {
 /** The moment is the latest one that can be restored. Its index is 0 before the first base. */
 export interface Status extends Moment {
   writtenMs: number;
+  /** Identifies the uploaded log, as in `LogContent`, whose objects retention may have deleted. */
+  span?: TermSpan;
   /** Whether a single server has shut down after uploading everything. */
   isStopped: boolean;
   /** The newest base, and the size of the log since then. */
@@ -125,8 +131,7 @@ export class ShardHistory {
       bytes.set(data, at);
       at += data.length;
     }
-    const digest = Buffer.from(await subtle.digest("SHA-256", bytes)).toString("hex", 0, 8);
-    const name = `${sortable(entries.at(-1)!.index)}-${entries[0].index}-${timeMs}-${digest}`;
+    const name = `${sortable(entries.at(-1)!.index)}-${entries[0].index}-${timeMs}-${randomBytes(8).toString("hex")}`;
     await this.bucket.put(`${this.folder}/log/${name}`, bytes);
   }
 

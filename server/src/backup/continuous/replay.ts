@@ -60,6 +60,8 @@ export class Replay {
     private readonly objects: readonly LogObject[],
     /** The replay stops before the first entry after this time. */
     private readonly atMs: number,
+    /** The state at this index already belongs to that time, so the replay can do without damaged objects after it. */
+    private readonly indexMin: number,
   ) {
     this.reached = [base];
   }
@@ -76,6 +78,8 @@ export class Replay {
         continue;
       }
       const content = decodeLog(object, bytes);
+      const firstTimed = content.entries.find(hasCommands);
+      if (object.first > this.indexMin && firstTimed && this.isTooLate(firstTimed)) return;
       this.compare(object, content, nextFirst);
       for (const entry of content.entries)
         if (entry.index > engine.appliedIndex && !this.apply(engine, entry, object)) return;
@@ -87,14 +91,18 @@ export class Replay {
       }
       await afterObject(object.bytes);
     }
-    if (this.objects.some(({ index }) => index > engine.appliedIndex)) throw this.damage.at(-1);
+    if (engine.appliedIndex < this.indexMin) throw this.damage.at(-1);
+  }
+
+  private isTooLate({ data }: LoggedEntry): boolean {
+    return this.atMs !== Infinity && this.reader.read(data).logTimeMs > this.atMs;
   }
 
   /** Returns false instead of applying an entry that is too late. */
   private apply(engine: Engine, entry: LoggedEntry, { path }: LogObject): boolean {
     try {
       if (!hasCommands(entry)) engine.skip(entry.index, entry.term);
-      else if (this.atMs !== Infinity && this.reader.read(entry.data).logTimeMs > this.atMs) return false;
+      else if (this.isTooLate(entry)) return false;
       else engine.apply(entry.data, entry.index, entry.term);
       return true;
     } catch (cause) {

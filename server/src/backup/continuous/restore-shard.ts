@@ -52,8 +52,8 @@ export class ShardRestore {
         if (base === usable[0]) failure = gap;
         continue;
       }
-      const objects = this.objectsUntilTarget(base, log);
-      const replay = new Replay(history, base, objects, atMs);
+      const { objects, indexMin } = this.objectsUntilTarget(base, log);
+      const replay = new Replay(history, base, objects, atMs, indexMin);
       try {
         const restored = await this.restoreFrom(base, objects, replay);
         this.damage.push(...replay.damage);
@@ -93,15 +93,18 @@ export class ShardRestore {
     return missingLog(history, end.index + 1, last);
   }
 
-  private objectsUntilTarget(base: Base, log: readonly LogObject[]): LogObject[] {
+  private objectsUntilTarget(base: Base, log: readonly LogObject[]): { objects: LogObject[]; indexMin: number } {
     const { atMs, onWarning } = this.options;
     const end = endOfLog(base, log);
-    const last = [base, ...log].find(({ timeMs, index }) => timeMs >= atMs && index <= end.index) ?? end;
+    const moments = [base, ...log].filter(({ index }) => index <= end.index);
+    // An object that ends exactly at the target can be followed by more entries of that millisecond.
+    const enough = moments.find(({ timeMs }) => timeMs >= atMs) ?? end;
+    const last = moments.find(({ timeMs }) => timeMs > atMs) ?? end;
     if (log.some(({ first, timeMs }) => first > last.index && timeMs > 0 && timeMs < atMs))
       onWarning(
         `the server's clock was set back, so ${isoTime(atMs)} occurred twice; the first occurrence was restored`,
       );
-    return log.filter(({ first }) => first <= last.index);
+    return { objects: log.filter(({ first }) => first <= last.index), indexMin: enough.index };
   }
 
   private async restoreFrom(base: Base, objects: readonly LogObject[], replay: Replay): Promise<RestoredBackup> {

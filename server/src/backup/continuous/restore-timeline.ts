@@ -25,7 +25,7 @@ export interface TimelineRestore {
 export interface RestoredTimeline extends RestoredBackup {
   timeline: number;
   shards: number;
-  /** The time of the restored state, in Unix milliseconds. */
+  /** The time up to which every shard has all of its changes, in Unix milliseconds. */
   timeMs: number;
   /** The ID of the new cluster. */
   clusterId: string;
@@ -33,7 +33,7 @@ export interface RestoredTimeline extends RestoredBackup {
   damagedObjects: string[];
 }
 
-/** Returns the only timeline that has the moment, or by default the newest one that can be restored. */
+/** Returns the only timeline that has the moment, or by default the newest one whose server has accepted requests. */
 export async function chooseTimeline(
   bucket: Bucket,
   all: readonly Timeline[],
@@ -44,8 +44,15 @@ export async function chooseTimeline(
   const newest = usable.at(-1);
   if (newest === undefined) throw noBackup(bucket);
   if (atMs === undefined)
-    for (const { claim } of all.slice(all.indexOf(newest) + 1))
-      warnings.add(`timeline ${claim.number} is newer, but cannot be restored because its first base is not complete`);
+    for (const { claim } of all.slice(all.indexOf(newest) + 1)) {
+      const problem = `timeline ${claim.number} is the newest, but cannot be restored because it has no complete base`;
+      if (!claim.isStarting)
+        throw new BackupError(
+          problem,
+          `if its server is running, wait for the upload; to do without its changes, use corvo restore --timeline ${newest.claim.number}`,
+        );
+      warnings.add(`timeline ${claim.number} was skipped, because its server has not finished starting`);
+    }
   const candidates =
     atMs === undefined
       ? usable.filter((one) => one === newest || overlap(one, newest))
@@ -84,7 +91,7 @@ export async function restoreTimeline(
   const holdings: Holdings[] = [];
   const restored: RestoredBackup[] = [];
   const damagedObjects: string[] = [];
-  let timeMs = 0;
+  let timeMs = Infinity;
   // Shard 0 comes last, because it must learn which namespaces the others have.
   for (let shard = shards - 1; shard >= 0; shard--) {
     const directory = shards === 1 ? root : directoryOfShard(root, shard);
@@ -113,7 +120,7 @@ export async function restoreTimeline(
       throw cause instanceof ObjectDamaged ? await withLatestTime(cause, timeline, restore.timeMs) : cause;
     });
     damagedObjects.push(...restore.damage.map(({ message }) => message));
-    timeMs = Math.max(timeMs, restore.timeMs);
+    timeMs = Math.min(timeMs, restore.timeMs);
   }
   if (shards > 1) await noteShards(root, shards);
   return { ...together(restored), timeline: number, shards, timeMs, clusterId, damagedObjects };

@@ -37,22 +37,23 @@ export async function pruneShard(history: ShardHistory, nowMs: number, retention
 }
 
 /**
- * Applies retention to the other timelines, whose servers are gone. One is deleted entirely when it has been silent, and `own`
- * has had complete bases, for the whole retention period.
+ * Applies retention to the earlier timelines. One is deleted entirely when `own` has had complete bases that are newer than its
+ * last write for the whole retention period. Later timelines are never touched, because `own` may be an outdated directory that
+ * someone has started by mistake.
  */
-export async function pruneOthers(
+export async function pruneEarlier(
   own: Timeline,
   all: readonly Timeline[],
   nowMs: number,
   retentionMs: number,
 ): Promise<void> {
-  const others = all.filter((one) => one !== own);
+  const others = all.filter(({ claim }) => claim.number < own.claim.number);
   if (others.length === 0) return;
   const startMs = nowMs - retentionMs;
   const bases = await Promise.all(own.shards.map(completeBases));
-  const coversPeriod = bases.every((ofShard) => ofShard.some(({ timeMs }) => timeMs <= startMs));
   for (const other of others) {
-    if (coversPeriod && other.writtenMs < startMs) await deleteTimeline(other);
+    const replacesOther = ({ timeMs }: Base): boolean => other.writtenMs <= timeMs && timeMs <= startMs;
+    if (bases.every((ofShard) => ofShard.some(replacesOther))) await deleteTimeline(other);
     else if (!overlap(own, other)) for (const shard of other.shards) await pruneShard(shard, nowMs, retentionMs);
   }
 }

@@ -4,8 +4,10 @@ import { subtle } from "node:crypto";
 import { type Clock, sleepOrAbort } from "@corvo/protocol";
 import type { BucketOptions } from "../../config/backup-flags.js";
 import { type ListedObject, type ObjectStore, objectBytesLimit } from "../../util/object-store.js";
+import { withTimeLimit } from "./time-limit.js";
 
 const attemptsMax = 3;
+const credentialsMsMax = 20_000;
 /** A transfer has ten seconds, and one more for every 128 KB. */
 const timeoutMsFor = (bytes: number): number => 10_000 + bytes / 128;
 
@@ -119,9 +121,19 @@ export class S3Store implements ObjectStore {
     }
   }
 
+  private async credentials() {
+    const { credentials } = await this.libraries;
+    try {
+      return await withTimeLimit(credentials(), this.clock, credentialsMsMax, "finding the AWS credentials timed out");
+    } catch (cause) {
+      this.loaded = undefined; // The same provider would wait for the same request again.
+      throw cause;
+    }
+  }
+
   private async sendOnce(request: S3Request): Promise<S3Response> {
-    const { AwsV4Signer, credentials } = await this.libraries;
-    const signer = new AwsV4Signer({ ...request, ...(await credentials()), service: "s3", region: this.region });
+    const { AwsV4Signer } = await this.libraries;
+    const signer = new AwsV4Signer({ ...request, ...(await this.credentials()), service: "s3", region: this.region });
     const { url, headers } = await signer.sign();
     this.signal.throwIfAborted();
     const attempt = new AbortController();

@@ -11,6 +11,11 @@ export interface Claim {
   createdMs: number;
   /** Whether `--restore-if-empty` made this claim. Single servers on earlier timelines then stop accepting writes. */
   isTakeover: boolean;
+  /**
+   * It is true while a single server that began with an empty directory waits for its first bases. That server has accepted no
+   * requests, so nothing is lost with the timeline if it dies.
+   */
+  isStarting: boolean;
   /** The `writtenMs` of each earlier timeline at the time of this claim, by number. */
   earlier: Record<number, number>;
 }
@@ -87,6 +92,12 @@ export async function hasBases({ shards, statuses }: Timeline): Promise<boolean>
   return true;
 }
 
+/** Reports whether any of the timelines has data, or should have. */
+export async function hasBackup(timelines: readonly Timeline[]): Promise<boolean> {
+  for (const one of timelines) if (!one.claim.isStarting || (await hasBases(one))) return true;
+  return false;
+}
+
 /** Returns the periods in which all shards can be restored. */
 export async function periodsOf({ shards, statuses }: Timeline): Promise<Period[]> {
   let common: Period[] = [{ fromMs: 0, toMs: Infinity }];
@@ -100,4 +111,7 @@ export async function periodsOf({ shards, statuses }: Timeline): Promise<Period[
 }
 
 export const noBackup = ({ url }: Bucket): BackupError =>
-  new BackupError(`${url} contains no complete backup`, "use the same URL as the server's --backup-url");
+  new BackupError(
+    `${url} contains no complete backup`,
+    "use the same URL as the server's --backup-url; if that server was lost before it had uploaded a base, start a new one with a new prefix",
+  );

@@ -11,13 +11,15 @@ export async function uploadBase(
   history: ShardHistory,
   objectBytes: number,
   nowMs: () => number,
-): Promise<Base> {
+): Promise<{ base: Base; omitsRepairable: boolean }> {
   const { bucket } = history;
-  const base: Base = { id: `${nowMs()}.${randomBytes(4).toString("hex")}`, index: 0, timeMs: 0, parts: 0, damaged: 0 };
-  const backup = shard.beginBackup({ nowMs: nowMs(), serverVersion }, () => base.damaged++);
+  const startMs = nowMs();
+  const base: Base = { id: `${startMs}.${randomBytes(4).toString("hex")}`, index: 0, timeMs: 0, parts: 0, damaged: 0 };
+  const backup = shard.beginBackup({ nowMs: startMs, serverVersion }, () => base.damaged++);
   try {
     let piece = await backup.next();
-    base.timeMs = nowMs(); // The snapshot exists now, so none of its entries is later than this.
+    // The base has the time at which its snapshot began, because it lacks what was applied while that was written.
+    base.timeMs = Math.max(startMs, shard.snapshotter.cutLogTimeMs);
     const buffer = Buffer.allocUnsafe(objectBytes);
     while (piece !== undefined) {
       let length = 0;
@@ -35,7 +37,7 @@ export async function uploadBase(
     await backup.close();
   }
   await bucket.putJson(history.manifestPath(base), { serverVersion });
-  return base;
+  return { base, omitsRepairable: backup.omitsRepairable() };
 }
 
 async function indexOf(firstPart: Uint8Array): Promise<number> {

@@ -4,6 +4,7 @@
 // Entries are read back from the log on disk, so no request waits for the bucket and nothing piles up in memory. Only committed
 // entries are uploaded. They are the same on every node, so it does no harm if a former leader is still uploading.
 import { type Clock, EntryReader, Verb } from "@corvo/protocol";
+import type { TermSpan } from "@corvo/raft";
 import { LogDamaged, type LoggedEntry } from "@corvo/storage";
 import type { BackupOptions } from "../../config/backup-flags.js";
 import type { Shard } from "../../shards/shard.js";
@@ -91,6 +92,11 @@ export class Uploader {
     return this.position?.needsBaseFrom !== undefined;
   }
 
+  /** Whether the bucket is known to have no base of this shard at all. */
+  get needsFirstBase(): boolean {
+    return this.needsBase && this.position?.base === undefined;
+  }
+
   private get isCurrent(): boolean {
     return !this.needsBase && this.position?.uploaded.index === this.deps.shard.replica.engine.appliedIndex;
   }
@@ -159,7 +165,7 @@ export class Uploader {
 
   /** Finds out where the bucket's history ends. Throws `HistoryDiffers` if this node's log does not continue it. */
   private async locate(): Promise<Position> {
-    const { raft, replica, snapshotter } = this.deps.shard;
+    const { raft, replica, snapshotter, membership } = this.deps.shard;
     const history = await this.deps.history();
     const { term } = raft;
     if (this.position?.term === term) return this.position;
@@ -170,12 +176,18 @@ export class Uploader {
     const log = await history.log(start.index);
     const end = endOfLog(start, log);
     const highest = log.reduce((most, { index }) => Math.max(most, index), Math.max(end.index, base?.index ?? 0));
-    if (this.leads && highest > replica.engine.appliedIndex) throw new HistoryDiffers(highest);
+    const mayBeBehind = membership?.hasPeers && !this.leads;
+    if (!mayBeBehind && highest > replica.engine.appliedIndex) throw new HistoryDiffers(highest);
     const last = log.find(({ index }) => index === end.index);
-    const content = last && (await history.bucket.get(last.path).catch(ignoreDamage));
-    const digest = content && digestOf(decodeLog(last, content).entries.at(-1)!);
-    if (digest !== undefined && digest !== ((await this.ownDigest(end.index)) ?? digest))
-      throw new HistoryDiffers(end.index);
+    const bytes = last && (await history.bucket.get(last.path).catch(ignoreDamage));
+    const content = bytes && decodeLog(last, bytes);
+    const digest = content && digestOf(content.entries.at(-1)!);
+    const ownDigest = digest && (await this.ownDigest(end.index));
+    if (ownDigest !== undefined && ownDigest !== digest) throw new HistoryDiffers(end.index);
+    for (const span of [status?.span, content?.span]) {
+      if (span === undefined || (ownDigest !== undefined && span.lastIndex <= end.index)) continue;
+      if (!mayBeBehind || span.lastIndex <= replica.engine.appliedIndex) this.assertHasApplied(span);
+    }
     const position = {
       term,
       history,
@@ -190,6 +202,19 @@ export class Uploader {
     if (base !== undefined) this.safeMs = end.timeMs;
     this.statusDueMs = 0;
     return (this.position = position);
+  }
+
+  private assertHasApplied(span: TermSpan): void {
+    const { raft, replica, membership } = this.deps.shard;
+    const own = raft.summaryThrough(replica.engine.appliedIndex);
+    // A cluster's node forgets its terms when it gets a copy. A single server does so only after hundreds of starts without an
+    // upload, which is what happens when a supervisor keeps restarting it after this very error.
+    const isUnknown = own.hasForgotten(span) && !membership?.hasPeers;
+    if (isUnknown || own.compare(span) !== "contains") throw new HistoryDiffers(span.lastIndex);
+  }
+
+  private spanThrough(index: number): TermSpan | undefined {
+    return this.deps.shard.raft.summaryThrough(index).newest;
   }
 
   private async ownDigest(index: number): Promise<string | undefined> {
@@ -259,9 +284,10 @@ export class Uploader {
     // The name has the time from the log. A leader that has been replaced without knowing it would claim too much otherwise.
     const timed = content.entries.findLast(hasCommands);
     const timeMs = timed ? this.reader.read(timed.data).logTimeMs : 0;
-    await position.history.putLog({ ...content, previous: position.uploaded.digest }, timeMs);
-    for (const { data } of content.entries) position.logBytes += data.length;
     const last = content.entries.at(-1)!;
+    const span = this.spanThrough(last.index);
+    await position.history.putLog({ ...content, span, previous: position.uploaded.digest }, timeMs);
+    for (const { data } of content.entries) position.logBytes += data.length;
     this.reach(position, {
       index: last.index,
       timeMs: untilMs ?? Math.max(timeMs, position.uploaded.timeMs),
@@ -277,9 +303,11 @@ export class Uploader {
     this.safeMs = timeMs;
   }
 
-  private async writeStatus({ history, restorable, base, logBytes }: Position, isStopped = false): Promise<void> {
+  private async writeStatus(position: Position, isStopped = false): Promise<void> {
+    const { history, uploaded, restorable, base, logBytes } = position;
+    const span = this.spanThrough(uploaded.index);
     const { clock } = this.deps;
-    const status: Status = { ...restorable, base, logBytes, isStopped, writtenMs: clock.nowMs() };
+    const status: Status = { ...restorable, span, base, logBytes, isStopped, writtenMs: clock.nowMs() };
     await history.bucket.putJson(history.statusPath, status);
     // A base that was finished meanwhile belongs in the status at once.
     if (base === this.position?.base) this.statusDueMs = clock.monotonicMs() + statusIntervalMs;
@@ -290,14 +318,17 @@ export class Uploader {
     if (position === undefined) return;
     const { shard, options } = this.deps;
     const { logBytes } = position;
-    const base = await uploadBase(shard, position.history, options.objectBytes, () => this.nowMs());
+    const { base, omitsRepairable } = await uploadBase(shard, position.history, options.objectBytes, () =>
+      this.nowMs(),
+    );
     position.base = base;
     position.logBytes -= logBytes;
     if (base.index >= (position.needsBaseFrom ?? 0)) position.needsBaseFrom = undefined;
     this.reach(position, position.uploaded);
     this.statusDueMs = 0;
     shard.log.info("uploaded a base for the continuous backup", { log_index: base.index, objects: base.parts });
-    await this.deps.onBase();
+    // As with a backup file, a base does not count as the last backup while a better one is possible.
+    if (!omitsRepairable) await this.deps.onBase();
   }
 
   /** Applies retention, and asks for a new base if someone has deleted an object that the latest state needs. */
