@@ -203,7 +203,10 @@ async function startWithTls() {
     const renewed = authority.sign("server", days);
     for (const file of ["cert", "key"] as const) cpSync(renewed[file], files[file]);
   };
-  const loseBackupFolder = () => renameSync(backupFolder, join(temporaryDirectory(), "lost"));
+  const loseBackupFolder = (): void => {
+    renameSync(backupFolder, join(temporaryDirectory(), "lost"));
+    writeFileSync(backupFolder, ""); // An upload that has already begun would create the folder again.
+  };
   return { port, ca, renew, loseBackupFolder };
 }
 

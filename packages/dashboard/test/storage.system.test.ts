@@ -40,12 +40,13 @@ it("leads from the disk usage to the largest queue, and asks before a shorter re
   expect(faults).toEqual([]);
 });
 
-it("leads from the overview to a disk that will be full tomorrow, and names a lost job", async () => {
+it("leads from the overview to a disk that will be full tomorrow, a lost job and a failing backup", async () => {
   pretendSmallDisk();
   const earlier = await serve();
   await fillDisk(earlier);
   await earlier.stop();
-  const { url, rest, dir, idle } = await serveInRealTime({}, earlier.dir);
+  const backup = { "backup-url": `file://${earlier.dir}-unmounted`, "backup-key": "ab".repeat(32) };
+  const { url, rest, dir, idle } = await serveInRealTime(backup, earlier.dir);
   const lost = await rest.add("mail", { payload: "<lost>" });
   await rest.post(`jobs/${lost}/cancel`);
   await idle();
@@ -56,10 +57,12 @@ it("leads from the overview to a disk that will be full tomorrow, and names a lo
   const { page, faults } = await open(`${url}/ui/`);
   const problems = page.getByRole("list", { name: "Problems that need attention" });
   await problems.getByRole("link", { name: "View damage" }).waitFor();
+  await problems.getByText("continuous backup: cannot access").waitFor();
   await problems.getByRole("link", { name: "View forecast" }).click();
   const health = page.getByRole("region", { name: "Forecast and archive check" });
   await health.getByText("will be full in about").waitFor();
   await health.getByText(lost).waitFor();
+  await page.getByText("failing", { exact: true }).waitFor();
   await expectAccessible(page);
 
   await page.goto(`${url}/ui/jobs?q=${encodeURIComponent('payload~"lost"')}`);
