@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { ManualClock } from "@corvo/protocol";
 import type { BucketRestore } from "../src/backup/continuous/commands.js";
-import type { BackupOptions } from "../src/config/backup-flags.js";
+import type { BackupOptions, BucketOptions } from "../src/config/backup-flags.js";
 import { listBackupPeriods, RestoreWarnings, restoreFromBucket } from "../src/index.js";
 import type { ListedObject, ObjectStore } from "../src/util/object-store.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
@@ -60,7 +60,7 @@ export class TestBucket implements ObjectStore {
     return Object.assign(new TestBucket(this.clock), { objects: new Map(this.objects) });
   }
 
-  get options() {
+  get options(): BucketOptions {
     const keys = this.keys.map((key) => Buffer.from(key, "hex"));
     return { url: "s3://test", endpoint: "", region: "", keys, store: this };
   }
