@@ -43,7 +43,7 @@ export const parts = {
   backup: {
     about: "three real nodes under load lose their leader and then all disks, and are restored from SeaweedFS",
     files: /^conformance\/test\/cluster\/continuous-backup\.proof\./,
-    secondsMin: 1, // It measures the loss in real time, so there is no short form.
+    longOnly: true, // It measures the loss in real time.
   },
   kills: {
     about: "a real server killed with -9 at random moments and at every failpoint",
