@@ -2,8 +2,10 @@
 
 import type { BulkCommand, BulkTaskRecord, BulkWord, Command, CommandOf, Outcome } from "./command.js";
 import { mayRetryAlone } from "./continuation.js";
+import { undosAllowRetry } from "./rollback.js";
 import type { State } from "./state.js";
 import { needsFromStep } from "./steps.js";
+import { ended } from "./workflows.js";
 
 type Run = (single: Command) => Outcome;
 
@@ -44,7 +46,8 @@ function doOne(state: State, action: Parameters<typeof single>[0], jobId: string
   const job = state.jobs.get(jobId);
   if (action.action === "retry" && (job?.state === "active" || job?.state === "held")) return "wrong_state";
   const mayRestart = action.action === "retry" || (action.action === "requeue" && job?.state === "dead");
-  const needsChoice = mayRestart && job !== undefined && needsFromStep(job) && mayRetryAlone(state, job);
+  const cannotContinue = job !== undefined && (needsFromStep(job) || (ended(job) && !undosAllowRetry(job, {})));
+  const needsChoice = mayRestart && cannotContinue && mayRetryAlone(state, job);
   const word = wordOf(run(single(action, jobId)), state.jobs.has(jobId));
   return word === "wrong_state" && needsChoice ? "needs_from_step" : word;
 }
