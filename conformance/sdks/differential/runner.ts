@@ -7,7 +7,7 @@ import type { Patch } from "../plants.js";
 import { startDriver } from "../suite.js";
 import type { History } from "./history.js";
 import { allNodes, childrenOf, type Node, ownNodes, queue, type Scenario, type Wait } from "./programs.js";
-import { type Delivery, type ListedJob, type Operate, rootPayload, Trial } from "./trial.js";
+import { type Delivery, findHiddenError, type ListedJob, type Operate, rootPayload, Trial } from "./trial.js";
 import { judge, planned, type Verdict } from "./verdict.js";
 
 export interface Outcome {
@@ -303,6 +303,7 @@ async function helperOutcome(
     outcome: string;
     result?: unknown;
     error?: string;
+    stepErrors?: Record<string, string>;
     output?: OutputEntry[];
   };
   board.check();
@@ -312,6 +313,7 @@ async function helperOutcome(
     state: worked.outcome === "complete" ? "completed" : "dead",
     result: worked.result,
     error: worked.error,
+    hiddenError: findHiddenError([worked.stepErrors?.["~rollback"] ?? "", worked.error ?? ""]),
   };
   readOutput(worked.output ?? [], history);
   return {

@@ -307,10 +307,15 @@ export class Trial {
   }
 }
 
+/** Returns the error about changed code among a job's errors, if the last one is a lost lease or a failed undo. */
+export function findHiddenError(errors: string[]): string | undefined {
+  if (!/lease expired|~undo/.test(errors.at(-1) ?? "")) return undefined;
+  return errors.findLast((error) => error.includes("STEP_CHANGED"));
+}
+
 function finished(job: ListedJob | undefined): FinishedJob | undefined {
   if (!job || !finalStates.includes(job.state)) return undefined;
   const error = job.state === "completed" ? undefined : job.errors?.at(-1)?.error;
-  const earlier = job.state === "dead" && /lease expired|~undo/.test(error ?? "") ? job.errors : [];
-  const hiddenError = earlier?.findLast((one) => one.error.includes("STEP_CHANGED"))?.error;
+  const hiddenError = job.state === "dead" ? findHiddenError(job.errors?.map((one) => one.error) ?? []) : undefined;
   return { id: job.id, state: job.state as FinishedJob["state"], result: job.result, error, hiddenError };
 }

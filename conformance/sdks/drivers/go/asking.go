@@ -65,5 +65,9 @@ func (d *driver) workInHelper(raw json.RawMessage) (any, error) {
 	d.addAskingHandler(worker, "helper", a.Queue)
 	done := corvotest.WorkWith(t, worker, payload(a.Queue, a.Payload), script, a.Options.list()...)
 	message := cmp.Or(done.Err, errors.New("")).Error()
-	return clean(object{"outcome": done.Outcome, "result": done.Result, "error": message, "output": encoded(done.Output)}), nil
+	stepErrors := object{}
+	for _, step := range done.Steps {
+		stepErrors[step.Name] = step.Error
+	}
+	return clean(object{"outcome": done.Outcome, "result": done.Result, "error": message, "stepErrors": stepErrors, "output": encoded(done.Output)}), nil
 }

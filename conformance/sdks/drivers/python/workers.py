@@ -127,8 +127,13 @@ def verbs(
         job = handler("helper", {"queue": args["queue"], "ask": True})
         given = options(args["options"])
         worked = await corvo.testing.work(job, args["payload"], signals=args["signals"], children=children, **given)
-        output = [view(entry) for entry in worked.output]
-        return {"outcome": worked.outcome, "result": worked.result, "error": str(worked.error or ""), "output": output}
+        return {
+            "outcome": worked.outcome,
+            "result": worked.result,
+            "error": str(worked.error or ""),
+            "stepErrors": {name: step.error for name, step in worked.steps.items()},
+            "output": [view(entry) for entry in worked.output],
+        }
 
     async def watch(name: str, worker: corvo.Worker) -> None:
         error = {}

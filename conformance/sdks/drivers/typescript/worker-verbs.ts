@@ -94,7 +94,8 @@ export function workerVerbs(say: (line: object) => void): Record<string, (args: 
         children: Object.fromEntries(outcomes),
       });
       const { outcome, result, error, output } = worked;
-      return { outcome, result, error: (error as Error | undefined)?.message, output };
+      const stepErrors = Object.fromEntries(worked.steps.map((step) => [step.name, step.error]));
+      return { outcome, result, error: (error as Error | undefined)?.message, stepErrors, output };
     },
     work({ worker: name, options, handlers, ...args }) {
       const onEvent = ({ type, ...more }: WorkerEvent): void =>
