@@ -74,7 +74,7 @@ def filter_failure(context, failure, case, response):
         return False  # the document gives no range, because the number of shards depends on a flag
     if error["code"].endswith("_ERROR") and error["code"] not in ("PARSE_ERROR", "VALIDATION_ERROR") and STATE.search(error["error"]):
         return False
-    if case.path.endswith("/retry-preview") and ("cannot be combined" in error["error"] or "no effect by itself" in error["error"]):
+    if case.path.endswith("/retry-preview") and "cannot be combined" in error["error"]:
         return False  # OpenAPI cannot say that two query parameters exclude each other
     if error.get("reason") == "WRONG_STATE":
         return False  # no schema can describe the state of a job

@@ -155,7 +155,7 @@ function isAccepted({ template }: Described, { status, json }: Answer): boolean 
   if (status === 401 || status === 403) return /^\/api\/v1\/auth\/(session|provider)/.test(template);
   if (status !== 400) return status < 500;
   // OpenAPI cannot say that two query parameters exclude each other.
-  if (template.endsWith("/retry-preview") && /cannot be combined|no effect by itself/.test(json.error)) return true;
+  if (template.endsWith("/retry-preview") && /cannot be combined/.test(json.error)) return true;
   return errorsOfValidRequests.some((pattern) => pattern.test(`${json.code} ${json.error}`));
 }
 

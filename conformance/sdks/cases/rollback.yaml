@@ -140,6 +140,27 @@
     - *refunded
     - *dead
 
+- name: a rollback waits for the undo of a grandchild, although the job between them has no undo
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - { queue: =child, program: [{ step: pack, undo: [{ wait: recall }] }, { waitFor: never }] }
+          - queue: =middle
+            program: [{ start: parcel, queue: =child, payload: 1 }, { step: label, attempts: 1, program: [{ wait: label }] }]
+          - { queue: =q, program: [*charge, { call: order, queue: =middle, payload: 1 }] }
+    - *enqueue
+    - event: { event: ran, step: pack }
+    - { event: { event: waiting, label: label }, as: label }
+    - finish: { run: $label.run, outcome: { throw: no labels } }
+    - event: { event: undid, step: pack }
+    - *recalls
+    - *suspended
+    - *nothingElseUndone
+    - *recalled
+    - *refunded
+    - *dead
+
 - name: a rollback runs an undo that new code has added, and names one that it has removed
   steps:
     - work: { worker: =w, handlers: [{ queue: =q, ask: true }] }

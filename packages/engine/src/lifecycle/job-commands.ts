@@ -168,6 +168,8 @@ export interface RetryOptions {
   readonly fromStart: boolean;
   readonly keepSteps: boolean;
   readonly force?: boolean;
+  /** Set if the job returns only because its parent needs it to roll back. It then repeats no step. */
+  readonly rollsBack?: boolean;
 }
 
 /** Returns which steps a retry asks to repeat. Other commands have the defaults. */

@@ -4,7 +4,7 @@ import type { StepWrite } from "./command.js";
 import { reopenStep } from "./continuation.js";
 import { endHold, isBudgetHold } from "./holds.js";
 import { cancelJob } from "./operator-verbs.js";
-import { rollBackCancelled, rollbackOf, stepsToUndo, stopChildren } from "./rollback.js";
+import { hasUndosLeft, rollBackCancelled, rollbackOf, stepsToUndo, stopChildren } from "./rollback.js";
 import type { Job, State } from "./state.js";
 import { suspend } from "./step-verbs.js";
 import {
@@ -71,7 +71,7 @@ export function requestCancellation(
 ): void {
   const hasFailed = job.holds.some(({ kind }) => kind === "failed_sequence") && job.holds.every(allowsCancel);
   if (job.cancellation && !force) {
-    const hasUndos = stepsToUndo(job).length > 0;
+    const hasUndos = rollbackOf(job) ? hasUndosLeft(job) : stepsToUndo(job).length > 0;
     if (rollbackOf(job) ? hasUndos || !hasFailed : !isOverBudget || isAboutToReceive(job)) return;
     if (hasUndos) {
       noteInterruption(job);
@@ -273,7 +273,7 @@ export function awaitUndoingChildren(state: State, job: Job): "suspended" | { er
 /** Reports whether a job whose handler has failed for good ends as cancelled, and not as dead. */
 export function failsAsCancelled(job: Job): boolean {
   if (rollbackOf(job))
-    return !job.rollbackError && stepsToUndo(job).length === 0 && !job.steps.some((one) => one.childUndoUnfinished);
+    return !job.rollbackError && !hasUndosLeft(job) && !job.steps.some((one) => one.childUndoUnfinished);
   if (!hasReceivedCancellation(job)) return false;
   const later = undoingSteps(job);
   if (handledAt(job) < Infinity && later.length === 0) return false;

@@ -71,7 +71,8 @@ function continueChild(state: State, parent: Job, call: Step, child: Job): void 
     blocksRollback: hasSkippedUndos && !call.detached,
   };
   const cancel = () => cancelWithJob(state, parent, Object.assign(call, undos));
-  const retry = () => retryFinishedJob(state, child, { verb: "retry", jobId: child.id });
+  const retry = (rollsBack = false) =>
+    retryFinishedJob(state, child, { verb: "retry", jobId: child.id, keepSteps: rollsBack }, rollsBack);
   if (child.state === "completed") {
     finishStep(state, parent, call, { result: child.result, ...undos });
     call.childHasUndos = !call.detached && stepsToUndo(child).length > 0;
@@ -80,9 +81,9 @@ function continueChild(state: State, parent: Job, call: Step, child: Job): void 
     const wasUndoing = continuesUndoing(child, {});
     const failure = { errorReason: "CHILD_UNDO_FAILED", childUndoUnfinished: true, blocksRollback: true };
     if (call.detached || !(wasUndoing || hasSkippedUndos)) cancel();
-    else if (call.onlyChecksChild || retry().kind === "refused")
+    else if (call.onlyChecksChild || retry(!wasUndoing).kind === "refused")
       finishStep(state, parent, call, { state: "failed", ...failure });
-    else if (!wasUndoing) addRollback(state, child);
+    else if (!wasUndoing) addRollback(state, child, undefined, true);
   } else {
     const outcome = retry();
     const errorReason = outcome === deadlock && unfinishedUndos(child).length === 0 ? "DEADLOCK" : "CHILD_DEAD";
@@ -101,7 +102,7 @@ function keepDelay(state: State, child: Job): void {
   child.expireMs &&= dueMs + child.expireAfterMs!;
 }
 
-function originOf(state: State, child: Job): [Job, Step] | undefined {
+export function originOf(state: State, child: Job): [Job, Step] | undefined {
   const parent = state.jobs.get(child.parentId);
   const call = parent?.steps.find(({ childJobId }) => childJobId === child.id);
   return parent && call && !ended(parent) ? [parent, call] : undefined;

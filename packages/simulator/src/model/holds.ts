@@ -4,7 +4,7 @@ import { ancestorTotalsToChange, payersOf } from "./ancestors.js";
 import { exceededBy, stillOverBudget } from "./budgets.js";
 import type { CommandOf, Outcome } from "./command.js";
 import { joinLimits, unknownLimit } from "./limits.js";
-import { rollbackOf, stepsToUndo, undosAllowRetry } from "./rollback.js";
+import { hasUndosLeft, rollbackOf, stepsToUndo, undosAllowRetry } from "./rollback.js";
 import type { Handlers, Job, State } from "./state.js";
 import {
   findStep,
@@ -216,7 +216,7 @@ function revise(state: State, job: Job, decided: Hold, command: CommandOf<"revis
   if (!payload && !checkpoint && !note) return { kind: "refused", code: "invalid_argument", reason: "REQUIRED" };
   const refusal = releaseRefusal(state, job, decided);
   if (refusal) return refusal;
-  const hasRolledBack = rollbackOf(job) && (fromStep || command.fromStart) && stepsToUndo(job).length === 0;
+  const hasRolledBack = rollbackOf(job) && (fromStep || command.fromStart) && !hasUndosLeft(job);
   if (job.cancellation && !hasRolledBack && (payload || checkpoint || fromStep || command.fromStart))
     return refused("WRONG_STATE");
   if (fromStep && !findStep(job, fromStep)) return refused("NOT_FOUND");
@@ -227,7 +227,8 @@ function revise(state: State, job: Job, decided: Hold, command: CommandOf<"revis
     return { kind: "refused", code: "invalid_argument", reason: "REQUIRED" };
   const from = findStep(job, fromStep ?? "");
   const kept = job.steps.filter((step) => step !== from && !(from && follows(step, from)));
-  if (stepsToUndo(job).some((step) => command.fromStart || !kept.includes(step))) return refused("WRONG_STATE");
+  const withUndos = [...stepsToUndo(job), ...job.steps.filter((step) => step.blocksRollback)];
+  if (withUndos.some((step) => command.fromStart || !kept.includes(step))) return refused("WRONG_STATE");
   const usesOldInput = kept.some(
     (step) =>
       isCall(step) && (step.state === "open" || isUnhandledFailure(job, step) || state.totals.get(job)?.hasApproval),

@@ -77,7 +77,7 @@ function jobVerb(state: State, command: CommandOf<PlainVerb>): Outcome {
   return retryFinishedJob(state, job, command);
 }
 
-export function retryFinishedJob(state: State, job: Job, command: CommandOf<PlainVerb>): Outcome {
+export function retryFinishedJob(state: State, job: Job, command: CommandOf<PlainVerb>, rollsBack = false): Outcome {
   const holder = state.holder(job.lock);
   if (holder && holder !== job.id)
     return { kind: "refused", code: "already_exists", reason: "ALREADY_EXISTS", message: undefined };
@@ -95,7 +95,7 @@ export function retryFinishedJob(state: State, job: Job, command: CommandOf<Plai
   joinLimits(state, job);
   joinFamily(state, job, job.endedMs);
   const before = { state: job.state, steps: job.steps };
-  const risks = rewindSteps(state, job, command);
+  const risks = rewindSteps(state, job, { ...command, rollsBack });
   const repetition = repetitionHold(state, job, before, risks);
   if (repetition) state.endings.push(() => hold(state, job, repetition));
   const status = steps[command.verb](state, job);

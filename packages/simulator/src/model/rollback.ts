@@ -69,13 +69,21 @@ export function rollbackAckRefusal(job: Job): Outcome | undefined {
 
 /** Starts a running job's rollback if it needs one, and reports whether it did. A cancelled job has no `error`. */
 export function startRollback(state: State, job: Job, error?: string): boolean {
-  if (rollbackOf(job) || stepsToUndo(job).length === 0) return false;
+  const isBetweenUndos = hasCallerWithUndo(state, job) && callsThatMayRollBack(state, job).length > 0;
+  if (rollbackOf(job) || (stepsToUndo(job).length === 0 && !isBetweenUndos)) return false;
   job.resumes = true;
   addRollback(state, job, error);
   return true;
 }
 
-export function addRollback(state: State, job: Job, error?: string): void {
+export function callsThatMayRollBack(state: State, job: Job): Step[] {
+  return inOrderOfChange(job.steps).filter((step) => {
+    const child = isOpen(step) && endsWithChild(step) && state.jobs.get(step.childJobId);
+    return child && !ended(child) && (child.hadUndo || child.steps.some(endsWithChild));
+  });
+}
+
+export function addRollback(state: State, job: Job, error?: string, isRetry = false): void {
   const steps = inOrderOfChange(job.steps);
   const record = addStep(state, job, { name: "~rollback", afterVersion: 0, inserted: true });
   changeStep(state, job, record, { kind: "rollback", state: "completed" });
@@ -88,7 +96,7 @@ export function addRollback(state: State, job: Job, error?: string): void {
   for (const step of steps)
     if (step.childJobId && !step.detached && (isWithdrawn(step) || blocksRollback(step))) {
       reopenStep(state, job, step);
-      step.onlyChecksChild = true;
+      step.onlyChecksChild = !isRetry;
     }
   for (const step of steps) requireUndo(job, step);
   startCancelling(state, job);
@@ -143,7 +151,7 @@ export function errorAfterRollback(job: Job, error: string): string {
       : "Fix the cause";
   const advice = rollbackOf(job)
     ? `The rollback has stopped, so ${left} not been undone. ${remedy}, and retry the job to continue the rollback.`
-    : `The job has ended without a rollback, so ${left} not been undone. To roll it back, pause its queue, retry and cancel the job, and resume the queue. If the job is then held, approve it.`;
+    : `The job has ended without a rollback, so ${left} not been undone. To roll it back, pause its queue, retry and cancel the job, and resume the queue. If the job is then held, approve it. If it has stopped the rollback of its parent, retry the parent instead.`;
   return error ? `${advice} The last error was: ${error}` : advice;
 }
 

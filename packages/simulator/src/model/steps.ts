@@ -19,15 +19,17 @@ import {
   withdrawCancellation,
 } from "./cancellation.js";
 import type { CommandOf, StepRecord, StepsRecord } from "./command.js";
-import { reopenStep } from "./continuation.js";
+import { originOf, reopenStep } from "./continuation.js";
 import { isQuestion, questionHold } from "./holds.js";
 import {
   blocksRollback,
+  callsThatMayRollBack,
   hasCallerWithUndo,
   hasUndosLeft,
   isPartOfRollback,
   isRollbackUnfinished,
   isUndo,
+  isWithdrawn,
   requireUndo,
   rollbackOf,
 } from "./rollback.js";
@@ -185,11 +187,22 @@ const wasLeftOpen = (step: Step): boolean => step.state === "cancelled" && step.
 
 /** Writes the outcome of a child into the step that called it, unless that step has finished. */
 export function reportToParent(state: State, child: Job, outcome: JobOutcome, result: string, error = ""): void {
+  if (outcome !== "succeeded" && (child.isForced || hasCallerWithUndo(state, child)))
+    for (const call of callsThatMayRollBack(state, child)) changeStep(state, child, call, { blocksRollback: true });
   const wasUndoing = outcome === "failed" && isUndoing(child);
   const wasRollingBack = outcome === "failed" && isRollbackUnfinished(child);
   const hasSkippedUndos = outcome !== "succeeded" && hasUndosLeft(child);
   const childUndoUnfinished = hasSkippedUndos || (outcome !== "deleted" && unfinishedUndos(child).length > 0);
-  const childHasUndos = outcome === "succeeded" && child.steps.some((one) => one.childHasUndos || one.undoKey);
+  const childHasUndos = child.steps.some((one) =>
+    outcome === "succeeded"
+      ? one.childHasUndos || one.undoKey || one.blocksRollback
+      : one.childHasUndos && !one.undoKey,
+  );
+  const [caller, call] = originOf(state, child) ?? [];
+  if (caller && call && hasSkippedUndos && isWithdrawn(call) && !call.detached) {
+    call.childCheckedVersion = call.version = ++caller.stepsVersion;
+    call.blocksRollback = true;
+  }
   const errorReason = { failed: "CHILD_DEAD", cancelled: "CHILD_CANCELLED", deleted: "CHILD_DELETED" }[
     outcome as string
   ];
@@ -210,7 +223,7 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
         blocksRollback: !step.detached,
       });
     } else finishStep(state, parent, step, errorReason ? { state: "failed", errorReason } : { result });
-    step.childHasUndos = childHasUndos && !step.detached;
+    step.childHasUndos ||= childHasUndos && !step.detached;
     if (rollbackOf(parent)) requireUndo(parent, step);
   });
 }
@@ -252,10 +265,11 @@ export function needsFromStep(job: Job): boolean {
 export function rewindSteps(
   state: State,
   job: Job,
-  { fromStep = "", fromStart = false, keepSteps = false, force = false },
+  { fromStep = "", fromStart = false, keepSteps = false, force = false, rollsBack = false },
 ) {
   const from = findStep(job, fromStep);
   const isRepeated = (step: Step): boolean => {
+    if (rollsBack) return false;
     if (rollbackOf(job) && !from && !fromStart)
       return (isUndo(step) && step.state === "failed") || (blocksRollback(step) && !force);
     // A race is decided again if its winner runs again.
@@ -264,12 +278,12 @@ export function rewindSteps(
     return isUnhandledFailure(job, step);
   };
   const isUnfinishedCall = ({ childJobId, state }: Step): boolean => childJobId !== "" && state !== "completed";
-  const isCancelling = staysCancelling(job, from, fromStart, keepSteps);
+  const isCancelling = !rollsBack && staysCancelling(job, from, fromStart, keepSteps);
   const work = job.steps.filter(({ kind, state }) => state === "completed" && (kind === "run" || kind === "call"));
   const continuesUndo = rollbackOf(job) ? blocksRollback : isFailedUndo;
   const isContinued = (step: Step): boolean =>
-    isCancelling
-      ? (wasLeftOpen(step) && !isJobCancelled(step)) || (!rollbackOf(job) && isFailedUndo(step))
+    isCancelling || rollsBack
+      ? (wasLeftOpen(step) && !isJobCancelled(step)) || (!rollsBack && !rollbackOf(job) && isFailedUndo(step))
       : wasLeftOpen(step);
   const runsAgain = (step: Step): boolean => isRepeated(step) || isContinued(step);
   const setbacks = (from && !keepSteps ? job.steps.filter(runsAgain) : [])
@@ -305,7 +319,7 @@ export function rewindSteps(
     undone.filter((step) => !continued.includes(step)),
     startsOver,
   );
-  for (const call of force ? inOrderOfChange(job.steps).filter(blocksRollback) : []) {
+  for (const call of force && !startsOver ? inOrderOfChange(job.steps).filter(blocksRollback) : []) {
     call.childCheckedVersion = call.version = ++job.stepsVersion;
     call.blocksRollback = call.childUndoUnfinished = false;
   }

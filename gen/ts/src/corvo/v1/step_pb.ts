@@ -65,7 +65,7 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   error: string;
 
   /**
-   * Why the step failed: `CHILD_DEAD`, `CHILD_UNDO_FAILED` (the child died while it was undoing its steps),
+   * Why the step failed: `CHILD_DEAD`, `CHILD_UNDO_FAILED` (the child ended before it had undone its steps),
    * `CHILD_CANCELLED`, `CHILD_DELETED`, `DEADLOCK`, `TOO_LARGE`, `INVALID_JSON`,
    * `TIMED_OUT`, `INTERRUPTED`, `BUDGET_EXCEEDED` or `BRANCH_ABANDONED`. It is empty if the step's function threw an error.
    * A cancelled step has `JOB_CANCELLED` if its job was asked to cancel, and `STEP_CANCELLED` if the handler no longer

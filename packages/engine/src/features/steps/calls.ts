@@ -35,6 +35,7 @@ import { stopListening } from "./listeners.js";
 import { addStep, changeStep, countedSize, findStep, hasRoom, hasUndo, readStep, workOfRow } from "./records.js";
 import { requireUndo } from "./rollback.js";
 import { hasUndosLeft, isRollbackUnfinished } from "./rollback-records.js";
+import { isWithdrawn } from "./selection.js";
 import { findJournal, findRun, orphanTable, type Run, type Step, stepsOf, stepTable, usesSteps } from "./tables.js";
 import { isUndoing } from "./undoing-children.js";
 import { recordsOf, unfinishedUndos } from "./unfinished-undos.js";
@@ -129,8 +130,9 @@ export function reportToParent(
   state: FinishedState | 0,
   change: DocumentEdit | undefined,
 ): void {
-  const call = findCall(s, row);
+  const call = findOrigin(s, row);
   if (call === undefined) return;
+  if (!call.isOpen) return reportToWithdrawnCall(s, call, undosOfChild(call, state, recordsOf(s, row)));
   const { serial } = call;
   const seq = s.jobs.seq(row);
   const text = change === undefined ? noBytes : resultOrError(state, change);
@@ -138,9 +140,11 @@ export function reportToParent(
   const steps = recordsOf(s, row);
   const wasRollingBack = state === JobState.dead && isRollbackUnfinished(steps);
   const undos = undosOfChild(call, state, steps);
-  const childHasUndos =
-    state === JobState.completed &&
-    stepsOf(s, findJournal(s, row)).some((step) => step.childHasUndos || hasUndo(readStep(step)));
+  const childHasUndos = stepsOf(s, findJournal(s, row)).some((step) => {
+    const r = readStep(step);
+    if (state !== JobState.completed) return step.childHasUndos && !hasUndo(r);
+    return step.childHasUndos || hasUndo(r) || r.blocksRollback;
+  });
   const finishCall = (): void => {
     const step = stepTable.bySerial(s, serial);
     if (step === undefined) return; // The parent has finished in the same command.
@@ -154,6 +158,13 @@ export function reportToParent(
     if (run.journal.hasRollback) requireUndo(run, step);
   };
   defer(s, { namespace: tenantOfJob(s, row).namespace, bytes: text.length + workOfRow, rank: seq, run: finishCall });
+}
+
+/** The child may be gone by the time that its parent rolls back, so even a call that the handler has given up remembers its undos. */
+function reportToWithdrawnCall(s: State, call: Step, undos: StepRecordInit): void {
+  if (!undos.blocksRollback || !isWithdrawn(readStep(call))) return;
+  const run = findRun(s, liveJobRow(s, call.jobSeq))!;
+  changeStep(run, call, { blocksRollback: true, childCheckedVersion: run.journal.version + 1 });
 }
 
 /** Returns the fields of a call that say what its child, which has ended with these records, has not undone. */
@@ -231,9 +242,9 @@ function wasMovedOutOfReach(s: State, row: number, caller: Tenant): boolean {
   return findQueue(s, buf, queueStart, queueEnd, tenantOfJob(s, row)) !== s.queueOfJob(row);
 }
 
-/** Reports whether the job of this call has an undo, or one of the jobs that have called that job in turn. */
-function hasCallerWithUndo(s: State, first: Step | undefined): boolean {
-  for (let call = first; call !== undefined && !readStep(call).detached; ) {
+/** Reports whether a job was called, directly or through others, by an unfinished job with an undo. */
+export function hasCallerWithUndo(s: State, row: number): boolean {
+  for (let call = findOrigin(s, row); call !== undefined && !readStep(call).detached; ) {
     const caller = liveJobRow(s, call.jobSeq);
     if (findJournal(s, caller)!.hadUndo) return true;
     s.work.archivedBytes += workOfRow;
@@ -248,7 +259,7 @@ export function alignChild(s: State, seq: number, force: boolean): void {
   if (row === -1 || !isVisible(s, row)) return;
   const call = findOrigin(s, row);
   // A handler that has only lost its lease could still act after an ancestor's undo.
-  const letsAttemptFinish = s.jobs.state(row) === JobState.active && hasCallerWithUndo(s, call);
+  const letsAttemptFinish = s.jobs.state(row) === JobState.active && hasCallerWithUndo(s, row);
   if (!call?.isOpen)
     requestCancellation(s, row, { reason: "its parent no longer waits for it", force, letsAttemptFinish });
   else if (call.isCancelling) {

@@ -31,7 +31,7 @@ import { listening } from "./listeners.js";
 import { addStep, findStep, readStep, toTimestamp, workOfRow } from "./records.js";
 import { repeatSteps } from "./retry.js";
 import { continueRollback, hasRolledBackCancellation } from "./rollback.js";
-import { isUnfinishedWithUndo, stepsToUndo } from "./rollback-records.js";
+import { hasUndosLeft, isUnfinishedWithUndo, stepsToUndo } from "./rollback-records.js";
 import { hasChild, isJobCancelled, type Selection } from "./selection.js";
 import { hasWaitedInVain, setbackVersion } from "./setbacks.js";
 import {
@@ -87,7 +87,7 @@ export function deferCancellation(s: State, row: number, request: CancelRequest)
   }
   // A job that is held instead of dying has already shown its handler the failure.
   const hasFailed = holdsOf(s, row).some(({ kind }) => kind === HoldKind.FAILED_SEQUENCE) && mayCancel(s, row);
-  if (run.journal.hasRollback) return !hasFailed || stepsToUndo(recordsOf(s, row)).length > 0 || undefined;
+  if (run.journal.hasRollback) return !hasFailed || hasUndosLeft(recordsOf(s, row)) || undefined;
   if (s.jobs.hasFlag(row, cancellingFlag)) return !request.isOverBudget || isAboutToReceive(run) || rollBackNow(run);
   if ((run.journal.steps === 0 && !request.letsAttemptFinish) || hasFailed) return undefined;
   const reason = request.reason === undefined ? undefined : encodeUtf8(request.reason);

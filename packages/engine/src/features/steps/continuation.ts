@@ -6,7 +6,7 @@ import { ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/
 import type { ContinueCallCommand } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { formatJobId, isRefusal, quoted, type Refusal, refuse, rollbackName } from "@corvo/protocol";
+import { formatJobId, isRefusal, quoted, type Refusal, refuse, rollbackName, Verb } from "@corvo/protocol";
 import { type AttachedValue, staleLookup } from "../../core/command.js";
 import { enter, leave } from "../../core/lists.js";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
@@ -164,7 +164,7 @@ function rollBackChild(run: Run, call: Step, steps: Uint8Array[]): Refusal | und
     return undefined;
   }
   const row = revive(s, s.command, EventType.retried);
-  if (!wasUndoing) addRollback(findRun(s, row)!);
+  if (!wasUndoing) addRollback(findRun(s, row)!, { isRetry: true });
   return undefined;
 }
 
@@ -231,6 +231,13 @@ function originOf(s: State, job: ArchivedJobReader, queue: Queue): Origin | unde
   const step = findStep(run, name);
   const call = step && childIdOf(step) === formatJobId(job.createdMs, job.seq) ? step : undefined;
   return { parentId: textOf(buf, parentIdStart, parentIdEnd), name, isDetached: detached !== 0, run, call };
+}
+
+/** Returns the options with which the current command lets a finished job run again. */
+export function optionsOfRevival(s: State, job: ArchivedJobReader, queue: Queue): RetryOptions {
+  const options = retryOptions(s.command);
+  const isForRollback = s.command.verb === Verb.CONTINUE_CALL && originOf(s, job, queue)?.run?.journal.hasRollback;
+  return isForRollback && !continuesUndoing(job, options) ? { ...options, keepSteps: true, rollsBack: true } : options;
 }
 
 /**

@@ -13,8 +13,8 @@ import { command, defineFeature, internalCommand, onTimer, rawCommand } from "..
 import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { tenantOfJob, tenantOfQueue } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
+import { JobState } from "../../core/tables/job-table.js";
 import { noteIntervention } from "../../lifecycle/ancestors.js";
-import { retryOptions } from "../../lifecycle/job-commands.js";
 import { countReservation, uncountReservation } from "../budgets/reservations.js";
 import { outputPosition } from "../output/entries.js";
 import { alignChild, cancelOpenSteps, reportToParent } from "./calls.js";
@@ -30,6 +30,7 @@ import {
   callsToContinue,
   childRetryRefusal,
   continueCall,
+  optionsOfRevival,
   reattachChild,
   requestContinuation,
   valuesToContinue,
@@ -43,7 +44,7 @@ import { questionRules } from "./questions.js";
 import { archivedSteps, currentCursor, liveSteps } from "./read.js";
 import { explainRepetition } from "./repetition.js";
 import { clearSteps, removeUnhandledFailures, reviseSteps, revisionRefusal, reviveSteps } from "./retry.js";
-import { rollbackAckRefusal, startRollback } from "./rollback.js";
+import { noteAbandonedChildren, rollbackAckRefusal, startRollback } from "./rollback.js";
 import { previewRetry, retryRefusal } from "./selection.js";
 import {
   cancellationTable,
@@ -142,8 +143,9 @@ export const steps = defineFeature({
       return true;
     },
     jobEnded(s, row, state, change) {
-      reportToParent(s, row, state, change);
       const run = findRun(s, row);
+      if (run !== undefined && state !== JobState.completed) noteAbandonedChildren(run);
+      reportToParent(s, row, state, change);
       if (run !== undefined) cancelOpenSteps(run);
     },
     jobRemoved(s, row) {
@@ -154,12 +156,12 @@ export const steps = defineFeature({
     },
     failedJobReleased: removeUnhandledFailures,
     admitRetry(s, job, _request, _action, queue) {
-      const options = retryOptions(s.command);
+      const options = optionsOfRevival(s, job, queue);
       const asChild = s.command.verb === Verb.CONTINUE_CALL ? undefined : childRetryRefusal(s, job, queue, options);
       return asChild ?? retryRefusal(job, options) ?? carryOverRefusal(job, options);
     },
     revived(s, row, _request, job, queue) {
-      reviveSteps(s, row, job);
+      reviveSteps(s, row, job, queue);
       if (job.jobFlags & usesSteps) reattachChild(s, row, job, queue);
     },
     restoredFromBackup(s) {

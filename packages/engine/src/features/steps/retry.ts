@@ -16,16 +16,17 @@ import { archivedOwnedRecords } from "../../core/owned-records.js";
 import type { State } from "../../core/state.js";
 import { replaceField, textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
+import type { Queue } from "../../core/tables/queues.js";
 import { isReference, parseReference } from "../../core/tables/value-reference.js";
 import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
 import { totalsOf } from "../../lifecycle/ancestors.js";
 import { addHold, holdLater, holdsOf } from "../../lifecycle/holds.js";
-import { retryOptions } from "../../lifecycle/job-commands.js";
+import type { RetryOptions } from "../../lifecycle/job-commands.js";
 import { endSuspension } from "../../lifecycle/suspension.js";
 import { alignChildLater, cancelOpenSteps } from "./calls.js";
 import { cancellingRefusal, findCancellation, forgetInterruption, startCancelling } from "./cancellation.js";
 import { clearCarryOvers, forgetDeadlines, renewKey, reviveCarryOvers } from "./carry-over.js";
-import { reopenCall } from "./continuation.js";
+import { optionsOfRevival, reopenCall } from "./continuation.js";
 import { reopenFunction } from "./functions.js";
 import {
   addSignal,
@@ -41,7 +42,13 @@ import {
 } from "./records.js";
 import { holdForRetry, holdForRevision } from "./repetition.js";
 import { forgetRollback, giveUpBlockingChildren } from "./rollback.js";
-import { isUnfinishedWithUndo, rollbackRetryRefusal, startsOver, stepsToUndo } from "./rollback-records.js";
+import {
+  hasUndosLeft,
+  isUnfinishedWithUndo,
+  rollbackRetryRefusal,
+  startsOver,
+  stepsToUndo,
+} from "./rollback-records.js";
 import {
   continuesChild,
   hasChild,
@@ -82,13 +89,13 @@ export function revisionRefusal(s: State, row: number, revision: Revision): Refu
   const { hasNewInput, fromStep, fromStart, keepSteps } = revision;
   const run = findRun(s, row);
   // A job that is held instead of dying can start over once it has rolled back.
-  const hasRolledBack = run?.journal.hasRollback && startsOver(revision) && stepsToUndo(recordsOf(s, row)).length === 0;
+  const hasRolledBack = run?.journal.hasRollback && startsOver(revision) && !hasUndosLeft(recordsOf(s, row));
   const refusal = hasRolledBack ? undefined : cancellingRefusal(s, row, revision);
   if (refusal !== undefined) return refusal;
   if (fromStep !== "" && !findStep(run, fromStep)) return noSuchStep(s.jobId(row), fromStep);
   const ofRollback = hasRolledBack ? rollbackRetryRefusal(s.jobId(row), recordsOf(s, row), revision) : undefined;
   if (ofRollback !== undefined) return ofRollback;
-  const undoRefusal = run && (lostUndoRefusal(run, revision) ?? abandonedUndoRefusal(run, revision));
+  const undoRefusal = run && (abandonedUndoRefusal(run, revision) ?? lostUndoRefusal(run, revision));
   if (undoRefusal !== undefined) return undoRefusal;
   if (!hasNewInput || fromStart || !run?.journal.steps) return undefined;
   if (fromStep !== "" || keepSteps) return keptCallRefusal(run, fromStep);
@@ -101,7 +108,8 @@ function lostUndoRefusal(run: Run, { fromStep, fromStart }: Revision): Refusal |
   if (fromStep === "" && !fromStart) return undefined;
   const steps = recordsOf(run.s, run.row);
   const isRepeated = selectRepeated(steps, { fromStep, fromStart, keepSteps: false });
-  const lost = stepsToUndo(steps).find((name) => isRepeated(readStep(findStep(run, name)!)));
+  const calls = steps.flatMap((bytes) => (record.read(bytes).blocksRollback ? nameOf(record) : []));
+  const lost = [...stepsToUndo(steps), ...calls].find((name) => isRepeated(readStep(findStep(run, name)!)));
   if (lost === undefined) return undefined;
   const message = `Job "${run.s.jobId(run.row)}" would repeat step ${quoted(lost)} without having undone it. Choose a later step, or roll the job back by cancelling it and then approving it.`;
   return refuse("WRONG_STATE", message, { field: "from_step" });
@@ -139,13 +147,13 @@ function keptCallRefusal({ s, row, journal }: Run, fromStep: string): Refusal | 
  * Gives a retried job the steps that it keeps, and reopens the calls that continue their children. The signals that the
  * other steps had taken become unread again.
  */
-export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void {
+export function reviveSteps(s: State, row: number, job: ArchivedJobReader, queue: Queue): void {
   if (job.jobFlags === 0) return;
   const steps = archivedOwnedRecords(stepTable, job);
-  const options = retryOptions(s.command);
+  const options = optionsOfRevival(s, job, queue);
   const isRepeated = selectRepeated(steps, options);
   const isContinued = selectContinued(job, steps, options);
-  const removed = job.jobFlags & usesSteps ? restoreSteps(findOrAddRun(s, row), job, steps, isRepeated) : [];
+  const removed = job.jobFlags & usesSteps ? restoreSteps(findOrAddRun(s, row), job, steps, options) : [];
   const runsAgain: Selection = (r) => isRepeated(r) || isContinued(r);
   const hold = holdForRetry(s, row, removed, {
     hasCompleted: job.state === JobState.completed,
@@ -157,9 +165,9 @@ export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void
 }
 
 /** Returns the records that the job has lost. */
-function restoreSteps(run: Run, job: ArchivedJobReader, steps: Uint8Array[], isRepeated: Selection): Uint8Array[] {
+function restoreSteps(run: Run, job: ArchivedJobReader, steps: Uint8Array[], options: RetryOptions): Uint8Array[] {
   const { s, row } = run;
-  const options = retryOptions(s.command);
+  const isRepeated = selectRepeated(steps, options);
   const isContinued = selectContinued(job, steps, options);
   reviveCarryOvers(run, job, steps, isRepeated, isContinued, options);
   const removed: Uint8Array[] = [];
@@ -181,7 +189,7 @@ function restoreSteps(run: Run, job: ArchivedJobReader, steps: Uint8Array[], isR
   }
   for (const bytes of archivedOwnedRecords(signalTable, job)) restoreSignal(run, bytes);
   forgetInterruption(run, run.journal.version + 1);
-  if (options.force) giveUpBlockingChildren(run);
+  if (options.force && !startsOver(options)) giveUpBlockingChildren(run);
   for (const step of continued) reopen(run, step);
   if (staysCancelling(job, steps, options)) startCancelling(run);
   for (const call of continued) if (!call.isCancelling && !call.isDormant) alignChildLater(run, call);

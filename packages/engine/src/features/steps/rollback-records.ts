@@ -68,7 +68,7 @@ function adviceOnRollback(steps: Uint8Array[]): string | undefined {
       : "Fix the cause";
   return findRollback(steps)
     ? `The rollback has stopped, so ${describeLeft(left)}. ${remedy}, and retry the job to continue the rollback.`
-    : `The job has ended without a rollback, so ${describeLeft(left)}. To roll it back, pause its queue, retry and cancel the job, and resume the queue. If the job is then held, approve it.`;
+    : `The job has ended without a rollback, so ${describeLeft(left)}. To roll it back, pause its queue, retry and cancel the job, and resume the queue. If the job is then held, approve it. If it has stopped the rollback of its parent, retry the parent instead.`;
 }
 
 /** Returns the error with which a job dies, given that of its last attempt. */

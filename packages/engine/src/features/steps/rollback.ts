@@ -14,7 +14,7 @@ import { JobState } from "../../core/tables/job-table.js";
 import { resumesAttempt } from "../../core/tables/queues.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
-import { alignChildLater } from "./calls.js";
+import { alignChildLater, hasCallerWithUndo } from "./calls.js";
 import { allSteps, endsWithChild, findCancellation } from "./cancellation.js";
 import { childIdOf, reopenCall, requestContinuation } from "./continuation.js";
 import { chargeExecution } from "./costs.js";
@@ -45,19 +45,36 @@ export function requireUndo(run: Run, call: Step): void {
   declareUndo(run, nameOf(readStep(call)), childIdOf(call));
 }
 
-/** Starts the rollback of a running job that has undos. `error` is why it has failed, and is undefined if it was cancelled. */
+/** Starts the rollback of a running job that needs one. `error` is why it has failed, and is undefined if it was cancelled. */
 export function startRollback(s: State, row: number, error: Uint8Array | undefined): RollbackStart | undefined {
   const run = findRun(s, row);
-  if (!run?.journal.hadUndo) return undefined;
+  if (run === undefined) return undefined;
   if (run.journal.hasRollback) return "under way";
-  if (!allSteps(run).some((step) => hasUndo(readStep(step)))) return undefined;
+  const hasUndos = run.journal.hadUndo && allSteps(run).some((step) => hasUndo(readStep(step)));
+  // A job without undos rolls back too if an ancestor's undos must wait for those of its children.
+  if (!hasUndos && !(hasCallerWithUndo(s, row) && callsThatMayRollBack(run).length > 0)) return undefined;
   s.jobs.setFlag(row, resumesAttempt);
-  addRollback(run, error);
+  addRollback(run, { error });
   return "started";
 }
 
-/** Records that a job is rolling back, and stops its steps. */
-export function addRollback(run: Run, error?: Uint8Array): void {
+/** Returns the open calls whose children have undos, or have children that may have some. */
+function callsThatMayRollBack(run: Run): Step[] {
+  return allSteps(run).filter((step) => {
+    const row = step.isOpen && endsWithChild(step) && !step.isDormant ? liveJobRow(run.s, step.childSeq) : -1;
+    const child = row === -1 ? undefined : findRun(run.s, row);
+    return child !== undefined && (child.journal.hadUndo || allSteps(child).some(endsWithChild));
+  });
+}
+
+/** Call this when a job ends without completing. An ancestor's rollback must not pass the children that it has not waited for. */
+export function noteAbandonedChildren(run: Run): void {
+  if (!run.journal.isForced && !hasCallerWithUndo(run.s, run.row)) return;
+  for (const call of callsThatMayRollBack(run)) changeStep(run, call, { blocksRollback: true });
+}
+
+/** Records that a job is rolling back, and stops its steps. With `isRetry`, its children run the undos that they have left. */
+export function addRollback(run: Run, { error, isRetry }: { error?: Uint8Array; isRetry?: boolean }): void {
   const steps = allSteps(run);
   addStep(run, rollbackName, {
     kind: StepKind.ROLLBACK,
@@ -75,7 +92,7 @@ export function addRollback(run: Run, error?: Uint8Array): void {
     const r = readStep(step);
     if (step.isOpen || !hasChild(r) || r.detached || !(isWithdrawn(r) || blocksRollback(r))) continue;
     reopenCall(run, step);
-    step.onlyChecksChild = step.isDormant;
+    step.onlyChecksChild = step.isDormant && !isRetry;
   }
   for (const step of steps) if (step.childHasUndos) requireUndo(run, step);
   continueRollback(run);
@@ -144,7 +161,7 @@ export function rollbackWriteRefusal(run: Run | undefined, name: string, isFunct
   if (findCancellation(run)?.hasStartedUndos) return undefined;
   const failed = allSteps(run).find((step) => !step.isOpen && blocksRollback(readStep(step)));
   if (failed === undefined) return undefined;
-  const message = `it cannot run before the child job ${childIdOf(failed)} of step ${quoted(nameOf(readStep(failed)))} has undone its steps. A retry of this job lets the child do that. If it cannot, undo its work in another way, and retry this job with "force" (--force).`;
+  const message = `it cannot run before the child job ${childIdOf(failed)} of step ${quoted(nameOf(readStep(failed)))} has undone its steps. A retry of this job lets the child do that. If the child no longer exists or cannot be retried, undo its work in another way, and retry this job with "force" (--force).`;
   return refuse("INVALID_VALUE", message);
 }
 

@@ -126,10 +126,9 @@ function findRecord(steps: readonly Uint8Array[], name: string): Uint8Array | un
 }
 
 /** Selects the steps that a retry starts afresh. Cancelled steps that it does not select continue instead. */
-export function selectRepeated(
-  steps: Uint8Array[],
-  { fromStep, fromStart, keepSteps, force }: RetryOptions,
-): Selection {
+export function selectRepeated(steps: Uint8Array[], options: RetryOptions): Selection {
+  const { fromStep, fromStart, keepSteps, force, rollsBack } = options;
+  if (rollsBack) return () => false;
   if (fromStart) return () => true;
   if (fromStep === "") return force ? isFailedOwnUndo : selectUnhandledFailures(steps);
   return keepSteps ? withLostRaces(steps, (r) => nameOf(r) === fromStep) : selectFrom(steps, fromStep);
@@ -206,7 +205,7 @@ function hasUndoneSteps(steps: Uint8Array[]): boolean {
 /** Reports whether a retry lets a job go on with its cancellation, instead of with the work that was cancelled. */
 export function staysCancelling(job: ArchivedJobReader, steps: Uint8Array[], options: RetryOptions): boolean {
   if (findRollback(steps)) return !startsOver(options);
-  if (!(job.jobFlags & cancellingFlag) || options.fromStart) return false;
+  if (!(job.jobFlags & cancellingFlag) || options.fromStart || options.rollsBack) return false;
   if (job.state !== JobState.dead && !hasUndoneSteps(steps)) return false;
   if (options.fromStep === "") return true;
   const handled = cancellationHandledVersion(steps);
@@ -227,8 +226,8 @@ export function continuesUndoing(job: ArchivedJobReader, options: RetryOptions):
 
 /** Selects the cancelled steps that a retry continues, unless it repeats them. */
 export function selectContinued(job: ArchivedJobReader, steps: Uint8Array[], options: RetryOptions): Selection {
-  if (!staysCancelling(job, steps, options)) return wasLeftOpen;
-  const hasRollback = findRollback(steps) !== undefined;
+  if (!staysCancelling(job, steps, options) && !options.rollsBack) return wasLeftOpen;
+  const hasRollback = options.rollsBack || findRollback(steps) !== undefined;
   return (r) => (wasLeftOpen(r) && !isJobCancelled(r)) || (!hasRollback && isFailedUndo(r));
 }
 
