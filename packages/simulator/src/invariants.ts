@@ -344,7 +344,7 @@ export class Invariants {
 
   #cancelledItself(jobId: string, isCounted = false): void {
     const job = this.#job(jobId);
-    if (!job.hasUndos) return this.#operated({ verb: "cancel", jobId, force: true });
+    if (!job.hasUndos && !job.hasCalls) return this.#operated({ verb: "cancel", jobId, force: true });
     if (!isCounted) job.attempt++; // The attempt counts only if it was that of a rollback.
     Object.assign(job, { dueMs: 0, mayRepeatAttempt: true, mayBeCancelling: true, mayLackKey: true });
   }
@@ -416,7 +416,7 @@ export class Invariants {
   #operated(command: Command): void {
     if ("jobId" in command) {
       const job = this.#job(command.jobId);
-      if (command.verb === "cancel" && !command.force && job.hasSteps) {
+      if (command.verb === "cancel" && !command.force && (job.hasSteps || job.mayBeCancelling)) {
         // A job with steps may keep its lease, or run again to undo them. The response is the same if it ends at once.
         Object.assign(job, { maybe: job.active || job.maybe, active: false, dueMs: 0, heldDueMs: 0 });
         return;

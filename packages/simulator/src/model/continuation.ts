@@ -4,15 +4,7 @@ import { cancelWithJob, handledAt, isFailedUndo, staysCancelling } from "./cance
 import type { CommandOf, Outcome } from "./command.js";
 import { deadlock, failIfDeadlocked } from "./deadlocks.js";
 import { retryFinishedJob } from "./operator-verbs.js";
-import {
-  addRollback,
-  hasUndosLeft,
-  isRollbackUnfinished,
-  isWithdrawn,
-  requireUndo,
-  rollbackOf,
-  stepsToUndo,
-} from "./rollback.js";
+import { addRollback, hasUndosLeft, isRollbackUnfinished, isWithdrawn, requireUndo, rollbackOf } from "./rollback.js";
 import type { Job, State } from "./state.js";
 import { alignChild, changeStep, findStep, finishStep, isOpen, isUnhandledFailure, type Step } from "./steps.js";
 import { unfinishedUndos } from "./unfinished-undos.js";
@@ -75,7 +67,7 @@ function continueChild(state: State, parent: Job, call: Step, child: Job): void 
     retryFinishedJob(state, child, { verb: "retry", jobId: child.id, keepSteps: rollsBack }, rollsBack);
   if (child.state === "completed") {
     finishStep(state, parent, call, { result: child.result, ...undos });
-    call.childHasUndos = !call.detached && stepsToUndo(child).length > 0;
+    call.childHasUndos ||= !call.detached && hasUndosLeft(child);
     if (rollbackOf(parent)) requireUndo(parent, call);
   } else if (rollbackOf(parent)) {
     const wasUndoing = continuesUndoing(child, {});

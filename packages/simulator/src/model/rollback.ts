@@ -49,7 +49,7 @@ export function declareUndo(job: Job, { name, undoKey }: StepWrite): void {
 
 /** Makes a rollback need an undo for a call whose completed child has undos. */
 export function requireUndo(job: Job, { name, childHasUndos, childJobId }: Step): void {
-  if (childHasUndos) declareUndo(job, { name, afterVersion: 0, undoKey: childJobId });
+  if (childHasUndos && job.hadUndo) declareUndo(job, { name, afterVersion: 0, undoKey: childJobId });
 }
 
 /** Returns the reason for which the rules of undos reject a write. */
@@ -76,11 +76,16 @@ export function startRollback(state: State, job: Job, error?: string): boolean {
   return true;
 }
 
-export function callsThatMayRollBack(state: State, job: Job): Step[] {
+export function callsThatMayRollBack(state: State, job: Job, orChildren = true): Step[] {
   return inOrderOfChange(job.steps).filter((step) => {
-    const child = isOpen(step) && endsWithChild(step) && state.jobs.get(step.childJobId);
-    return child && !ended(child) && (child.hadUndo || child.steps.some(endsWithChild));
+    const child = (isOpen(step) || isWithdrawn(step)) && endsWithChild(step) && state.jobs.get(step.childJobId);
+    return child && !ended(child) && (child.hadUndo || (orChildren && child.steps.some(endsWithChild)));
   });
+}
+
+export function markBlocking(job: Job, call: Step): void {
+  Object.assign(call, { blocksRollback: true, version: ++job.stepsVersion });
+  if (!isOpen(call)) Object.assign(call, { childUndoUnfinished: true, childCheckedVersion: call.version });
 }
 
 export function addRollback(state: State, job: Job, error?: string, isRetry = false): void {

@@ -30,6 +30,7 @@ import {
   isRollbackUnfinished,
   isUndo,
   isWithdrawn,
+  markBlocking,
   requireUndo,
   rollbackOf,
 } from "./rollback.js";
@@ -187,8 +188,9 @@ const wasLeftOpen = (step: Step): boolean => step.state === "cancelled" && step.
 
 /** Writes the outcome of a child into the step that called it, unless that step has finished. */
 export function reportToParent(state: State, child: Job, outcome: JobOutcome, result: string, error = ""): void {
-  if (outcome !== "succeeded" && (child.isForced || hasCallerWithUndo(state, child)))
-    for (const call of callsThatMayRollBack(state, child)) changeStep(state, child, call, { blocksRollback: true });
+  const isBelowUndo = hasCallerWithUndo(state, child);
+  if (outcome !== "succeeded" && (child.isForced || isBelowUndo))
+    for (const call of callsThatMayRollBack(state, child, isBelowUndo || child.hadUndo)) markBlocking(child, call);
   const wasUndoing = outcome === "failed" && isUndoing(child);
   const wasRollingBack = outcome === "failed" && isRollbackUnfinished(child);
   const hasSkippedUndos = outcome !== "succeeded" && hasUndosLeft(child);
@@ -199,10 +201,9 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
       : one.childHasUndos && !one.undoKey,
   );
   const [caller, call] = originOf(state, child) ?? [];
-  if (caller && call && hasSkippedUndos && isWithdrawn(call) && !call.detached) {
-    call.childCheckedVersion = call.version = ++caller.stepsVersion;
-    call.blocksRollback = true;
-  }
+  if (caller && call && hasSkippedUndos && (isOpen(call) || isWithdrawn(call)) && !call.detached)
+    markBlocking(caller, call);
+  if (call && (isOpen(call) || isWithdrawn(call))) call.childHasUndos ||= childHasUndos && !call.detached;
   const errorReason = { failed: "CHILD_DEAD", cancelled: "CHILD_CANCELLED", deleted: "CHILD_DELETED" }[
     outcome as string
   ];
@@ -223,7 +224,6 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
         blocksRollback: !step.detached,
       });
     } else finishStep(state, parent, step, errorReason ? { state: "failed", errorReason } : { result });
-    step.childHasUndos ||= childHasUndos && !step.detached;
     if (rollbackOf(parent)) requireUndo(parent, step);
   });
 }
@@ -283,7 +283,8 @@ export function rewindSteps(
   const continuesUndo = rollbackOf(job) ? blocksRollback : isFailedUndo;
   const isContinued = (step: Step): boolean =>
     isCancelling || rollsBack
-      ? (wasLeftOpen(step) && !isJobCancelled(step)) || (!rollsBack && !rollbackOf(job) && isFailedUndo(step))
+      ? (wasLeftOpen(step) && !isJobCancelled(step) && !(force && rollbackOf(job) && blocksRollback(step))) ||
+        (!rollsBack && !rollbackOf(job) && isFailedUndo(step))
       : wasLeftOpen(step);
   const runsAgain = (step: Step): boolean => isRepeated(step) || isContinued(step);
   const setbacks = (from && !keepSteps ? job.steps.filter(runsAgain) : [])
@@ -322,6 +323,7 @@ export function rewindSteps(
   for (const call of force && !startsOver ? inOrderOfChange(job.steps).filter(blocksRollback) : []) {
     call.childCheckedVersion = call.version = ++job.stepsVersion;
     call.blocksRollback = call.childUndoUnfinished = false;
+    call.errorReason ||= "JOB_CANCELLED";
   }
   for (const call of continued) reopenStep(state, job, call);
   if (job.state === "completed")

@@ -33,7 +33,7 @@ import { failIfDeadlocked } from "./deadlocks.js";
 import { finishStep } from "./finish.js";
 import { stopListening } from "./listeners.js";
 import { addStep, changeStep, countedSize, findStep, hasRoom, hasUndo, readStep, workOfRow } from "./records.js";
-import { requireUndo } from "./rollback.js";
+import { markBlocking, requireUndo } from "./rollback.js";
 import { hasUndosLeft, isRollbackUnfinished } from "./rollback-records.js";
 import { isWithdrawn } from "./selection.js";
 import { findJournal, findRun, orphanTable, type Run, type Step, stepsOf, stepTable, usesSteps } from "./tables.js";
@@ -131,20 +131,23 @@ export function reportToParent(
   change: DocumentEdit | undefined,
 ): void {
   const call = findOrigin(s, row);
-  if (call === undefined) return;
-  if (!call.isOpen) return reportToWithdrawnCall(s, call, undosOfChild(call, state, recordsOf(s, row)));
-  const { serial } = call;
-  const seq = s.jobs.seq(row);
-  const text = change === undefined ? noBytes : resultOrError(state, change);
-  const wasUndoing = state === JobState.dead && isUndoing(s, row);
+  if (call === undefined || !(call.isOpen || isWithdrawn(readStep(call)))) return;
   const steps = recordsOf(s, row);
-  const wasRollingBack = state === JobState.dead && isRollbackUnfinished(steps);
   const undos = undosOfChild(call, state, steps);
+  // This matters even if the handler has given up the call, or if the parent ends in the same command.
+  if (undos.blocksRollback) markBlocking(findRun(s, liveJobRow(s, call.jobSeq))!, call);
   const childHasUndos = stepsOf(s, findJournal(s, row)).some((step) => {
     const r = readStep(step);
     if (state !== JobState.completed) return step.childHasUndos && !hasUndo(r);
     return step.childHasUndos || hasUndo(r) || r.blocksRollback;
   });
+  call.childHasUndos ||= childHasUndos && !readStep(call).detached;
+  if (!call.isOpen) return;
+  const { serial } = call;
+  const seq = s.jobs.seq(row);
+  const text = change === undefined ? noBytes : resultOrError(state, change);
+  const wasUndoing = state === JobState.dead && isUndoing(s, row);
+  const wasRollingBack = state === JobState.dead && isRollbackUnfinished(steps);
   const finishCall = (): void => {
     const step = stepTable.bySerial(s, serial);
     if (step === undefined) return; // The parent has finished in the same command.
@@ -153,18 +156,9 @@ export function reportToParent(
     else if (wasRollingBack || (wasUndoing && step.isCancelling))
       finishStep(run, step, { ...outcomeOfChild(run, state, text), ...failedUndo(step) });
     else finishStep(run, step, { ...outcomeOfChild(run, state, text), ...undos });
-    if (!childHasUndos || readStep(step).detached) return;
-    step.childHasUndos = true;
-    if (run.journal.hasRollback) requireUndo(run, step);
+    requireUndo(run, step);
   };
   defer(s, { namespace: tenantOfJob(s, row).namespace, bytes: text.length + workOfRow, rank: seq, run: finishCall });
-}
-
-/** The child may be gone by the time that its parent rolls back, so even a call that the handler has given up remembers its undos. */
-function reportToWithdrawnCall(s: State, call: Step, undos: StepRecordInit): void {
-  if (!undos.blocksRollback || !isWithdrawn(readStep(call))) return;
-  const run = findRun(s, liveJobRow(s, call.jobSeq))!;
-  changeStep(run, call, { blocksRollback: true, childCheckedVersion: run.journal.version + 1 });
 }
 
 /** Returns the fields of a call that say what its child, which has ended with these records, has not undone. */
@@ -237,7 +231,7 @@ function alignNowOrLater(s: State, seq: number, caller: Tenant, force: boolean):
 
 /** A parent controls its children in any queue, unless an operator has moved them out of the caller's queue scope. */
 function wasMovedOutOfReach(s: State, row: number, caller: Tenant): boolean {
-  if (canAccess(caller, s.queueOfJob(row))) return false;
+  if (caller.inScope === undefined || canAccess(caller, s.queueOfJob(row))) return false;
   const { buf, queueStart, queueEnd } = s.readRequest(row, request);
   return findQueue(s, buf, queueStart, queueEnd, tenantOfJob(s, row)) !== s.queueOfJob(row);
 }

@@ -32,7 +32,7 @@ import { failLaterIfDeadlocked, needsChild } from "./deadlocks.js";
 import { finishStep, isAwaited } from "./finish.js";
 import { changeStep, findStep, nameOf, readStep, withoutOutcome, workOfRow } from "./records.js";
 import { addRollback, requireUndo } from "./rollback.js";
-import { hasUndosLeft, stepsToUndo } from "./rollback-records.js";
+import { hasUndosLeft } from "./rollback-records.js";
 import { continuesUndoing, isFailedUndo, isWithdrawn } from "./selection.js";
 import {
   continuationTable,
@@ -142,9 +142,9 @@ function completeCall(run: Run, call: Step, steps: Uint8Array[]): Refusal | unde
   const result = run.s.command.resolve(resultOf(archivedJob));
   if (result === undefined) return staleLookup;
   const undos = undosOfChild(call, JobState.completed, steps);
-  call.childHasUndos = !readStep(call).detached && stepsToUndo(steps).length > 0;
+  call.childHasUndos ||= !readStep(call).detached && hasUndosLeft(steps);
   finishStep(run, call, { ...outcomeOfChild(run, JobState.completed, result), ...undos });
-  if (call.childHasUndos && run.journal.hasRollback) requireUndo(run, call);
+  requireUndo(run, call);
   return undefined;
 }
 

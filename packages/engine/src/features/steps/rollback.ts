@@ -6,7 +6,7 @@ import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { quoted, type Refusal, refuse, rollbackName, undoSuffix } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import type { RollbackStart } from "../../core/hooks.js";
-import { liveJobRow } from "../../core/resolve.js";
+import { findJob, isVisible, liveJobRow, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { numericKey, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
@@ -22,7 +22,7 @@ import { awaitSteps, finishStep, resumeOrWait } from "./finish.js";
 import { addStep, changeStep, findStep, hasUndo, nameOf, readStep } from "./records.js";
 import { blocksRollback, isRollbackUnfinished } from "./rollback-records.js";
 import { hasChild, isWithdrawn } from "./selection.js";
-import { cancellationTable, findRun, type Run, type Step } from "./tables.js";
+import { cancellationTable, findRun, type Run, type Step, stepsOf } from "./tables.js";
 
 /** Records that a step has an undo, unless the step has never started. */
 export function declareUndo(run: Run, name: string, undoKey: string): void {
@@ -39,10 +39,12 @@ export function declareUndo(run: Run, name: string, undoKey: string): void {
 
 /**
  * A completed child does not roll back with its parent. If its call has no undo, the rollback must stop there instead of leaving
- * that work silently. The child's ID as the key shows that the handler has not declared this undo.
+ * that work silently. The child's ID as the key shows that the handler has not declared this undo. A job without any
+ * undo leaves this to its parent.
  */
 export function requireUndo(run: Run, call: Step): void {
-  declareUndo(run, nameOf(readStep(call)), childIdOf(call));
+  const { hasRollback, hadUndo } = run.journal;
+  if (hasRollback && hadUndo && call.childHasUndos) declareUndo(run, nameOf(readStep(call)), childIdOf(call));
 }
 
 /** Starts the rollback of a running job that needs one. `error` is why it has failed, and is undefined if it was cancelled. */
@@ -52,25 +54,44 @@ export function startRollback(s: State, row: number, error: Uint8Array | undefin
   if (run.journal.hasRollback) return "under way";
   const hasUndos = run.journal.hadUndo && allSteps(run).some((step) => hasUndo(readStep(step)));
   // A job without undos rolls back too if an ancestor's undos must wait for those of its children.
-  if (!hasUndos && !(hasCallerWithUndo(s, row) && callsThatMayRollBack(run).length > 0)) return undefined;
+  if (!hasUndos && !(isBetweenUndoAndChild(run) && callsThatMayRollBack(run).length > 0)) return undefined;
   s.jobs.setFlag(row, resumesAttempt);
   addRollback(run, { error });
   return "started";
 }
 
-/** Returns the open calls whose children have undos, or have children that may have some. */
-function callsThatMayRollBack(run: Run): Step[] {
+const mayHaveUnfinishedChild = (step: Step): boolean =>
+  endsWithChild(step) && (step.isOpen || isWithdrawn(readStep(step)));
+
+function isBetweenUndoAndChild(run: Run): boolean {
+  return stepsOf(run.s, run.journal).some(mayHaveUnfinishedChild) && hasCallerWithUndo(run.s, run.row);
+}
+
+/** Returns the calls whose unfinished children have undos. With `orChildren`, it is enough to have children that may have some. */
+function callsThatMayRollBack(run: Run, orChildren = true): Step[] {
+  const { s, row } = run;
   return allSteps(run).filter((step) => {
-    const row = step.isOpen && endsWithChild(step) && !step.isDormant ? liveJobRow(run.s, step.childSeq) : -1;
-    const child = row === -1 ? undefined : findRun(run.s, row);
-    return child !== undefined && (child.journal.hadUndo || allSteps(child).some(endsWithChild));
+    if (!mayHaveUnfinishedChild(step)) return false;
+    const { buf, childJobIdStart, childJobIdEnd } = readStep(step);
+    const childRow = findJob(s, buf, childJobIdStart, childJobIdEnd, tenantOfJob(s, row));
+    // A child that is deleted together with its parent can no longer be asked.
+    if (childRow < 0 && step.isOpen && !isVisible(s, row)) return orChildren;
+    const child = childRow < 0 ? undefined : findRun(s, childRow);
+    return child !== undefined && (child.journal.hadUndo || (orChildren && allSteps(child).some(endsWithChild)));
   });
 }
 
 /** Call this when a job ends without completing. An ancestor's rollback must not pass the children that it has not waited for. */
 export function noteAbandonedChildren(run: Run): void {
-  if (!run.journal.isForced && !hasCallerWithUndo(run.s, run.row)) return;
-  for (const call of callsThatMayRollBack(run)) changeStep(run, call, { blocksRollback: true });
+  const isBelowUndo = isBetweenUndoAndChild(run);
+  if (!isBelowUndo && !run.journal.isForced) return;
+  for (const call of callsThatMayRollBack(run, isBelowUndo || run.journal.hadUndo)) markBlocking(run, call);
+}
+
+/** Records that a call's child has undos left, without changing the call's outcome. */
+export function markBlocking(run: Run, call: Step): void {
+  const ifFinished = !call.isOpen && { childUndoUnfinished: true, childCheckedVersion: run.journal.version + 1 };
+  changeStep(run, call, { blocksRollback: true, ...ifFinished });
 }
 
 /** Records that a job is rolling back, and stops its steps. With `isRetry`, its children run the undos that they have left. */
@@ -94,7 +115,7 @@ export function addRollback(run: Run, { error, isRetry }: { error?: Uint8Array; 
     reopenCall(run, step);
     step.onlyChecksChild = step.isDormant && !isRetry;
   }
-  for (const step of steps) if (step.childHasUndos) requireUndo(run, step);
+  for (const step of steps) requireUndo(run, step);
   continueRollback(run);
 }
 
@@ -127,6 +148,8 @@ export function giveUpBlockingChildren(run: Run): void {
   for (const step of allSteps(run))
     if (blocksRollback(readStep(step)))
       changeStep(run, step, {
+        // No later retry reopens a call that has a reason for its cancellation.
+        errorReason: step.load().errorReason || "JOB_CANCELLED",
         blocksRollback: false,
         childUndoUnfinished: false,
         childCheckedVersion: run.journal.version + 1,
@@ -161,7 +184,7 @@ export function rollbackWriteRefusal(run: Run | undefined, name: string, isFunct
   if (findCancellation(run)?.hasStartedUndos) return undefined;
   const failed = allSteps(run).find((step) => !step.isOpen && blocksRollback(readStep(step)));
   if (failed === undefined) return undefined;
-  const message = `it cannot run before the child job ${childIdOf(failed)} of step ${quoted(nameOf(readStep(failed)))} has undone its steps. A retry of this job lets the child do that. If the child no longer exists or cannot be retried, undo its work in another way, and retry this job with "force" (--force).`;
+  const message = `it cannot run before the child job ${childIdOf(failed)} of step ${quoted(nameOf(readStep(failed)))} has undone its steps. A retry of this job lets the child do that. If the child no longer exists or cannot be retried, undo its work in another way, delete it, and retry this job with "force" (--force).`;
   return refuse("INVALID_VALUE", message);
 }
 

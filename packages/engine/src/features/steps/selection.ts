@@ -228,7 +228,8 @@ export function continuesUndoing(job: ArchivedJobReader, options: RetryOptions):
 export function selectContinued(job: ArchivedJobReader, steps: Uint8Array[], options: RetryOptions): Selection {
   if (!staysCancelling(job, steps, options) && !options.rollsBack) return wasLeftOpen;
   const hasRollback = options.rollsBack || findRollback(steps) !== undefined;
-  return (r) => (wasLeftOpen(r) && !isJobCancelled(r)) || (!hasRollback && isFailedUndo(r));
+  const isGivenUp: Selection = (r) => hasRollback && Boolean(options.force) && blocksRollback(r);
+  return (r) => (wasLeftOpen(r) && !isJobCancelled(r) && !isGivenUp(r)) || (!hasRollback && isFailedUndo(r));
 }
 
 export function isCompletedFunction(r: StepRecordReader): boolean {
