@@ -3,8 +3,9 @@ import { encodeStateHashCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js
 import { encodePauseQueueRequest } from "@corvo/gen/corvo/v1/queue_fast.js";
 import { encodeEnqueueBatchRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EntryWriter, Verb } from "@corvo/protocol";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { ChunkKind, ObjectType, ObjectWriter, writeChunk } from "../src/core/snapshot/format.js";
+import { Archive } from "../src/core/tables/archive.js";
 import { Engine, InvariantBroken } from "../src/index.js";
 import { Bench, stream } from "./kit.js";
 
@@ -44,6 +45,17 @@ test("chunks are at most 512 KiB and a little, and give the same state", async (
   // as they are read from files
   const odd = chunks.map((chunk) => Buffer.concat([Buffer.alloc(1), chunk, Buffer.alloc(2)]).subarray(1, -2));
   expect((await Engine.restore(bench.options, stream(odd))).contentDigest()).toBe(bench.engine.contentDigest());
+});
+
+test("a snapshot without the general retention period is rejected", async () => {
+  const bench = filled(1000);
+  const { save } = Archive.prototype;
+  const older = vi.spyOn(Archive.prototype, "save").mockImplementation(function (this: Archive) {
+    return save.call(this).toSpliced(6, 1);
+  });
+  const chunks = chunksOf(bench.engine);
+  older.mockRestore();
+  await expect(Engine.restore(bench.options, stream(chunks)).then(() => {})).rejects.toThrow("an older build");
 });
 
 test("chunks may be Buffers whose memory is used again, as those of a backup are", async () => {

@@ -327,6 +327,11 @@ export class Archive {
     [lastCohortId, deletedSinceMs, deletions, erasureIndex, staleMarks, maxBytes, generalMs, ...rest]: number[],
     queues: Queue[],
   ): void {
+    // An older list lacks `generalMs`. Its segments would be misread, and their files deleted as orphans.
+    ensure(
+      (rest.length - finishedStates.length) % 2 === 0,
+      "the snapshot was written by an older build of Corvo, so use that build to read it",
+    );
     Object.assign(this, { lastCohortId, deletedSinceMs, deletions, erasureIndex, staleMarks });
     this.defaults = { generalMs, keepMs: rest.splice(0, finishedStates.length), maxBytes };
     for (let i = 0; i < rest.length; i += 2) this.segments.set(rest[i], { number: rest[i], liveBytes: rest[i + 1] });

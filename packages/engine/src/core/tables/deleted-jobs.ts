@@ -58,7 +58,7 @@ export class DeletedJobs extends Pages {
     this.setInt(row, bitsAt + (bit >>> 5), this.int(row, bitsAt + (bit >>> 5)) | (1 << (bit & 31)));
   }
 
-  /** Yields the tombstones that were added under a negated sequence number, each with its positive number. */
+  /** Yields the tombstones that were added under a negated sequence number, each with its positive number. See `isWrittenOff`. */
   *negated(): Iterable<{ seq: number; cohort: number }> {
     for (let row = 0; row < this.rows; row++) {
       if (this.isFree(row) || this.block(row) >= 0) continue;
