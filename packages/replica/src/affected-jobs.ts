@@ -71,9 +71,10 @@ export async function findAffected({ engine, archive }: Parts, damage: Damage) {
     archive,
     values.map((value) => ({ ...value, isValue: true, bytes })),
   );
+  const writtenOff = engine.writtenOffJobs();
   const affected = [
     ...records.filter(({ seq, place }) => engine.mayOwnArchived(seq, place)),
-    ...values.filter(({ seq }, i) => inUse[i] !== false && !engine.wasDeleted(seq)),
+    ...values.filter(({ seq }, i) => inUse[i] !== false && !engine.wasDeleted(seq) && !writtenOff.has(seq)),
   ];
   const owned = new Set(affected.map(({ place }) => rangeAt(ranges, place.offset)));
   const isUnknown = ({ seq, isValue }: DamagedRange) =>

@@ -76,6 +76,8 @@ const tickMs = 1000;
 const retryMsMax = 30_000;
 /** A lost record is looked at again this often, because its job can expire and its file can become readable again. */
 const lostRetryMs = 5 * 60_000;
+/** If finding the affected jobs takes longer than this, new damage is reported without them in the meantime. */
+const unpublishedMsMax = 2500;
 const readIndexMsMax = 5000;
 /** The number of records about which the engine is asked at once. */
 const batchRecords = 4096;
@@ -206,17 +208,25 @@ export class ArchiveRepair {
     } catch (cause) {
       damage.problem = (cause as Error).message;
     }
-    if (damage.ranges.length > 0)
+    const isOld = damage.ranges.every((range) => this.isKnown(range));
+    damage.foundMs = isOld ? before?.foundMs : this.parts.clock.monotonicMs();
+    if (damage.ranges.length > 0) {
+      const cancel = this.parts.clock.after(unpublishedMsMax, () => {
+        if (isOld && before?.isLost) return;
+        // Until the hidden jobs are known, reporting a loss would make requests for them fail with NOT_FOUND.
+        const isLost = damage.isLost && !damage.ranges.some(hidesJobs);
+        this.known.set(segment, { ...damage, jobs: before?.jobs ?? [], isLost });
+      });
       await this.identifyJobs(damage, options).catch((cause: Error) => (damage.problem ??= cause.message));
+      cancel();
+    }
     if (this.isDropped(segment) || (damage.ranges.length === 0 && damage.problem === undefined)) {
       this.known.delete(segment);
       this.planned.delete(segment);
       return;
     }
-    const isOld = damage.ranges.every((range) => this.isKnown(range));
-    damage.foundMs = isOld ? before?.foundMs : this.parts.clock.monotonicMs();
     this.known.set(segment, damage);
-    const pauseMs = damage.problem === undefined ? lostRetryMs : Math.min(retryMsMax, 2 * lastPauseMs || tickMs);
+    const pauseMs = pauseAfter(damage, lastPauseMs);
     this.planned.set(segment, { dueMs: this.parts.clock.monotonicMs() + pauseMs, pauseMs });
     const summary = (one?: KnownDamage) =>
       `${one?.problem} ${one?.needed.map(({ offset }) => offset)} ${one?.jobs.length}`;
@@ -362,6 +372,14 @@ export class ArchiveRepair {
     }
     Object.assign(damage, await findAffected(this.parts, damage));
   }
+}
+
+function pauseAfter({ problem, ranges, content }: KnownDamage, lastPauseMs: number): number {
+  const doubledMs = 2 * lastPauseMs || tickMs;
+  if (problem !== undefined) return Math.min(retryMsMax, doubledMs);
+  // The search index may only be starting, but it may also never know the jobs.
+  const needsSearch = ranges.some(hidesJobs) && content?.hiddenJobs === undefined;
+  return needsSearch ? Math.min(lostRetryMs, doubledMs) : lostRetryMs;
 }
 
 function damageLeft(ranges: readonly DamagedRange[], patches: readonly ArchivePatch[]): DamagedRange[] {

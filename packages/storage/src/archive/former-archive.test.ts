@@ -12,7 +12,7 @@ const identity = { clusterId: "11".repeat(16), nodeId: 1, shard: 0, salt: "00".r
 
 /**
  * Each word is a segment. A letter is a record, `_` a gap, `?` damage, `!` a damaged record of another job, `*` damage up
- * to the end, and `-` extends the next item.
+ * to the end, and `-` extends the next item. A digit is a value whose bytes all equal that number.
  */
 async function* itemsOf(text: string): AsyncGenerator<ArchiveItem> {
   for (const [number, word] of text.split(" ").entries())
@@ -22,6 +22,8 @@ async function* itemsOf(text: string): AsyncGenerator<ArchiveItem> {
       const skipTo = { segment, offset: sign === "*" ? restOfSegment : offset + length };
       const bytes = Buffer.alloc(length - archiveRecordOverheadBytes, sign.at(-1));
       if (/[a-z]/.test(sign)) yield { place: { segment, offset }, seq: index + 1, bytes, isValue: false };
+      else if (/\d/.test(sign))
+        yield { place: { segment, offset }, seq: index + 1, bytes: bytes.fill(Number(sign)), isValue: true };
       else if (sign.endsWith("_")) yield { skipTo };
       else yield { skipTo, lost: { seq: sign === "!" ? 99 : unknownSeq, isValue: false } };
     }
@@ -47,6 +49,9 @@ test.each([
   ["leaves what it lacks damaged", "a--? ?", "a?c", "a?c??"],
   ["does not bring back what the leader has erased", "a?_d", "abcd", "ab_d"],
   ["shows that damaged records were erased", "a?c", "-_c", "a_c"],
+  ["is used if only the leader has zeroed a value", "0?", "1b", "\x00b"],
+  ["is used if only it has zeroed a value", "1?", "0b", "\x01b"],
+  ["is ignored if a value differs", "1?", "2b", "\x01?"],
   ["is ignored if an earlier record differs", "a?c", "xbc", "a?c"],
   ["is ignored if a later record differs", "a?cd", "abcx", "a?cd"],
   ["is ignored if its records have other sizes", "a-?d", "ab-c", "a?d"],

@@ -5,6 +5,7 @@
 import { type Disk, errorCode, isReadError } from "../disk/disk.js";
 import { recordHeaderBytes, segmentHeaderBytes } from "../format/segment.js";
 import {
+  type ArchivedRecord,
   type ArchiveItem,
   type ArchiveLocation,
   type ArchivePatch,
@@ -77,8 +78,15 @@ function fits({ offset, end, record }: ArchivePatch, parts: readonly Part[]): bo
   if (end > part.end) return false;
   if (offset > part.offset) return true;
   const { item } = part;
-  if ("place" in item) return item.seq === record.seq && Buffer.compare(item.bytes, record.bytes) === 0;
+  if ("place" in item) return item.seq === record.seq && haveSameContent(item, record);
   return item.lost === undefined || [unknownSeq, record.seq].includes(item.lost.seq);
+}
+
+/** Each node overwrites the values of a deleted lost job with zeros in its own time, so zeros match any value. */
+function haveSameContent(a: ArchivedRecord, b: ArchivedRecord): boolean {
+  if (Buffer.compare(a.bytes, b.bytes) === 0) return true;
+  if (!a.isValue || !b.isValue || a.bytes.length !== b.bytes.length) return false;
+  return [a, b].some(({ bytes }) => bytes.every((byte) => byte === 0));
 }
 
 /** Reports whether a record of the leader's archive can start at this offset. */
