@@ -7,7 +7,7 @@ const { server } = fakeCli();
 
 test.each([
   [{ lost_records: 1, lost_job_ids: ["job_1"] }, [], 0, "job_1"],
-  [{ damaged_records: 2 }, [], 1, "2 damaged records"],
+  [{ damaged_records: 2 }, [], 7, "2 damaged records"],
   [{ damaged_records: 2 }, ["--allow-stale"], 0, "2 damaged records"],
 ])("a backup of a node with %j and the flags %j exits with %i", async (archive, flags, code, text) => {
   server.on("GET /api/v1/admin/backup", 200, "the data");

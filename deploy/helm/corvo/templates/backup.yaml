@@ -14,6 +14,11 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 3
+      # Retrying an incomplete backup would only fill the volume.
+      podFailurePolicy:
+        rules:
+          - action: FailJob
+            onExitCodes: { operator: In, values: [7] }
       # A backup that hangs must not block all later ones.
       activeDeadlineSeconds: 21600
       template:
@@ -48,15 +53,19 @@ spec:
               image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
               imagePullPolicy: {{ .Values.image.pullPolicy }}
               workingDir: /backups
-              # Old backups are deleted only after the new one has passed its check.
+              # Old backups are deleted only after the new one has passed its check. Exit code 7 means that the new one
+              # may lack damaged records, so the job keeps all backups and then fails.
               command:
                 - sh
                 - -ec
                 - |
                   rm -f unverified.backup
-                  corvo backup unverified.backup
+                  code=0
+                  corvo backup unverified.backup || code=$?
+                  [ "$code" = 0 ] || [ "$code" = 7 ] || exit "$code"
                   corvo verify unverified.backup
                   mv unverified.backup "corvo-$(date -u +%Y%m%dT%H%M%SZ).backup"
+                  [ "$code" = 0 ] || exit "$code"
                   ls -r corvo-*.backup | tail -n +{{ add1 .Values.backup.keep }} | xargs rm -f
               env:
                 - name: CORVO_SERVER

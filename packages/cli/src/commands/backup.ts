@@ -43,6 +43,7 @@ export const backup: CommandSpec = {
   notes: [
     "A full backup contains job payloads and API key hashes, so keep it as secure as the server. The file is created with permissions that let only your user read it. To write to standard output, use - as the file name.",
     "A full backup always contains all namespaces. The command therefore fails if --namespace, CORVO_NAMESPACE or your context selects a namespace other than default. To export one namespace's jobs, use --format json.",
+    "The exit code is 7 if the file was written, but may lack damaged records that the server can still repair. Keep that file, and your earlier backups too.",
   ],
   async run(session, [path], flags) {
     const format = flagValue(flags, "format") ?? "archive";
@@ -90,8 +91,8 @@ async function checkForDamage(session: Session, flags: Flags): Promise<void> {
   if (damaged_records + lost_records === 0) return;
   if (damaged_records > 0 && flags.allowStale !== true)
     throw new Failure(
-      exitCodes.failed,
-      `the backup was written, but lacks ${plural(damaged_records, "damaged record")} that the server has not repaired yet`,
+      exitCodes.partly,
+      `the backup was written, but may lack ${plural(damaged_records, "damaged record")} that the server has not repaired yet`,
       {
         hint: "run corvo doctor and take another backup after the repair, or add --allow-stale to accept such a backup",
       },
