@@ -27,10 +27,11 @@ test.each(["1", "2"])(
     });
     writeFileSync(file, await response.bytes());
     rest.close();
+    const atMs = server.clock.nowMs(); // A slow shutdown advances the clock, and the digest includes the time.
     await server.stop();
     const { meta: _, ...expected } = await examineBackupFile(file);
     const shares: number[] = [];
-    const restored = await bucket.restore({ onProgress: (share) => shares.push(share) });
+    const restored = await bucket.restore({ atMs, onProgress: (share) => shares.push(share) });
     expect(restored).toMatchObject(expected);
     expect([shares, shares.at(-1)]).toEqual([shares.toSorted((a, b) => a - b), 1]);
     const there = (await bucket.serve(flags, { dir: restored.dir })).rest.with({ "x-api-key": "secret" });

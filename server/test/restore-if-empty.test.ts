@@ -56,6 +56,27 @@ test("a disk that was rolled back does not start, even once its log is as long a
   await addAndUpload(second);
   await second.stop();
   for (let i = 0; i < 3; i++) await expect(bucket.serve({}, { dir })).rejects.toThrow("rolled back");
+
+  // If it starts while the bucket is down, it rejects writes as soon as it finds out.
+  bucket.failing = /./;
+  const server = await bucket.serve({}, { dir });
+  bucket.failing = undefined;
+  for (let i = 0; i < 2; i++) await server.advance(5000);
+  const { json } = await server.rest.post("enqueue", { queue: "mail" });
+  expect(json).toMatchObject({ reason: "READ_ONLY", error: expect.stringContaining("rolled back") });
+});
+
+test("a directory whose timeline has expired does not become the newest timeline", async () => {
+  const bucket = new TestBucket();
+  const first = await bucket.serve();
+  await first.stop();
+  for (const timeline of [2, 3]) {
+    const server = await bucket.serve(restoring);
+    await server.advance(8 * dayMs);
+    await server.stop();
+    await expect(bucket.serve({}, { dir: first.dir }).then(() => {})).rejects.toThrow(`timeline ${timeline}`);
+    expect(bucket.paths("timelines/")).toEqual([`timelines/00000${timeline}`]);
+  }
 });
 
 test("a disk that was rolled back is recognized after it has outgrown the bucket and erased its log", async () => {

@@ -41,7 +41,7 @@ export class ContinuousBackup implements BackgroundWork {
   private claim: Claim | undefined;
   /** See `Claim.isStarting`. */
   private isStarting = false;
-  /** It is set when another server has taken this one's place, which is final. */
+  /** It is set when another server has taken this one's place or has written a different history, which is final. */
   private replaced: BackupError | undefined;
   private stopTimer: (() => void) | undefined;
 
@@ -136,6 +136,11 @@ export class ContinuousBackup implements BackgroundWork {
 
   private poll(): void {
     if (this.replaced !== undefined) return;
+    const differs = this.uploaders.map(({ log }) => log.error).find((error) => error instanceof HistoryDiffers);
+    if (differs !== undefined && this.isAlone) {
+      this.freeze(differs, "Ask its operator to restore the backup.");
+      return;
+    }
     for (const uploader of this.uploaders) uploader.poll();
     const [first] = this.uploaders;
     for (const task of [this.watching, this.upkeep]) {
@@ -202,9 +207,14 @@ export class ContinuousBackup implements BackgroundWork {
 
   private stepDown(successor: number): BackupError {
     const why = `another server has restored this server's backup and taken its place (timeline ${successor})`;
-    const refusal = refuse("READ_ONLY", `This server is read-only, because ${why}. Send requests to that server.`);
+    return this.freeze(new BackupError(why, "this server rejects writes, so stop it"), "Send requests to that server.");
+  }
+
+  /** Rejects all further writes. `advice` tells clients what to do. */
+  private freeze(error: BackupError, advice: string): BackupError {
+    const refusal = refuse("READ_ONLY", `This server is read-only, because ${error.message}. ${advice}`);
     for (const { replica } of this.node.shards) replica.freeze(refusal);
-    return (this.replaced = new BackupError(why, "this server rejects writes, so stop it"));
+    return (this.replaced = error);
   }
 
   private async readOwn() {

@@ -19,11 +19,11 @@ export class ObjectDamaged extends BackupError {
   }
 }
 
-/** The bucket has log entries of this cluster that this node does not have. */
+/** The bucket has log entries of this cluster that this node does not have, or a later timeline has replaced this cluster's. */
 export class HistoryDiffers extends BackupError {
-  constructor(index: number) {
+  constructor(number: number, kind: "log entry" | "timeline" = "log entry") {
     super(
-      `the backup has changes that this data directory lacks (log entry ${index}), so the directory was rolled back or copied`,
+      `the backup has changes that this data directory lacks (${kind} ${number}), so the directory was rolled back or copied`,
       "restore the backup into an empty data directory; to continue with this directory instead, give --backup-url a new prefix",
     );
   }

@@ -1,7 +1,7 @@
 // A timeline is the history of one cluster ID. Every restore creates a new cluster ID, so a restored server never writes into
 // the history that it came from. A server claims the next number by creating `timelines/NUMBER` with a conditional write.
 import type { Bucket } from "./bucket.js";
-import { BackupError, ignoreDamage } from "./errors.js";
+import { BackupError, HistoryDiffers, ignoreDamage } from "./errors.js";
 import { type Period, ShardHistory, type Status } from "./history.js";
 
 export interface Claim {
@@ -18,6 +18,8 @@ export interface Claim {
   isStarting: boolean;
   /** The `writtenMs` of each earlier timeline at the time of this claim, by number. */
   earlier: Record<number, number>;
+  /** The cluster IDs of all earlier timelines, including deleted ones. None of them may claim a timeline again. */
+  formerClusterIds: string[];
 }
 
 /** A timeline as it was when it was read. */
@@ -65,15 +67,18 @@ export async function readTimelines(bucket: Bucket): Promise<Timeline[]> {
   return Promise.all((await timelineNumbers(bucket)).map((number) => readTimeline(bucket, number)));
 }
 
-/** Claims the number after `known`. Resolves to undefined if another cluster was faster. */
+/** Claims the number after `known`. Resolves to undefined if another cluster was faster. Throws `HistoryDiffers` for a former cluster. */
 export async function claimNext(
   bucket: Bucket,
   known: readonly Timeline[],
-  own: Omit<Claim, "number" | "earlier">,
+  own: Omit<Claim, "number" | "earlier" | "formerClusterIds">,
 ): Promise<Claim | undefined> {
-  const number = (known.at(-1)?.claim.number ?? 0) + 1;
+  const last = known.at(-1)?.claim;
+  if (last?.formerClusterIds.includes(own.clusterId)) throw new HistoryDiffers(last.number, "timeline");
+  const formerClusterIds = last ? [...last.formerClusterIds, last.clusterId] : [];
+  const number = (last?.number ?? 0) + 1;
   const earlier = Object.fromEntries(known.map(({ claim, writtenMs }) => [claim.number, writtenMs]));
-  await bucket.putJson(claimPath(number), { ...own, number, earlier }, true);
+  await bucket.putJson(claimPath(number), { ...own, number, earlier, formerClusterIds }, true);
   // The write also fails if another node of this cluster has won, or if it was retried after a lost response.
   const winner = await bucket.getJson<Claim>(claimPath(number));
   return winner.clusterId === own.clusterId ? winner : undefined;

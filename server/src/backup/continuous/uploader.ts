@@ -114,7 +114,12 @@ export class Uploader {
     await this.log.running;
     // A follower does this too, because a cluster whose nodes all stop at once has no leader.
     const position = await this.locate();
-    if (membership?.hasPeers) return this.needsBase ? undefined : this.uploadLog(position, false);
+    if (membership?.hasPeers) {
+      if (!this.needsBase) await this.uploadLog(position, false);
+      if (this.needsBase)
+        throw new BackupError("the backup needs a new base", "run the cluster until its leader has uploaded one");
+      return;
+    }
     await this.uploadLog(position, false);
     if (this.needsBase) await this.base.running;
     if (this.needsBase) await this.writeBase();
