@@ -9,7 +9,9 @@ beforeAll(async () => {
 
 it("shows the flags that differ between nodes", async () => {
   const { page } = await open(`${nodes[1].url}/ui/cluster`);
-  await page.getByText("--retention is 30d on node-1, 7d on node-2, 7d on node-3. The cluster uses 30d.").waitFor();
+  await page
+    .getByText("--retention is 30d on node-1, not set on node-2, not set on node-3. The cluster uses 30d.")
+    .waitFor();
 });
 
 it("transfers the leadership to the chosen node", async () => {

@@ -28,6 +28,7 @@ function flagsOfNodes({ options, shards }: SettingsDeps): [node: string, flags: 
  * nodes allow that, and it is then erased as soon as any node asks for. A change of leader therefore changes neither.
  *
  * Leaving out a flag never shortens a period. The last period is stored with the jobs, so it also survives a restore.
+ * However, a state's period that was not longer than `--retention` follows that flag, even if it is lowered at the same time.
  */
 export function deletionSettings(deps: SettingsDeps) {
   const all = flagsOfNodes(deps).map(([, flags]) => flags);

@@ -34,7 +34,7 @@ export const backupFlags: readonly ServerFlag[] = [
     min: 100,
     max: 15_000,
     description:
-      "How often new changes are uploaded, from 100ms to 15s. If you lose every disk, you lose at most this time plus one upload.",
+      "How often new changes are uploaded, from 100ms to 15s. If you lose every disk, you usually lose about one interval of changes.",
   },
   {
     name: "backup-retention",

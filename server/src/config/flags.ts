@@ -166,7 +166,7 @@ export const serverFlags: readonly ServerFlag[] = [
       kind: "duration",
       default: "",
       min: 0,
-      description: `How long ${state} jobs are kept, unless their queue has its own setting. If this is not set, --retention applies, but removing this flag never shortens the period.`,
+      description: `How long ${state} jobs are kept, unless their queue has its own setting. If this is not set, --retention applies. If you remove this flag, its last value still applies if it was longer than --retention.`,
     }),
   ),
   {

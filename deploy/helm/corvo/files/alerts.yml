@@ -133,7 +133,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "The nodes of {{ $labels.job }} have different values for --{{ $labels.flag }}."
+          summary: "The nodes of {{ $labels.job }} lack --{{ $labels.flag }} or have different values for it."
           description: "Run corvo doctor to see each node's value, and give all nodes the same one."
           runbook_url: docs/operations/troubleshooting.md#settings-differ-between-nodes
 

@@ -112,7 +112,7 @@ export function* differentSettings(differences: readonly SettingDifference[]): G
         new Set(Object.values(values)).size > 1
           ? "a flag differs between the nodes"
           : "a retention flag is missing, so its last value still applies",
-      ends: "a flag is equal on all nodes again",
+      ends: "a flag is no longer missing or different on any node",
       level: "warn",
       subject: { flag },
       facts: {

@@ -149,7 +149,7 @@ function SettingDifferences({ cluster }: { cluster: GetClusterStatusResponse }) 
     <section className="band" aria-labelledby="differences">
       <div className="w6">
         <div className="cap">
-          <h2 id="differences">Settings that differ between nodes</h2>
+          <h2 id="differences">Settings that are missing or differ between nodes</h2>
         </div>
         {cluster.settingDifferences.map(({ flag, values, effective }) => (
           <p key={flag}>
