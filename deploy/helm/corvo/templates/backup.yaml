@@ -19,6 +19,7 @@ spec:
         rules:
           - action: FailJob
             onExitCodes: { operator: In, values: [7] }
+            onPodConditions: [] # The schema of Kubernetes 1.27 requires this field.
       # A backup that hangs must not block all later ones.
       activeDeadlineSeconds: 21600
       template:
