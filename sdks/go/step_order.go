@@ -326,7 +326,8 @@ func (e *execution) timeForExpected(c *stepCall, at place, now time.Time) time.D
 	own, waited := cmp.Or(c.decisive, e.records.byName[c.names[0]]), now.Sub(e.progressAt)
 	for r := e.nextExpected(); r != nil && (place{r.AfterVersion, 0}).compare(at) < 0; r = e.nextExpected() {
 		wait := overdueTime + e.linger() - waited
-		switch wasEarlier := isFinished(r) && r.FinishedVersion <= own.GetAfterVersion(); {
+		wasEarlier := isFinished(r) && r.FinishedVersion <= own.GetAfterVersion()
+		switch {
 		case wasEarlier && c.goroutine == 0: // it has been removed or moved
 			wait = 0
 		case wasEarlier: // or else its goroutine has not been scheduled yet
@@ -341,9 +342,56 @@ func (e *execution) timeForExpected(c *stepCall, at place, now time.Time) time.D
 		if wait > 0 {
 			return wait
 		}
+		if !wasEarlier && len(e.ready) > 0 && e.haltForAddedStep(c, now) {
+			return overdueTime
+		}
 		e.expected = e.expected[1:]
 	}
 	return 0
+}
+
+// haltForAddedStep returns true, and halts once no call is busy, if the records that a finished call has waited for in vain
+// may lie behind an added wait or call.
+func (e *execution) haltForAddedStep(held *stepCall, now time.Time) bool {
+	blockers := e.findBlockers(held)
+	// The result that is held back may be the only limit of a wait, so the job is suspended only for steps that end by themselves.
+	endsByItself := func(r *corvov1.StepRecord) bool { return !isFinished(r) && len(r.Signals) == 0 && r.Question == "" }
+	switch {
+	case len(blockers) == 0 || e.busy > 0:
+	case slices.ContainsFunc(blockers, endsByItself):
+		e.suspend(now)
+	default:
+		const problem = "is new and has not completed, so its branch could lose a race that it had won; " +
+			"put it behind Patched, and restore any steps that you have removed or renamed"
+		e.outcome = outcomeOf(stepProblem(StepChanged, blockers[0].Name, problem))
+	}
+	return len(blockers) > 0
+}
+
+// findBlockers returns the inserted waits and calls that may keep a branch from winning a race against this call again.
+func (e *execution) findBlockers(held *stepCall) (blockers []*corvov1.StepRecord) {
+	if e.rollback != nil || Reason(held.decisive.GetErrorReason()) == JobCancelled {
+		return nil
+	}
+	for c := range e.calls {
+		for _, name := range c.names {
+			if r := e.records.byName[name]; c != held && r.GetInserted() && r.Kind != kindRun &&
+				!isCompleted(r) && !isWithdrawn(r) && r.HandledVersion == 0 {
+				blockers = append(blockers, r)
+			}
+		}
+	}
+	if len(blockers) == 0 {
+		return nil
+	}
+	start, since, mayHaveLost := held.decisive.GetAfterVersion(), lastPlace.version, false
+	for _, r := range e.records.byName { // other calls may already have removed them from e.expected
+		isMissing := !e.used[r.Name] && !isWithdrawn(r) && Reason(r.ErrorReason) != BranchAbandoned
+		if isMissing && (!isFinished(r) || r.FinishedVersion > start) && (place{r.AfterVersion, 0}).compare(held.place) < 0 {
+			since, mayHaveLost = min(since, r.AfterVersion), mayHaveLost || r.AfterVersion > start
+		}
+	}
+	return slices.DeleteFunc(blockers, func(r *corvov1.StepRecord) bool { return !mayHaveLost || r.AfterVersion < since })
 }
 
 // timeForChildren returns how long a call still has to wait for a goroutine that may be about to take an earlier result from

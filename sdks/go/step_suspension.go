@@ -81,7 +81,7 @@ func (e *execution) idle(now time.Time) time.Duration {
 }
 
 // timeForCancellation returns how long the handler still has to cancel a step that it has cancelled in an earlier execution.
-// When that time is over, it ends the call. The caller holds e.mu.
+// When that time is over, it ends the call or halts the execution. The caller holds e.mu.
 func (e *execution) timeForCancellation(c *stepCall, waited time.Duration) time.Duration {
 	_, hasDeadline := c.ctx.Deadline()
 	switch {
@@ -90,7 +90,7 @@ func (e *execution) timeForCancellation(c *stepCall, waited time.Duration) time.
 		e.progressAt = time.Now()
 	case c.isCancellable && waited < branchTimeMax:
 		return branchTimeMax - waited
-	default:
+	case !e.haltForAddedStep(c, time.Now()):
 		e.offer(c)
 	}
 	return 0
@@ -140,7 +140,9 @@ func (e *execution) suspend(now time.Time) {
 				open[name] = true
 			}
 		}
-		fewest = min(fewest, c.open)
+		if c.open > 0 {
+			fewest = min(fewest, c.open)
+		}
 	}
 	update := &corvov1.StepUpdate{
 		JobId: e.job.ID, Fence: e.job.Fence, Cursor: e.records.cursor,

@@ -217,6 +217,46 @@
     - *firstWon
     - { taken: { event: ran, step: cancel }, gives: { count: 0 } }
 
+- name: "the loser of a race does not win while the winner waits for {what} that new code has added"
+  each:
+    - { what: a sleep, added: { sleep: added, ms: 60000 }, meanwhile: { state: scheduled } }
+    - what: a signal
+      added: { waitFor: added, signal: go }
+      meanwhile: { state: retrying, errors: [{ error: '/^(?=.*STEP_CHANGED)(?=.*"added")(?=.*[pP]atched)/' }] }
+  steps:
+    - &beforeAdding
+      work:
+        worker: =old
+        handlers:
+          - queue: =q
+            program: [{ race: [[{ waitFor: paid }], [{ sleep: limit, ms: 60000 }]], then: *shipOrCancel }, { waitFor: rest }]
+    - { enqueue: { queue: =q, payload: 1 }, as: job }
+    - *racing
+    - *suspended
+    - *stop
+    - *stopped
+    # Both waits finish before the handler can cancel the loser.
+    - *pay
+    - advance: 60000
+    - recorded: { id: $job.id, name: limit, state: completed }
+    - *beforeAdding
+    - *resting
+    - *suspended
+    - *stop
+    - *stopped
+    - signalJob: { id: $job.id, name: rest, value: null }
+    - work:
+        worker: =w
+        handlers:
+          - queue: =q
+            program: [{ race: [[{ waitFor: paid }, $added], [{ sleep: limit, ms: 60000 }]], then: *shipOrCancel }, { waitFor: rest }]
+    - recorded: { id: $job.id, name: added, state: open }
+    - { job: { id: $job.id }, gives: $meanwhile, eventually: true }
+    - *go
+    - advance: 60000
+    - *firstWon
+    - { taken: { event: ran, step: cancel }, gives: { count: 0 } }
+
 - name: parallel steps that both fail throw the same error in a replay
   steps:
     - work:

@@ -519,9 +519,28 @@ export class Execution {
     }
     // The slower branch may be running a step that new code has added, so we only time it while no step is running.
     if (this.busy > 0 && !this.replay.isOver) return void branches.stopWaiting();
-    if (branches.mayArrive(overdueMs + lingerMs)) return undefined;
+    if (branches.mayArrive(overdueMs + lingerMs) || this.haltForAddedStep()) return undefined;
     order.skipOverdue();
     return order.next;
+  }
+
+  /** Returns true, and halts once no step is running, if the overdue records may lie behind an added wait or call. */
+  private haltForAddedStep(): boolean {
+    if (this.rollback) return false;
+    const awaited = this.waiters.awaited();
+    const open = awaited?.steps.flatMap((name) => this.journal.records.byName.get(name) ?? []);
+    const blockers = this.order.findBlockers(open ?? []);
+    if (blockers.length === 0) return false;
+    if (this.busy > 0) return true;
+    // The result that we hold back may be the only limit of a wait, so we suspend only for steps that end by themselves.
+    if (blockers.some((one) => one.state === StepState.OPEN && one.signals.length === 0 && !one.question))
+      this.stop({ verdict: { call: "suspend", ...awaited! } });
+    else {
+      const difference = "It is new and has not completed, so its branch could lose a race that it had won.";
+      const remedy = "Put it behind patched(), and restore any steps that you have removed or renamed.";
+      this.fail(blockers[0].name, stepChanged(difference, remedy));
+    }
+    return true;
   }
 
   /** What is left to do when nothing is running waits for the next turn of the event loop, in case a branch goes on. */

@@ -1,6 +1,6 @@
 // Decides in which order the handler gets the results of its steps. The order depends only on what the server has
 // recorded, so every execution of a job sees the same winners of races and the same errors.
-import type { StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepKind, type StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
 
 /** Where a result belongs in the order. A finished record is the place of its own result. */
 export type Place = Pick<StepRecord, "finishedVersion" | "afterVersion" | "inserted">;
@@ -102,6 +102,21 @@ export class Order {
     return this.results.findLast(
       (result) => result.place.inserted && result.place.afterVersion >= since && !isNewFailure(result),
     );
+  }
+
+  /**
+   * Call it when the next result has waited in vain. Returns the inserted waits and calls, among `open` and the new
+   * failures, that may keep a branch from winning a race against that result again.
+   */
+  findBlockers(open: StepRecord[]): StepRecord[] {
+    const next = this.next!;
+    const { afterVersion } = next.place;
+    const starts = this.due.filter((record) => endOf(record) > afterVersion).map((record) => record.afterVersion);
+    const mayHaveLost = starts.some((start) => start > afterVersion && start < rankOf(next));
+    if (!mayHaveLost || next.failure?.errorReason === "JOB_CANCELLED") return [];
+    const since = starts.reduce((min, start) => Math.min(min, start));
+    const failed = this.results.filter((one) => one !== next && isNewFailure(one)).map((one) => one.failure!);
+    return [...open, ...failed].filter((one) => one.inserted && one.kind !== StepKind.RUN && one.afterVersion >= since);
   }
 
   /** Stops waiting for the records that are due, because the handler's code has changed. */

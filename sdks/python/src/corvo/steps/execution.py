@@ -583,6 +583,11 @@ class Execution:
         problem = f"has to wait, but the job cannot be suspended, because {cause} ({obstacle.place}). {remedy}"
         self._stop(self._replay_over or step_error("CANNOT_SUSPEND", name, problem))
 
+    def refuse_added_step(self, name: str) -> None:
+        problem = "is new and has not completed, so its branch could lose a race that it had won."
+        remedy = "Put it behind job.patched, and restore any steps that you have removed or renamed."
+        self._stop(step_error("STEP_CHANGED", name, f"{problem} {remedy}"))
+
     # Stopping the handler.
 
     @property

@@ -127,6 +127,16 @@ class Order:
         result = _first(self._ordered) or _first(self._failures)
         return result if result and self._must_wait(result) else None
 
+    def blockers(self, result: Result, open_steps: Iterable[pb.StepRecord]) -> list[pb.StepRecord]:
+        """Returns the inserted waits and calls that may keep a branch from winning a race against this result again."""
+        starts = [start for start, end in self._ahead.values() if not 0 < end <= result.after_version]
+        may_have_lost = any(result.after_version < start < result.place for start in starts)
+        if not may_have_lost or (result.failure and result.failure.error_reason == "JOB_CANCELLED"):
+            return []
+        failed = [one.failure for *_, one in self._failures if one.failure and not (one is result or one.taken.done())]
+        added = (one for one in (*open_steps, *failed) if one.inserted and one.kind != pb.STEP_KIND_RUN)
+        return [one for one in added if one.after_version >= starts[0]]
+
     def give_up(self, result: Result) -> None:
         """Stops waiting for the steps that started before this result, because the code seems to have lost them."""
         while self._ahead and next(iter(self._ahead.values()))[0] < result.place:

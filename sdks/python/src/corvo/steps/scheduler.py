@@ -17,7 +17,7 @@ from corvo.v1 import step_pb2 as pb
 
 from .branches import Branches, Caller, Obstacle
 from .journal import Journal
-from .order import Order
+from .order import Order, Result
 from .records import is_finished
 from .rollback import Rollback
 
@@ -55,6 +55,9 @@ class Steps(Protocol):
 
     def refuse_suspension(self, name: str, obstacle: Obstacle) -> None:
         """Fails the attempt, because the job cannot be suspended to wait for this step."""
+
+    def refuse_added_step(self, name: str) -> None:
+        """Fails the attempt, because this new step could change the winner of a race."""
 
 
 @dataclass(slots=True, eq=False)
@@ -327,7 +330,7 @@ class Scheduler:
         if should_wait:
             self._has_looked_once = False
             self._review_in(min(max(0.01, waited / 10), 1))
-        elif self._looks_again():
+        elif self._looks_again() or self._halt_for_added_step(held or withdrawn, obstacle):
             return
         elif held:
             self.order.give_up(held)
@@ -338,7 +341,24 @@ class Scheduler:
             self._branches.joins.unblock()
             self._stalled_at = None
             self.review()
-        elif obstacle:
+        else:
+            self._suspend(obstacle)
+
+    def _halt_for_added_step(self, result: Result | None, obstacle: Obstacle | None) -> bool:
+        """Returns True, and halts once no step runs, if the overdue records may lie behind an added wait or call."""
+        if not result or self.collecting:
+            return False
+        blockers = self.order.blockers(result, map(self._journal.records.get, self._open))
+        if blockers and self._steps.is_idle:
+            # The result may be the only limit of a wait, so we suspend only for steps that end by themselves.
+            if any(not (is_finished(one) or one.signals or one.question) for one in blockers):
+                self._suspend(obstacle)
+            else:
+                self._steps.refuse_added_step(blockers[0].name)
+        return bool(blockers)
+
+    def _suspend(self, obstacle: Obstacle | None) -> None:
+        if obstacle:
             self._steps.refuse_suspension(next(iter(self._open)), obstacle)
         else:
             fewest = min(len(call.open_steps) for calls in self._open.values() for call in calls)
