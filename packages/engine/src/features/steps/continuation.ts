@@ -159,7 +159,7 @@ function rollBackChild(run: Run, call: Step, steps: Uint8Array[]): Refusal | und
   const refusal = call.onlyChecksChild ? undefined : revivalRefusal(s, "retried");
   if (isTemporary(refusal)) return refusal;
   if (call.onlyChecksChild || refusal !== undefined) {
-    const error = `The child job has not undone its steps. ${refusal?.message ?? ""}`.trimEnd();
+    const error = `The child job has not undone its steps.${refusal ? ` ${refusal.message}` : ""}`;
     finishStep(run, call, { state: StepState.FAILED, error, ...failedUndo(call) });
     return undefined;
   }
