@@ -4,6 +4,7 @@ import { CompareErrorGroupResponseSchema } from "@corvo/gen/corvo/v1/stats_pb.js
 import Database from "better-sqlite3";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { payloadsBySeq } from "../test/kit.js";
+import { BlockWriter } from "./blocks.js";
 import { makeIndexes, makeTables } from "./schema.js";
 import { Searcher, TooSlow } from "./search.js";
 
@@ -15,8 +16,12 @@ function viewOf(payloads: readonly object[]) {
   makeIndexes(db);
   db.prepare("INSERT INTO queues VALUES(1, 'q', 0, 0, 0, 0, 0, 0, ?, 0, 0)").run(payloads.length);
   const columns = "seq, queue, state, priority, attempt, max_retries, created, cause";
-  for (const at of payloads.keys())
+  const blocks = new BlockWriter(db);
+  for (const at of payloads.keys()) {
     db.prepare(`INSERT INTO jobs(${columns}) VALUES(?, 1, 6, 2, 1, 1, 1, 'g')`).run(at + 1);
+    blocks.jobFinished({ seq: at + 1, state: 6, attempt: 1, started: 0, completed: 0, expires: 0 }, 2, true);
+  }
+  blocks.flush();
   const reader = payloadsBySeq((seq) => Buffer.from(JSON.stringify(payloads[seq - 1])));
   const clock = { ms: 0 };
   return { db, clock, searcher: new Searcher(db, reader, () => clock.ms) };
