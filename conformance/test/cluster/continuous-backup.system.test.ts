@@ -55,6 +55,7 @@ test("S3, a folder and the unit tests' bucket behave alike, and an error is not 
     new TestBucket(),
   ]) {
     expect([await pathsIn(store, "x/y"), await store.get("x/y/1")]).toEqual([[], undefined]);
+    s3.losesNextResponse = store instanceof S3Store;
     for (const name of "351426") expect(await store.put(`x/y/${name}`, Buffer.from("first"), true)).toBe(true);
     expect(await store.put("x/y/1", Buffer.from("second"))).toBe(true);
     expect(await store.put("x/y/1", Buffer.from("third"), true)).toBe(false);

@@ -26,6 +26,8 @@ export interface S3Service {
   endpoint: string;
   /** While it is true, requests alternately get the status 503 and lose their connection. */
   isDown: boolean;
+  /** If it is true, the next request is carried out but loses its connection. */
+  losesNextResponse?: boolean;
 }
 
 /** Resolves when the bucket `acme` accepts objects. */
@@ -69,9 +71,11 @@ async function startProxy(port: number): Promise<S3Service> {
   const proxy = createServer((incoming, response) => {
     if (service.isDown) return void (faults++ % 2 === 0 ? response.writeHead(503).end() : response.destroy());
     const { method, url: path, headers } = incoming;
-    const forwarded = request({ host: "127.0.0.1", port, method, path, headers, agent: false }, (answer) =>
-      answer.pipe(response.writeHead(answer.statusCode!, answer.headers)),
-    );
+    const forwarded = request({ host: "127.0.0.1", port, method, path, headers, agent: false }, (answer) => {
+      if (service.losesNextResponse) response.destroy();
+      else answer.pipe(response.writeHead(answer.statusCode!, answer.headers));
+      service.losesNextResponse = false;
+    });
     response.on("close", () => forwarded.destroy());
     incoming.pipe(forwarded).on("error", () => response.destroy());
   });

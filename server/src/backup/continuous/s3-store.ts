@@ -64,7 +64,10 @@ export class S3Store implements ObjectStore {
     const digest = Buffer.from(await subtle.digest("SHA-256", body)).toString("hex");
     const headers = { "x-amz-content-sha256": digest, ...(ifAbsent && { "if-none-match": "*" }) };
     const request = { method: "PUT", url: this.urlOf(path), body, headers };
-    return (await this.send(request, ifAbsent ? "PreconditionFailed" : undefined)) !== undefined;
+    if (await this.send(request, ifAbsent ? "PreconditionFailed" : undefined)) return true;
+    // The existing object may come from an earlier attempt whose response was lost.
+    const existing = await this.get(path);
+    return existing !== undefined && Buffer.compare(existing, bytes) === 0;
   }
 
   get(path: string): Promise<Uint8Array | undefined> {
