@@ -309,7 +309,7 @@ export const more: readonly CliRow[] = [
       { line: "restore nowhere.backup", code: 3, err: /there is no file nowhere\.backup/ },
       {
         line: "backups s3://acme/corvo",
-        // The compiler takes the classes of the sources and of the build for different types.
+        // The compiler treats a class in the sources and the same class in the build as different types.
         around: { load: { backups: () => import("../../server/src/index.js") as never } },
         code: 2,
         err: /set CORVO_BACKUP_KEY/,

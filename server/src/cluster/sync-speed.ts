@@ -67,7 +67,7 @@ export function watchEventLoop(): MainThread {
     measure() {
       const { utilization } = performance.eventLoopUtilization(before);
       before = performance.eventLoopUtilization();
-      // A thread that was blocked all the time has not recorded any delay.
+      // If the main thread was blocked for the whole period, it had no chance to record its own delay.
       const longestDelayMs = delays.count > 0 ? delays.max / 1e6 : Number.POSITIVE_INFINITY;
       delays.reset();
       return { idleShare: 1 - (utilization || 0), longestDelayMs };
