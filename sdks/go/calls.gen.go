@@ -63,6 +63,8 @@ type stubs struct {
 
 	subscription corvov1connect.SubscriptionServiceClient
 
+	undelete corvov1connect.UndeleteServiceClient
+
 	webhook corvov1connect.WebhookServiceClient
 }
 
@@ -91,6 +93,7 @@ func newStubs(client connect.HTTPClient, url string, options ...connect.ClientOp
 	s.scheduling = corvov1connect.NewSchedulingServiceClient(client, url, options...)
 	s.storage = corvov1connect.NewStorageServiceClient(client, url, options...)
 	s.subscription = corvov1connect.NewSubscriptionServiceClient(client, url, options...)
+	s.undelete = corvov1connect.NewUndeleteServiceClient(client, url, options...)
 	s.webhook = corvov1connect.NewWebhookServiceClient(client, url, options...)
 	return s
 }
@@ -581,7 +584,7 @@ func (c *Client) Events(ctx context.Context, o ListEventsOptions) (EventPage, er
 	request.Limit = check.limit("limit", o.Limit, 1000)
 	request.Queues = o.Queues
 	request.JobIds = o.JobIDs
-	request.Types = checkedWords(check, "types", o.Types, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "gap", "*")
+	request.Types = checkedWords(check, "types", o.Types, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "gap", "*")
 	response, err := checkedCall(ctx, c, check, c.rpc.event.ListEvents, request)
 	return decodeEventPage(response), err
 }
@@ -1903,7 +1906,7 @@ func (g *Webhooks) Set(ctx context.Context, url string, o WebhookOptions, option
 	check, request := new(argumentCheck), new(corvov1.SetWebhookRequest)
 	request.Url = url
 	request.Id = o.ID
-	request.Events = checkedWords(check, "events", o.Events, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "gap", "*")
+	request.Events = checkedWords(check, "events", o.Events, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "gap", "*")
 	request.Secret = o.Secret
 	request.Enabled = Ptr(!o.Disabled)
 	request.RetryLimit = check.int32("retry_limit", orDefault(o.RetryLimit, 20))
@@ -3790,7 +3793,7 @@ func encodeJobFilter(check *argumentCheck, value JobFilter) *corvov1.SearchFilte
 	message.Sequence = notEmptyText(check, "sequence", value.Sequence)
 	message.LimitName = notEmptyText(check, "limit_name", value.LimitName)
 	message.LimitKey = value.LimitKey
-	message.HoldKind = mapList(checkedWords(check, "hold_kind", notEmptyList(check, "hold_kind", value.HoldKind), "operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition"), func(item HoldKind) string { return string(item) })
+	message.HoldKind = mapList(checkedWords(check, "hold_kind", notEmptyList(check, "hold_kind", value.HoldKind), "operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition", "undeleted"), func(item HoldKind) string { return string(item) })
 	message.Suspended = value.Suspended
 	message.WaitingStep = notEmptyText(check, "waiting_step", value.WaitingStep)
 	message.WaitingFor = mapList(checkedWords(check, "waiting_for", notEmptyList(check, "waiting_for", value.WaitingFor), "signal", "sleep", "question", "child", "race"), func(item WaitKind) string { return string(item) })
@@ -6436,6 +6439,9 @@ const (
 	// although one of its descendants was held, rejected or moved. A retry also gets this hold if it repeats a step
 	// and keeps the unfinished child of a later call.
 	HoldKindRepetition HoldKind = "repetition"
+
+	// `corvo undelete` has brought the job back, and it may not be safe to run. The hold's reason says why.
+	HoldKindUndeleted HoldKind = "undeleted"
 )
 
 // LimitKeyState is whether a key of a limit lets jobs start.
@@ -6611,4 +6617,7 @@ const (
 
 	// A job with steps was asked to cancel. It finishes once its handler has had the chance to undo those steps.
 	EventTypeCancelling EventType = "cancelling"
+
+	// A deleted job was brought back from a backup. It can be in any state except `active`.
+	EventTypeUndeleted EventType = "undeleted"
 )

@@ -24,7 +24,7 @@ test("only these queries ignore their tenant", () => {
       bulkBlock holdsAllow previewRetry retryDeadlock sequencePosition stillWaits webhookDeliveries webhookDelivery`,
     "The server needs them for its own work, and shows the result to no tenant.": `allDocuments allFamilies authSecret
       auditedJobNotes quotedJobs callsToContinue valuesToContinue
-      dependencies dependenciesOfRecord schedulesAwaitingSlots serverSettings signOuts takeAuthChanges webhookPending`,
+      lookupsOfEnqueue lookupsOfUndelete offerAllJobs dependenciesOfRecord schedulesAwaitingSlots serverSettings signOuts takeAuthChanges webhookPending`,
     "They read the tables of the whole server, whose services check access.": `apiKey apiKeys auditRecords memberRecords
       namespace namespaces role roles rolesOfKey ssoSettings`,
     "The server selects the caller's queues or namespace.":

@@ -22,6 +22,7 @@ import { encode } from "../src/core/tables/bytes.js";
 import { JobState, joinedResponses } from "../src/index.js";
 import { Dice } from "./dice.js";
 import { Commands } from "./fuzz.js";
+import { JobCopies } from "./job-copies.js";
 import { Bench, type CommandGiven } from "./kit.js";
 import { listSteps, parseWrite } from "./transcript-steps.js";
 
@@ -323,4 +324,45 @@ test("random commands leave no job waiting forever, and dry runs, replicas and s
     restored.checkInvariants();
     expect(restored.contentDigest()).toBe(bench.engine.contentDigest());
     expect(bench.replayed().stateHash).toEqual(bench.engine.stateHash);
+  }));
+
+test("jobs that are deleted at random come back as they were, and outdated copies break no invariant", () =>
+  forEachSeed([1, 2], 0.2, async (seed) => {
+    const dice = new Dice(seed);
+    const others = new Commands(dice, 2000);
+    const bench = new StepBench({ archiveSegmentBytesMax: 20_000 });
+    const { engine } = bench;
+    const copies = new JobCopies(bench);
+    const parents = [formatJobId(1, 1)];
+    const describe = (id: string): string => {
+      const { values, request, waits, dueMs, ...job } = bench.job(id) as unknown as Record<string, unknown>;
+      return JSON.stringify([job, bench.allSteps(id)], (_, value) => (typeof value === "bigint" ? `${value}` : value));
+    };
+    let compared = 0;
+    bench.keepLog = true;
+    for (let i = 0; i < 600; i++) {
+      bench.nowMs += dice.chance(80) ? 0 : dice.below(1500);
+      bench.apply(dice.chance(50) ? randomStepCommand(bench, dice, parents) : others.any());
+      others.learn(engine, bench.nowMs);
+      if (dice.chance(2)) copies.backUp();
+      const jobs = dice.chance(25) ? engine.liveFrom(0, 1000).jobs : [];
+      if (jobs.length === 0) continue;
+      const { id, state, parentStep, queue } = dice.one(jobs);
+      const isAlone = state !== JobState.active && !parentStep && !bench.allSteps(id).some((step) => step.childJobId);
+      const before = describe(id);
+      bench.apply(commandOf(Verb.DELETE, encodeRetryJobRequest, { jobId: id }));
+      if (isAlone && !queue.includes("::") && dice.chance(50)) {
+        copies.undelete([id]);
+        if (bench.job(id) && ++compared) expect(JSON.parse(describe(id))).toEqual(JSON.parse(before));
+      } else if (dice.chance(40))
+        copies.undelete(
+          copies.ids.filter(() => dice.chance(70)),
+          { from: dice.chance(20) ? "backup" : undefined },
+        );
+      engine.checkInvariants();
+    }
+    expect(compared).toBeGreaterThan(0);
+    expect((await bench.restored()).contentDigest()).toBe(engine.contentDigest());
+    bench.options.collector = undefined;
+    expect(bench.replayed().stateHash).toEqual(engine.stateHash);
   }));

@@ -8,6 +8,7 @@ import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import * as pb from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandFlags, isRefusal, parseJobId, Verb } from "@corvo/protocol";
 import { jobStateNames } from "../src/index.js";
+import { JobCopies, showOutcomes } from "./job-copies.js";
 import { type Answer, Bench, type CommandGiven } from "./kit.js";
 import { authLine } from "./transcript-auth.js";
 import { explainLine, webhookLine } from "./transcript-events.js";
@@ -28,9 +29,11 @@ import { requestOf, workerLine } from "./transcript-worker.js";
  */
 export class Transcript {
   private readonly names: TranscriptNames;
+  private readonly copies: JobCopies;
   private eventsSeen = 0;
 
   constructor(readonly bench = new Bench({}, epochMs)) {
+    this.copies = new JobCopies(bench);
     this.names = new TranscriptNames(bench);
   }
 
@@ -196,6 +199,14 @@ export class Transcript {
         const { steps, unreadSignals, awaitedSteps, parentStep, isBetweenSteps } = workflow;
         const namesOf = (all: { name: string }[]) => all.map(({ name }) => name);
         return `steps=${namesOf(steps)} unread=${namesOf(unreadSignals)} awaits=${awaitedSteps} parent_step=${parentStep} between_steps=${isBetweenSteps}`;
+      }
+      case "back-up":
+        this.copies.backUp();
+        return "done";
+      case "undelete": {
+        const ids = words.map((word) => names.jobId(word));
+        const answer = this.copies.undelete(ids, { namespace: args.get("as"), from: args.get("from") });
+        return told(answer, (bytes) => names.text(showOutcomes(bytes)));
       }
       case "fetchable":
         return `${this.bench.engine.fetchable(words, this.bench.nowMs)}`;

@@ -164,7 +164,7 @@ export interface RestoredBackup {
 export async function examineBackup(
   backup: BackupContent,
   cluster?: string,
-  archive: EngineOptions["archive"] = engineOptions.archive,
+  options?: Partial<EngineOptions>,
 ): Promise<RestoredBackup & { engine: Engine }> {
   const meta = await backup.meta();
   if (cluster !== undefined && cluster !== meta.clusterId)
@@ -174,7 +174,7 @@ export async function examineBackup(
   const isMisplaced = place && (place.shard !== backup.place?.shard || place.shards !== backup.place?.shards);
   if (isMisplaced) throw new BackupDamaged(0, `the parts of its ${place.shards} shards are incomplete or out of order`);
   const engine = await asBackupAsync(async () => {
-    const restored = await Engine.restore({ ...engineOptions, archive, ...backup.place }, chunksOf(backup));
+    const restored = await Engine.restore({ ...engineOptions, ...options, ...backup.place }, chunksOf(backup));
     restored.examine(backup.onInconsistent ?? rejectInconsistent);
     return restored;
   });
@@ -254,7 +254,7 @@ export async function restoreBackup(
 ): Promise<RestoredBackup> {
   const sink = new ReplaySink();
   const base = backup.replay ? { ...backup, onWarning: undefined, onExamined: undefined } : backup;
-  let { engine, ...found } = await examineBackup(base, cluster, sink);
+  let { engine, ...found } = await examineBackup(base, cluster, { archive: sink });
   const storage = await open();
   try {
     if (!storage.found.fresh) throw new Error("the data directory is already in use");

@@ -1,4 +1,4 @@
-export { type FinishedJobs, finishedFacts } from "./archive-lookup.js";
+export { type FinishedJobs, finishedCommand, finishedFacts } from "./archive-lookup.js";
 export type { KnownDamage } from "./archive-repair.js";
 export {
   type BackupContent,

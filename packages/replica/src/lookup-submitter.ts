@@ -60,8 +60,8 @@ export class LookupSubmitter {
   }
 
   private dependencies({ verb, flags, body, dependsOn }: Command): number[] | undefined {
-    // The parents that a confined admin names are looked up too, and `dependsOn` says nothing about them.
-    if (dependsOn === false && (flags & commandFlags.confinedAdmin) === 0) return undefined;
+    // `dependsOn` says nothing about the parents that a confined admin names, or about the jobs that an undelete adds.
+    if (dependsOn === false && (flags & commandFlags.confinedAdmin) === 0 && verb !== Verb.UNDELETE) return undefined;
     return this.engine.dependencies(verb, body, flags);
   }
 

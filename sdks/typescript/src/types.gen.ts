@@ -24,7 +24,7 @@ export type JobState = "pending" | "active" | "held" | "completed" | "retrying" 
 export type SequenceMode = "append" | "replace" | "collect" | "cancel";
 
 /** What has put a job on hold. */
-export type HoldKind = "operator" | "handler" | "policy" | "max_iterations" | "max_cost" | "budget" | "job_budget" | "reservation" | "unknown_limit" | "failed_sequence" | "question" | "rejected" | "imported" | "repetition";
+export type HoldKind = "operator" | "handler" | "policy" | "max_iterations" | "max_cost" | "budget" | "job_budget" | "reservation" | "unknown_limit" | "failed_sequence" | "question" | "rejected" | "imported" | "repetition" | "undeleted";
 
 /** Whether a key of a limit lets jobs start. */
 export type LimitKeyState = "open" | "full" | "rate_limited" | "paused";
@@ -50,7 +50,7 @@ export type JobBackoff = "exponential" | "linear" | "fixed" | "none" | "full_jit
  * The types of events. Events, filters and webhooks name a type in lower case and without the prefix, for
  * example `queue_paused`.
  */
-export type EventType = "enqueued" | "started" | "completed" | "failed" | "retried" | "cancelled" | "held" | "approved" | "rejected" | "progress" | "moved" | "deleted" | "promoted" | "reclaimed" | "expired" | "retrying" | "dead" | "continued" | "requeued" | "revised" | "released" | "priority_changed" | "purged" | "batch_completed" | "schedule_fired" | "budget_exceeded" | "queue_created" | "queue_paused" | "queue_resumed" | "queue_drained" | "queue_cleared" | "queue_deleted" | "queue_limits_changed" | "webhook_test" | "suspended" | "resumed" | "signalled" | "cancelling";
+export type EventType = "enqueued" | "started" | "completed" | "failed" | "retried" | "cancelled" | "held" | "approved" | "rejected" | "progress" | "moved" | "deleted" | "promoted" | "reclaimed" | "expired" | "retrying" | "dead" | "continued" | "requeued" | "revised" | "released" | "priority_changed" | "purged" | "batch_completed" | "schedule_fired" | "budget_exceeded" | "queue_created" | "queue_paused" | "queue_resumed" | "queue_drained" | "queue_cleared" | "queue_deleted" | "queue_limits_changed" | "webhook_test" | "suspended" | "resumed" | "signalled" | "cancelling" | "undeleted";
 
 /**
  * `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without steps is

@@ -35,6 +35,7 @@ const holdKinds = [
   "rejected",
   "imported",
   "repetition",
+  "undeleted",
 ];
 
 /** A condition: name, operator and value. */

@@ -24,6 +24,7 @@ import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
 import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { SubscriptionService } from "@corvo/gen/corvo/v1/subscription_pb.js";
+import { UndeleteService } from "@corvo/gen/corvo/v1/undelete_pb.js";
 import { WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { ProducerStream } from "@corvo/gen/producerpb/producer_pb.js";
@@ -58,6 +59,7 @@ import { searchService } from "../api/services/search.js";
 import { statsService } from "../api/services/stats.js";
 import { stepService } from "../api/services/step.js";
 import { subscriptionService } from "../api/services/subscription.js";
+import { undeleteService } from "../api/services/undelete.js";
 import { webhookService } from "../api/services/webhook.js";
 import { workerMethods } from "../api/services/worker.js";
 import { operationService } from "../codeq/operations.js";
@@ -145,6 +147,7 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
     [StatsService, statsService(services)],
     [StepService, stepService(rpc)],
     [SubscriptionService, subscriptionService(rpc)],
+    [UndeleteService, undeleteService(services)],
     [WebhookService, webhookService(services)],
   ]);
   const route = (method: DescMethod): Route => {

@@ -109,6 +109,8 @@ const (
 	EventType_EVENT_TYPE_SIGNALLED EventType = 37
 	// A job with steps was asked to cancel. It finishes once its handler has had the chance to undo those steps.
 	EventType_EVENT_TYPE_CANCELLING EventType = 38
+	// A deleted job was brought back from a backup. It can be in any state except `active`.
+	EventType_EVENT_TYPE_UNDELETED EventType = 39
 )
 
 // Enum value maps for EventType.
@@ -153,6 +155,7 @@ var (
 		36: "EVENT_TYPE_RESUMED",
 		37: "EVENT_TYPE_SIGNALLED",
 		38: "EVENT_TYPE_CANCELLING",
+		39: "EVENT_TYPE_UNDELETED",
 	}
 	EventType_value = map[string]int32{
 		"EVENT_TYPE_UNSPECIFIED":          0,
@@ -194,6 +197,7 @@ var (
 		"EVENT_TYPE_RESUMED":              36,
 		"EVENT_TYPE_SIGNALLED":            37,
 		"EVENT_TYPE_CANCELLING":           38,
+		"EVENT_TYPE_UNDELETED":            39,
 	}
 )
 
@@ -418,7 +422,7 @@ const file_corvo_v1_event_proto_rawDesc = "" +
 	"\x0enext_after_seq\x18\x02 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\fnextAfterSeq\x12#\n" +
 	"\tfirst_seq\x18\x03 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\bfirstSeq\x12!\n" +
 	"\blast_seq\x18\x04 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\alastSeq\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex*\x99\b\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex*\xb3\b\n" +
 	"\tEventType\x12\x1a\n" +
 	"\x16EVENT_TYPE_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13EVENT_TYPE_ENQUEUED\x10\x01\x12\x16\n" +
@@ -459,7 +463,8 @@ const file_corvo_v1_event_proto_rawDesc = "" +
 	"\x14EVENT_TYPE_SUSPENDED\x10#\x12\x16\n" +
 	"\x12EVENT_TYPE_RESUMED\x10$\x12\x18\n" +
 	"\x14EVENT_TYPE_SIGNALLED\x10%\x12\x19\n" +
-	"\x15EVENT_TYPE_CANCELLING\x10&2\x94\x01\n" +
+	"\x15EVENT_TYPE_CANCELLING\x10&\x12\x18\n" +
+	"\x14EVENT_TYPE_UNDELETED\x10'2\x94\x01\n" +
 	"\fEventService\x12\x83\x01\n" +
 	"\n" +
 	"ListEvents\x12\x1b.corvo.v1.ListEventsRequest\x1a\x1c.corvo.v1.ListEventsResponse\":\xa2\xb5\x18\x15\n" +

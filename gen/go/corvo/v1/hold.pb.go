@@ -61,6 +61,8 @@ const (
 	// its descendants was held, rejected or moved. A retry also gets this hold if it repeats a step and keeps the
 	// unfinished child of a later call.
 	HoldKind_HOLD_KIND_REPETITION HoldKind = 14
+	// `corvo undelete` has brought the job back, and it may not be safe to run. The hold's reason says why.
+	HoldKind_HOLD_KIND_UNDELETED HoldKind = 15
 )
 
 // Enum value maps for HoldKind.
@@ -81,6 +83,7 @@ var (
 		12: "HOLD_KIND_REJECTED",
 		13: "HOLD_KIND_IMPORTED",
 		14: "HOLD_KIND_REPETITION",
+		15: "HOLD_KIND_UNDELETED",
 	}
 	HoldKind_value = map[string]int32{
 		"HOLD_KIND_UNSPECIFIED":     0,
@@ -98,6 +101,7 @@ var (
 		"HOLD_KIND_REJECTED":        12,
 		"HOLD_KIND_IMPORTED":        13,
 		"HOLD_KIND_REPETITION":      14,
+		"HOLD_KIND_UNDELETED":       15,
 	}
 )
 
@@ -243,7 +247,7 @@ const file_corvo_v1_hold_proto_rawDesc = "" +
 	"\n" +
 	"amount_usd\x18\x06 \x01(\x01R\tamountUsd\x129\n" +
 	"\n" +
-	"created_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt*\x89\x03\n" +
+	"created_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt*\xa2\x03\n" +
 	"\bHoldKind\x12\x19\n" +
 	"\x15HOLD_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12HOLD_KIND_OPERATOR\x10\x01\x12\x15\n" +
@@ -260,7 +264,8 @@ const file_corvo_v1_hold_proto_rawDesc = "" +
 	"\x12HOLD_KIND_QUESTION\x10\v\x12\x16\n" +
 	"\x12HOLD_KIND_REJECTED\x10\f\x12\x16\n" +
 	"\x12HOLD_KIND_IMPORTED\x10\r\x12\x18\n" +
-	"\x14HOLD_KIND_REPETITION\x10\x0eB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
+	"\x14HOLD_KIND_REPETITION\x10\x0e\x12\x17\n" +
+	"\x13HOLD_KIND_UNDELETED\x10\x0fB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
 var (
 	file_corvo_v1_hold_proto_rawDescOnce sync.Once

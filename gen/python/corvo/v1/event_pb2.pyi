@@ -51,6 +51,7 @@ class EventType(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     EVENT_TYPE_RESUMED: _ClassVar[EventType]
     EVENT_TYPE_SIGNALLED: _ClassVar[EventType]
     EVENT_TYPE_CANCELLING: _ClassVar[EventType]
+    EVENT_TYPE_UNDELETED: _ClassVar[EventType]
 EVENT_TYPE_UNSPECIFIED: EventType
 EVENT_TYPE_ENQUEUED: EventType
 EVENT_TYPE_STARTED: EventType
@@ -90,6 +91,7 @@ EVENT_TYPE_SUSPENDED: EventType
 EVENT_TYPE_RESUMED: EventType
 EVENT_TYPE_SIGNALLED: EventType
 EVENT_TYPE_CANCELLING: EventType
+EVENT_TYPE_UNDELETED: EventType
 
 class ListEventsRequest(_message.Message):
     __slots__ = ()

@@ -27,6 +27,7 @@ class HoldKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     HOLD_KIND_REJECTED: _ClassVar[HoldKind]
     HOLD_KIND_IMPORTED: _ClassVar[HoldKind]
     HOLD_KIND_REPETITION: _ClassVar[HoldKind]
+    HOLD_KIND_UNDELETED: _ClassVar[HoldKind]
 HOLD_KIND_UNSPECIFIED: HoldKind
 HOLD_KIND_OPERATOR: HoldKind
 HOLD_KIND_HANDLER: HoldKind
@@ -42,6 +43,7 @@ HOLD_KIND_QUESTION: HoldKind
 HOLD_KIND_REJECTED: HoldKind
 HOLD_KIND_IMPORTED: HoldKind
 HOLD_KIND_REPETITION: HoldKind
+HOLD_KIND_UNDELETED: HoldKind
 
 class Hold(_message.Message):
     __slots__ = ()

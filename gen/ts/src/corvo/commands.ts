@@ -15,6 +15,7 @@ import { OutputService } from "./v1/output_pb.js";
 import { ScheduleService } from "./v1/schedule_pb.js";
 import { SchedulingService } from "./v1/scheduling_pb.js";
 import { StorageService } from "./v1/storage_pb.js";
+import { UndeleteService } from "./v1/undelete_pb.js";
 import { WebhookService } from "./v1/webhook_pb.js";
 
 // @generated from proto/ by protoc-gen-corvo-tables. Do not edit.
@@ -115,6 +116,7 @@ export enum Verb {
   WRITE_STEPS = 111,
   SIGNAL = 112,
   APPEND_OUTPUT = 113,
+  UNDELETE = 115,
   REVEAL_CALLBACK_SECRET = 116,
   SET_CALLBACK_SECRET = 117,
   ERASE_QUOTES = 118,
@@ -196,6 +198,7 @@ export const commandTable = [
   { verb: Verb.SET_RETENTION, method: StorageService.method.setRetention, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.REMOVE_RETENTION, method: StorageService.method.removeRetention, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.SET_TEXT_INDEX, method: StorageService.method.setTextIndex, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.UNDELETE, method: UndeleteService.method.undeleteJobs, addsJobs: true, mayNeedArchive: false },
   { verb: Verb.SET_WEBHOOK, method: WebhookService.method.setWebhook, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.DELETE_WEBHOOK, method: WebhookService.method.deleteWebhook, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.REDELIVER_WEBHOOK, method: WebhookService.method.redeliverWebhook, addsJobs: false, mayNeedArchive: false },

@@ -39,7 +39,8 @@ export const eventTypes = [
   "suspended",
   "resumed",
   "signalled",
-  "cancelling"
+  "cancelling",
+  "undeleted"
 ] as const;
 
 /** The position of each type in `eventTypes`. The engine stores these numbers. */
@@ -82,4 +83,5 @@ export const EventType = {
   resumed: 35,
   signalled: 36,
   cancelling: 37,
+  undeleted: 38,
 } as const;

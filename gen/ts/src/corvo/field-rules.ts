@@ -413,7 +413,7 @@ export const SearchJobsRequestRules = /*@__PURE__*/ (() => ({
   chainId: { ...noRules, names: 7 },
   jobIdPrefix: { ...noRules, names: 1 },
   queuePrefix: { ...noRules, names: 2 },
-  holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","repetition"] } },
+  holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","repetition","undeleted"] } },
   waitingStep: { ...noRules, maxLength: 255 },
   waitingFor: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["signal","sleep","question","child","race"] } },
 }))();
@@ -755,6 +755,15 @@ export const DeleteSubscriptionRequestRules = /*@__PURE__*/ (() => ({
   id: { ...noRules, required: true, maxLength: 64, names: 4 },
 }))();
 
+export const FindMissingJobsRequestRules = /*@__PURE__*/ (() => ({
+  jobs: { ...noRules, maxItems: 1000 },
+}))();
+
+export const UndeleteJobsRequestRules = /*@__PURE__*/ (() => ({
+  copies: { ...noRules, maxItems: 1000 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
 export const SetWebhookRequestRules = /*@__PURE__*/ (() => ({
   id: { ...noRules, maxLength: 64 },
   url: { ...noRules, required: true, maxLength: 2048, format: 4 },
@@ -895,7 +904,7 @@ export const SearchFilterRules = /*@__PURE__*/ (() => ({
   chainId: { ...noRules, names: 7 },
   jobIdPrefix: { ...noRules, names: 1 },
   queuePrefix: { ...noRules, names: 2 },
-  holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","repetition"] } },
+  holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","repetition","undeleted"] } },
   waitingStep: { ...noRules, maxLength: 255 },
   waitingFor: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["signal","sleep","question","child","race"] } },
 }))();
@@ -919,6 +928,12 @@ export const OutputChunkRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true },
   entries: { ...noRules, required: true, maxItems: 10000 },
   position: { ...noRules, maxLength: 64 },
+}))();
+
+export const BackedUpJobRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, maxLength: 64, names: 3 },
+  queue: { ...noRules, maxLength: 320, names: 2 },
+  state: { ...noRules, maxLength: 16 },
 }))();
 
 export const ChainStepRules = /*@__PURE__*/ (() => ({

@@ -146,6 +146,8 @@ export interface Responses {
   createSubscription: CreateSubscriptionResponse;
   renewSubscription: RenewSubscriptionResponse;
   deleteSubscription: DeleteSubscriptionResponse;
+  findMissingJobs: FindMissingJobsResponse;
+  undeleteJobs: UndeleteJobsResponse;
   listWebhooks: Webhook[];
   setWebhook: SetWebhookResponse;
   deleteWebhook: DeleteWebhookResponse;
@@ -1144,6 +1146,19 @@ export interface DeleteSubscriptionResponse {
   id: string;
 }
 
+export interface FindMissingJobsResponse {
+  missing: number[];
+  expired: number[];
+  cluster_id: string;
+  shard_log_indexes: number[];
+}
+
+export interface UndeleteJobsResponse {
+  handled: number;
+  jobs: UndeletedJob[];
+  known_index: number;
+}
+
 export interface Webhook {
   id: string;
   url: string;
@@ -1781,6 +1796,12 @@ export interface Subscription {
   renewed_by?: Subscriber;
   created_at: string;
   expires_at: string;
+}
+
+export interface UndeletedJob {
+  job_id: string;
+  state: string;
+  notes: string[];
 }
 
 export interface WebhookDelivery {

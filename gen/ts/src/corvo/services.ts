@@ -23,6 +23,7 @@ import { ScheduleService } from "./v1/schedule_pb.js";
 import { SchedulingService } from "./v1/scheduling_pb.js";
 import { StorageService } from "./v1/storage_pb.js";
 import { SubscriptionService } from "./v1/subscription_pb.js";
+import { UndeleteService } from "./v1/undelete_pb.js";
 import { WebhookService } from "./v1/webhook_pb.js";
 
 // @generated from proto/ by protoc-gen-corvo-tables. Do not edit.
@@ -53,5 +54,6 @@ export const services: readonly DescService[] = [
   SchedulingService,
   StorageService,
   SubscriptionService,
+  UndeleteService,
   WebhookService,
 ];

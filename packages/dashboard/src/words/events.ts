@@ -27,6 +27,7 @@ const titles: Readonly<Record<string, readonly [title: string, tone: StateName]>
   progress: ["Progress", "active"],
   moved: ["Moved", "pending"],
   deleted: ["Deleted", "cancelled"],
+  undeleted: ["Undeleted", "pending"],
   promoted: ["Ready to run", "pending"],
   reclaimed: ["Lease expired", "dead"],
   expired: ["Expired", "cancelled"],

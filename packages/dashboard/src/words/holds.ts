@@ -19,6 +19,7 @@ const titles: Readonly<Record<HoldKind, string>> = {
   [HoldKind.REJECTED]: "Rejected earlier",
   [HoldKind.IMPORTED]: "Held before its import",
   [HoldKind.REPETITION]: "Repeats earlier work",
+  [HoldKind.UNDELETED]: "Restored from a backup",
 };
 
 /** Describes a hold. A worker can write any reason, so the text starts with the kind, which only the server sets. */

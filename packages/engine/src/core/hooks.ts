@@ -228,7 +228,7 @@ export interface EngineHooks {
   /** A heartbeat has brought a `stream_delta` for a running job. */
   textStreamed(s: State, row: number, text: Uint8Array): void;
   attemptFailed(s: State, job: JobRef, queue: Queue, error: Uint8Array, isDead: boolean): void;
-  /** Returns why a finished job cannot run again. `action` is "retried" or "requeued". */
+  /** Returns why a finished or deleted job cannot run again. `action` is "retried", "requeued" or "undeleted". */
   admitRetry(
     s: State,
     job: ArchivedJobReader,
@@ -238,8 +238,13 @@ export interface EngineHooks {
   ): Refusal | undefined;
   /** Returns why a held job cannot be revised in this way. */
   admitRevision(s: State, row: number, revision: Revision): Refusal | undefined;
-  /** A finished job runs again. As with `created`, it has a row without flags and is not yet in its queue. */
+  /**
+   * A finished job runs again, or a deleted one is back, in which case `job` has an unfinished state. As with `created`, the job
+   * has a row without flags and is not yet in its queue.
+   */
   revived(s: State, row: number, request: EnqueueRequestReader, job: ArchivedJobReader, queue: Queue): void;
+  /** These unfinished jobs are about to be deleted, and nothing has changed yet. There can be millions, so a server must not list them. */
+  deleting(s: State, rows: Iterable<number>): void;
   finishedJobDeleted(s: State, job: ArchivedJobReader): void;
   /** The queue is about to be deleted with its gates. Its jobs are removed later. */
   queueDestroyed(s: State, queue: Queue): void;
@@ -371,6 +376,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   admitRetry: "engine",
   admitRevision: "engine",
   revived: "engine",
+  deleting: "engine",
   finishedJobDeleted: "engine",
   queueDestroyed: "engine",
   purged: "engine",

@@ -47,6 +47,10 @@ export function link(s: State, row: number, queue: Queue, list: number): void {
   if (jobs.hasFlag(row, resumesAttempt)) queue.addResumed(list, row);
 }
 
+export function* rowsInList({ jobs }: State, queue: Queue, list: number): Iterable<number> {
+  for (let row = queue.head[list]; row !== -1; row = jobs.next(row)) yield row;
+}
+
 /** Undoes `link`. */
 export function unlink(s: State, row: number, queue: Queue, list: number): void {
   const { jobs } = s;

@@ -64,6 +64,14 @@ export function recordsIn(job: ArchivedJobReader): DetachedRecord[] {
   });
 }
 
+/** Returns all records of an unfinished job, as `detachRecords` would. */
+export function copyRecords(s: State, row: number): DetachedRecord[] {
+  if (!s.jobs.hasFlag(row, hasRecordsFlag)) return [];
+  return s.registry.tables
+    .filter(({ spec }) => spec.owner === "job")
+    .flatMap((table) => ownedRecords(s, table, row).map(({ bytes }) => ({ kind: table.kind, content: bytes })));
+}
+
 /** Removes all records of a job, and returns them. */
 export function detachRecords(s: State, row: number): DetachedRecord[] {
   if (!s.jobs.hasFlag(row, hasRecordsFlag)) return [];

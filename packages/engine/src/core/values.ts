@@ -210,6 +210,14 @@ export function referencesOfRecord(s: State, bytes: Uint8Array): readonly ValueR
   return distinctReferences((visit) => visitArchivedJob(s, bytes, visit));
 }
 
+/** Makes an encoded `ArchivedJob` refer to other values, which are in the order of `referencesOfRecord`. */
+export function replaceReferences(s: State, bytes: Uint8Array, values: readonly ValueReference[]): void {
+  const replacements = new Map(referencesOfRecord(s, bytes).map((old, i) => [keyOfValue(old), values[i]]));
+  visitArchivedJob(s, bytes, (buf, at) =>
+    buf.set(encodeReference(replacements.get(keyOfValue(parseReference(buf, at)))!), at),
+  );
+}
+
 export function bytesOfValues(references: readonly ValueReference[]): number {
   let bytes = 0;
   for (const { length } of references) bytes += length;

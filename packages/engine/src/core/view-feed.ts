@@ -65,6 +65,8 @@ export class ViewFeed {
   private rowsCount = 0;
   private queues: Queue[] = [];
   private deletedSeqs: number[] = [];
+  /** The jobs that have come back since their deletion, which therefore must not be sent any more. */
+  private readonly undeletedSeqs = new Set<number>();
   private readonly chunks = new FeedChunks();
   private ops: FeedChunk[] = [];
   private finishedChunks: FeedChunk[] = [];
@@ -139,6 +141,11 @@ export class ViewFeed {
   /** Records that a job was deleted. */
   deleted(seq: number): void {
     this.deletedSeqs.push(seq);
+    this.undeletedSeqs.delete(seq);
+  }
+
+  undeleted(seq: number): void {
+    this.undeletedSeqs.add(seq);
   }
 
   /** Records that a queue's pending and scheduled jobs were deleted. */
@@ -340,9 +347,13 @@ export class ViewFeed {
           one.stage++;
           break;
         case Stage.deleted:
-          for (; left > 0 && one.deletedAt < one.deleted.length; left -= 16)
-            putDeleted(this.chunks, out, one.deleted[one.deletedAt++]);
+          for (; left > 0 && one.deletedAt < one.deleted.length; left -= 16) {
+            const seq = one.deleted[one.deletedAt++];
+            if (!this.undeletedSeqs.has(seq)) putDeleted(this.chunks, out, seq);
+          }
           if (one.deletedAt < one.deleted.length) return { chunks: out, done: false };
+          this.deletedSeqs = this.deletedSeqs.filter((seq) => !this.undeletedSeqs.has(seq));
+          this.undeletedSeqs.clear();
           one.stage++;
           break;
         default: {

@@ -25,6 +25,7 @@ import { shards } from "./shards/index.js";
 import { steps } from "./steps/index.js";
 import { textIndex } from "./text-index/index.js";
 import { timeLimits } from "./time-limits/index.js";
+import { undelete } from "./undelete/index.js";
 import { uniqueKeys } from "./unique-keys/index.js";
 import { webhooks } from "./webhooks/index.js";
 import { workerCommands } from "./worker-commands/index.js";
@@ -56,4 +57,5 @@ export const features = [
   textIndex,
   output,
   quotes,
+  undelete,
 ] as const;

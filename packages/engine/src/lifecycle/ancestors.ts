@@ -167,6 +167,13 @@ export function noteIntervention(s: State, row: number): void {
   for (const totals of ancestorsToChange(s, row)) totals.hasIntervention = true;
 }
 
+/** Runs a function that holds a job although nobody has stopped it, so that its ancestors do not remember the hold. */
+export function withoutIntervention(s: State, row: number, hold: () => void): void {
+  const undisturbed = ancestorsOf(s, row).filter(({ hasIntervention }) => !hasIntervention);
+  hold();
+  for (const totals of undisturbed) totals.hasIntervention = false;
+}
+
 /** Returns the lowest `max_cost_usd` of a job and its ancestors in billionths of a dollar, or 0 if there is none. */
 export function maxCostOf(s: State, row: number): number {
   const { buf, agentStart, agentEnd } = s.readRequest(row, request);

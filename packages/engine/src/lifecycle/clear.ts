@@ -2,7 +2,8 @@
 // workflows are taken out of the lists first and put back afterwards, so the cost depends on them and not on the backlog.
 
 import { jobFlag, perEngine } from "../core/feature.js";
-import { link, unlink } from "../core/lists.js";
+import { always } from "../core/hooks.js";
+import { link, rowsInList, unlink } from "../core/lists.js";
 import { isVisible } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { EventType } from "../core/tables/event-types.js";
@@ -47,6 +48,7 @@ export function clear(s: State, queue: Queue, includeWorkflows: boolean): number
       unlink(s, row, queue, list);
       kept.push(row);
     }
+    s.hooks.deleting.each(always, s, rowsInList(s, queue, list));
     s.garbage.unhook(queue, list);
   }
   queue.epoch++;

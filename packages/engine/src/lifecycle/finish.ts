@@ -87,7 +87,7 @@ export function addTombstone(s: State, seq: number): void {
 }
 
 /** Writes an unfinished job as an `ArchivedJob`. */
-function putJob(
+export function putJob(
   w: Writer,
   s: State,
   row: number,

@@ -6,7 +6,7 @@ import { ArchivedJobReader, ArchivedJobTag, JobDocumentReader } from "@corvo/gen
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { limits, type Refusal } from "@corvo/protocol";
 import type { Command } from "../core/command.js";
-import { edit, factsIn, writeEdited } from "../core/document.js";
+import { edit, factsIn, type JobFacts, writeEdited } from "../core/document.js";
 import { always } from "../core/hooks.js";
 import { enter } from "../core/lists.js";
 import { countJobMemory, memoryRefusal } from "../core/memory.js";
@@ -28,6 +28,7 @@ import { holdsIn, restoreHolds } from "./holds.js";
 /** The record in which `archivedState` last found a job. */
 export const archivedJob = new ArchivedJobReader();
 const request = new EnqueueRequestReader();
+const document = new JobDocumentReader();
 const w = new Writer(4096);
 
 /**
@@ -72,34 +73,14 @@ export function voidRecord(s: State, c: Command): { queue: Queue; values: readon
  * failures, and is held again if one of its holds is not settled. Emits `event`, and returns the job's row.
  */
 export function revive(s: State, c: Command, event: number): number {
-  const { jobs, arena } = s;
   const r = archivedJob;
-  const q = request.read(r.buf, r.requestStart, r.requestEnd);
-  const document = new JobDocumentReader().read(r.buf, r.documentStart, r.documentEnd);
-  const holds = holdsIn(document);
+  const holds = holdsIn(document.read(r.buf, r.documentStart, r.documentEnd));
   const { queue, values } = voidRecord(s, c);
-  const row = jobs.add(r.seq);
-  jobs.setQueue(row, queue.number);
-  jobs.setHasValues(row, values.length > 0);
   s.work.archivedBytes += bytesOfValues(values);
-  jobs.setCreatedMs(row, r.createdMs);
-  jobs.setPriority(row, priorityOf(r.buf, q.priorityStart, q.priorityEnd));
-  jobs.setMaxRetries(row, q.hasMaxRetries ? q.maxRetries : limits.attemptsDefault);
-  jobs.setExpireMs(row, expiryOf(q, s.logTimeMs));
-  jobs.setStartedMs(row, r.startedMs);
-  jobs.setFence(row, r.fence);
-  jobs.setRevived(row);
-
-  writeRequest(w.reset(), s, row, q, true);
-  jobs.setRequest(row, arena.put(TextKind.request, row, w.buf, 0, w.pos));
-  if (r.documentEnd > r.documentStart) {
-    const change = edit.clear(r.buf);
-    change.facts = { ...factsIn(document), attemptsBefore: 0, attemptDeadlineMs: 0, holds: noBytes, approvedNanos: 0 };
-    writeEdited(w.reset(), s, row, document, change, "memory");
-    if (w.pos > 0) jobs.setDocument(row, arena.put(TextKind.document, row, w.buf, 0, w.pos));
-  }
-  s.sequences.set(r.seq, row);
-  attachRecords(s, row, queue.namespace, recordsIn(r));
+  const facts = { attemptsBefore: 0, attemptDeadlineMs: 0, holds: noBytes, approvedNanos: 0 };
+  const row = addRowOf(s, r, queue, values.length > 0, facts);
+  const q = request.read(r.buf, r.requestStart, r.requestEnd);
+  s.jobs.setExpireMs(row, expiryOf(q, s.logTimeMs));
   const { tenant } = s;
   s.tenant = tenantOf(queue.namespace);
   s.hooks.revived.each(always, s, row, q, r, queue);
@@ -108,6 +89,42 @@ export function revive(s: State, c: Command, event: number): number {
   countJobMemory(s, row, 1);
   s.emitJobEvent(event, row);
   restoreHolds(s, row, holds);
+  return row;
+}
+
+/**
+ * Adds a row with the request, the document and the owned records of an `ArchivedJob`, and replaces some of its facts. The
+ * record's values must count as those of an unfinished job. The caller runs the hook `revived`, and puts the job into a list.
+ */
+export function addRowOf(
+  s: State,
+  r: ArchivedJobReader,
+  queue: Queue,
+  hasValues: boolean,
+  facts: Partial<JobFacts>,
+): number {
+  const { jobs, arena } = s;
+  const q = request.read(r.buf, r.requestStart, r.requestEnd);
+  const row = jobs.add(r.seq);
+  jobs.setQueue(row, queue.number);
+  jobs.setHasValues(row, hasValues);
+  jobs.setCreatedMs(row, r.createdMs);
+  jobs.setPriority(row, priorityOf(r.buf, q.priorityStart, q.priorityEnd));
+  jobs.setMaxRetries(row, q.hasMaxRetries ? q.maxRetries : limits.attemptsDefault);
+  jobs.setStartedMs(row, r.startedMs);
+  jobs.setFence(row, r.fence);
+  jobs.setRevived(row);
+
+  writeRequest(w.reset(), s, row, q, true);
+  jobs.setRequest(row, arena.put(TextKind.request, row, w.buf, 0, w.pos));
+  if (r.documentEnd > r.documentStart) {
+    const change = edit.clear(r.buf);
+    change.facts = { ...factsIn(document.read(r.buf, r.documentStart, r.documentEnd)), ...facts };
+    writeEdited(w.reset(), s, row, document, change, "memory");
+    if (w.pos > 0) jobs.setDocument(row, arena.put(TextKind.document, row, w.buf, 0, w.pos));
+  }
+  s.sequences.set(r.seq, row);
+  attachRecords(s, row, queue.namespace, recordsIn(r));
   return row;
 }
 

@@ -306,6 +306,7 @@ function deleteJob(s: State, c: Command): Refusal | undefined {
     s.events.add(EventType.deleted, archivedJob.seq, archivedJob.createdMs, queue, s.logTimeMs);
   } else {
     const seq = s.jobs.seq(row);
+    s.hooks.deleting.each(always, s, [row]);
     announceEnd(s, row, 0, undefined);
     interruptWorker(s, row);
     s.events.add(EventType.deleted, seq, s.jobs.createdMs(row), leave(s, row), s.logTimeMs);

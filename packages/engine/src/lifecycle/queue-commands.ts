@@ -7,6 +7,7 @@ import { runDeferred } from "../core/command.js";
 import { command } from "../core/feature.js";
 import { always } from "../core/hooks.js";
 import { sweepJobsMax } from "../core/limits.js";
+import { rowsInList } from "../core/lists.js";
 import { existingQueue, getOrCreateQueue } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { encodeUtf8 } from "../core/tables/bytes.js";
@@ -72,6 +73,7 @@ function resume(s: State, queue: Queue): void {
 
 /** Deletes a queue with its settings and all its jobs. */
 function destroy(s: State, queue: Queue): void {
+  for (let list = 0; list < listsPerQueue; list++) s.hooks.deleting.each(always, s, rowsInList(s, queue, list));
   s.hooks.queueDestroyed.each(always, s, queue);
   clearActiveSuspects(s, queue);
   for (let list = 0; list < listsPerQueue; list++) s.garbage.unhook(queue, list);

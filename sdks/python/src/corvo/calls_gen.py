@@ -13,7 +13,7 @@ from typing import Any, Generic, Literal
 
 from typing_extensions import TypeVar
 
-from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, hold_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, output_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, step_pb2, storage_pb2, subscription_pb2, webhook_pb2, worker_pb2
+from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, hold_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, output_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, step_pb2, storage_pb2, subscription_pb2, undelete_pb2, webhook_pb2, worker_pb2
 
 from . import conversions as convert
 from .conversions import Duration
@@ -1411,7 +1411,7 @@ class Webhooks(Calls):
         request = webhook_pb2.SetWebhookRequest(
             url=url,
             id=id,
-            events=None if events is None else [convert.one_of("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "gap", "*"]) for item in convert.items("events", events)],
+            events=None if events is None else [convert.one_of("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "gap", "*"]) for item in convert.items("events", events)],
             secret=secret,
             enabled=enabled,
             retry_limit=None if retry_limit is None else convert.whole("retry_limit", retry_limit, 0, 100),
@@ -2076,7 +2076,7 @@ class ClientBase(Calls):
             limit=None if limit is None else convert.whole("limit", limit, 1, 1000),
             queues=None if queues is None else [item for item in convert.items("queues", queues)],
             job_ids=None if job_ids is None else [item for item in convert.items("job_ids", job_ids)],
-            types=None if types is None else [convert.one_of("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "gap", "*"]) for item in convert.items("types", types)],
+            types=None if types is None else [convert.one_of("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "gap", "*"]) for item in convert.items("types", types)],
         )
         response = await self._connection.call(request, event_pb2.ListEventsResponse)
         result: EventPage = decode_event_page(response)

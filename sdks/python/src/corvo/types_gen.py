@@ -13,7 +13,7 @@ from typing import Any, Generic, Literal
 
 from typing_extensions import TypeVar
 
-from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, hold_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, output_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, step_pb2, storage_pb2, subscription_pb2, webhook_pb2, worker_pb2
+from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, hold_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, output_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, step_pb2, storage_pb2, subscription_pb2, undelete_pb2, webhook_pb2, worker_pb2
 
 from . import conversions as convert
 from .conversions import Duration
@@ -143,7 +143,7 @@ SequenceMode = Literal["append", "replace", "collect", "cancel"]
 """What a new job does to the latest job of its sequence. A mode takes effect only if the latest job was enqueued
 with the same mode. Otherwise the new job is appended.
 """
-HoldKind = Literal["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition"]
+HoldKind = Literal["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition", "undeleted"]
 """What has put a job on hold."""
 LimitKeyState = Literal["open", "full", "rate_limited", "paused"]
 """Whether a key of a limit lets jobs start."""
@@ -159,7 +159,7 @@ together from retrying together, use `full_jitter` (a random delay up to the exp
 (a random delay between half and all of the exponential delay). The default is `exponential`, which also applies
 to unknown values.
 """
-EventType = Literal["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling"]
+EventType = Literal["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted"]
 """The types of events. Events, filters and webhooks name a type in lower case and without the prefix, for example
 `queue_paused`.
 """
@@ -1832,7 +1832,7 @@ def encode_job_filter(value: JobFilter) -> search_pb2.SearchFilter:
         sequence=None if value.sequence is None else convert.not_empty("sequence", value.sequence),
         limit_name=None if value.limit_name is None else convert.not_empty("limit_name", value.limit_name),
         limit_key=value.limit_key,
-        hold_kind=None if value.hold_kind is None else [convert.one_of("hold_kind", item, ["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition"]) for item in convert.items("hold_kind", convert.not_empty("hold_kind", value.hold_kind))],
+        hold_kind=None if value.hold_kind is None else [convert.one_of("hold_kind", item, ["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition", "undeleted"]) for item in convert.items("hold_kind", convert.not_empty("hold_kind", value.hold_kind))],
         suspended=value.suspended,
         waiting_step=None if value.waiting_step is None else convert.not_empty("waiting_step", value.waiting_step),
         waiting_for=None if value.waiting_for is None else [convert.one_of("waiting_for", item, ["signal", "sleep", "question", "child", "race"]) for item in convert.items("waiting_for", convert.not_empty("waiting_for", value.waiting_for))],

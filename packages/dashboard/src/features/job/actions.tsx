@@ -215,7 +215,7 @@ function DeleteDialog({ jobId, onDeleted, onClose }: JobDialogProps & { onDelete
       onClose={onClose}
       onAct={remove}
     >
-      <p>The job's payload, result and history will be deleted. This cannot be undone.</p>
+      <p>The job's payload, result and history will be deleted. Only a backup can undo this.</p>
     </Dialog>
   );
 }

@@ -106,7 +106,7 @@ function ClearDialog({ queue: { name, pending, scheduled }, onClose }: { queue: 
     >
       <p>
         This deletes the queue's pending and scheduled jobs ({jobs}), {includeWorkflows ? "including" : "except for"}{" "}
-        those of workflows that have started. Running jobs are not deleted. This cannot be undone.
+        those of workflows that have started. Running jobs are not deleted. Only a backup can undo this.
       </p>
       <label className="row">
         <input

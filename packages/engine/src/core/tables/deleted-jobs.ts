@@ -58,6 +58,14 @@ export class DeletedJobs extends Pages {
     this.setInt(row, bitsAt + (bit >>> 5), this.int(row, bitsAt + (bit >>> 5)) | (1 << (bit & 31)));
   }
 
+  /** Removes the tombstone that says that a job was deleted. Its old records stay hidden. */
+  remove(seq: number): void {
+    if (!this.has(seq)) return;
+    const [row, bit] = [this.find(Math.floor(seq / span), noCohort), seq % span];
+    this.touch(row);
+    this.setInt(row, bitsAt + (bit >>> 5), this.int(row, bitsAt + (bit >>> 5)) & ~(1 << (bit & 31)));
+  }
+
   /** Yields the tombstones that were added under a negated sequence number, each with its positive number. See `isWrittenOff`. */
   *negated(): Iterable<{ seq: number; cohort: number }> {
     for (let row = 0; row < this.rows; row++) {

@@ -22,6 +22,7 @@ export enum Hashed {
 
   priority = 22,
   unparked = 23,
+  undeleted = 24,
   merged = 29,
   /** A change of a feature's paged table. */
   pagedTable = 32,

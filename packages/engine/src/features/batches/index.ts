@@ -238,7 +238,7 @@ function attach(s: State, row: number, batch: Batch): Batch {
   return batch;
 }
 
-function batchOfJob(s: State, row: number): Batch | undefined {
+export function batchOfJob(s: State, row: number): Batch | undefined {
   return s.jobs.hasFlag(row, inBatch) ? batchTable.bySerial(s, s.jobs.batch(row)) : undefined;
 }
 

@@ -46,13 +46,17 @@ export function archiveTotals(s: State, row: number, change: DocumentEdit | unde
   // An approval policy can limit the cost of any agent job.
   totals.wasLimited = totals.maxCostNanos > 0 || keys.length > 0 || s.readRequest(row, request).hasAgent;
 
+  const archived = encodeTotals(s, totals);
+  totals.archivedNanos = totals.descendantNanos;
+  if (change?.facts === undefined) updateFacts(s, row, { totals: archived });
+  else change.facts.totals = archived;
+}
+
+export function encodeTotals(s: State, totals: Totals): Uint8Array {
   const { descendantNanos, isUnknown, hasApproval, hasIntervention, hasIndependent } = totals;
   const namespace = s.namespaceNames[totals.namespace];
   const fields = { namespace, descendantNanos, isUnknown, hasApproval, hasIntervention, hasIndependent };
-  const archived = encode(ArchivedTotalsSchema, fields);
-  totals.archivedNanos = descendantNanos;
-  if (change?.facts === undefined) updateFacts(s, row, { totals: archived });
-  else change.facts.totals = archived;
+  return encode(ArchivedTotalsSchema, fields);
 }
 
 /** Takes a job that has finished or was deleted out of its family, and removes the totals that nobody needs any more. */
@@ -78,7 +82,8 @@ export function rejoinFamily(s: State, row: number, job: ArchivedJobReader): voi
   const totals = totalsOf(s, row);
   if (totals === undefined) return;
   const archived = decode(ArchivedTotalsSchema, readFacts(s, row).totals);
-  totals.descendantNanos += archived.descendantNanos - totals.archivedNanos;
+  // The copy of an undeleted job can be older than the totals.
+  totals.descendantNanos += Math.max(0, archived.descendantNanos - totals.archivedNanos);
   totals.hasApproval ||= archived.hasApproval;
   totals.hasIntervention ||= archived.hasIntervention;
   totals.hasIndependent ||= archived.hasIndependent;

@@ -25,6 +25,7 @@ import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { chainNameFor, type Tenant, writtenNameFor } from "../../core/tenant.js";
 import { insertFollowUp } from "../../lifecycle/enqueue.js";
+import { isFinished } from "../../lifecycle/finished-jobs.js";
 import { addWithLineage } from "../../lifecycle/inheritance.js";
 import { handOverBatch } from "../batches/index.js";
 import { purgeRows } from "../batches/outcomes.js";
@@ -105,8 +106,10 @@ export const chains = defineFeature({
       return refuse("INVALID_STEP_STATUS", `invalid step_status "${stepStatus(ack)}"`, { field: "step_status" });
     },
     jobEnded: stepEnded,
-    revived(s, row, r) {
+    revived(s, row, r, job, queue) {
       const chain = r.hasChain ? namedChain(s, r) : undefined;
+      // Retention can purge the chain of a deleted job, whose later steps have yet to run.
+      if (chain === undefined && !isFinished(job.state)) joinChain(s, row, r, queue, new Writer(64));
       if (chain === undefined) return;
       s.jobs.setFlag(row, inChain);
       if (r.chainStep === chain.step) setState(s, chain, "running");

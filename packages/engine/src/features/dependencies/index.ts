@@ -49,7 +49,7 @@ export const dependencies = defineFeature({
   parkingCounters: [unmetDependencies],
   linksJobs: true,
   queries: {
-    dependencies: jobsToLookUp,
+    lookupsOfEnqueue: jobsToLookUp,
     dependenciesOfRecord: jobsToLookUpForRetry,
     /** Reports whether a live job still waits for the job with the ID `other`. */
     stillWaits(s, _tenant, job: { seq: number }, other: string): boolean {
@@ -92,6 +92,11 @@ export const dependencies = defineFeature({
 
 function edgeOfJob(s: State, row: number, targetId: Key) {
   return findEdge(s, s.jobs.seq(row), targets.find(s, s.queueOfJob(row).namespace, targetId));
+}
+
+export function unmetDependencyIds(s: State, row: number): Uint8Array[] {
+  if (!s.jobs.hasFlag(row, isWaiting)) return [];
+  return dependencyIds(s.readRequest(row, request)).filter((id) => edgeOfJob(s, row, id) !== undefined);
 }
 
 /** Reports whether any job depends on the job with this ID. */

@@ -99,7 +99,7 @@ export function jobsToLookUpForRetry(s: State, _tenant: Tenant, record: Uint8Arr
   return finishedSeqs(s, dependencyIds(request.read(record, requestStart, requestEnd)));
 }
 
-function finishedSeqs(s: State, ids: readonly Uint8Array[]): number[] {
+export function finishedSeqs(s: State, ids: readonly Uint8Array[]): number[] {
   const seqs = new Set<number>();
   for (const id of ids) if (findJob(s, id, 0, id.length) === notLive) seqs.add(s.foundSeq);
   return [...seqs];

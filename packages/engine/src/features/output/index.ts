@@ -10,6 +10,7 @@ import type { State } from "../../core/state.js";
 import { cutText, encodeUtf8 } from "../../core/tables/bytes.js";
 import { sameBytes } from "../../core/tables/hash-index.js";
 import { JobState } from "../../core/tables/job-table.js";
+import { isFinished } from "../../lifecycle/finished-jobs.js";
 import { staleFence } from "../../lifecycle/leases.js";
 import { blocks, endEntry, hasOutput, OutputWriter, tails } from "./entries.js";
 import { archivedOutput, liveOutput, watchOutput } from "./read.js";
@@ -44,7 +45,7 @@ export const output = defineFeature({
     },
     // Readers may have seen the `end` entry, so it must keep its number.
     revived(s, row, _request, job) {
-      new OutputWriter(s, row).add(endEntry(job)).save();
+      if (isFinished(job.state)) new OutputWriter(s, row).add(endEntry(job)).save();
     },
   },
 });

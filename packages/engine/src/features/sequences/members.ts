@@ -4,12 +4,13 @@
 import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
 import { defer } from "../../core/command.js";
 import { jobFlag, parkingCounter, perCommand } from "../../core/feature.js";
-import { park, resetParking, timesParked, unpark } from "../../core/lists.js";
+import { enter, leave, park, resetParking, timesParked, unpark } from "../../core/lists.js";
 import { isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
 import { numericKey } from "../../core/tables/bytes.js";
 import { ensure } from "../../core/tables/invariant.js";
+import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { type WaitLink, workOfSkippedRow } from "../../core/wait-links.js";
 
@@ -102,23 +103,59 @@ export function append(
  */
 export function moveAhead(s: State, row: number, otherRow: number): void {
   const [member, next] = [memberOf(s, row), memberOf(s, otherRow)];
-  const sequence = sequenceTable.bySerial(s, member.sequence)!;
-  const at = (serial: number): Member | undefined => memberTable.bySerial(s, serial);
-  at(member.prev)!.next = 0;
-  sequence.last = member.prev;
-  leaveLinked(s, member);
-  const prev = at(next.prev);
+  const before = memberTable.bySerial(s, next.prev)?.position ?? 0;
   // Most of the gap is left for the other jobs that may come before the same job.
-  const position = (prev?.position ?? 0) + (next.position - (prev?.position ?? 0)) / 64;
-  Object.assign(member, { prev: next.prev, next: next.serial, position });
-  Object.assign(member, { isLinked: true, prevLinked: next.prevLinked, nextLinked: next.serial });
-  if (next.prevLinked !== 0) at(next.prevLinked)!.nextLinked = member.serial;
-  next.prev = next.prevLinked = member.serial;
-  if (prev !== undefined) return void (prev.next = member.serial);
+  member.position = before + (next.position - before) / 64;
+  moveBefore(s, member, next, next);
+}
+
+/**
+ * Moves a job that has just been appended, and is not yet in a list, back to the position that it once had. It stays behind
+ * a first job that has started.
+ */
+export function returnToPosition(s: State, row: number, position: number): void {
+  const member = memberOf(s, row);
+  const first = firstMember(s, member);
+  if (first.serial !== member.serial && s.jobs.fence(liveJobRow(s, first.seq)) !== 0) first.position = 0;
+  member.position = Math.min(member.position, position);
+  let next: Member | undefined;
+  let nextLinked: Member | undefined;
+  let other = memberTable.bySerial(s, member.prev);
+  for (; other !== undefined && other.position > member.position; other = memberTable.bySerial(s, other.prev)) {
+    next = other;
+    if (other.isLinked && member.isLinked) nextLinked = other;
+    s.work.archivedBytes += workOfSkippedRow;
+  }
+  if (next !== undefined) moveBefore(s, member, next, nextLinked);
+}
+
+/** Moves a member directly ahead of an earlier one. With `nextLinked`, it also goes ahead of that in the second list. */
+function moveBefore(s: State, member: Member, next: Member, nextLinked: Member | undefined): void {
+  const sequence = sequenceTable.bySerial(s, member.sequence)!;
+  const at = (serial: number): Member => memberTable.bySerial(s, serial)!;
+  at(member.prev).next = member.next;
+  if (member.next === 0) sequence.last = member.prev;
+  else at(member.next).prev = member.prev;
+  if (nextLinked !== undefined) {
+    leaveLinked(s, member);
+    Object.assign(member, { isLinked: true, prevLinked: nextLinked.prevLinked, nextLinked: nextLinked.serial });
+    if (nextLinked.prevLinked !== 0) at(nextLinked.prevLinked).nextLinked = member.serial;
+    nextLinked.prevLinked = member.serial;
+  }
+  Object.assign(member, { prev: next.prev, next: next.serial });
+  next.prev = member.serial;
+  if (member.prev !== 0) return void (at(member.prev).next = member.serial);
   sequence.first = member.serial;
-  resetParking(s, row, behindEarlierJob);
-  s.jobs.touch(otherRow);
-  if (timesParked(s, otherRow, behindEarlierJob) === 0) park(s, otherRow, behindEarlierJob);
+  resetParking(s, liveJobRow(s, member.seq), behindEarlierJob);
+  parkOvertaken(s, liveJobRow(s, next.seq));
+}
+
+function parkOvertaken(s: State, row: number): void {
+  s.jobs.touch(row);
+  const isInLine = s.jobs.state(row) === JobState.pending && s.jobs.waits(row) === 0;
+  const queue = isInLine ? leave(s, row) : undefined;
+  if (timesParked(s, row, behindEarlierJob) === 0) park(s, row, behindEarlierJob);
+  if (queue !== undefined) enter(s, row, queue, JobState.pending);
 }
 
 function leaveLinked(s: State, { isLinked, prevLinked, nextLinked, sequence }: Member): void {

@@ -20,7 +20,7 @@ import { cutText, encodeUtf8, noBytes, textOf } from "../../core/tables/bytes.js
 import { type FinishedState, JobState } from "../../core/tables/job-table.js";
 import type { Tenant } from "../../core/tenant.js";
 import { storeValue } from "../../core/values.js";
-import { requestCancellation } from "../../lifecycle/cancellation.js";
+import { cancellingFlag, requestCancellation } from "../../lifecycle/cancellation.js";
 import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { EnqueueOutcome, insertPrevalidated } from "../../lifecycle/enqueue.js";
 import { checkJobs } from "../../lifecycle/enqueue-list.js";
@@ -247,6 +247,19 @@ export function hasCallerWithUndo(s: State, row: number): boolean {
   return false;
 }
 
+const parentReasons = {
+  gone: "its parent no longer waits for it",
+  rollingBack: "its parent is rolling back",
+  cancelling: "its parent is being cancelled",
+};
+
+/** Reports whether a job is cancelling because of its parent, and not because somebody has cancelled the job itself. */
+export function isCancelledByParent(s: State, row: number): boolean {
+  const { buf, releaseReasonStart, releaseReasonEnd } = readDocument(s, row);
+  const reason = textOf(buf, releaseReasonStart, releaseReasonEnd);
+  return s.jobs.hasFlag(row, cancellingFlag) && Object.values(parentReasons).includes(reason);
+}
+
 /** Cancels a child whose call has ended or is being cancelled, and lets one continue whose call has been reopened. */
 export function alignChild(s: State, seq: number, force: boolean): void {
   const row = liveJobRow(s, seq);
@@ -254,11 +267,10 @@ export function alignChild(s: State, seq: number, force: boolean): void {
   const call = findOrigin(s, row);
   // A handler that has only lost its lease could still act after an ancestor's undo.
   const letsAttemptFinish = s.jobs.state(row) === JobState.active && hasCallerWithUndo(s, row);
-  if (!call?.isOpen)
-    requestCancellation(s, row, { reason: "its parent no longer waits for it", force, letsAttemptFinish });
+  if (!call?.isOpen) requestCancellation(s, row, { reason: parentReasons.gone, force, letsAttemptFinish });
   else if (call.isCancelling) {
     const { hasRollback } = findJournal(s, liveJobRow(s, call.jobSeq))!;
-    const reason = hasRollback ? "its parent is rolling back" : "its parent is being cancelled";
+    const reason = hasRollback ? parentReasons.rollingBack : parentReasons.cancelling;
     requestCancellation(s, row, { reason, letsAttemptFinish });
   } else withdrawCancellation(s, row);
 }

@@ -220,7 +220,7 @@ interface Origin {
   call?: Step;
 }
 
-function originOf(s: State, job: ArchivedJobReader, queue: Queue): Origin | undefined {
+export function originOf(s: State, job: ArchivedJobReader, queue: Queue): Origin | undefined {
   const { buf } = job;
   const { parentStepStart, parentStepEnd, detached } = document.read(buf, job.documentStart, job.documentEnd);
   if (parentStepEnd === parentStepStart) return undefined;
@@ -303,14 +303,19 @@ export function reattachChild(s: State, row: number, job: ArchivedJobReader, que
   if (run === undefined || call === undefined) return;
   if (!call.isOpen) {
     if (!canReopen(run, call)) return;
-    reopenCall(run, call);
-    if (isAwaited(run, call)) {
-      run.journal.needed++;
-      indexAwaitedSteps(run);
-    }
-    startEpoch(s, run.journal); // Workers may have cached the failure.
+    awaitChildAgain(run, call);
   }
   endDormancy(run, call);
   markStartedWorkflow(s, row);
   if (call.isCancelling) alignChildLater(run, call);
+}
+
+/** Takes back the failure of a call whose job is in its queue, and has not acted on that failure. */
+export function awaitChildAgain(run: Run, call: Step): void {
+  reopenCall(run, call);
+  if (isAwaited(run, call)) {
+    run.journal.needed++;
+    indexAwaitedSteps(run);
+  }
+  startEpoch(run.s, run.journal); // Workers may have cached the failure.
 }

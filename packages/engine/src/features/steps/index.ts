@@ -15,6 +15,7 @@ import { tenantOfJob, tenantOfQueue } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { noteIntervention } from "../../lifecycle/ancestors.js";
+import { isFinished } from "../../lifecycle/finished-jobs.js";
 import { countReservation, uncountReservation } from "../budgets/reservations.js";
 import { outputPosition } from "../output/entries.js";
 import { alignChild, cancelOpenSteps, reportToParent } from "./calls.js";
@@ -156,11 +157,13 @@ export const steps = defineFeature({
     },
     failedJobReleased: removeUnhandledFailures,
     admitRetry(s, job, _request, _action, queue) {
+      if (!isFinished(job.state)) return undefined;
       const options = optionsOfRevival(s, job, queue);
       const asChild = s.command.verb === Verb.CONTINUE_CALL ? undefined : childRetryRefusal(s, job, queue, options);
       return asChild ?? retryRefusal(job, options) ?? carryOverRefusal(job, options);
     },
     revived(s, row, _request, job, queue) {
+      if (!isFinished(job.state)) return; // An undeleted job keeps all its steps. See `undelete/workflows.ts`.
       reviveSteps(s, row, job, queue);
       if (job.jobFlags & usesSteps) reattachChild(s, row, job, queue);
     },

@@ -1,5 +1,6 @@
 // The index from a signal, a step or an answer to the open waits that it would complete.
 
+import { StepKind, type StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
 import { readStep, workOfRow } from "./records.js";
 import { keyOf, listenerTable, listRows, type Run, type Step, stepTable, type Topic } from "./tables.js";
 
@@ -9,6 +10,14 @@ export function listen(run: Run, wait: Step, topic: Topic): void {
   listener.prev = wait.lastListener;
   wait.lastListener = listener.serial;
   run.s.work.archivedBytes += workOfRow;
+}
+
+/** Adds the listeners of an open step that has been copied from another job or server. */
+export function listenAgain(run: Run, step: Step, { kind, signals, steps, question }: StepRecord): void {
+  if (kind === StepKind.RUN) listen(run, step, "attempt");
+  for (const signal of signals) listen(run, step, `signal:${signal}`);
+  for (const other of steps) listen(run, step, `step:${other}`);
+  if (question !== "") listen(run, step, "answer");
 }
 
 /** Removes a step's listeners and its timer, if it has any. */

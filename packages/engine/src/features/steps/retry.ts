@@ -286,7 +286,7 @@ export function returnSignals(run: Run, steps: Step[]): void {
   }
 }
 
-function restoreSignal(run: Run, bytes: Uint8Array): void {
+export function restoreSignal(run: Run, bytes: Uint8Array): void {
   const r = unread.read(bytes);
   const sentMs = timestampMs(bytes, r.sentAtStart, r.sentAtEnd);
   addSignal(run, textOf(bytes, r.nameStart, r.nameEnd), bytes.subarray(r.valueJsonStart, r.valueJsonEnd), sentMs);

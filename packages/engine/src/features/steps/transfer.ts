@@ -32,7 +32,7 @@ import { JobState } from "../../core/tables/job-table.js";
 import { resumesAttempt } from "../../core/tables/queues.js";
 import type { Tenant } from "../../core/tenant.js";
 import { storeValue } from "../../core/values.js";
-import { ancestorsOf, findOrAddTotals, totalsOf } from "../../lifecycle/ancestors.js";
+import { findOrAddTotals, totalsOf, withoutIntervention } from "../../lifecycle/ancestors.js";
 import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { addHold, continueAfterHold, holdsOf, newHoldId, removeHold } from "../../lifecycle/holds.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
@@ -40,7 +40,7 @@ import { appendQuestion } from "../output/entries.js";
 import { countOpenChildren } from "./cancellation.js";
 import { childIdOf } from "./continuation.js";
 import { isAwaited, resumeOrWait } from "./finish.js";
-import { listen } from "./listeners.js";
+import { listenAgain } from "./listeners.js";
 import { resolveLazily } from "./read.js";
 import { addSignal, changeStep, findStep, insertStep, nameOf, readStep, versionOf } from "./records.js";
 import {
@@ -217,7 +217,8 @@ function restoreWorkflow(s: State, row: number, workflow: ExportedWorkflow): voi
     // Until the job is suspended, `needed` is how many of these steps may stay open. That does not change when one finishes.
     journal.needed = awaitedSteps.length - awaitedCount;
   }
-  if (journal.dormant > 0) holdForChildren(s, row);
+  if (journal.dormant > 0)
+    withoutIntervention(s, row, () => addHold(s, row, { kind: HoldKind.IMPORTED, reason: incomplete }));
   else restoreSuspension(run);
   if (parentStep !== "") joinParent(s, row, parentStep);
 }
@@ -242,25 +243,12 @@ function restoreStep(run: Run, given: StepRecord): void {
     result.length === 0 ? bytes : replaceField(bytes, StepRecordTag.resultJson, result),
   );
   if (!step.isOpen) return;
-  if (kind === StepKind.RUN) return listen(run, step, "attempt");
+  listenAgain(run, step, given);
   if (kind === StepKind.CALL) {
     step.isDormant = true;
     journal.dormant++;
-    return;
-  }
-  step.dueMs = msOf(given.deadline);
-  for (const signal of given.signals) listen(run, step, `signal:${signal}`);
-  for (const other of given.steps) listen(run, step, `step:${other}`);
-  if (!asks) return;
-  listen(run, step, "answer");
-  appendQuestion(s, row, name, question, step.load().holdId);
-}
-
-function holdForChildren(s: State, row: number): void {
-  // Nobody has stopped the job, so its ancestors must not remember this hold.
-  const undisturbed = ancestorsOf(s, row).filter(({ hasIntervention }) => !hasIntervention);
-  addHold(s, row, { kind: HoldKind.IMPORTED, reason: incomplete });
-  for (const totals of undisturbed) totals.hasIntervention = false;
+  } else if (kind !== StepKind.RUN) step.dueMs = msOf(given.deadline);
+  if (asks) appendQuestion(s, row, name, question, step.load().holdId);
 }
 
 function restoreSuspension(run: Run): void {

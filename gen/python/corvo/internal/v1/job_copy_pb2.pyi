@@ -1,0 +1,40 @@
+from corvo.options.v1 import options_pb2 as _options_pb2
+from google.protobuf.internal import containers as _containers
+from google.protobuf import descriptor as _descriptor
+from google.protobuf import message as _message
+from collections.abc import Iterable as _Iterable, Mapping as _Mapping
+from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
+
+DESCRIPTOR: _descriptor.FileDescriptor
+
+class JobCopy(_message.Message):
+    __slots__ = ()
+    RECORD_FIELD_NUMBER: _ClassVar[int]
+    VALUES_FIELD_NUMBER: _ClassVar[int]
+    DUE_MS_FIELD_NUMBER: _ClassVar[int]
+    EXPIRE_MS_FIELD_NUMBER: _ClassVar[int]
+    SUSPICION_FIELD_NUMBER: _ClassVar[int]
+    UNMET_DEPENDENCIES_FIELD_NUMBER: _ClassVar[int]
+    SEQUENCE_POSITION_FIELD_NUMBER: _ClassVar[int]
+    LIMITED_QUEUE_FIELD_NUMBER: _ClassVar[int]
+    JOURNAL_FIELD_NUMBER: _ClassVar[int]
+    STEPS_FIELD_NUMBER: _ClassVar[int]
+    CANCELLATION_FIELD_NUMBER: _ClassVar[int]
+    record: bytes
+    values: _containers.RepeatedScalarFieldContainer[bytes]
+    due_ms: float
+    expire_ms: float
+    suspicion: int
+    unmet_dependencies: _containers.RepeatedScalarFieldContainer[bytes]
+    sequence_position: float
+    limited_queue: float
+    journal: CopiedColumns
+    steps: _containers.RepeatedCompositeFieldContainer[CopiedColumns]
+    cancellation: CopiedColumns
+    def __init__(self, record: _Optional[bytes] = ..., values: _Optional[_Iterable[bytes]] = ..., due_ms: _Optional[float] = ..., expire_ms: _Optional[float] = ..., suspicion: _Optional[int] = ..., unmet_dependencies: _Optional[_Iterable[bytes]] = ..., sequence_position: _Optional[float] = ..., limited_queue: _Optional[float] = ..., journal: _Optional[_Union[CopiedColumns, _Mapping]] = ..., steps: _Optional[_Iterable[_Union[CopiedColumns, _Mapping]]] = ..., cancellation: _Optional[_Union[CopiedColumns, _Mapping]] = ...) -> None: ...
+
+class CopiedColumns(_message.Message):
+    __slots__ = ()
+    VALUES_FIELD_NUMBER: _ClassVar[int]
+    values: _containers.RepeatedScalarFieldContainer[float]
+    def __init__(self, values: _Optional[_Iterable[float]] = ...) -> None: ...

@@ -1,0 +1,149 @@
+// Makes and reads the copies of jobs. Making a copy changes nothing and counts no work, so an engine that collects copies
+// reaches the same state as the server whose log it replays.
+
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { type JobCopy, JobCopySchema } from "@corvo/gen/corvo/internal/v1/job_copy_pb.js";
+import { ArchivedJobReader, encodeArchivedJob } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { engineLevel, formatJobId } from "@corvo/protocol";
+import { DocumentEdit, readFacts } from "../../core/document.js";
+import type { JobRef } from "../../core/hooks.js";
+import { copyRecords } from "../../core/owned-records.js";
+import { copyBytes } from "../../core/read-values.js";
+import type { State } from "../../core/state.js";
+import type { ArchivePlace } from "../../core/tables/archive.js";
+import { decode, encode, encodeUtf8 } from "../../core/tables/bytes.js";
+import { hashBytes } from "../../core/tables/hash-index.js";
+import { JobState } from "../../core/tables/job-table.js";
+import type { Queue } from "../../core/tables/queues.js";
+import { referencesOfRecord } from "../../core/values.js";
+import { totalsOf } from "../../lifecycle/ancestors.js";
+import { putJob } from "../../lifecycle/finish.js";
+import { settingsOf } from "../../lifecycle/read-queues.js";
+import { reservedByJob } from "../budgets/reservations.js";
+import { encodeTotals } from "../budgets/totals.js";
+import { unmetDependencyIds } from "../dependencies/index.js";
+import { inSequence, memberOf } from "../sequences/members.js";
+import { copyWorkflow } from "./workflows.js";
+
+declare module "../../core/state.js" {
+  interface EngineOptions {
+    /** Gets the jobs that are deleted. Only an engine that replays a backup has one. */
+    collector?: JobCollector;
+  }
+}
+
+/** A job that is about to be deleted. */
+export interface OfferedJob extends JobRef {
+  readonly namespace: string;
+  /** The queue's name without its namespace. */
+  readonly queue: string;
+  /** A value of `JobState`. */
+  readonly state: number;
+  /** When the job finished, in Unix milliseconds, or 0 if it is unfinished. */
+  readonly endedMs: number;
+  readonly deletedMs: number;
+  /** Returns the bytes for `UndeleteJobs`, or undefined if one of the job's values is missing. Call it at once. */
+  copy(): Uint8Array | undefined;
+}
+
+export interface JobCollector {
+  offer(job: OfferedJob): void;
+  /** A deleted job has been brought back, so an earlier copy of it is out of date. */
+  undeleted(seq: number): void;
+  /** Lists the archive's records that have this full queue name, including those that are no longer valid. */
+  recordsOf(queue: string): Iterable<{ place: ArchivePlace; bytes: Uint8Array }>;
+}
+
+/** A decoded copy. `job` reads its record, which the caller may change in place. */
+export interface Copy extends JobCopy {
+  readonly id: string;
+  readonly job: ArchivedJobReader;
+}
+
+export function offerFinished(s: State, job: ArchivedJobReader, queue: Queue): void {
+  const { seq, createdMs, state, endedMs } = job;
+  const copy = () => seal(s, seq, { record: job.buf.subarray(job.start, job.end) });
+  s.options.collector?.offer({ seq, createdMs, state, endedMs, ...circumstances(s, queue), copy });
+}
+
+export function offerUnfinished(s: State, row: number): void {
+  const [seq, createdMs, state] = [s.jobs.seq(row), s.jobs.createdMs(row), s.jobs.state(row)];
+  const copy = () => seal(s, seq, copyUnfinished(s, row));
+  s.options.collector?.offer({ seq, createdMs, state, endedMs: 0, ...circumstances(s, s.queueOfJob(row)), copy });
+}
+
+function circumstances(s: State, queue: Queue) {
+  return { namespace: s.namespaceNames[queue.namespace], queue: queue.ownName, deletedMs: s.logTimeMs };
+}
+
+type CopyFields = MessageInitShape<typeof JobCopySchema> & { record: Uint8Array };
+
+function copyUnfinished(s: State, row: number): CopyFields {
+  const { jobs } = s;
+  const [queue, state] = [s.queueOfJob(row), jobs.state(row)];
+  const w = new Writer(256);
+  putJob(w, s, row, state, queue.nameBytes, jobs.flags(row) === 0 ? undefined : finalCosts(s, row));
+  encodeArchivedJob(w, { jobFlags: jobs.flags(row), records: copyRecords(s, row) });
+  return {
+    record: w.view(),
+    dueMs: state === JobState.pending || state === JobState.active ? 0 : jobs.dueMs(row),
+    expireMs: jobs.expireMs(row),
+    suspicion: jobs.suspicion(row),
+    unmetDependencies: unmetDependencyIds(s, row),
+    sequencePosition: jobs.hasFlag(row, inSequence) ? memberOf(s, row).position : 0,
+    limitedQueue: isLimited(s, queue) ? queue.serial : 0,
+    ...copyWorkflow(s, row),
+  };
+}
+
+/** Returns what the deletion is going to record: the totals of the job's descendants, and its reservations as spent. */
+function finalCosts(s: State, row: number): DocumentEdit {
+  const facts = readFacts(s, row);
+  const totals = totalsOf(s, row);
+  if (totals !== undefined) facts.totals = encodeTotals(s, totals);
+  facts.costNanos += reservedByJob(s, row);
+  facts.agentCostNanos += reservedByJob(s, row);
+  return Object.assign(new DocumentEdit(), { facts });
+}
+
+export function isLimited(s: State, queue: Queue): boolean {
+  const { maxConcurrency, rateLimit } = settingsOf(s, queue);
+  return queue.paused || maxConcurrency + rateLimit > 0;
+}
+
+/** A copy starts with the engine level of the program that has made it, and a checksum. Each takes four bytes. */
+const headBytes = 8;
+
+function seal(s: State, seq: number, fields: CopyFields): Uint8Array | undefined {
+  const values: Uint8Array[] = [];
+  for (const reference of referencesOfRecord(s, fields.record)) {
+    const value = s.options.values?.readValue(reference, seq, reference.length);
+    if (value === undefined) return undefined;
+    values.push(copyBytes(value));
+  }
+  const bytes = Buffer.concat([new Uint8Array(headBytes), encode(JobCopySchema, { ...fields, values })]);
+  bytes.writeInt32BE(engineLevel);
+  bytes.writeInt32BE(hashBytes(engineLevel, bytes, headBytes, bytes.length) | 0, 4);
+  return bytes;
+}
+
+/**
+ * Returns undefined unless the bytes are an unchanged copy from an engine of at most this level. The engine trusts the
+ * content of such a copy, as it trusts a backup that the same admin could restore.
+ */
+export function readCopy(bytes: Uint8Array, levelMax = Infinity): Copy | undefined {
+  if (bytes.length <= headBytes) return undefined;
+  const head = new DataView(bytes.buffer, bytes.byteOffset);
+  const level = head.getInt32(0);
+  if (level > levelMax || head.getInt32(4) !== (hashBytes(level, bytes, headBytes, bytes.length) | 0)) return undefined;
+  const copy = decode(JobCopySchema, bytes.subarray(headBytes));
+  const record = copyBytes(copy.record);
+  const job = new ArchivedJobReader().read(record);
+  return { ...copy, record, job, id: formatJobId(job.createdMs, job.seq) };
+}
+
+/** Lists the jobs that may be in the archive, and whose states decide what becomes of a copy. */
+export function idsToLookUp({ id, unmetDependencies }: Copy): Uint8Array[] {
+  return [encodeUtf8(id), ...unmetDependencies];
+}

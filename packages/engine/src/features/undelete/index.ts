@@ -1,0 +1,56 @@
+// Undoes the deletion of jobs. `corvo undelete` replays a backup into an engine of its own, which makes a copy of each job
+// just before it is deleted (`copies.ts`). The live engine then adds those copies under their old IDs (`restore.ts`).
+// The reasons for the rules are in ARCHITECTURE.md, under "Undoing a delete".
+
+import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
+import { UndeleteJobsRequestSchema, UndeleteService } from "@corvo/gen/corvo/v1/undelete_pb.js";
+import { command, defineFeature } from "../../core/feature.js";
+import { findQueueByFullName, isVisible, recordState } from "../../core/resolve.js";
+import type { State } from "../../core/state.js";
+import { decode } from "../../core/tables/bytes.js";
+import type { Queue } from "../../core/tables/queues.js";
+import { finishedSeqs } from "../dependencies/lookups.js";
+import { idsToLookUp, offerFinished, offerUnfinished, readCopy } from "./copies.js";
+import { hasExpired, latestUndelete, undeleteJobs } from "./restore.js";
+
+export const undelete = defineFeature({
+  tables: [latestUndelete],
+  holds: [{ kind: HoldKind.UNDELETED, needsDecision: true }],
+  commands: [command(UndeleteService.method.undeleteJobs, undeleteJobs)],
+  queries: {
+    hasExpired,
+    /** Offers every job to the engine's `JobCollector`, as if it were about to be deleted. */
+    offerAllJobs(s): void {
+      for (let row = 0; row < s.jobs.rows; row++)
+        if (s.jobs.state(row) !== 0 && isVisible(s, row)) offerUnfinished(s, row);
+      for (const queue of s.queues.bySerial.values()) offerFinishedJobsOf(s, queue);
+    },
+    /** Returns the sequence numbers of the jobs that the leader must look up for an encoded `UndeleteJobsRequest`. */
+    lookupsOfUndelete(s, _tenant, body: Uint8Array): number[] {
+      try {
+        const copies = decode(UndeleteJobsRequestSchema, body).copies.flatMap((bytes) => readCopy(bytes) ?? []);
+        return finishedSeqs(s, copies.flatMap(idsToLookUp));
+      } catch {
+        return []; // A malformed request is rejected when it is applied.
+      }
+    },
+  },
+  hooks: {
+    deleting(s, rows) {
+      if (s.options.collector !== undefined) for (const row of rows) offerUnfinished(s, row);
+    },
+    finishedJobDeleted(s, job) {
+      offerFinished(s, job, findQueueByFullName(s, job.buf, job.queueStart, job.queueEnd)!);
+    },
+    queueDestroyed: offerFinishedJobsOf,
+  },
+});
+
+function offerFinishedJobsOf(s: State, queue: Queue): void {
+  const job = new ArchivedJobReader();
+  for (const { bytes, place } of s.options.collector?.recordsOf(queue.name) ?? []) {
+    job.read(bytes);
+    if (recordState(s, job.seq, queue, job.state, place.segment, place.offset) > 0) offerFinished(s, job, queue);
+  }
+}

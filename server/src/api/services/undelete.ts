@@ -1,0 +1,47 @@
+// Tells `corvo undelete` which of a backup's jobs are gone. The engine checks that again when it adds them.
+
+import { jobStateNames } from "@corvo/engine";
+import type { UndeleteService } from "@corvo/gen/corvo/v1/undelete_pb.js";
+import { parseJobId } from "@corvo/protocol";
+import { readsOf } from "../../rpc/context.js";
+import type { Handlers } from "../../rpc/service.js";
+import { callOf } from "../../util/call-context.js";
+import type { ServiceDeps } from "./deps.js";
+
+export const undeleteService = (deps: ServiceDeps): Handlers<typeof UndeleteService> => ({
+  async findMissingJobs({ jobs }, context) {
+    const ids = jobs.map(({ jobId }) => jobId);
+    const existing = await existingJobs(deps, ids);
+    const reads = readsOf(deps, callOf(context));
+    const missing: number[] = [];
+    const expired: number[] = [];
+    for (const [i, { jobId, queue, state, endedMs }] of jobs.entries()) {
+      if (existing.has(jobId)) continue;
+      const stateNumber = (jobStateNames as readonly string[]).indexOf(state);
+      (reads.hasExpired(queue, stateNumber, Number(endedMs), deps.nowMs()) ? expired : missing).push(i);
+    }
+    const shardLogIndexes = deps.shards.map(({ replica }) => BigInt(replica.engine.appliedIndex));
+    return { missing, expired, clusterId: deps.clusterId, shardLogIndexes };
+  },
+});
+
+/** Looks in all namespaces of the shard, because a job can have been moved. A job whose record is damaged still exists. */
+async function existingJobs({ replica: { engine, archive } }: ServiceDeps, ids: string[]): Promise<Set<string>> {
+  const existing = new Set<string>();
+  const finished = new Map<number, string>();
+  for (const text of ids) {
+    const id = parseJobId(text);
+    const seq = id && engine.finishedSeq(id);
+    if (seq !== undefined) finished.set(seq, text);
+    else if (id && engine.findLive(id)) existing.add(text);
+  }
+  await archive.findEach(
+    [...finished.keys()],
+    ({ bytes, place }) => {
+      const job = engine.readArchived(bytes, place);
+      if (job !== undefined) existing.add(job.id);
+    },
+    ({ seq }) => existing.add(finished.get(seq)!),
+  );
+  return existing;
+}
