@@ -3,7 +3,8 @@ export { listBackupPeriods, restoreFromBucket } from "./backup/continuous/comman
 export { type RecoveredCluster, recoverCluster } from "./backup/recover-cluster.js";
 export { examineBackupFile, RestoreRejected, restoreDirectory } from "./backup/restore.js";
 export { RestoreWarnings } from "./backup/restore-warnings.js";
-export { resolveBucket, wrongBucket } from "./config/backup-flags.js";
+export { type LiveServer, Undelete, type UndeleteSelection } from "./backup/undelete/undelete.js";
+export { type BucketOptions, resolveBucket, wrongBucket } from "./config/backup-flags.js";
 export type { ServerFlag } from "./config/flag.js";
 export { serverFlags } from "./config/flags.js";
 export { type GivenFlags, OptionError, resolveServerOptions, type ServerOptions } from "./config/options.js";

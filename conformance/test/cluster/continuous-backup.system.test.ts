@@ -114,7 +114,9 @@ test("a single server outlasts an outage of the bucket and the loss of its direc
   expect(await corvo("verify", url, "--timeline", "1")).toMatch(new RegExp(`^1 .*${part} has been changed`, "s"));
 });
 
-test("three nodes with three shards lose their leader and then all disks", { timeout: 300_000 }, async () => {
+test("three nodes with three shards lose their leader, undo a delete, and lose all disks", {
+  timeout: 300_000,
+}, async () => {
   const url = "s3://acme/cluster";
   const namespaces = ["default", "shop", "billing"];
   const nodes = await threeVoters(
@@ -143,6 +145,13 @@ test("three nodes with three shards lose their leader and then all disks", { tim
   await runJobs(leader.rest);
   await leader.kill();
   await runJobs(others[0].rest);
+  for (const namespace of namespaces) {
+    const client = others[0].rest.with({ "x-corvo-namespace": namespace });
+    await until(async () => (await client.delete("queues/orders")).status === 200);
+  }
+  const undelete = () => corvo("undelete", url, "--since", "1h", "--yes", "--server", others[1].url);
+  // If a moving leader interrupts the command, its next run finishes the work or finds nothing left.
+  await expect.poll(undelete, { timeout: 120_000 }).toMatch(/^[03] /);
   const acknowledgedMs = Date.now() + 1000; // The cluster's clock can be slightly ahead.
   await until(
     async () => (await listBackupPeriods(bucketAt(url)).catch(() => [])).some(({ toMs }) => toMs > acknowledgedMs),

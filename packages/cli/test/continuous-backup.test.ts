@@ -13,6 +13,9 @@ test.each([
   ["restore s3://acme --data-dir new --at 2027-01-05T14:03:00", "add a time zone"],
   ["restore s3://acme --data-dir new --raft-shards 2", "cannot be used with a continuous backup"],
   ["restore corvo.backup --at 2027-01-05T14:03:00Z", "only be used with a continuous backup"],
+  ["undelete s3://acme", "add --since"],
+  ["undelete s3://acme --since 1h --until 2h", "earlier than --since"],
+  ["undelete corvo.backup --since 1h", "need a continuous backup"],
   ["backups /mnt/backup", "file:///ABSOLUTE/PATH"],
 ])("corvo %s is a usage error", async (line, message) => {
   expect(await corvo(line)).toMatchObject({ code: 2, err: expect.stringContaining(message) });

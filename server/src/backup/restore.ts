@@ -306,7 +306,11 @@ export class RestoreRejected extends Error {
 }
 
 /** Runs with an archive, or with the one in a complete JSON backup, which is written to `unpacked` in the meantime. */
-async function withArchive<T>(path: string, unpacked: string, run: (archive: DiskFile) => Promise<T>): Promise<T> {
+export async function withArchive<T>(
+  path: string,
+  unpacked: string,
+  run: (archive: DiskFile) => Promise<T>,
+): Promise<T> {
   let file: DiskFile | undefined;
   try {
     file = await openForReading(path);

@@ -1,6 +1,7 @@
 // `corvo backups` lists what a continuous backup contains. `corvo restore` and `corvo verify` come here when they get a URL
 // instead of a file. None of them needs a running server.
 
+import type { BucketOptions } from "@corvo/server/bundle";
 import { type CommandSpec, type Flags, flagValue } from "../core/command.js";
 import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
@@ -8,7 +9,7 @@ import { integerFlag, timeFlag } from "../input/values.js";
 import { printTable } from "../output/table.js";
 import { plural, progressBar } from "../text/format.js";
 
-const endpointFlag = {
+export const endpointFlag = {
   flags: "--backup-endpoint <url>",
   description: "for an s3: URL, the S3-compatible service to use (default: CORVO_BACKUP_ENDPOINT, or Amazon S3)",
 };
@@ -144,7 +145,7 @@ async function restore(session: Session, url: string, flags: Flags, dataDir?: st
 }
 
 /** Draws a progress bar in place on a terminal, and prints it every ten seconds elsewhere. */
-function showProgress(session: Session, action: string) {
+export function showProgress(session: Session, action: string) {
   const { io } = session;
   const isInPlace = io.stderrIsTty && !session.quiet;
   let shownMs = isInPlace ? 0 : io.nowMs();
@@ -158,7 +159,7 @@ function showProgress(session: Session, action: string) {
   return { onProgress, clear: () => isInPlace && io.stderr("\r\u001b[K") };
 }
 
-async function bucketOf({ io }: Session, url: string, flags: Flags) {
+export async function bucketOf({ io }: Session, url: string, flags: Flags): Promise<BucketOptions> {
   const { resolveBucket, wrongBucket } = await io.load.backups();
   const defaultEndpoint = url.startsWith("s3:") ? io.env.CORVO_BACKUP_ENDPOINT : undefined;
   const values = {
@@ -171,14 +172,15 @@ async function bucketOf({ io }: Session, url: string, flags: Flags) {
   return resolveBucket(values, io.env);
 }
 
-function asFailure(error: Error & { hint?: string; code?: string }): never {
+export function asFailure(error: Error & { hint?: string; code?: string }): never {
   const { name, message, hint, code } = error;
   if (name === "BackupError") throw new Failure(exitCodes.failed, message, { hint });
+  if (name === "BackupDamaged") throw new Failure(exitCodes.failed, message, { hint: "nothing was changed" });
   if (name === "ProgramTooOld") throw new Failure(exitCodes.failed, message, { hint: "upgrade Corvo, and try again" });
   if (name === "RestoreRefused") throw new Failure(exitCodes.wrongState, message);
-  if (name === "DiskFull" || code === "ENOSPC")
+  if (name === "DiskFull" || code === "ENOSPC" || code === "SQLITE_FULL")
     throw new Failure(exitCodes.failed, "there is not enough disk space to restore the backup", {
-      hint: "it needs twice the size of the data; corvo verify and --dry-run use the folder in TMPDIR",
+      hint: "it needs twice the size of the data; corvo verify, corvo undelete and --dry-run use the folder in TMPDIR",
     });
   throw error;
 }

@@ -48,6 +48,7 @@ import { signal, steps } from "./steps.js";
 import { retentionGroup, textIndex } from "./storage.js";
 import { subscriptionGroup } from "./subscriptions.js";
 import { top } from "./top.js";
+import { undelete } from "./undelete.js";
 import { cacheGroup, usage } from "./usage.js";
 import { verify } from "./verify.js";
 import { version } from "./version.js";
@@ -89,7 +90,7 @@ const layout: Readonly<Record<string, readonly AnyCommand[]>> = {
   "Agents and budgets": [replay, iterations, held, usage, cacheGroup, budgetGroup, approvalPolicyGroup, mcp],
   Schedules: [schedules, scheduleGroup],
   Monitoring: [events, tail, top, waitingSteps],
-  Operations: [webhookGroup, subscriptionGroup, backup, backups, restore, purge, outboxGroup, importGroup],
+  Operations: [webhookGroup, subscriptionGroup, backup, backups, restore, undelete, purge, outboxGroup, importGroup],
   Access: [keysGroup, rolesGroup, namespacesGroup, authGroup, whoami, login, logout, auditLog],
   Server: [server, dev, status, workers, doctor, clusterGroup, debugGroup, seedGroup, bench, verify, version],
   "Settings and help": [contextGroup, completionCommand(() => commands)],

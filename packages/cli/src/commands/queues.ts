@@ -157,7 +157,7 @@ export const destroy: CommandSpec = {
   flags: [
     {
       flags: "--confirm",
-      description: "confirm the deletion, which cannot be undone (required unless you pass --yes)",
+      description: "confirm the deletion, which only a backup can undo (required unless you pass --yes)",
     },
     requestIdFlag,
   ],

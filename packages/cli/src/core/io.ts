@@ -108,6 +108,7 @@ export interface Loaders {
       Server,
       | "restoreDirectory"
       | "examineBackupFile"
+      | "Undelete"
       | "RestoreWarnings"
       | "recoverCluster"
       | "listBackupPeriods"

@@ -35,7 +35,7 @@ export interface LogObject extends Moment {
 
 export interface LogContent {
   entries: LoggedEntry[];
-  /** The `digestOf` the entry before the first one, if it was known. */
+  /** The digest of the entry that precedes these entries, if it was known. */
   previous?: string;
   /** Identifies the log up to the last entry, even to a node that has deleted these entries. */
   span?: TermSpan;

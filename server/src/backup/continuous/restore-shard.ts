@@ -1,21 +1,23 @@
 // Restores one shard from a base and the log after it. If an object is missing or damaged, it tries the other bases.
 import { appendFile, mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import type { BackupContent, RestoredBackup } from "@corvo/replica";
+import type { BackupContent } from "@corvo/replica";
 import { BackupDamaged, type BackupFile, lockFile, nodeDisk } from "@corvo/storage";
 import { isoTime } from "../../util/times.js";
 import { ObjectDamaged } from "./errors.js";
 import { type Base, endOfLog, type LogObject, type ShardHistory, type Status } from "./history.js";
 import { download, missingLog, Replay } from "./replay.js";
 
-export interface ShardRestoreOptions {
+export interface ShardRestoreOptions<Result> {
   history: ShardHistory;
   /** The shard's data directory, which is emptied before each attempt. */
   directory: string;
   /** The moment to restore in Unix milliseconds, or Infinity for the latest one. */
   atMs: number;
+  /** The highest log index at which the replay may start. By default, it starts as late as it can. */
+  baseIndexMax?: number;
   /** Writes the data directory. */
-  write(base: BackupFile, replay: BackupContent["replay"]): Promise<RestoredBackup>;
+  write(base: BackupFile, replay: BackupContent["replay"]): Promise<Result>;
   /** Receives the share of the download that has been processed, from 0 to 1. */
   onProgress(share: number): void;
   onWarning(warning: string): void;
@@ -23,23 +25,24 @@ export interface ShardRestoreOptions {
 
 const baseFile = "base.tmp";
 
-export class ShardRestore {
+export class ShardRestore<Result> {
   /** The damaged objects that were met, whether or not the restore could avoid them. */
   readonly damage: ObjectDamaged[] = [];
   /** The time of the restored state. After a failure, it is the latest time that can be restored, or 0 if none is known. */
   timeMs = 0;
 
-  constructor(private readonly options: ShardRestoreOptions) {}
+  constructor(private readonly options: ShardRestoreOptions<Result>) {}
 
-  async run(): Promise<RestoredBackup> {
-    const { history, atMs } = this.options;
+  async run(): Promise<Result> {
+    const { history, atMs, baseIndexMax = Infinity } = this.options;
     // The status is read first, so that it promises nothing that a running server uploads after the listings.
     const status = await history.status().catch((cause) => this.note(cause));
     const bases = await history.bases();
     // A base that only the status knows has lost its manifest, and trying it reports that.
     if (status?.base && status.base.timeMs > (bases.at(-1)?.timeMs ?? 0)) bases.push(status.base);
-    const usable = bases.filter(({ timeMs }) => timeMs <= atMs).reverse();
-    const needed = Math.max(usable[0]?.index ?? 0, status && status.timeMs <= atMs ? status.index : 0);
+    const earlier = bases.filter(({ timeMs }) => timeMs <= atMs).reverse();
+    const usable = earlier.filter(({ index }) => index <= baseIndexMax);
+    const needed = Math.max(earlier[0]?.index ?? 0, status && status.timeMs <= atMs ? status.index : 0);
     let failure: ObjectDamaged | undefined;
     let brokenIndex = 0;
     // The log has the records that the server's disk damaged later, so an older base can give a more complete result.
@@ -107,7 +110,7 @@ export class ShardRestore {
     return { objects: log.filter(({ first }) => first <= last.index), indexMin: enough.index };
   }
 
-  private async restoreFrom(base: Base, objects: readonly LogObject[], replay: Replay): Promise<RestoredBackup> {
+  private async restoreFrom(base: Base, objects: readonly LogObject[], replay: Replay): Promise<Result> {
     const { history, directory, write, onProgress } = this.options;
     await history.bucket.get(history.manifestPath(base));
     const listed = await history.bucket.list(`${history.folder}/parts`, { after: base.id, before: `${base.id}.` });

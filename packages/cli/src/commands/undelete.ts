@@ -1,0 +1,237 @@
+// `corvo undelete` brings deleted jobs back from a backup into the running server, after it has shown what would return.
+
+import type { LiveServer, Undelete, UndeleteSelection } from "@corvo/server/bundle";
+import { type CommandSpec, type Flags, flagValue, flagValues } from "../core/command.js";
+import { exitCodes, Failure, ServerError, usageFailure } from "../core/failure.js";
+import type { Session } from "../core/session.js";
+import { jobStates, parseChoice, rejectTogether, timeOrAgeFlag } from "../input/values.js";
+import { printTable } from "../output/table.js";
+import { plural } from "../text/format.js";
+import {
+  asFailure,
+  bucketOf,
+  continuousBackupNote,
+  endpointFlag,
+  isContinuousBackup,
+  showProgress,
+} from "./continuous-backup.js";
+
+/** How often a request is sent while the server is busy, half a second apart. */
+const triesMax = 120;
+
+export const undelete: CommandSpec = {
+  name: "undelete",
+  args: "<file-or-url>",
+  summary: "bring deleted jobs back from a backup into the running server",
+  mutates: true,
+  examples: [
+    "corvo undelete s3://acme/corvo --queue emails.send --since 15m",
+    "corvo undelete s3://acme/corvo --since 2027-01-05T14:03:00Z --until 2027-01-05T14:04:00Z --dry-run",
+    "corvo undelete corvo.backup --queue orders --state scheduled,held",
+  ],
+  flags: [
+    {
+      flags: "--since <time>",
+      description: "for a continuous backup, choose the jobs that were deleted since this time or age, such as 15m",
+    },
+    { flags: "--until <time>", description: "with --since, leave out the jobs that were deleted after this time" },
+    {
+      flags: "--at <time>",
+      description: "instead of --since, use a continuous backup like a backup file that was taken at this time",
+    },
+    { flags: "--queue <name>", description: "choose only the jobs of this queue", repeated: true },
+    { flags: "--id <job>", description: "choose only the job with this full ID", repeated: true },
+    { flags: "--state <names>", description: "choose only the jobs that were in these states, separated by commas" },
+    { flags: "--cluster-id <id>", description: "use a backup of this cluster, from which the server was restored" },
+    endpointFlag,
+  ],
+  notes: [
+    "Jobs keep their IDs, attempts, steps, signals and holds, and those that the server still has are skipped. You see a preview and are asked to confirm, so scripts must pass --yes. It is safe to run the command again. It needs the key of an admin of the whole server.",
+    "With --since, jobs come back as they were just before their deletion, and workers can fetch them at once. A backup file does not show what happened later, so its unfinished jobs come back held. Find them with corvo search --where hold:undeleted.",
+    "Use -o name to list the IDs, or -o ndjson for the outcome of each job. The exit code is 7 if some jobs cannot come back, or if the backup lacks the server's latest changes.",
+    continuousBackupNote,
+  ],
+  async run(session, [source], flags) {
+    const isContinuous = isContinuousBackup(source, flags);
+    const selection = selectionOf(session, flags, isContinuous);
+    if (!isContinuous && !(await session.io.isFile(source)))
+      throw new Failure(exitCodes.notFound, `there is no file ${source}`);
+    const backup = isContinuous ? await bucketOf(session, source, flags) : source;
+    const live = await liveServer(session);
+    const signal = session.io.interruption();
+    const { onProgress, clear } = showProgress(session, "reading the backup");
+    const found = await (await session.io.load.backups()).Undelete.read(backup, { live, selection, signal, onProgress })
+      .finally(clear)
+      .catch((error) =>
+        asFailure(signal.aborted ? new Failure(exitCodes.failed, "interrupted; nothing was changed") : error),
+      );
+    return previewAndSend(session, found, selection).finally(() => found.close());
+  },
+};
+
+function selectionOf(session: Session, flags: Flags, isContinuous: boolean): UndeleteSelection {
+  const [sinceMs, untilMs = Infinity, atMs] = ["since", "until", "at"].map((name) => {
+    const text = flagValue(flags, name);
+    return text === undefined ? undefined : Date.parse(timeOrAgeFlag(`--${name}`, text, session.io.nowMs()));
+  });
+  for (const flag of ["since", "until"]) rejectTogether(flags, "at", flag);
+  if (!isContinuous && (flags.since ?? flags.until) !== undefined)
+    throw usageFailure(
+      "--since and --until need a continuous backup, because a file does not show when jobs were deleted",
+      "choose the jobs with --queue, --state or --id",
+    );
+  if (isContinuous && (sinceMs ?? atMs) === undefined)
+    throw usageFailure(
+      "say when the jobs were deleted",
+      "add --since with a time before the delete, such as --since 15m",
+    );
+  if (untilMs < (sinceMs ?? 0)) throw usageFailure("--until is earlier than --since", "swap the two times");
+  const ids = flagValues(flags, "id");
+  for (const id of ids)
+    if (!/^job_[0-9a-f]{26}$/.test(id))
+      throw usageFailure(`--id "${id}" is not a full job ID`, "an ID is job_ followed by 26 hexadecimal digits");
+  return {
+    namespace: session.client.namespace,
+    queues: flagValues(flags, "queue"),
+    ids,
+    states: (flagValue(flags, "state")?.split(",") ?? []).map((state) => parseChoice("--state", state, jobStates)),
+    deleted: sinceMs === undefined ? undefined : { sinceMs, untilMs },
+    atMs,
+    clusterId: flagValue(flags, "clusterId"),
+  };
+}
+
+async function liveServer(session: Session): Promise<LiveServer> {
+  const { client } = session;
+  // A namespace can have disappeared with its last queue.
+  const to = (name: string) => ({ headers: { "X-Corvo-Namespace": name, "X-Corvo-Namespace-Must-Exist": "" } });
+  const { body } = await client.call("findMissingJobs", {}, to("default"));
+  return {
+    clusterId: body.cluster_id,
+    shardLogIndexes: body.shard_log_indexes,
+    async findMissing(namespace, batch) {
+      const jobs = batch.map(({ jobId, queue, state, endedMs }) => ({
+        job_id: jobId,
+        queue,
+        state,
+        ended_ms: endedMs,
+      }));
+      return (await whenNotBusy(session, () => client.call("findMissingJobs", { jobs }, to(namespace)))).body;
+    },
+    async sendCopies(namespace, copies, knownIndex) {
+      const request = { copies: copies.map((copy) => Buffer.from(copy).toString("base64")), known_index: knownIndex };
+      const response = await whenNotBusy(session, () => client.call("undeleteJobs", request, to(namespace)));
+      const { handled, jobs, known_index } = response.body;
+      return { handled, jobs: jobs.map((job) => ({ ...job, jobId: job.job_id })), knownIndex: known_index };
+    },
+  };
+}
+
+async function whenNotBusy<T>({ io }: Session, call: () => Promise<T>): Promise<T> {
+  for (let tries = 1; ; tries++) {
+    try {
+      return await call();
+    } catch (error) {
+      const isBusy = error instanceof ServerError && ["OVERLOADED", "RATE_LIMITED"].includes(error.reason);
+      if (!isBusy || tries === triesMax) throw error;
+      await io.sleep(500);
+    }
+  }
+}
+
+async function previewAndSend(session: Session, found: Undelete, { deleted }: UndeleteSelection): Promise<number> {
+  printWarnings(session, found);
+  if (found.jobs.count === 0)
+    throw new Failure(exitCodes.notFound, "the backup has no matching jobs that are missing from the server", {
+      hint: deleted
+        ? "check the filters and try an earlier --since; for finished jobs that a purge or retention has removed, use --at"
+        : "check the filters; jobs that were enqueued after the backup are not in it",
+    });
+  const isTable = session.output === "table" || session.output === "wide";
+  const preview = reportOf(found, deleted !== undefined);
+  if (isTable) printReport(session, preview);
+  if (!session.dryRun && preview.undeleted > 0) {
+    const question = `Bring ${plural(preview.undeleted, "job")} back to ${session.client.server}?`;
+    if (!(await session.confirm(question))) return exitCodes.failed;
+    await send(session, found);
+  }
+  const report = reportOf(found, deleted !== undefined);
+  if (!isTable) printForPrograms(session, found, report);
+  else {
+    if (JSON.stringify(report) !== JSON.stringify(preview)) {
+      session.note("The result differs from the preview:");
+      printReport(session, report);
+    }
+    const counts = plural(report.undeleted, "job") + (report.skipped > 0 ? ` (${report.skipped} skipped)` : "");
+    session.success(session.dryRun ? `Would undelete ${counts}; nothing was changed (dry run)` : `Undeleted ${counts}`);
+  }
+  return report.skipped > 0 || found.isBehind ? exitCodes.partly : 0;
+}
+
+async function send(session: Session, found: Undelete): Promise<void> {
+  const { onProgress, clear } = showProgress(session, "undeleting");
+  try {
+    await found.send(onProgress).finally(clear);
+  } catch (error) {
+    session.note("Some jobs may be back already. Run the same command again to bring back the others.");
+    throw (error as Error).name === "AbortError" ? new Failure(exitCodes.failed, "interrupted") : error;
+  }
+}
+
+function printWarnings(session: Session, { warnings, isBehind, expired }: Undelete): void {
+  for (const warning of warnings) session.note(`warning: ${warning}`);
+  if (isBehind)
+    session.note(
+      "warning: the backup lacks the server's latest changes; run corvo doctor, and repeat this command when the backup has caught up",
+    );
+  if (expired > 0)
+    session.note(
+      `Leaving out ${plural(expired, "finished job")} that retention would delete again. To include such jobs, first run corvo retention set.`,
+    );
+}
+
+function reportOf({ jobs }: Undelete, hasTimes: boolean) {
+  const { groups, notes } = jobs.summary();
+  const time = (ms: number) => (hasTimes ? new Date(ms).toISOString() : undefined);
+  const skipped = groups.reduce((sum, group) => sum + (group.outcome === "" ? group.jobs : 0), 0);
+  return {
+    undeleted: jobs.count - skipped,
+    skipped,
+    groups: groups.map((group) => ({
+      queue: group.namespace === "default" ? group.queue : `${group.namespace}::${group.queue}`,
+      jobs: group.jobs,
+      state: group.state,
+      outcome: group.outcome || "skipped",
+      first_deleted_at: time(group.firstDeletedMs),
+      last_deleted_at: time(group.lastDeletedMs),
+    })),
+    notes: notes.map(({ jobId, ...note }) => ({ ...note, job_id: jobId })),
+  };
+}
+type Report = ReturnType<typeof reportOf>;
+type Group = Report["groups"][number];
+
+function printReport(session: Session, { groups, notes }: Report): void {
+  const period = (group: Group) => [...new Set([group.first_deleted_at, group.last_deleted_at])].join(" to ");
+  printTable<Group>(
+    session,
+    [
+      { title: "QUEUE", value: ({ queue }) => queue },
+      { title: "JOBS", value: ({ jobs }) => jobs },
+      { title: "WAS", value: ({ state }) => state },
+      { title: "BECOMES", value: ({ outcome }) => outcome },
+      ...(groups[0].first_deleted_at ? [{ title: "DELETED", value: period }] : []),
+    ],
+    groups,
+  );
+  for (const { note, jobs, job_id } of notes)
+    session.note(`${job_id}${jobs > 1 ? ` and ${plural(jobs - 1, "other job")}` : ""}: ${note}`);
+}
+
+function printForPrograms(session: Session, { jobs }: Undelete, report: Report): void {
+  if (session.output === "name" || session.output === "ndjson") {
+    for (const { jobId, state, notes } of jobs.outcomes())
+      if (!session.item(JSON.stringify({ job_id: jobId, outcome: state || "skipped", notes })) && state !== "")
+        session.line(jobId);
+  } else if (!session.object(report)) printReport(session, report);
+}

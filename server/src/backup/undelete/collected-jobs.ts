@@ -1,0 +1,131 @@
+// Keeps the jobs that `corvo undelete` has chosen, with their copies and their outcomes. There can be millions of them, so
+// they are in a temporary database.
+
+import { jobStateNames, type OfferedJob, undeleteHoldReasons } from "@corvo/engine";
+import { formatJobId, limits } from "@corvo/protocol";
+import type { Database, Statement } from "better-sqlite3";
+
+export interface CollectedJob {
+  seq: number;
+  jobId: string;
+  queue: string;
+  state: string;
+  endedMs: number;
+}
+
+/** What has become of a job, as in `UndeletedJob`. `state` is empty if the job was skipped. */
+export interface Outcome {
+  jobId: string;
+  state: string;
+  notes: string[];
+}
+
+interface UndeleteSummary {
+  /** The jobs by their state before the deletion and their `outcome`, which is their new state or empty. */
+  groups: {
+    namespace: string;
+    queue: string;
+    state: string;
+    outcome: string;
+    jobs: number;
+    firstDeletedMs: number;
+    lastDeletedMs: number;
+  }[];
+  /** Each kind of note, with the text and the ID of its first job. */
+  notes: { note: string; jobs: number; jobId: string }[];
+}
+
+const batchJobsMax = 500;
+const batchBytesMax = 512 * 1024;
+/** A request has the copy in Base64, which is a third longer. */
+const copyBytesMax = (limits.messageBytesMax * 3) / 4 - 1024;
+
+export class CollectedJobs {
+  private readonly statements = new Map<string, Statement>();
+
+  constructor(private readonly db: Database) {
+    db.exec(`
+      CREATE TABLE jobs(seq INTEGER PRIMARY KEY, jobId UNIQUE, shard, namespace, queue, state, endedMs, deletedMs, bytes, outcome, notes);
+      CREATE INDEX jobs_order ON jobs(namespace, endedMs = 0);
+      CREATE TABLE copies(seq INTEGER PRIMARY KEY, copy)`);
+    db.function("kindOfNote", (note) => String(note).replace(/job_\w+|"[^"]*"/g, ""));
+  }
+
+  /** Adds a job with the outcome that it has if its copy is outdated. */
+  add(job: OfferedJob, shard: number): void {
+    const { seq, namespace, queue, endedMs, deletedMs } = job;
+    const [jobId, state, copy] = [formatJobId(job.createdMs, seq), jobStateNames[job.state], job.copy()];
+    let [outcome, notes] = endedMs === 0 ? ["held", [undeleteHoldReasons.outdated]] : [state, []];
+    if (copy === undefined) [outcome, notes] = ["", ["The backup lacks some of the job's data, which was damaged."]];
+    else if (copy.length > copyBytesMax) [outcome, notes] = ["", ["The job is larger than the limit of 12 MiB."]];
+    else this.sql("REPLACE INTO copies VALUES(?, ?)").run(seq, copy);
+    const row = [seq, jobId, shard, namespace, queue, state, endedMs, deletedMs, outcome ? copy!.length : 0, outcome];
+    this.sql("REPLACE INTO jobs VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)").run(...row, JSON.stringify(notes));
+  }
+
+  remove(seq: number): void {
+    for (const table of ["jobs", "copies"]) this.sql(`DELETE FROM ${table} WHERE seq = ?`).run(seq);
+  }
+
+  removeShard(shard: number): void {
+    this.sql("DELETE FROM jobs WHERE shard = ?").run(shard);
+  }
+
+  namespacesOf(shard: number): string[] {
+    return this.sql("SELECT DISTINCT namespace FROM jobs WHERE shard = ?").pluck().all(shard) as string[];
+  }
+
+  /**
+   * Lists a namespace's jobs in the order in which they must come back. Finished jobs are first, because unfinished ones may
+   * depend on them. The order of their IDs puts a job after its dependencies and its parent.
+   */
+  *batches(namespace: string): Iterable<CollectedJob[]> {
+    const page = this.sql("SELECT * FROM jobs WHERE namespace = ? AND (endedMs = 0) = ? AND seq > ? ORDER BY seq");
+    for (const isUnfinished of [0, 1])
+      for (let after = 0; ; ) {
+        const batch: CollectedJob[] = [];
+        let bytes = 0;
+        for (const job of page.iterate(namespace, isUnfinished, after) as Iterable<CollectedJob & { bytes: number }>) {
+          bytes += job.bytes;
+          if (batch.length === batchJobsMax || (batch.length > 0 && bytes > batchBytesMax)) break;
+          batch.push(job);
+        }
+        if (batch.length === 0) break;
+        after = batch.at(-1)!.seq;
+        yield batch;
+      }
+  }
+
+  /** Returns the copies of those among the jobs that have one. */
+  copiesOf(jobs: readonly CollectedJob[]): Uint8Array[] {
+    const select = this.sql("SELECT copy FROM copies WHERE seq = ?").pluck();
+    return jobs.flatMap(({ seq }) => select.all(seq) as Uint8Array[]);
+  }
+
+  setOutcome({ jobId, state, notes }: Outcome): void {
+    this.sql("UPDATE jobs SET outcome = ?, notes = ? WHERE jobId = ?").run(state, JSON.stringify(notes), jobId);
+  }
+
+  get count(): number {
+    return this.sql("SELECT count(*) FROM jobs").pluck().get() as number;
+  }
+
+  *outcomes(): Iterable<Outcome> {
+    const rows = this.sql("SELECT jobId, outcome, notes FROM jobs ORDER BY seq").raw().iterate() as Iterable<string[]>;
+    for (const [jobId, state, notes] of rows) yield { jobId, state, notes: JSON.parse(notes) };
+  }
+
+  summary(): UndeleteSummary {
+    const groups = this.sql(`
+      SELECT namespace, queue, state, outcome, count(*) AS jobs, min(deletedMs) AS firstDeletedMs, max(deletedMs) AS lastDeletedMs
+      FROM jobs GROUP BY 1, 2, 3, 4`).all();
+    const notes = this.sql(`
+      SELECT value AS note, count(*) AS jobs, min(jobId) AS jobId FROM jobs, json_each(notes) GROUP BY kindOfNote(value)`).all();
+    return { groups, notes } as UndeleteSummary;
+  }
+
+  private sql(text: string): Statement {
+    if (!this.statements.has(text)) this.statements.set(text, this.db.prepare(text));
+    return this.statements.get(text)!;
+  }
+}

@@ -1,0 +1,64 @@
+// The archive of an engine that replays a backup for `corvo undelete`. A deleted queue's jobs must be copied in the middle of
+// a log entry, so unlike the real archive, this one can list its records synchronously.
+
+import type { ArchivePlace } from "@corvo/engine";
+import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { decodeUtf8 } from "@corvo/protocol";
+import { type ArchivedRecord, archiveSegmentBytesMax } from "@corvo/storage";
+import type { Database, Statement } from "better-sqlite3";
+
+type Row = Pick<ArchivedRecord, "seq" | "bytes"> & { key: number };
+
+const keyOf = ({ segment, offset }: ArchivePlace): number => segment * archiveSegmentBytesMax + offset;
+
+function recordOf({ key, seq, bytes }: Row): ArchivedRecord {
+  const place = { segment: Math.floor(key / archiveSegmentBytesMax), offset: key % archiveSegmentBytesMax };
+  return { seq, bytes, place, isValue: false };
+}
+
+export class ScratchArchive {
+  private readonly job = new ArchivedJobReader();
+  private readonly insert: Statement;
+  private readonly select: Statement<[number], Row>;
+
+  /** Replaces the database's previous archive. A value has no queue. The indexes are built only if they are needed. */
+  constructor(private readonly db: Database) {
+    db.exec("DROP TABLE IF EXISTS archive; CREATE TABLE archive(key INTEGER PRIMARY KEY, seq, queue, bytes)");
+    this.insert = db.prepare("INSERT INTO archive VALUES(?, ?, ?, ?)");
+    this.select = db.prepare("SELECT bytes FROM archive WHERE key = ?");
+  }
+
+  append(place: ArchivePlace, seq: number, bytes: Uint8Array, isValue = false): void {
+    const job = isValue ? undefined : this.job.read(bytes);
+    this.insert.run(keyOf(place), seq, job ? decodeUtf8(bytes.subarray(job.queueStart, job.queueEnd)) : null, bytes);
+  }
+
+  drop(segments: readonly number[]): void {
+    const remove = this.db.prepare("DELETE FROM archive WHERE key >= ? AND key < ?");
+    for (const segment of segments)
+      remove.run(keyOf({ segment, offset: 0 }), keyOf({ segment: segment + 1, offset: 0 }));
+  }
+
+  readValue(place: ArchivePlace): Uint8Array | undefined {
+    return this.select.get(keyOf(place))?.bytes;
+  }
+
+  /** Lists the records with a full queue name. It reads one at a time, so that the caller can write to the database. */
+  *recordsOf(queue: string): Iterable<ArchivedRecord> {
+    this.db.exec("CREATE INDEX IF NOT EXISTS archive_queue ON archive(queue)");
+    const next = this.db.prepare<unknown[], Row>("SELECT * FROM archive WHERE queue = ? AND key > ? ORDER BY key");
+    for (let row = next.get(queue, 0); row !== undefined; row = next.get(queue, row.key)) yield recordOf(row);
+  }
+
+  /** Visits the newest record of each of these jobs that has one. */
+  async findEach(seqs: readonly number[], visit: (record: ArchivedRecord) => unknown): Promise<void> {
+    if (seqs.length > 0) this.db.exec("CREATE INDEX IF NOT EXISTS archive_seq ON archive(seq)");
+    const newest = this.db.prepare<[number], Row>(
+      "SELECT * FROM archive WHERE seq = ? AND +queue IS NOT NULL ORDER BY key DESC",
+    );
+    for (const seq of seqs) {
+      const row = newest.get(seq);
+      if (row !== undefined) visit(recordOf(row));
+    }
+  }
+}

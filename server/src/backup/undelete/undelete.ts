@@ -1,0 +1,263 @@
+// What `corvo undelete` does. It loads a backup into an engine in the CLI's own process, collects copies of the chosen jobs,
+// drops those that the live server still has, and sends it the others. That engine has no timers and sends nothing, and the
+// live server needs neither memory nor disk space for the backup.
+
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setImmediate } from "node:timers/promises";
+import { type Engine, type JobCollector, jobStateNames, type OfferedJob } from "@corvo/engine";
+import { formatJobId, sleep, systemClock } from "@corvo/protocol";
+import { type BackupContent, backupFile, examineBackup } from "@corvo/replica";
+import { type BackupFile, openBackup, partsOfBackup } from "@corvo/storage";
+import type { Database } from "better-sqlite3";
+import { defaultNamespace } from "../../auth/principal.js";
+import type { BucketOptions } from "../../config/backup-flags.js";
+import { isoTime } from "../../util/times.js";
+import { Bucket } from "../continuous/bucket.js";
+import { BackupError, ObjectDamaged } from "../continuous/errors.js";
+import type { ShardHistory } from "../continuous/history.js";
+import { ShardRestore } from "../continuous/restore-shard.js";
+import { chooseTimeline } from "../continuous/restore-timeline.js";
+import { noBackup, readTimelines, statusIntervalMs, type Timeline } from "../continuous/timelines.js";
+import { withArchive } from "../restore.js";
+import { RestoreWarnings } from "../restore-warnings.js";
+import { type CollectedJob, CollectedJobs } from "./collected-jobs.js";
+import { rehearsal, type SendCopies } from "./rehearsal.js";
+import { ScratchArchive } from "./scratch-archive.js";
+
+/** The methods of `UndeleteService`, and what `FindMissingJobs` said about the server when the command began. */
+export interface LiveServer {
+  clusterId: string;
+  shardLogIndexes: number[];
+  findMissing(namespace: string, jobs: CollectedJob[]): Promise<{ missing: number[]; expired: number[] }>;
+  sendCopies: SendCopies;
+}
+
+/** Chooses jobs. An empty value matches all of them, and times are in Unix milliseconds. */
+export interface UndeleteSelection {
+  namespace: string;
+  /** The names have a namespace prefix unless they are in `namespace`, or in `default` if that is empty. */
+  queues: readonly string[];
+  ids: readonly string[];
+  states: readonly string[];
+  /** The period in which the jobs were deleted. Without it, all jobs of one moment are chosen, and count as outdated. */
+  deleted?: { sinceMs: number; untilMs: number };
+  /** That moment, for a continuous backup. */
+  atMs?: number;
+  /** The cluster that has written the backup. The default is the live one. */
+  clusterId?: string;
+}
+
+interface ReadOptions {
+  live: LiveServer;
+  selection: UndeleteSelection;
+  signal: AbortSignal;
+  /** Receives the share of the backup that has been read, from 0 to 1. */
+  onProgress(share: number): void;
+}
+
+/** A shard that logs nothing but ticks uploads them with its next status. */
+const uploadWaitMs = 2 * statusIntervalMs;
+
+export class Undelete {
+  /** Before `send`, their outcomes are a preview. */
+  readonly jobs: CollectedJobs;
+  readonly warnings = new Set<string>();
+  /** Whether the backup lacks the server's latest changes, and possibly some of the deletions. */
+  isBehind = false;
+  /** The number of missing jobs that were left out because their retention has passed. */
+  expired = 0;
+  private readonly knownIndexes = new Map<string, number>();
+
+  /** Reads a backup file or a continuous backup, and changes nothing. Throws `BackupError` or `BackupDamaged`. */
+  static async read(source: string | BucketOptions, options: ReadOptions): Promise<Undelete> {
+    const { default: Sqlite } = await import("better-sqlite3");
+    // A database without a name is a temporary file, which is gone when the process ends.
+    const undelete = new Undelete(new Sqlite("").exec("BEGIN"), options);
+    const scratch = await mkdtemp(join(tmpdir(), "corvo-undelete-"));
+    try {
+      if (typeof source !== "string") await undelete.readBucket(source, scratch);
+      else await withArchive(source, join(scratch, "archive"), (file) => undelete.readFile(file));
+      return undelete;
+    } catch (cause) {
+      undelete.close();
+      throw cause;
+    } finally {
+      await rm(scratch, { recursive: true, force: true });
+    }
+  }
+
+  private constructor(
+    private readonly db: Database,
+    private readonly options: ReadOptions,
+  ) {
+    this.jobs = new CollectedJobs(db);
+  }
+
+  /** Brings the jobs back. If this fails halfway, a new undelete continues with the rest. */
+  async send(onProgress: (share: number) => void): Promise<void> {
+    const { count } = this.jobs;
+    let done = 0;
+    for (const namespace of this.knownIndexes.keys())
+      await this.sendNamespace(namespace, this.options.live.sendCopies, (jobs) => onProgress((done += jobs) / count));
+  }
+
+  close(): void {
+    this.db.close();
+  }
+
+  private get clusterId(): string {
+    return this.options.selection.clusterId ?? this.options.live.clusterId;
+  }
+
+  private async readFile(file: BackupFile): Promise<void> {
+    const parts = await partsOfBackup(file);
+    const { clusterId } = await openBackup(parts[0]);
+    if (clusterId !== this.clusterId) throw this.otherCluster(clusterId);
+    for (const [shard, part] of parts.entries()) {
+      await this.readShard(part, shard, parts.length);
+      this.options.onProgress((shard + 1) / parts.length);
+    }
+  }
+
+  private otherCluster(id: string): BackupError {
+    return new BackupError(
+      `the backup belongs to cluster ${id}, not to ${this.clusterId}`,
+      `check --server and the backup; if this server was restored from that cluster, add --cluster-id ${id}`,
+    );
+  }
+
+  private async readBucket(source: BucketOptions, directory: string): Promise<void> {
+    const { selection, signal, onProgress } = this.options;
+    const bucket = new Bucket(source, systemClock);
+    signal.addEventListener("abort", () => bucket.close());
+    try {
+      const { shards, claim } = await this.findTimeline(bucket);
+      for (const [shard, history] of shards.entries()) {
+        const restore = new ShardRestore({
+          history,
+          directory,
+          atMs: selection.atMs ?? Infinity,
+          baseIndexMax: selection.deleted && (await this.baseBefore(history, selection.deleted.sinceMs, claim)),
+          write: (base, replay) => this.readShard(base, shard, shards.length, replay),
+          onProgress: (share) => onProgress((shard + share) / shards.length),
+          onWarning: (warning) => this.warnings.add(warning),
+        });
+        await restore.run().catch((cause) => {
+          if (!(cause instanceof ObjectDamaged)) throw cause;
+          const hint = `run corvo backups ${bucket.url}; use a --since within its last period, or --at with a time before the delete`;
+          throw new BackupError(cause.message, hint);
+        });
+      }
+    } finally {
+      bucket.close();
+    }
+  }
+
+  /** Returns the cluster's timeline once it has the server's latest changes, because the delete may be a second old. */
+  private async findTimeline(bucket: Bucket): Promise<Timeline> {
+    const { selection, live } = this.options;
+    const all = await readTimelines(bucket);
+    if (all.length === 0) throw noBackup(bucket);
+    const timeline = all.find(({ claim }) => claim.clusterId === this.clusterId);
+    if (timeline === undefined) throw this.otherCluster(all.at(-1)!.claim.clusterId);
+    if (selection.deleted !== undefined && this.clusterId === live.clusterId) {
+      const untilMs = systemClock.monotonicMs() + uploadWaitMs;
+      for (const [shard, history] of timeline.shards.entries())
+        while (!this.isBehind && !(await hasEntry(history, live.shardLogIndexes[shard]))) {
+          this.isBehind = systemClock.monotonicMs() > untilMs;
+          await sleep(systemClock, 250);
+        }
+    }
+    return chooseTimeline(bucket, [timeline], { atMs: selection.atMs, warnings: new RestoreWarnings() });
+  }
+
+  /** Returns the index of the base from which the replay must start in order to see all deletions since a time. */
+  private async baseBefore(history: ShardHistory, sinceMs: number, claim: Timeline["claim"]) {
+    const bases = await history.bases();
+    const base = bases.findLast(({ timeMs }) => timeMs < sinceMs) ?? bases.at(0);
+    if (base === undefined || base.timeMs < sinceMs) return base?.index;
+    const former = claim.formerClusterIds.at(-1);
+    const advice = former ? `; for those before the server's last restore, add --cluster-id ${former}` : "";
+    this.warnings.add(`the backup begins at ${isoTime(base.timeMs)}, so it shows no earlier deletions${advice}`);
+    return base.index;
+  }
+
+  private async readShard(base: BackupFile, shard: number, shards: number, replay?: BackupContent["replay"]) {
+    const { selection, live, signal } = this.options;
+    const archive = new ScratchArchive(this.db);
+    this.jobs.removeShard(shard); // An attempt with another base may have failed.
+    let isCollecting = selection.deleted !== undefined;
+    const collector: JobCollector = {
+      offer: (job) => isCollecting && isSelected(selection, job) && this.jobs.add(job, shard),
+      undeleted: (seq) => isCollecting && this.jobs.remove(seq),
+      recordsOf: (queue) => (isCollecting ? archive.recordsOf(queue) : []),
+    };
+    const content = backupFile(base, shards === 1 ? undefined : { shard, shards });
+    content.onWarning = (warning) => this.warnings.add(warning);
+    const { engine } = await examineBackup(content, this.clusterId, { archive, values: archive, collector });
+    for await (const step of content.steps()) {
+      signal.throwIfAborted();
+      if (step.type !== "record" || "skipTo" in step.record) continue;
+      const { place, seq, bytes, isValue } = step.record;
+      archive.append(place, seq, bytes, isValue);
+    }
+    await replay?.(engine, async () => {});
+    isCollecting = selection.deleted === undefined;
+    if (isCollecting) engine.offerAllJobs();
+
+    const isCurrent = selection.deleted !== undefined && this.clusterId === live.clusterId;
+    for (const namespace of this.jobs.namespacesOf(shard)) {
+      this.knownIndexes.set(namespace, isCurrent ? engine.appliedIndex : 0);
+      await this.keepMissing(namespace);
+    }
+    if (selection.deleted !== undefined) await this.rehearse(engine, archive, shard);
+  }
+
+  private async keepMissing(namespace: string): Promise<void> {
+    for (const batch of this.jobs.batches(namespace)) {
+      this.options.signal.throwIfAborted();
+      const { missing, expired } = await this.options.live.findMissing(namespace, batch);
+      const kept = new Set(missing);
+      for (const [i, { seq }] of batch.entries()) if (!kept.has(i)) this.jobs.remove(seq);
+      this.expired += expired.length;
+    }
+  }
+
+  private async rehearse(engine: Engine, archive: ScratchArchive, shard: number): Promise<void> {
+    const send = rehearsal(engine, archive, systemClock.nowMs());
+    for (const namespace of this.jobs.namespacesOf(shard)) await this.sendNamespace(namespace, send);
+    engine.checkInvariants();
+  }
+
+  private async sendNamespace(namespace: string, send: SendCopies, onSent?: (jobs: number) => void): Promise<void> {
+    let knownIndex = this.knownIndexes.get(namespace)!;
+    for (const batch of this.jobs.batches(namespace)) {
+      for (const copies = this.jobs.copiesOf(batch); copies.length > 0; ) {
+        await setImmediate(undefined, { signal: this.options.signal });
+        const response = await send(namespace, copies, knownIndex);
+        for (const outcome of response.jobs) this.jobs.setOutcome(outcome);
+        copies.splice(0, response.handled);
+        ({ knownIndex } = response);
+      }
+      onSent?.(batch.length);
+    }
+  }
+}
+
+async function hasEntry(history: ShardHistory, index: number): Promise<boolean> {
+  return (await history.log(index)).length > 0 || (await history.bases()).some((base) => base.index >= index);
+}
+
+function isSelected({ namespace, queues, ids, states, deleted }: UndeleteSelection, job: OfferedJob): boolean {
+  if (namespace !== "" && namespace !== job.namespace) return false;
+  if (deleted && (job.deletedMs < deleted.sinceMs || job.deletedMs > deleted.untilMs)) return false;
+  const isOwn = job.namespace === (namespace || defaultNamespace);
+  const hasQueue = queues.includes(`${job.namespace}::${job.queue}`) || (isOwn && queues.includes(job.queue));
+  return (
+    (queues.length === 0 || hasQueue) &&
+    (states.length === 0 || states.includes(jobStateNames[job.state])) &&
+    (ids.length === 0 || ids.includes(formatJobId(job.createdMs, job.seq)))
+  );
+}
