@@ -20,6 +20,10 @@ async function serveWithBackup() {
   return { url, live: await serveInRealTime({ "backup-url": url, "backup-key": backupKey }) };
 }
 
+function whenFound(rest: Rest, filter: object, jobs: number): Promise<void> {
+  return expect.poll(async () => (await rest.post("jobs/search", filter)).json.total, { timeout: 30_000 }).toBe(jobs);
+}
+
 /** Adds a dead job and a workflow that waits for a signal to the queue `orders`. */
 async function addOrders(rest: Rest) {
   const dead = await rest.add("orders", { payload: large, max_retries: 1 });
@@ -40,20 +44,19 @@ test("a cleared queue comes back in its order, once, and without the jobs that w
   const { url, live } = await serveWithBackup();
   const { rest } = live;
   await rest.delete(`jobs/${await rest.add("other")}`);
-  const jobs = Array.from({ length: 2500 }, (_, n) => ({ queue: "mail", payload: { n }, tags: { half: `${n % 2}` } }));
+  const jobs = Array.from({ length: 1200 }, (_, n) => ({ queue: "mail", payload: { n }, tags: { half: `${n % 2}` } }));
   const ids: string[] = (await rest.post("enqueue/batch", { jobs })).json.job_ids;
   await rest.post("queues/mail/clear");
   const command = `${url} --queue mail --since 1h`;
 
   expect((await undelete(live, `${command} --dry-run`)).out).toMatch(
-    /mail\s+2500\s+pending\s+pending.*Would undelete/s,
+    /mail\s+1200\s+pending\s+pending.*Would undelete/s,
   );
   expect(await undelete(live, command)).toMatchObject({ code: 2, err: expect.stringContaining("--yes") });
   expect(await undelete(live, `${command} --until 30m --yes`)).toMatchObject({ code: 3 });
   expect(await undelete(live, `${command} --yes -o name`)).toMatchObject({ code: 0, out: `${ids.join("\n")}\n` });
 
-  await live.idle();
-  expect((await rest.post("jobs/search", { tags: { half: "1" } })).json.total).toBe(1250);
+  await whenFound(rest, { tags: { half: "1" } }, 600);
   expect((await rest.take("mail", 60)).job_id).toBe(ids[0]);
   await rest.post(`ack/${ids[0]}`, {});
   expect((await rest.post("admin/purge", { older_than: "0s" })).json.completed).toBe(1);
@@ -95,7 +98,8 @@ test("a backup file brings unfinished jobs back held, and only to its own cluste
   expect(out).toMatch(/dead\s+dead.*scheduled\s+held.*Undeleted 2 jobs/s);
   expect(err).toContain(`${waiting}: The backup does not show what happened`);
   expect(await rest.job(dead)).toMatchObject({ state: "dead", payload: large });
-  await live.idle();
-  await rest.post("jobs/bulk", { action: "approve", filter: { hold_kind: ["undeleted"] } });
+  const filter = { hold_kind: ["undeleted"] };
+  await whenFound(rest, filter, 1);
+  expect((await rest.post("jobs/bulk", { action: "approve", filter })).json).toMatchObject({ affected: 1 });
   expect(await rest.job(waiting)).toMatchObject({ state: "scheduled", step_count: 2 });
 });

@@ -299,7 +299,7 @@ export class Guard {
    * be created from any namespace.
    */
   private unknownNamespace(name: string, header: (name: string) => string | undefined, access: HttpAccess): boolean {
-    return header(mustExistHeader) && access.resource !== "namespaces" && !this.directory.knowsNamespace(name);
+    return Boolean(header(mustExistHeader)) && access.resource !== "namespaces" && !this.directory.knowsNamespace(name);
   }
 
   /**
