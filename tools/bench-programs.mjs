@@ -1,9 +1,10 @@
 // Installs and builds the programs that `npm run bench` runs: a client for each SDK, and the clients and servers of
 // the other job queues. Those are installed into node_modules/.cache on first use, and are not dependencies of Corvo.
 import "./typescript-loader.mjs";
-import { cpSync, mkdirSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { bytecodeCache, prepare as preparePython } from "../sdks/python/environment.mjs";
+import { pathToFileURL } from "node:url";
+import { bytecodeCache } from "../sdks/python/environment.mjs";
 import { root, step } from "./lib.mjs";
 import { requireGo, requirePython } from "./toolchain.mjs";
 
@@ -11,25 +12,39 @@ const { install, redisServer, run } = await import("../conformance/deploy/progra
 
 const clients = join(root, "packages/bench/clients");
 const binaries = join(root, "node_modules/.cache/corvo-bench");
+const outputOf = (checkout, name) => join(binaries, checkout === root ? name : `baseline-${name}`);
 const natsServer = "github.com/nats-io/nats-server/v2@v2.15.1";
 
 const programs = {
-  "corvo-typescript": () => ({ command: process.execPath, args: [join(clients, "typescript/corvo.mjs")] }),
+  "corvo-typescript"(checkout) {
+    const folder = outputOf(checkout, "typescript");
+    rmSync(folder, { recursive: true, force: true });
+    mkdirSync(join(folder, "node_modules/@corvo"), { recursive: true });
+    symlinkSync(join(checkout, "sdks/typescript"), join(folder, "node_modules/@corvo/sdk"));
+    return nodeClientIn(folder, "corvo");
+  },
   "bullmq-typescript": () => nodeClient("bullmq", "bullmq@6.9.0", "ioredis@6.1.0"),
   "nats-typescript": () => nodeClient("nats", "@nats-io/jetstream@3.4.0", "@nats-io/transport-node@3.5.0"),
   "graphile-typescript": () => nodeClient("graphile", "graphile-worker@0.18.0"),
   "dbos-typescript": () => nodeClient("dbos", "@dbos-inc/dbos-sdk@5.3.0"),
 
-  "corvo-go": () => goClient("corvo", join(root, "sdks/go")),
+  "corvo-go": (checkout) => goClient("corvo", join(checkout, "sdks/go"), checkout),
   "asynq-go": () => goPeer("asynq", "github.com/hibiken/asynq@v0.26.0"),
   "nats-go": () => goPeer("nats", "github.com/nats-io/nats.go@v1.56.0"),
 
-  "corvo-python": () => pythonClient("corvo", join(root, "sdks/python/src")),
+  "corvo-python": (checkout) => pythonClient("corvo", join(checkout, "sdks/python/src"), checkout),
   async "dramatiq-python"() {
     const version = "dramatiq[redis]==2.2.1";
     const pip = ["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--target"];
     const folder = await installed(version, async (into) => run(await python(), [...pip, into, version]));
     return { ...(await pythonClient("dramatiq", folder)), version };
+  },
+
+  async "slow-sync"() {
+    const command = join(binaries, "slow-sync");
+    mkdirSync(binaries, { recursive: true });
+    await run("gcc", ["-O2", "-pthread", "-o", command, join(root, "packages/bench/slow-sync.c")]);
+    return { command };
   },
 
   async redis() {
@@ -47,14 +62,15 @@ const programs = {
 };
 
 /** Installs and builds a program, and returns how to start it. Rejects if something that it needs is missing. */
-export async function prepareProgram(name) {
-  return programs[name]();
+export async function prepareProgram(name, checkout = root) {
+  return programs[name](checkout);
 }
 
 /** Starts a PostgreSQL with its default settings, which sync every commit. */
 export async function startPostgres(home) {
   const { startPostgresIn } = await import("../conformance/deploy/postgres.ts");
-  return startPostgresIn(home);
+  const postgres = await startPostgresIn(home);
+  return { ...postgres, pids: [Number.parseInt(readFileSync(join(home, "data/postmaster.pid"), "utf8"), 10)] };
 }
 
 async function nodeClient(name, ...packages) {
@@ -63,9 +79,13 @@ async function nodeClient(name, ...packages) {
     writeFileSync(join(cwd, "package.json"), "{}");
     return run("npm", ["install", "--no-fund", "--no-audit", ...packages], { cwd });
   });
-  // Node looks for packages next to the file that imports them.
+  return { ...nodeClientIn(folder, name), version };
+}
+
+/** Copies the clients into `folder`, because Node looks for packages next to the file that imports them. */
+function nodeClientIn(folder, name) {
   cpSync(join(clients, "typescript"), folder, { recursive: true });
-  return { command: process.execPath, args: [join(folder, `${name}.mjs`)], version };
+  return { command: process.execPath, args: [join(folder, `${name}.mjs`)] };
 }
 
 async function goPeer(name, version) {
@@ -77,8 +97,8 @@ async function goPeer(name, version) {
 }
 
 /** Builds the loads together with one product's file. The module in `folder` supplies the product's library. */
-async function goClient(name, folder) {
-  const command = join(binaries, name);
+async function goClient(name, folder, checkout = root) {
+  const command = outputOf(checkout, name);
   await go(folder, ["build", "-o", command, join(clients, "go/loads.go"), join(clients, `go/${name}.go`)]);
   return { command };
 }
@@ -90,14 +110,14 @@ function go(cwd, args, variables = {}) {
   return run("go", args, { cwd, env: { ...defaults, ...process.env, GOWORK: "off", ...variables } });
 }
 
-async function pythonClient(name, library) {
+async function pythonClient(name, library, checkout) {
   const args = [join(clients, `python/${name}_client.py`)];
-  return { command: await python(), args, env: { PYTHONPATH: library, ...bytecodeCache } };
+  return { command: await python(checkout), args, env: { PYTHONPATH: library, ...bytecodeCache } };
 }
 
-function python() {
+async function python(checkout = root) {
   requirePython("the benchmark");
-  return preparePython();
+  return (await import(pathToFileURL(join(checkout, "sdks/python/environment.mjs")))).prepareRuntime();
 }
 
 function installed(what, fill) {

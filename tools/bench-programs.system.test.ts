@@ -6,24 +6,27 @@ const { prepareProgram } = (await import(new URL("bench-programs.mjs", import.me
 let programs: Program[];
 // The first run installs and compiles, which can take minutes.
 beforeAll(async () => {
-  programs = await Promise.all(["corvo-typescript", "corvo-go", "corvo-python"].map(prepareProgram));
+  programs = await Promise.all(["corvo-typescript", "corvo-go", "corvo-python"].map((name) => prepareProgram(name)));
 }, 900_000);
 
 test("the benchmark's client for each SDK adds jobs and works them off", async () => {
   const server = await TestServer.start();
   onTestFinished(() => server.end());
   const done = (jobs: number) => ({ jobs, ms: expect.any(Number) });
+  const timed = (jobs: number) => ({ ...done(jobs), p50Ms: expect.any(Number), p99Ms: expect.any(Number) });
   for (const [i, program] of programs.entries()) {
     const client = new Client(program, server.url);
     onTestFinished(() => client.stop());
-    await client.ask({ do: "open", queue: `bench_${i}`, payload: '{"data":"x"}' });
-    expect(await client.enqueueOne()).toEqual(done(1));
-    expect(await client.ask({ do: "enqueue", concurrency: 4, batch: 10, jobs: 25, ms: 60_000 })).toEqual(done(25));
+    await client.ask({ do: "open", queue: `bench_${i}`, payloads: ['{"data":"x"}', '{"data":null}'] });
+    expect(await client.enqueueOne()).toEqual(timed(1));
+    expect(await client.ask({ do: "enqueue", concurrency: 4, batch: 10, jobs: 25, ms: 60_000 })).toEqual(timed(25));
     expect(await client.ask({ do: "count" })).toMatchObject({ jobs: 26 });
     expect(await client.ask({ do: "work", concurrency: 10, jobs: 26 })).toEqual(done(26));
     const queue = await fetch(`${server.url}/api/v1/queues/bench_${i}`);
     expect(await queue.json()).toMatchObject({ completed: 26 });
-    if (i === 0) expect(await client.ask({ do: "latency", concurrency: 1, jobs: 5, perSecond: 1000 })).toEqual(done(5));
+    if (i > 0) continue;
+    expect(await client.ask({ do: "latency", concurrency: 1, jobs: 2, perSecond: 1000 })).toEqual(timed(2));
+    expect(await client.ask({ do: "cycle", concurrency: 2, handlerMs: 0, ms: 0 })).toEqual({ ...timed(2), added: 2 });
   }
 });
 

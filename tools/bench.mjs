@@ -1,18 +1,20 @@
 // npm run bench: compares Corvo with other job queues, and measures what only Corvo has.
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { ensureBuilt, main, root, whole } from "./lib.mjs";
 
 const help = `Compares this checkout with BullMQ, Asynq, Dramatiq, NATS JetStream, graphile-worker and DBOS. The products take turns running each workload,
-and each row shows Corvo's ratio to the best of the others. docs/operations/performance.md explains the method.
+and each row shows Corvo's ratio to one of them, p99, and the CPU time per job of server and client. packages/bench/README.md explains the method.
 
 Usage: npm run bench -- [flags]
 
 Examples:
-  npm run bench -- --save report.json                    run the whole comparison (about 20 minutes)
+  npm run bench -- --save report.json                    run the whole comparison (about 80 minutes)
   npm run bench -- --only "worker, Go"                   run only the rows for Go workers
-  npm run bench -- --only "KB|empty server"              measure large payloads, a backlog of 2 GB and an empty server (Linux only)
+  npm run bench -- --only "cycle of webhooks" --peers bullmq --seconds 8 --runs 2
+                                                         take a quick look at one sustained row (about 90 seconds)
+  npm run bench -- --only "Go" --against ../main         check that a change has made no Go row slower
   npm run bench -- --publish report.json                 write the results into docs/operations/performance.md
   npm run bench -- --corvo-only --only "flow control"    measure fairness between tenants, and the cost of groups and limits
   npm run bench -- --corvo-only --only "three shards"    measure the gain from sharding on three nodes (about 3 minutes, Linux only)
@@ -20,18 +22,20 @@ Examples:
 
   --corvo-only      measure failover, memory, a million jobs and the costs of features instead; all of these rows take two hours
   --only "A|B"      run the rows whose names contain A or B, ignoring case; an exact name selects only that row (default: all)
-  --runs N          number of rounds; the median is reported (default: 5; with --corvo-only or --against: 3)
-  --seconds N       seconds to measure each product in each round (default: 0.6; with --corvo-only or --against: 5)
+  --peers A,B       run only these of bullmq, everysec, nats, graphile, asynq, dramatiq and dbos (default: all; with --against: none)
+  --runs N          number of rounds; the median is reported (default: 3 or 5, depending on the row)
+  --seconds N       seconds to measure each product in each round (default: 0.6 to 60, depending on the row; with --corvo-only: 5)
   --history-jobs N  with --corvo-only: finished jobs in the rows on history, as a multiple of 1000 (default: 20000000)
   --save FILE       write the report as JSON, after each row
   --compare FILE    print the change against a saved report
   --publish FILE    write a saved report into docs/operations/performance.md and measure nothing; if you repeat the flag, later rows win
-  --against DIR     compare the server's main-thread CPU time per job with another built checkout (Linux only)
-  --nodes N         with --against: 1 or 3. With 3, each checkout runs as a cluster, and its leader is measured (default: 1)
+  --against DIR     take turns with the server and the SDKs of another built checkout; a row must keep 0.85 of its speed.
+                    With --corvo-only, compare only the servers, by their main thread's CPU time per job (Linux only)
+  --nodes N         with --corvo-only --against: 1 or 3. With 3, each checkout runs as a cluster, and its leader is measured (default: 1)
   --directory DIR   data directory for the servers; put it on the disk that you want to measure (default: ${join(tmpdir(), "corvo-bench")})
   -h, --help        show this help
 
-The first run installs the other products into node_modules/.cache. It needs Go, Python, Redis or micromamba, and Debian's PostgreSQL
+The first run installs the other products into node_modules/.cache. It needs gcc, Go, Python, Redis or micromamba, and Debian's PostgreSQL
 or apt-get. Keep the machine otherwise idle. The exit code is 1 if a product failed. To measure a running server, use npx corvo bench.
 `;
 
@@ -41,6 +45,7 @@ const options = {
   runs: text(""),
   seconds: text(""),
   only: text(""),
+  peers: text(""),
   "history-jobs": text("20000000"),
   save: text(""),
   compare: text(""),
@@ -52,18 +57,19 @@ const options = {
 
 main(
   async (values) => {
-    const isComparison = !values["corvo-only"] && !values.against;
+    const isComparison = !values["corvo-only"];
     const runs = whole("runs", values.runs || (isComparison ? "5" : "3"));
     const seconds = Number(values.seconds || (isComparison ? 0.6 : 5));
     if (!(seconds > 0)) throw new Error(`--seconds "${values.seconds}" must be a positive number`);
     const nodes = whole("nodes", values.nodes);
-    if (nodes !== 1 && (nodes !== 3 || !values.against)) throw new Error("--nodes must be 1, or 3 with --against");
+    if (nodes !== 1 && (nodes !== 3 || isComparison || !values.against))
+      throw new Error("--nodes must be 1, or 3 with --corvo-only --against");
     const historyJobs = whole("history-jobs", values["history-jobs"]);
     if (historyJobs % 1000 !== 0) throw new Error(`--history-jobs ${historyJobs} must be a multiple of 1000`);
     await ensureBuilt();
     const bench = await import("@corvo/bench");
     if (values.publish) {
-      const document = join(root, "docs/operations/performance.md");
+      const document = join(root, "packages/bench/RESULTS.md");
       const reports = values.publish.map(bench.readReport);
       writeFileSync(document, reports.reduce(bench.updateDocument, readFileSync(document, "utf8")));
       return;
@@ -71,8 +77,15 @@ main(
     const { directory, only } = values;
     const launcher = "packages/cli/bin/corvo.mjs";
     const print = (line) => process.stderr.write(`${line}\n`);
-    if (values.against) {
-      const before = join(values.against, launcher);
+    const against = values.against ? resolve(values.against) : undefined;
+    if (against && !existsSync(join(against, "packages/cli/dist/corvo.mjs")))
+      throw new Error(`--against ${against} is not a built checkout; run npm run build there`);
+    const peers = values.peers ? values.peers.split(",") : undefined;
+    const known = Object.keys(bench.products).filter((name) => bench.products[name].client !== "corvo");
+    if (peers && !(isComparison && peers.every((peer) => known.includes(peer))))
+      throw new Error(`--peers takes some of ${known.join(",")}, and does not go with --corvo-only`);
+    if (against && !isComparison) {
+      const before = join(against, launcher);
       const after = join(root, launcher);
       const rows = await bench.compareCpu({ before, after, nodes, directory, runs, seconds, only, print });
       for (const row of rows) process.stdout.write(`${bench.renderCpuRow(row)}\n`);
@@ -85,7 +98,8 @@ main(
     const installer = await import("./bench-programs.mjs");
     let report;
     const settings = { corvo: join(root, launcher), directory, runs, seconds, only, historyJobs, print };
-    for await (report of measure(settings, installer)) {
+    const overrides = { ...(values.runs && { runs }), ...(values.seconds && { seconds }) };
+    for await (report of measure({ ...settings, overrides, against, peers }, installer)) {
       process.stdout.write(`${bench.renderRow(report.rows.at(-1))}\n`);
       if (values.save) bench.saveReport(values.save, report);
     }

@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { randomPayload } from "./payloads.js";
 import { Client, type Installer, type Program } from "./program.js";
 import { ServerProcess } from "./server-process.js";
-import { startNats } from "./servers.js";
+import { type Server, startNats } from "./servers.js";
 import { type Result, type RowPlan, round, type TableOptions, wait } from "./test-bed.js";
+import { megabytesOf } from "./usage.js";
 
 const fullJobs = 200_000;
 const payloadBytes = 10_000;
@@ -74,12 +75,12 @@ export class Backlog {
   private async measureCorvo(): Promise<Drained> {
     const { diskMegabytes } = await this.empty();
     const directory = join(this.home, "backlog");
-    const start = async (): Promise<Started> => {
+    const start = async (): Promise<Server> => {
       const server = await ServerProcess.start(this.options.corvo, directory, flags);
-      return { url: server.url, pid: server.pid, stop: () => server.stop("SIGKILL") };
+      return { url: server.url, pids: [server.pid], stop: () => server.stop("SIGKILL") };
     };
     const program = await this.installer.prepareProgram("corvo-typescript");
-    return this.fillAndRestart(start, program, async (filled, { pid }, client) => {
+    return this.fillAndRestart(start, program, async (filled, { pids: [pid] }, client) => {
       await client.ask({ do: "work", concurrency: 100, jobs: this.jobs + 1 }, 600_000);
       const drainMemory = memoryOf(pid);
       const drainedMs = performance.now();
@@ -108,11 +109,11 @@ export class Backlog {
 
   /** Enqueues the backlog, kills the server at once, starts it again, and adds one more job. Rejects if a job is missing. */
   private async fillAndRestart<T>(
-    start: () => Promise<Started>,
+    start: () => Promise<Server>,
     program: Program,
-    afterwards: (filled: Filled, server: Started, client: Client) => Promise<T>,
+    afterwards: (filled: Filled, server: Server, client: Client) => Promise<T>,
   ): Promise<T> {
-    const filled = await withClient(await start(), program, async ({ pid }, client) => {
+    const filled = await withClient(await start(), program, async ({ pids: [pid] }, client) => {
       await client.ask({ do: "enqueue", concurrency: 16, batch: 20, jobs: this.jobs, ms: 600_000 }, 660_000);
       return { memory: memoryOf(pid), writtenBytes: writtenBytesOf(pid) };
     });
@@ -190,22 +191,15 @@ export const backlogRows: readonly RowPlan<Backlog>[] = [
   },
 ];
 
-interface Started {
-  url: string;
-  pid: number;
-  /** Kills the server. */
-  stop(): Promise<unknown>;
-}
-
 /** Connects a client to the backlog's queue. Afterwards it kills both the server and the client. */
 async function withClient<T>(
-  server: Started,
+  server: Server,
   program: Program,
-  work: (server: Started, client: Client) => Promise<T>,
+  work: (server: Server, client: Client) => Promise<T>,
 ): Promise<T> {
   const client = new Client(program, server.url);
   try {
-    await client.ask({ do: "open", queue: "backlog", payload: randomPayload(payloadBytes) });
+    await client.ask({ do: "open", queue: "backlog", payloads: [randomPayload(payloadBytes)] });
     return await work(server, client);
   } finally {
     await Promise.all([server.stop(), client.stop()]);
@@ -217,18 +211,13 @@ function once<T>(create: () => Promise<T>): () => Promise<T> {
   return () => (result ??= create());
 }
 
-function procNumber(pid: number, file: string, name: string): number {
-  return Number(new RegExp(`^${name}:\\s+(\\d+)`, "m").exec(readFileSync(`/proc/${pid}/${file}`, "utf8"))?.[1]);
-}
-
 function memoryOf(pid: number): Memory {
-  const megabytes = (name: string): number => Math.round((procNumber(pid, "status", name) * 1024) / 1e6);
-  return { megabytes: megabytes("VmRSS"), peakMegabytes: megabytes("VmHWM") };
+  return { megabytes: megabytesOf(pid, "VmRSS"), peakMegabytes: megabytesOf(pid, "VmHWM") };
 }
 
 /** Returns how many bytes the process has handed to the disk, even if their file was deleted before they got there. */
 function writtenBytesOf(pid: number): number {
-  return procNumber(pid, "io", "write_bytes");
+  return Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, "utf8"))?.[1]);
 }
 
 /** Counts blocks, because files can have holes. */

@@ -1,94 +1,29 @@
-// Compares Corvo with other job queues under the loads that applications have. In each round of a row, every product
-// gets one turn on a new queue. A row's result is the median, over the rounds, of Corvo's ratio to the round's best peer.
-// Servers and clients stay alive between turns, so that they are measured warm.
-import { mkdirSync } from "node:fs";
+// Compares Corvo with other job queues, or with another checkout of itself. In each round of a row, every product gets
+// one turn on a new queue. Servers and clients stay alive between turns, so that they are measured warm. Only a cycle
+// gets new ones for each turn, because it leaves gigabytes behind, whose cleanup would disturb the next product.
+import { mkdirSync, rmSync } from "node:fs";
 import { cpus } from "node:os";
 import { join } from "node:path";
-import { randomPayload } from "./payloads.js";
+import { type Figures, type ProductResult, rowsOf } from "./comparison-row.js";
+import { payloadsOf } from "./payloads.js";
 import { Client, type Installer, type Program } from "./program.js";
 import { type Server, startCorvo, startNats, startRedis } from "./servers.js";
+import { type Product, products, type Shape } from "./shapes.js";
 import type { Row } from "./table.js";
-import { median, round, type TableOptions, wait } from "./test-bed.js";
+import { round, type TableOptions, wait } from "./test-bed.js";
+import { cpuMsOf, megabytesOf } from "./usage.js";
 
-const products = {
-  corvo: { name: "Corvo", server: "corvo" },
-  bullmq: { name: "BullMQ", server: "redis" },
-  asynq: { name: "Asynq", server: "redis" },
-  dramatiq: { name: "Dramatiq", server: "redis" },
-  nats: { name: "NATS", server: "nats" },
-  graphile: { name: "graphile-worker", server: "postgres" },
-  dbos: { name: "DBOS", server: "postgres" },
-} as const;
-type Product = keyof typeof products;
-
-const peers = { TypeScript: ["bullmq", "nats", "graphile"], Go: ["asynq", "nats"], Python: ["dramatiq"] } as const;
-type Language = keyof typeof peers;
-
-/** The load of a row. `must` and `aim` are its targets, as ratios to the best peer. */
-export interface Shape {
-  name: string;
-  load: "enqueue" | "work" | "latency" | "steps";
-  language: Language;
-  /** The number of concurrent callers, or of a worker's slots. */
-  concurrency: number;
-  payloadBytes: number;
-  /** The number of jobs in one call. */
-  batch: number;
-  nodes: number;
-  /** The rate at which jobs arrive, for a latency. */
-  perSecond: number;
-  must?: number;
-  aim?: number;
+export interface ComparisonOptions extends TableOptions {
+  /** These values replace those of every row. */
+  overrides: Partial<Pick<Shape, "runs" | "seconds">>;
+  /** The root folder of another built checkout, with which Corvo is then compared. */
+  against?: string;
+  /** The peers that may run. The default is all of them, or none with `against`. */
+  peers?: readonly Product[];
 }
 
-function shape(title: string, load: Shape["load"], language: Language, c: number, more: Partial<Shape> = {}): Shape {
-  const name = `${title}, ${language}, c=${c}`;
-  return { name, load, language, concurrency: c, payloadBytes: 200, batch: 1, nodes: 1, perSecond: 0, ...more };
-}
-
-/** The clusters come last, because even an idle cluster uses some CPU time. */
-export const shapes: readonly Shape[] = [
-  shape("enqueue", "enqueue", "TypeScript", 1, { must: 0.9, aim: 1.1 }),
-  shape("enqueue", "enqueue", "TypeScript", 10, { must: 1.5, aim: 2 }),
-  shape("enqueue", "enqueue", "TypeScript", 100, { must: 2.5, aim: 3.5 }),
-  shape("enqueue", "enqueue", "Go", 1, { must: 0.8, aim: 1 }),
-  shape("enqueue", "enqueue", "Go", 10, { must: 1.2, aim: 2 }),
-  shape("enqueue", "enqueue", "Go", 100, { must: 1.5, aim: 3 }),
-  shape("enqueue", "enqueue", "Python", 1, { must: 0.7, aim: 1 }),
-  shape("enqueue 100 jobs a call", "enqueue", "TypeScript", 1, { batch: 100 }),
-  ...(["TypeScript", "Go", "Python"] as const).flatMap((language) => [
-    shape("worker", "work", language, 1, { must: 1, aim: 2 }),
-    shape("worker", "work", language, 10, { must: 2, aim: 4 }),
-    shape("worker", "work", language, 100, { must: 2, aim: 4 }),
-  ]),
-  shape("enqueue to handler at 100 jobs/s", "latency", "TypeScript", 10, { perSecond: 100 }),
-  shape("enqueue to handler at 2,000 jobs/s", "latency", "TypeScript", 10, { perSecond: 2000, must: 1.5, aim: 2 }),
-  shape("enqueue with 10 KB", "enqueue", "TypeScript", 10, { payloadBytes: 10_000, must: 1, aim: 1.5 }),
-  shape("worker with 10 KB", "work", "TypeScript", 10, { payloadBytes: 10_000, must: 1, aim: 1.5 }),
-  shape("enqueue with 100 KB", "enqueue", "TypeScript", 10, { payloadBytes: 100_000, must: 0.7, aim: 1 }),
-  shape("worker with 100 KB", "work", "TypeScript", 10, { payloadBytes: 100_000, must: 0.7, aim: 1 }),
-  shape("workflows of ten steps", "steps", "TypeScript", 1000, { must: 10 }),
-  shape("enqueue on three nodes", "enqueue", "TypeScript", 1, { nodes: 3 }),
-  shape("enqueue on three nodes", "enqueue", "TypeScript", 100, { nodes: 3, must: 1.5, aim: 3 }),
-];
-
-const units = { enqueue: "jobs/s", work: "jobs/s", latency: "ms", steps: "steps/s" } as const;
-
-/** One product's part of a row. */
-export interface ProductResult {
-  name: string;
-  unit: (typeof units)[Shape["load"]];
-  /** One value for each round. */
-  runs: number[];
-  error?: string;
-}
-
-function productsOf({ language, load, nodes }: Shape): Product[] {
-  if (load === "steps") return ["corvo", "dbos"];
-  return nodes > 1 ? ["corvo", "nats"] : ["corvo", ...peers[language]];
-}
-
-const clientName = (product: Product, { language }: Shape): string => `${product}-${language.toLowerCase()}`;
+/** Node.js needs about 20,000 calls to compile a path fully, in a client as in Corvo's server, and doubles its rate meanwhile. */
+const warmUpSecondsMax = 12;
 
 /** Runs Corvo and its peers side by side. The caller must stop the comparison, which stops its servers and clients. */
 export class Comparison {
@@ -99,147 +34,212 @@ export class Comparison {
   private readonly clients = new Map<string, Client>();
   /** For each client, the loads that it has been warmed up with. */
   private readonly warmed = new WeakMap<Client, Set<string>>();
-  private readonly turnMs: number;
   private queues = 0;
 
   constructor(
-    private readonly options: TableOptions,
+    private readonly options: ComparisonOptions,
     private readonly installer: Installer,
     private readonly home: string,
-  ) {
-    this.turnMs = options.seconds * 1000;
-  }
+  ) {}
 
   /** Builds the clients before anything is measured. A failure is reported now, and again in each row that it affects. */
   async install(chosen: readonly Shape[]): Promise<void> {
-    for (const name of new Set(chosen.flatMap((one) => productsOf(one).map((product) => clientName(product, one)))))
-      await this.program(name).catch((error: Error) =>
-        this.options.print(`${name} is not available: ${error.message}`),
-      );
+    const failures = new Set<string>();
+    for (const shape of chosen)
+      for (const product of this.productsOf(shape))
+        await this.clientProgram(product, shape).catch((error: Error) =>
+          failures.add(`${products[product].name} is not available in ${shape.language}: ${error.message}`),
+        );
+    for (const failure of failures) this.options.print(failure);
   }
 
-  /** If a product fails, the others are still measured, but the row has an error and no ratio. */
-  async measure(shape: Shape): Promise<Row> {
-    const unit = units[shape.load];
-    const entries = productsOf(shape).map((product) => {
-      const result: ProductResult = { name: products[product].name, unit, runs: [] };
-      return { product, result, backlog: 0 };
-    });
+  /** If a product fails, the others are still measured. */
+  async measure(planned: Shape): Promise<Row[]> {
+    const shape = { ...planned, ...this.options.overrides };
+    const results = this.productsOf(shape).map((product): ProductResult => ({ product, turns: [] }));
+    const backlogs = new Map<Product, number>();
+    const isCycle = shape.load === "cycle";
     let busyTurns = 0;
-    for (let turn = -1; turn < this.options.runs; turn++)
-      for (const entry of turn % 2 === 0 ? entries : entries.toReversed()) {
-        const { product, result } = entry;
+    for (let turn = isCycle ? 0 : -1; turn < shape.runs; turn++)
+      for (const result of turn % 2 === 0 ? results : results.toReversed()) {
+        const { product } = result;
         if (result.error) continue;
         try {
-          if (turn < 0) entry.backlog = await this.warmUp(product, shape);
-          else {
-            const { value, wasQuiet } = await this.turn(product, shape, entry.backlog, true);
-            result.runs.push(value);
-            entry.backlog = this.nextBacklog(entry.backlog, value);
-            if (!wasQuiet) busyTurns++;
-          }
+          if (turn < 0 || isCycle) backlogs.set(product, await this.warmUp(product, shape));
+          if (turn < 0) continue;
+          const { figures, wasQuiet } = await this.turn(product, shape, backlogs.get(product)!, true);
+          result.turns.push(figures);
+          backlogs.set(product, nextBacklog(backlogs.get(product)!, figures, shape));
+          if (!wasQuiet) busyTurns++;
         } catch (error) {
           result.error = (error as Error).message;
-          await this.clients.get(clientName(product, shape) + shape.nodes)?.stop();
-          this.clients.delete(clientName(product, shape) + shape.nodes);
+          await this.clients.get(clientKey(product, shape))?.stop();
+          this.clients.delete(clientKey(product, shape));
         }
+        if (isCycle) await this.stop();
       }
-    const results = entries.map(({ result }) => result);
-    const errors = results.filter(({ error }) => error).length;
-    const runs = errors > 0 ? [] : ratios(results);
-    const { name, must, aim } = shape;
-    const note = busyTurns > 0 ? `the machine was busy before ${busyTurns} turns` : undefined;
-    return { name, unit: "x", more: true, must, aim, runs, median: median(runs), errors, note, products: results };
+    // No other row uses the servers on the slow disk.
+    if (shape.syncDelayMs > 0) await this.stop();
+    const notes = [
+      shape.seconds !== planned.seconds && `turns of ${shape.seconds} s instead of ${planned.seconds} s`,
+      busyTurns > 0 && `the machine was busy before ${busyTurns} turns`,
+    ];
+    return rowsOf(shape, results, notes.filter(Boolean).join("; ") || undefined);
   }
 
+  /** Stops all servers and clients, and deletes their data. */
   async stop(): Promise<void> {
     await Promise.all([...this.clients.values()].map((client) => client.stop()));
     await Promise.allSettled([...this.servers.values()].map(async (server) => (await server).stop()));
+    for (const key of this.servers.keys()) rmSync(join(this.home, key), { recursive: true, force: true });
     this.clients.clear();
     this.servers.clear();
   }
 
-  /** Runs the load without measuring it. Returns how many jobs a worker needs for a turn of the usual length. */
-  private async warmUp(product: Product, shape: Shape): Promise<number> {
-    const [client] = await this.connect(product, shape);
-    const loads = this.warmed.get(client) ?? new Set();
-    // Node.js needs about 20,000 calls to compile a path fully, in a client as in Corvo's server, and doubles its rate meanwhile.
-    const usesNode = product === "corvo" || shape.language === "TypeScript";
-    if (!loads.has(shape.load)) {
-      const turns = usesNode && shape.load !== "work" ? 20 : 3;
-      await this.runFor(product, { ...shape, batch: 1, payloadBytes: 200, perSecond: 1000 }, turns * this.turnMs);
-    }
-    this.warmed.set(client, loads.add(shape.load));
-    return this.runFor(product, shape, this.turnMs / 2);
+  private productsOf(shape: Shape): Product[] {
+    const { against, peers = against ? [] : shape.peers } = this.options;
+    return ["corvo", ...(against ? ["baseline" as const] : []), ...shape.peers.filter((peer) => peers.includes(peer))];
   }
 
-  private async runFor(product: Product, shape: Shape, ms: number): Promise<number> {
+  /** Runs the load without measuring it. Returns how many jobs a worker needs for a turn of the usual length. */
+  private async warmUp(product: Product, shape: Shape): Promise<number> {
+    const { load, seconds, syncDelayMs } = shape;
+    if (load === "cycle") return this.runFor(product, shape, Math.min(warmUpSecondsMax, seconds));
+    const [client] = await this.connect(product, shape);
+    const loads = this.warmed.get(client) ?? new Set();
+    const usesNode = products[product].client === "corvo" || shape.language === "TypeScript";
+    if (!loads.has(load)) {
+      // A cycle runs the same code as a latency, but more often, and it cannot overload the server.
+      const quick = { ...shape, batch: 1, payload: 200, ...(load === "latency" && { load: "cycle" as const }) };
+      const share = usesNode && load !== "work" ? 1 : 0.15;
+      await this.runFor(product, quick, share * Math.min(warmUpSecondsMax, 20 * seconds));
+    }
+    this.warmed.set(client, loads.add(load));
+    if (syncDelayMs > 0 && product !== "everysec") {
+      const { figures } = await this.turn(
+        product,
+        { ...shape, load: "enqueue", concurrency: 1, seconds: 0.2 },
+        0,
+        false,
+      );
+      if (figures.p50Ms! < syncDelayMs)
+        throw new Error(`an enqueue took ${figures.p50Ms} ms, so it escaped the slow disk`);
+    }
+    return this.runFor(product, shape, Math.min(2, seconds / 2));
+  }
+
+  private async runFor(product: Product, shape: Shape, seconds: number): Promise<number> {
     let backlog = 2 * shape.concurrency + 50;
-    for (let spentMs = 0; spentMs < ms; ) {
-      const { value } = await this.turn(product, shape, backlog, false, ms);
-      spentMs += shape.load === "work" ? (backlog * 1000) / value : ms;
-      backlog = this.nextBacklog(backlog, value);
+    for (let spent = 0; spent < seconds; ) {
+      const { figures } = await this.turn(product, { ...shape, seconds }, backlog, false);
+      spent += shape.load === "work" ? backlog / figures.perSecond! : seconds;
+      backlog = nextBacklog(backlog, figures, shape);
     }
     return backlog;
   }
 
-  /** The backlog grows at most tenfold, because a small one can be worked off in one burst, which overstates the rate. */
-  private nextBacklog(last: number, jobsPerSecond: number): number {
-    return Math.ceil(Math.min(10 * last, Math.max(20, (jobsPerSecond * this.turnMs) / 1000)));
-  }
-
-  /** Returns jobs a second, or milliseconds for a latency. Rejects unless the server confirms the number of jobs. */
-  private async turn(product: Product, shape: Shape, backlog: number, isMeasured: boolean, ms = this.turnMs) {
-    const { load, concurrency, batch, payloadBytes, perSecond } = shape;
+  /** Rejects unless the server confirms the number of jobs. */
+  private async turn(product: Product, shape: Shape, backlog: number, isMeasured: boolean) {
+    const { load, concurrency, batch, perSecond, handlerMs, seconds } = shape;
+    const ms = seconds * 1000;
     const [client, server] = await this.connect(product, shape);
     const queue = `bench_${++this.queues}`;
     const expectStored = async (jobs: number) => expectJobs("stored", (await client.ask({ do: "count" })).jobs, jobs);
-    await client.ask({ do: "open", queue, payload: randomPayload(payloadBytes) });
+    const payloads = payloadsOf(shape.payload);
+    await client.ask({ do: "open", queue, payloads });
+    const greetings = shape.hasSeparateClients ? (await client.ask({ do: "connect", concurrency })).jobs : 0;
     if (load === "work") {
-      const batch = Math.min(100, Math.ceil(200_000 / payloadBytes));
+      const batch = Math.min(100, Math.ceil(200_000 / payloads[0].length));
       await client.ask({ do: "enqueue", concurrency: 16, batch, jobs: backlog, ms: 60_000 });
       await expectStored(backlog);
     }
-    const wasQuiet = isMeasured && (await quiet(10 * this.turnMs));
-    const jobs = { enqueue: 1e9, work: backlog, latency: Math.ceil((perSecond * ms) / 1000), steps: 10 * concurrency }[
-      load
-    ];
-    const response = await client.ask({ do: load, concurrency, batch, jobs, ms, perSecond });
-    if (load === "enqueue") await expectStored(response.jobs);
-    else expectJobs("handled", response.jobs, jobs);
+    const wasQuiet = isMeasured && (await quiet(Math.min(6000, 10 * ms)));
+    const latency = Math.ceil(perSecond * seconds);
+    const jobs = { cycle: 1e9, enqueue: 1e9, work: backlog, latency, steps: 10 * concurrency }[load];
+
+    const [serverStartMs, clientStartMs] = [cpuMsOf(server.pids), cpuMsOf([client.pid])];
+    const response = await client.ask({ do: load, concurrency, batch, jobs, ms, perSecond, handlerMs }, ms + 60_000);
+    const clientCpuMs = cpuMsOf([client.pid]) - clientStartMs;
+    if (isMeasured) await deferredWork(server, ms);
+    const figures = known({
+      perSecond: (response.jobs * 1000) / response.ms,
+      p50Ms: response.p50Ms,
+      p99Ms: response.p99Ms,
+      serverCpuUs: ((cpuMsOf(server.pids) - serverStartMs) * 1000) / response.jobs,
+      clientCpuUs: (clientCpuMs * 1000) / response.jobs,
+      memoryMb: load === "cycle" ? megabytesOf(server.pids[0], "VmHWM") : undefined,
+    });
+
+    if (load === "enqueue") await expectStored(greetings + response.jobs);
+    else expectJobs("handled", response.jobs, response.added ?? jobs);
     await client.ask({ do: "close" });
-    await server.empty?.(queue);
-    return { value: round(load === "latency" ? response.ms : (response.jobs * 1000) / response.ms), wasQuiet };
+    if (shape.load !== "cycle" || !isMeasured) await server.empty?.(queue);
+    return { figures, wasQuiet };
   }
 
   private async connect(product: Product, shape: Shape): Promise<[Client, Server]> {
-    const kind = products[product].server;
-    const server = await cached(this.servers, kind + shape.nodes, () => this.startServer(kind, shape.nodes));
-    const name = clientName(product, shape);
-    const program = await this.program(name);
+    const server = await cached(this.servers, serverKey(product, shape), () => this.startServer(product, shape));
+    const program = await this.clientProgram(product, shape);
     for (const { version } of [server, program]) if (version) this.versions.add(version);
-    return [cached(this.clients, name + shape.nodes, () => new Client(program, server.url)), server];
+    return [cached(this.clients, clientKey(product, shape), () => new Client(program, server.url)), server];
   }
 
-  private async startServer(kind: (typeof products)[Product]["server"], nodes: number): Promise<Server> {
-    const home = join(this.home, `${kind}-${nodes}`);
+  private async startServer(product: Product, shape: Shape): Promise<Server> {
+    const { nodes, syncDelayMs } = shape;
+    const home = join(this.home, serverKey(product, shape));
     mkdirSync(home);
-    if (kind === "corvo") return startCorvo(this.options.corvo, home, nodes);
-    if (kind === "postgres") return this.installer.startPostgres(home);
-    return (kind === "redis" ? startRedis : startNats)(await this.program(kind), home, nodes);
+    const wrapper = syncDelayMs > 0 ? [(await this.program("slow-sync")).command, String(syncDelayMs * 1000)] : [];
+    switch (products[product].server) {
+      case "corvo":
+        return startCorvo(this.options.corvo, home, nodes, wrapper);
+      case "baseline":
+        return startCorvo(join(this.options.against!, "packages/cli/bin/corvo.mjs"), home, nodes, wrapper);
+      case "redis":
+        return startRedis(await this.program("redis"), home, "always", wrapper);
+      case "redis-everysec":
+        return startRedis(await this.program("redis"), home, "everysec", wrapper);
+      case "nats":
+        return startNats(await this.program("nats"), home, nodes, wrapper);
+      case "postgres":
+        return this.installer.startPostgres(home);
+    }
   }
 
-  private program(name: string): Promise<Program> {
-    return cached(this.programs, name, () => this.installer.prepareProgram(name));
+  private clientProgram(product: Product, { language }: Shape): Promise<Program> {
+    const checkout = product === "baseline" ? this.options.against : undefined;
+    return this.program(`${products[product].client}-${language.toLowerCase()}`, checkout);
+  }
+
+  private program(name: string, checkout?: string): Promise<Program> {
+    return cached(this.programs, `${name} ${checkout}`, () => this.installer.prepareProgram(name, checkout));
   }
 }
 
-/** Returns, for each round, how many times better the first product was than the best of the others. */
-export function ratios([own, ...others]: readonly ProductResult[]): number[] {
-  return own.runs.map((value, turn) => {
-    const values = others.map(({ runs }) => runs[turn]);
-    return round(own.unit === "ms" ? Math.min(...values) / value : value / Math.max(...values));
-  });
+const serverKey = (product: Product, shape: Shape) => `${products[product].server}-${shape.nodes}-${shape.syncDelayMs}`;
+const clientKey = (product: Product, shape: Shape) => `${product}-${shape.language}-${serverKey(product, shape)}`;
+
+/** The backlog grows at most tenfold, because a small one can be worked off in one burst, which overstates the rate. */
+function nextBacklog(last: number, { perSecond = 0 }: Figures, { seconds }: Shape): number {
+  return Math.ceil(Math.min(10 * last, Math.max(20, perSecond * seconds)));
+}
+
+/** Rounds the figures, and leaves out those that were not measured. */
+function known(figures: Figures): Figures {
+  const measured = Object.entries(figures).filter(([, value]) => Number.isFinite(value));
+  return Object.fromEntries(measured.map(([name, value]) => [name, round(value)]));
+}
+
+/**
+ * Waits until the server uses at most a tenth of a core, but no longer than the turn took, so that its CPU time includes
+ * the work that it has put off. After a long turn, this outlasts the second for which Corvo waits before it indexes words.
+ */
+async function deferredWork({ pids }: Server, turnMs: number): Promise<void> {
+  const stepMs = turnMs >= 5000 ? 1500 : 100;
+  for (let waitedMs = 0, isBusy = true; isBusy && waitedMs < turnMs; waitedMs += stepMs) {
+    const before = cpuMsOf(pids);
+    await wait(stepMs);
+    isBusy = cpuMsOf(pids) - before > stepMs / 10;
+  }
 }
 
 /**

@@ -1,49 +1,58 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { backlogRows } from "./backlog.js";
-import { type ProductResult, ratios, shapes } from "./comparison.js";
+import { type ProductResult, rowsOf } from "./comparison-row.js";
 import { updateDocument } from "./document.js";
 import type { Installer } from "./program.js";
+import { type Product, shapes } from "./shapes.js";
 import { aloneRows, chosen, groups, type Row, type TableReport } from "./table.js";
 import { TestBed } from "./test-bed.js";
 
-const document = readFileSync(new URL("../../../docs/operations/performance.md", import.meta.url), "utf8");
+const document = readFileSync(new URL("../RESULTS.md", import.meta.url), "utf8");
 const report = (commit: string, ...rows: Row[]): TableReport => ({
   timestamp: "2027-01-02T03:04:05.000Z",
   commit,
   machine: { os: "linux", arch: "x64", cpus: 2, memory_gb: 24, hostname: "h", cpu: "EPYC", node: "24.1.0" },
   syncsPerSecond: 5000,
-  runs: 3,
-  seconds: 1,
+  flags: "--runs 3 --seconds 1",
   versions: ["Redis 8.0.1"],
   rows,
 });
-const product = (name: string, ...runs: number[]): ProductResult => ({ name, unit: "jobs/s", runs });
-const products = [product("Corvo", 1000, 2000, 900), product("Asynq", 2000, 1000, 1500), product("NATS", 9, 4000, 9)];
-const row = (name: string, more: Partial<Row> = {}): Row => {
-  const limits = { unit: "x", more: true, must: 0.8, aim: 1 };
-  return { name, ...limits, runs: [0.5, 0.5, 0.6], median: 0.5, errors: 0, products, ...more };
-};
+const product = (product: Product, ...values: number[]): ProductResult => ({
+  product,
+  turns: values.map((value) => ({ perSecond: value, p50Ms: value })),
+});
+const [corvo, nats] = [product("corvo", 1000, 2000, 900), product("nats", 9, 4000, 9)];
+const products = [corvo, product("asynq", 2000, 1000, 1500), nats];
+const row = (name: string, results = products): Row => rowsOf(chosen({ only: name }, shapes)[0], results)[0];
 
-test("each round is compared with its best peer, which for a latency has the lowest value", () => {
-  expect(ratios(products)).toEqual([0.5, 0.5, 0.6]);
-  expect(ratios(products.map((one) => ({ ...one, unit: "ms" })))).toEqual([0.01, 0.5, 0.01]);
+test("each round is compared with the row's rival, or else with its best peer that syncs every write", () => {
+  expect(row("enqueue, Go, c=1")).toMatchObject({ runs: [0.5, 2, 0.6], must: 0.7 });
+  expect(row("enqueue, Go, c=10")).toMatchObject({ runs: [0.5, 0.5, 0.6], must: 1.2 });
+  const withoutRival = row("slow disk", [corvo, nats, product("everysec", 1, 1, 1)]);
+  expect([withoutRival.runs, withoutRival.must]).toEqual([[0.01, 2, 0.01], undefined]);
+});
+
+test("another checkout replaces the rival and the targets", () => {
+  const results = [...products, product("baseline", 1000, 1000, 1000)];
+  expect(row("enqueue, Go, c=1", results)).toMatchObject({ runs: [1, 2, 0.9], must: 0.85 });
 });
 
 test("--only takes parts of names, and a whole name selects only that row", () => {
   const names = chosen({ only: "ENQUEUE, go, c=1|python, c=10" }, shapes).map(({ name }) => name);
-  expect(names).toEqual(["enqueue, Go, c=1", "worker, Python, c=10", "worker, Python, c=100"]);
+  expect(names).toEqual(["enqueue, Go, c=1", "worker, Python, c=10"]);
 });
 
 test("the document has every row, with its targets", async () => {
   const bed = new TestBed({ corvo: "", directory: "", runs: 1, seconds: 1, only: "", print: () => {} });
   const plans = [
     ...shapes,
+    ...shapes.flatMap(({ memoryRow }) => memoryRow ?? []),
     ...backlogRows,
     ...aloneRows(bed, {} as Installer),
     ...(await groups(bed)).flatMap(({ rows }) => rows),
   ];
-  const all = plans.map(({ name, must, aim }) => row(name, { must, aim }));
+  const all = plans.map(({ name, must, aim }) => ({ ...row("enqueue"), name, must, aim }));
   const targets = (text: string) =>
     text.match(/^\| .*/gm)?.map((line) =>
       line
@@ -58,7 +67,7 @@ test("a report replaces only its own rows, and a run's conditions stay while a r
   const [one, ten] = [row("enqueue, Go, c=1"), row("enqueue, Go, c=10")];
   const both = [report("a", one, ten), report("b", ten)].reduce(updateDocument, document);
   expect(both).toContain(
-    "\n| enqueue, Go, c=1 | 0.5 x (0.5 to 0.6) | 0.8 | 1 | falls short | Corvo 1,000 jobs/s | Asynq 1,500 jobs/s<br>NATS 9 jobs/s | 2027-01-02 03:04, a |\n",
+    "\n| enqueue, Go, c=1 | 0.6 x Asynq (0.5 to 2) | 0.7 | 1 | falls short | Corvo 1,000 jobs/s | Asynq 1,500 jobs/s<br>NATS 9 jobs/s | 2027-01-02 03:04, a |\n",
   );
   expect(both).toContain(
     "\n- **2027-01-02 03:04, a:** 2 × EPYC, 24 GiB, 5,000 disk syncs a second, Node 24.1.0; `--runs 3 --seconds 1`; Redis 8.0.1.\n",
@@ -69,12 +78,14 @@ test("a report replaces only its own rows, and a run's conditions stay while a r
 });
 
 test("a product that failed is shown, and its row has no ratio", () => {
-  const failed = [products[0], { ...product("Asynq"), error: "it crashed" }];
-  expect(
-    updateDocument(document, report("a", row("enqueue, Go, c=1", { runs: [], errors: 1, products: failed }))),
-  ).toContain("| enqueue, Go, c=1 | none | 0.8 | 1 | failed | Corvo 1,000 jobs/s | Asynq failed |");
+  const failed = [products[0], { ...product("asynq"), error: "it crashed" }];
+  expect(updateDocument(document, report("a", row("enqueue, Go, c=1", failed)))).toContain(
+    "| enqueue, Go, c=1 | none | 0.7 | 1 | failed | Corvo 1,000 jobs/s | Asynq failed |",
+  );
 });
 
 test("a row without a place in the document is an error", () => {
-  expect(() => updateDocument(document, report("a", row("enqueue by pigeon")))).toThrow('no row "enqueue by pigeon"');
+  expect(() => updateDocument(document, report("a", { ...row("enqueue"), name: "enqueue by pigeon" }))).toThrow(
+    'no row "enqueue by pigeon"',
+  );
 });

@@ -1,5 +1,5 @@
-// Writes saved reports into the tables of docs/operations/performance.md.
-import { conditions, format, productText, type Row, type TableReport, verdict } from "./table.js";
+// Writes saved reports into the tables of RESULTS.md.
+import { conditions, format, productText, type Row, resultText, type TableReport, verdict } from "./table.js";
 
 const runsHeading = "## Conditions of each run";
 
@@ -27,12 +27,12 @@ export function updateDocument(text: string, report: TableReport): string {
 }
 
 function cells(row: Row): string[] {
-  const { runs, products, note } = row;
+  const { runs, compared, note } = row;
   const spread = runs.length > 1 ? ` (${format(Math.min(...runs))} to ${format(Math.max(...runs))})` : "";
-  const result = runs.length > 0 ? `${format(row.median)} ${row.unit}${spread}` : "none";
+  const result = runs.length > 0 ? `${resultText(row)}${spread}` : "none";
   const limits = [row.must, row.aim].map((limit) => (limit === undefined ? "" : format(limit)));
   const status = verdict(row).toLowerCase();
-  if (!products) return [result, ...limits, status];
-  const [own, ...peers] = products.map(productText);
+  if (!compared) return [result, ...limits, status];
+  const [own, ...peers] = compared.results.map((one) => productText(one, compared));
   return [result, ...limits, note ? `${status}; ${note}` : status, own, peers.join("<br>")];
 }

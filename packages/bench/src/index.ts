@@ -4,4 +4,5 @@ export * from "./compare-cpu.js";
 export * from "./document.js";
 export * from "./loads.js";
 export * from "./run-bench.js";
+export { products } from "./shapes.js";
 export * from "./table.js";

@@ -1,6 +1,24 @@
-// Creates the payloads with which Corvo is compared to other products. They are random, because some products compress
-// what they store.
+// Provides the payloads with which Corvo is compared to other products. They differ from job to job, because some
+// products compress what they store.
 import { randomBytes, randomInt, randomUUID } from "node:crypto";
+import { createRequire } from "node:module";
+
+/**
+ * A number stands for random payloads of that many bytes. The webhooks are 329 real deliveries from GitHub, which have
+ * 1 to 27 KB, and 9.9 KB on average.
+ */
+export type PayloadKind = number | "webhooks" | "ten webhooks";
+
+/** Returns JSON objects, which a client sends one after another. */
+export function payloadsOf(kind: PayloadKind): string[] {
+  if (typeof kind === "number") return Array.from({ length: 5000 }, () => randomPayload(kind));
+  const events: { examples: object[] }[] = createRequire(import.meta.url)("@octokit/webhooks-examples");
+  const sorted = events.flatMap(({ examples }) => examples.map((example) => JSON.stringify(example)));
+  // Stepping by a prime mixes the events, so that even a short turn gets all sizes.
+  const mixed = sorted.map((_, i) => sorted[(i * 101) % sorted.length]);
+  if (kind === "webhooks") return mixed;
+  return Array.from({ length: mixed.length / 10 }, (_, i) => `{"events":[${mixed.slice(10 * i, 10 * i + 10)}]}`);
+}
 
 /** Returns a JSON object of exactly this size. From a few kilobytes on, it is mostly a list of records, like an order. */
 export function randomPayload(bytes: number): string {

@@ -15,14 +15,21 @@ export interface Program {
 
 /** What the benchmark needs from the checkout. tools/bench-programs.mjs implements it. */
 export interface Installer {
-  /** Installs and builds a server, such as `redis`, or a client, such as `corvo-go`. */
-  prepareProgram(name: string): Promise<Program>;
-  startPostgres(home: string): Promise<{ url: string; version: string; stop(): Promise<unknown> }>;
+  /** Installs and builds a server, such as `redis`, or a client, such as `corvo-go`, which uses the SDK in `checkout`. */
+  prepareProgram(name: string, checkout?: string): Promise<Program>;
+  startPostgres(home: string): Promise<{ url: string; version: string; pids: number[]; stop(): Promise<unknown> }>;
 }
 
 export type Command =
-  /** Chooses the queue and the payload, as JSON, of the following commands. */
-  | { do: "open"; queue: string; payload: string }
+  /** Chooses the queue of the following commands, and the payloads, as JSON, that they use one after another. */
+  | { do: "open"; queue: string; payloads: string[] }
+  /** Gives each caller of `enqueue` its own client, which adds one job to open its connection. TypeScript only. */
+  | { do: "connect"; concurrency: number }
+  /**
+   * Runs `concurrency` producers for `ms`, and a worker with as many slots until all jobs have finished. The producers
+   * wait while ten jobs for each slot have not started, so no backlog builds up. TypeScript only.
+   */
+  | { do: "cycle"; concurrency: number; handlerMs: number; ms: number }
   /** Adds `batch` jobs a call, until `jobs` jobs were added or `ms` have passed. */
   | { do: "enqueue"; concurrency: number; batch: number; jobs: number; ms: number }
   /**
@@ -30,10 +37,7 @@ export type Command =
    * unfinished job.
    */
   | { do: "work"; concurrency: number; jobs: number; keepRunning?: boolean }
-  /**
-   * Adds jobs at a fixed rate, and reports the median time until the handler starts. Only the TypeScript clients
-   * support it.
-   */
+  /** Adds jobs at a fixed rate while a worker is running. TypeScript only. */
   | { do: "latency"; concurrency: number; jobs: number; perSecond: number }
   /** Runs `concurrency` workflows at once, which have `jobs` steps together, until all of them have finished. */
   | { do: "steps"; concurrency: number; jobs: number }
@@ -44,6 +48,11 @@ export type Command =
 export interface ResponseBody {
   jobs: number;
   ms: number;
+  /** The number of jobs that a cycle has added. */
+  added?: number;
+  /** The duration of a call for `enqueue`, and the time until the handler starts for `cycle` and `latency`. */
+  p50Ms?: number;
+  p99Ms?: number;
 }
 
 /** A running client program. The caller stops it. */
@@ -60,6 +69,10 @@ export class Client {
     this.child = child;
     this.lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
     this.closed = once(child, "close").then(([code, signal]) => signal ?? `exit code ${code}`, String);
+  }
+
+  get pid(): number {
+    return this.child.pid ?? 0;
   }
 
   /** Sends a command and returns the response. The promise is rejected if the program exits or hangs. */

@@ -39,7 +39,7 @@ export function sdkRows(bed: TestBed, installer: Installer): RowPlan<string>[] {
 async function withClient<T>(program: Program, urls: string, use: (client: Client) => Promise<T>): Promise<T> {
   const client = new Client(program, urls);
   try {
-    await client.ask({ do: "open", queue: "bench", payload });
+    await client.ask({ do: "open", queue: "bench", payloads: [payload] });
     await client.enqueueOne();
     return await use(client);
   } finally {

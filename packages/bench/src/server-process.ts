@@ -4,11 +4,10 @@ import { readFileSync } from "node:fs";
 import { get } from "node:http";
 import { createInterface } from "node:readline";
 import { responseOf } from "./program.js";
+import { cpuMsOf, megabytesOf } from "./usage.js";
 
 /** How long a server may take until its first response. Replaying a full log takes several seconds. */
 const readyMsMax = 120_000;
-/** Linux counts the CPU time of a process in hundredths of a second. */
-const tickMs = 10;
 
 /** A server process for one row of the table, on a free port with its own directory. The caller stops it. */
 export class ServerProcess {
@@ -19,17 +18,18 @@ export class ServerProcess {
     readonly startMs: number,
   ) {}
 
-  /** With `pastMs`, the server's clock starts that far in the past. */
+  /** With `pastMs`, the server's clock starts that far in the past. `wrapper` is a command that runs the server. */
   static async start(
     corvo: string,
     dataDir: string,
     flags: readonly string[] = [],
-    pastMs = 0,
+    { pastMs = 0, wrapper = [] as string[] } = {},
   ): Promise<ServerProcess> {
     const startedMs = performance.now();
     const preload = pastMs > 0 ? ["--import", new URL("past-clock.js", import.meta.url).href] : [];
     const args = [...preload, corvo, "server", "--bind", "127.0.0.1:0", "--data-dir", dataDir, ...flags];
-    const child = spawn(process.execPath, args, {
+    const [command, ...words] = [...wrapper, process.execPath, ...args];
+    const child = spawn(command, words, {
       stdio: ["ignore", "ignore", "pipe", pastMs > 0 ? "ipc" : "ignore"],
       env: { ...process.env, BENCH_PAST_MS: String(pastMs) },
     });
@@ -69,17 +69,14 @@ export class ServerProcess {
 
   /** Returns the current or the highest resident memory. Works only on Linux. */
   memoryMegabytes(field: "VmRSS" | "VmHWM"): number {
-    const kibibytes = readFileSync(`/proc/${this.pid}/status`, "utf8").split(`${field}:`)[1];
-    return Math.round((Number.parseInt(kibibytes, 10) * 1024) / 1e6);
+    return megabytesOf(this.pid, field);
   }
 
   /** Returns the CPU time, user and system, that the main thread or the whole process has used. Works only on Linux. */
   cpuMs(threads: "main" | "all"): number {
     // This file counts nanoseconds, so even short turns can be compared.
     if (threads === "main") return Number.parseInt(readFileSync(`/proc/${this.pid}/schedstat`, "utf8"), 10) / 1e6;
-    const stat = readFileSync(`/proc/${this.pid}/stat`, "utf8");
-    const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-    return (Number(fields[11]) + Number(fields[12])) * tickMs;
+    return cpuMsOf([this.pid]);
   }
 
   /** Waits until the server uses less than 5 % of a core, for a minute at most. After a load, it goes on indexing for seconds. */

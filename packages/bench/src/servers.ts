@@ -1,5 +1,5 @@
 // Starts the servers of the comparison. Each has its default settings, except that it syncs every write to disk before
-// it acknowledges the write.
+// it acknowledges the write. A `wrapper` is a command with arguments that runs the server, such as slow-sync.c.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
@@ -15,17 +15,20 @@ export interface Server {
   /** The address that clients get, or several addresses separated by commas. */
   url: string;
   version?: string;
+  /** The process ID of each node. */
+  pids: number[];
   /** Deletes a queue and its jobs. Without it, the client does so when it closes the queue. */
   empty?(queue: string): Promise<unknown>;
   stop(): Promise<unknown>;
 }
 
-export async function startCorvo(corvo: string, home: string, nodes: number): Promise<Server> {
+export async function startCorvo(corvo: string, home: string, nodes: number, wrapper: string[]): Promise<Server> {
   const cluster = nodes > 1 ? await startCluster(corvo, home, []) : undefined;
-  const processes = cluster?.map(({ process }) => process) ?? [await ServerProcess.start(corvo, home)];
-  const indexed = () => Promise.all(processes.map(indexIdle));
+  const processes = cluster?.map(({ process }) => process) ?? [await ServerProcess.start(corvo, home, [], { wrapper })];
+  const indexed = () => Promise.all(processes.map((one) => indexIdle(one, 5)));
   return {
     url: processes.map(({ url }) => url).join(","),
+    pids: processes.map(({ pid }) => pid),
     async empty(queue) {
       // After a large write, the search index postpones its cleanup by a second, which would be in the next product's
       // turn. After a small write, such as this deletion alone, it cleans up at once.
@@ -40,25 +43,31 @@ export async function startCorvo(corvo: string, home: string, nodes: number): Pr
   };
 }
 
-export async function startRedis({ command, version }: Program, home: string): Promise<Server> {
+export async function startRedis(
+  { command, version }: Program,
+  home: string,
+  sync: "always" | "everysec",
+  wrapper: string[],
+): Promise<Server> {
   const port = await freePort();
   // The append-only file makes snapshots unnecessary, so they are turned off.
-  const flags = `--port ${port} --bind 127.0.0.1 --save  --appendonly yes --appendfsync always`.split(" ");
-  const { stop } = await startUntil(command, [[...flags, "--dir", home]], /Ready to accept connections/);
+  const flags = `--port ${port} --bind 127.0.0.1 --save  --appendonly yes --appendfsync ${sync}`.split(" ");
+  const processes = await startUntil([...wrapper, command], [[...flags, "--dir", home]], /Ready to accept connections/);
   const empty = async () => {
     const socket = connect(port, "127.0.0.1");
     socket.write("FLUSHALL\r\n");
     const reply = String(await once(socket, "data").finally(() => socket.destroy()));
     if (!reply.startsWith("+OK")) throw new Error(`Redis was not emptied: ${reply}`);
   };
-  return { url: `127.0.0.1:${port}`, version, empty, stop };
+  return { url: `127.0.0.1:${port}`, version, empty, ...processes };
 }
 
 export async function startNats(
   { command, version }: Program,
   home: string,
   nodes: number,
-): Promise<Server & Processes> {
+  wrapper: string[] = [],
+): Promise<Server> {
   const firstPort = await freePort(2 * nodes);
   const addresses = Array.from({ length: 2 * nodes }, (_, i) => `127.0.0.1:${firstPort + i}`);
   const routes = addresses.splice(nodes);
@@ -73,20 +82,17 @@ export async function startNats(
     writeFileSync(file, JSON.stringify(config, null, 2));
     return ["--config", file];
   });
-  const processes = await startUntil(command, flags, nodes > 1 ? /new metadata leader/ : /Server is ready/);
+  const processes = await startUntil(
+    [...wrapper, command],
+    flags,
+    nodes > 1 ? /new metadata leader/ : /Server is ready/,
+  );
   return { url: addresses.join(","), version, ...processes };
 }
 
-interface Processes {
-  /** The ID of the first process. */
-  pid: number;
-  /** Kills all of them. */
-  stop(): Promise<unknown>;
-}
-
 /** Starts a process for each list of flags, and waits until one logs `ready`. */
-async function startUntil(command: string, flags: string[][], ready: RegExp): Promise<Processes> {
-  const children = flags.map((args) => spawn(command, args));
+async function startUntil([command, ...common]: string[], flags: string[][], ready: RegExp) {
+  const children = flags.map((args) => spawn(command, [...common, ...args]));
   const exits = children.map((child) => once(child, "close"));
   const stop = () => {
     for (const child of children) child.kill("SIGKILL");
@@ -103,7 +109,7 @@ async function startUntil(command: string, flags: string[][], ready: RegExp): Pr
         });
       Promise.race(exits).then(() => reject(new Error(`${command} did not start:\n${log}`)), reject);
     });
-    return { pid: children[0].pid ?? 0, stop };
+    return { pids: children.map(({ pid }) => pid ?? 0), stop };
   } catch (error) {
     await stop();
     throw error;

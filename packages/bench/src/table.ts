@@ -3,7 +3,8 @@ import { execFileSync } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Backlog, backlogRows } from "./backlog.js";
-import { Comparison, type ProductResult, shapes } from "./comparison.js";
+import { Comparison, type ComparisonOptions } from "./comparison.js";
+import { type Compared, type Figures, figureOf, type ProductResult } from "./comparison-row.js";
 import { machine, syncsPerSecond } from "./machine.js";
 import type { Installer } from "./program.js";
 import { millionGroup } from "./rows-at-a-million.js";
@@ -19,7 +20,8 @@ import { sizeRows } from "./rows-of-size.js";
 import { stepRows } from "./rows-of-steps.js";
 import { subscriberGroup } from "./rows-of-subscribers.js";
 import { workerRows } from "./rows-of-workers.js";
-import { type Group, median, type Result, type RowPlan, type TableOptions, TestBed } from "./test-bed.js";
+import { products, shapes } from "./shapes.js";
+import { type Group, median, type Result, type RowPlan, round, type TableOptions, TestBed } from "./test-bed.js";
 
 /** One figure of the table with its limits. */
 export interface Row {
@@ -33,8 +35,8 @@ export interface Row {
   median: number;
   errors: number;
   note?: string;
-  /** The values of Corvo and then of each peer. Only the rows of the comparison have them. */
-  products?: ProductResult[];
+  /** Only the rows of the comparison have it. */
+  compared?: Compared;
 }
 
 export interface TableReport {
@@ -42,18 +44,18 @@ export interface TableReport {
   commit: string;
   machine: ReturnType<typeof machine>;
   syncsPerSecond: number;
-  runs: number;
-  seconds: number;
+  /** The flags that set the number and the length of the measurements. */
+  flags: string;
   /** The versions of the other products. */
   versions: string[];
   rows: Row[];
 }
 
 /** Measures Corvo against other job queues. Yields the report so far after each row. */
-export async function* runComparison(options: TableOptions, installer: Installer): AsyncGenerator<TableReport> {
-  const wanted = chosen(options, [...shapes, ...backlogRows]);
+export async function* runComparison(options: ComparisonOptions, installer: Installer): AsyncGenerator<TableReport> {
+  const wanted = chosen(options, [...shapes, ...(options.against ? [] : backlogRows)]);
   if (wanted.length === 0) return;
-  const report = newReport(options);
+  const report = newReport(options, options.overrides);
   const home = mkdtempSync(join(options.directory, "corvo-bench-"));
   chmodSync(home, 0o755); // PostgreSQL may run as another user.
   const comparison = new Comparison(options, installer, home);
@@ -65,10 +67,11 @@ export async function* runComparison(options: TableOptions, installer: Installer
   try {
     const wantedShapes = shapes.filter((shape) => wanted.includes(shape));
     await comparison.install(wantedShapes);
-    for (const shape of wantedShapes) {
-      report.rows.push(await comparison.measure(shape));
-      yield soFar();
-    }
+    for (const shape of wantedShapes)
+      for (const row of await comparison.measure(shape)) {
+        report.rows.push(row);
+        yield soFar();
+      }
     await comparison.stop();
     for (const plan of backlogRows.filter((row) => wanted.includes(row))) {
       const run = () => plan.run(backlog, 0).catch((error: Error) => ({ value: 0, errors: 1, note: error.message }));
@@ -83,7 +86,7 @@ export async function* runComparison(options: TableOptions, installer: Installer
 
 /** Measures the rows that only Corvo has, one load at a time. Yields the report so far after each row. */
 export async function* runCorvoOnly(options: TableOptions, installer: Installer): AsyncGenerator<TableReport> {
-  const report = newReport(options);
+  const report = newReport(options, { runs: options.runs, seconds: options.seconds });
   const bed = new TestBed(options);
   for (const plan of chosen(options, aloneRows(bed, installer))) {
     report.rows.push(await fresh(options, plan));
@@ -117,10 +120,13 @@ export async function groups(bed: TestBed): Promise<Group<unknown>[]> {
   ] as Group<unknown>[];
 }
 
-function newReport({ directory, runs, seconds }: TableOptions): TableReport {
+function newReport({ directory }: TableOptions, settings: ComparisonOptions["overrides"]): TableReport {
   mkdirSync(directory, { recursive: true });
   const facts = { timestamp: new Date().toISOString(), commit: commit(), machine: machine() };
-  return { ...facts, syncsPerSecond: syncsPerSecond(directory), runs, seconds, versions: [], rows: [] };
+  const flags = Object.entries(settings)
+    .map(([name, value]) => `--${name} ${value}`)
+    .join(" ");
+  return { ...facts, syncsPerSecond: syncsPerSecond(directory), flags, versions: [], rows: [] };
 }
 
 /** Returns the rows that `--only` names. */
@@ -196,22 +202,40 @@ async function inDirectory<R>(options: TableOptions, work: (home: string) => Pro
 }
 
 /** Describes the machine and the settings of a run. */
-export function conditions({ machine: m, syncsPerSecond, runs, seconds, versions }: TableReport): string {
+export function conditions({ machine: m, syncsPerSecond, flags, versions }: TableReport): string {
   const computer = `${m.cpus} × ${m.cpu}, ${m.memory_gb} GiB, ${format(syncsPerSecond)} disk syncs a second, Node ${m.node}`;
-  return `${computer}; \`--runs ${runs} --seconds ${seconds}\`${versions.map((version) => `; ${version}`).join("")}.`;
+  return `${[computer, flags && `\`${flags}\``, ...versions].filter(Boolean).join("; ")}.`;
 }
 
-export function verdict({ more, median, must, aim, errors, products }: Row): string {
+export function verdict({ more, median, must, aim, errors, runs, compared }: Row): string {
   if (errors > 0) return "FAILED";
-  if (must === undefined && products === undefined) return "no target";
+  if (must === undefined && (!compared || runs.length === 0)) return "no target";
   if (must === undefined) return median < 1 ? "behind" : "not behind";
   const meets = (bound: number): boolean => (more ? median >= bound : median <= bound);
   return aim !== undefined && meets(aim) ? "aim reached" : meets(must) ? "must reached" : "FALLS SHORT";
 }
 
-export function productText({ name, unit, runs, error }: ProductResult): string {
-  if (error) return `${name} failed`;
-  return `${name} ${format(unit === "ms" ? median(runs) : Math.round(median(runs)))} ${unit}`;
+/** Returns a product's name and all of its figures. */
+export function productText(result: ProductResult, { figure, unit }: Compared): string {
+  const { name } = products[result.product];
+  if (result.error) return `${name} failed`;
+  const text = (key: keyof Figures, label: string, unit: string): string[] => {
+    const value = figureOf(result, key);
+    return value === undefined ? [] : [`${label}${format(unit === "ms" ? value : Math.round(value))} ${unit}`];
+  };
+  const figures = [
+    figure === "perSecond" ? text(figure, "", unit) : text("p50Ms", "median ", "ms"),
+    text("p99Ms", "p99 ", "ms"),
+    text("serverCpuUs", "server CPU ", "µs"),
+    text("clientCpuUs", "client CPU ", "µs"),
+    text("memoryMb", "memory ", "MB"),
+  ];
+  return `${name} ${figures.flat().join(", ")}`;
+}
+
+/** Returns a row's median with its unit, such as `1.3 x BullMQ`. */
+export function resultText({ median, unit, compared }: Row): string {
+  return `${format(median)} ${unit}${compared ? ` ${compared.rival}` : ""}`;
 }
 
 /** Compares two reports row by row. */
@@ -241,12 +265,12 @@ export function saveReport(path: string, report: unknown): void {
 }
 
 export function renderRow(row: Row): string {
-  const { runs, must, aim, errors, note, products = [] } = row;
-  const result = runs.length > 0 ? `${format(row.median)} ${row.unit} (${runs.map(format).join(", ")})` : "no result";
-  const limits = must === undefined || aim === undefined ? "" : `, must ${format(must)}, aim ${format(aim)}`;
+  const { runs, must, aim, errors, note, compared } = row;
+  const result = runs.length > 0 ? `${resultText(row)} (${runs.map(format).join(", ")})` : "no result";
+  const limits =
+    (must === undefined ? "" : `, must ${format(must)}`) + (aim === undefined ? "" : `, aim ${format(aim)}`);
   const details = [
-    products.map(productText).join(", "),
-    ...products.map(({ name, error }) => error && `${name}: ${error}`),
+    ...(compared?.results.flatMap((one) => [productText(one, compared), one.error]) ?? []),
     errors > 0 && `errors: ${errors}`,
     note,
   ];
@@ -254,7 +278,7 @@ export function renderRow(row: Row): string {
 }
 
 export function format(value: number): string {
-  return value >= 1000 ? Math.round(value).toLocaleString("en-US") : String(value);
+  return value >= 1000 ? Math.round(value).toLocaleString("en-US") : String(round(value));
 }
 export function commit(): string {
   try {

@@ -68,7 +68,7 @@ export class TestBed {
     work: (server: ServerProcess) => Promise<T>,
     pastMs = 0,
   ): Promise<T> {
-    const server = await ServerProcess.start(this.options.corvo, home, flags, pastMs);
+    const server = await ServerProcess.start(this.options.corvo, home, flags, { pastMs });
     try {
       return await work(server);
     } finally {
@@ -149,7 +149,8 @@ export async function indexIdle(server: ServerProcess, pollMs = 50): Promise<voi
 
 export function median(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);
-  return sorted[Math.floor(sorted.length / 2)] ?? 0;
+  const middle = (sorted.length - 1) / 2;
+  return sorted.length > 0 ? (sorted[Math.floor(middle)] + sorted[Math.ceil(middle)]) / 2 : 0;
 }
 
 export function round(value: number): number {

@@ -6,11 +6,12 @@ import (
 	"github.com/hibiken/asynq"
 )
 
-func connect(address string) func(string, []byte) queue {
-	redis := asynq.RedisClientOpt{Addr: address}
+func connect(address string) func(string, func() []byte) queue {
+	// The default pool has ten connections for each core, for which 100 callers would have to wait.
+	redis := asynq.RedisClientOpt{Addr: address, PoolSize: 100}
 	client, inspector := asynq.NewClient(redis), asynq.NewInspector(redis)
-	return func(name string, payload []byte) queue {
-		add := func() { must(client.Enqueue(asynq.NewTask("job", payload), asynq.Queue(name))) }
+	return func(name string, payload func() []byte) queue {
+		add := func() { must(client.Enqueue(asynq.NewTask("job", payload()), asynq.Queue(name))) }
 		return queue{
 			add: add,
 			addMany: func(jobs int) {

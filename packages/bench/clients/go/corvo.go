@@ -3,19 +3,21 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"slices"
 
 	"corvo.dev/corvo"
 )
 
-func connect(urls string) func(string, []byte) queue {
+func connect(urls string) func(string, func() []byte) queue {
 	client := must(corvo.Connect(corvo.WithURL(urls)))
-	return func(name string, payload []byte) queue {
-		job := corvo.To(name, json.RawMessage(payload))
+	return func(name string, payload func() []byte) queue {
 		return queue{
-			add: func() { must(client.Enqueue(ctx, job)) },
+			add: func() { must(client.Enqueue(ctx, corvo.To(name, json.RawMessage(payload())))) },
 			addMany: func(jobs int) {
-				must(client.EnqueueMany(ctx, slices.Repeat([]corvo.NewJob{corvo.Add(job)}, jobs)...))
+				batch := make([]corvo.NewJob, jobs)
+				for i := range batch {
+					batch[i] = corvo.Add(corvo.To(name, json.RawMessage(payload())))
+				}
+				must(client.EnqueueMany(ctx, batch...))
 			},
 			work: func(slots int, handler func()) func() {
 				worker := corvo.NewWorker(client, corvo.WithConcurrency(slots))

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"log"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,15 +23,18 @@ type queue struct {
 }
 
 type command struct {
-	Do, Queue, Payload       string
+	Do, Queue                string
+	Payloads                 []string
 	Concurrency, Batch, Jobs int
 	Ms                       float64
 	KeepRunning              bool
 }
 
 type answer struct {
-	Jobs int     `json:"jobs"`
-	Ms   float64 `json:"ms"`
+	Jobs  int     `json:"jobs"`
+	Ms    float64 `json:"ms"`
+	P50Ms float64 `json:"p50Ms,omitempty"`
+	P99Ms float64 `json:"p99Ms,omitempty"`
 }
 
 var ctx = context.Background()
@@ -44,7 +48,8 @@ func main() {
 		check(input.Decode(&c))
 		switch c.Do {
 		case "open":
-			q = open(c.Queue, []byte(c.Payload))
+			var sent atomic.Int64
+			q = open(c.Queue, func() []byte { return []byte(c.Payloads[int(sent.Add(1))%len(c.Payloads)]) })
 		case "enqueue":
 			a = enqueue(q, c)
 		case "work":
@@ -64,10 +69,12 @@ func enqueue(q queue, c command) answer {
 	var jobs atomic.Int64
 	var callers sync.WaitGroup
 	start := time.Now()
-	for range c.Concurrency {
+	latencies := make([][]float64, c.Concurrency)
+	for i := range c.Concurrency {
 		callers.Go(func() {
 			for more := true; more; more = msSince(start) < c.Ms {
 				size := min(c.Batch, c.Jobs+c.Batch-int(jobs.Add(int64(c.Batch))))
+				called := time.Now()
 				if size <= 0 {
 					return
 				} else if c.Batch == 1 {
@@ -75,11 +82,14 @@ func enqueue(q queue, c command) answer {
 				} else {
 					q.addMany(size)
 				}
+				latencies[i] = append(latencies[i], msSince(called))
 			}
 		})
 	}
 	callers.Wait()
-	return answer{min(c.Jobs, int(jobs.Load())), msSince(start)}
+	ms, all := msSince(start), slices.Concat(latencies...)
+	slices.Sort(all)
+	return answer{min(c.Jobs, int(jobs.Load())), ms, all[len(all)/2], all[len(all)*99/100]}
 }
 
 func work(q queue, c command) answer {
@@ -102,7 +112,7 @@ func work(q queue, c command) answer {
 	if !c.KeepRunning {
 		stop()
 	}
-	return answer{int(jobs.Load()), ms}
+	return answer{Jobs: int(jobs.Load()), Ms: ms}
 }
 
 func msSince(start time.Time) float64 { return time.Since(start).Seconds() * 1000 }

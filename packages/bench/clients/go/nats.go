@@ -5,17 +5,17 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-func connect(address string) func(string, []byte) queue {
+func connect(address string) func(string, func() []byte) queue {
 	js := must(jetstream.New(must(nats.Connect(address))))
-	return func(name string, payload []byte) queue {
+	return func(name string, payload func() []byte) queue {
 		config := jetstream.StreamConfig{Name: name, Subjects: []string{name}, Retention: jetstream.WorkQueuePolicy}
 		stream := must(js.CreateStream(ctx, config))
 		consumer := must(stream.CreateConsumer(ctx, jetstream.ConsumerConfig{Durable: "workers"}))
 		return queue{
-			add: func() { must(js.Publish(ctx, name, payload)) },
+			add: func() { must(js.Publish(ctx, name, payload())) },
 			addMany: func(jobs int) {
 				for range jobs {
-					must(js.PublishAsync(name, payload))
+					must(js.PublishAsync(name, payload()))
 				}
 				<-js.PublishAsyncComplete()
 			},

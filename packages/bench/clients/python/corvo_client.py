@@ -11,14 +11,14 @@ client = corvo.connect_sync(URLS)
 
 
 class Queue:
-    def __init__(self, name, payload):
-        self.name, self.payload = name, payload
+    def __init__(self, name, payloads):
+        self.name, self.payloads = name, payloads
 
     def add(self):
-        client.enqueue(self.name, self.payload)
+        client.enqueue(self.name, next(self.payloads))
 
     def add_many(self, jobs):
-        client.enqueue_many([corvo.add(self.name, self.payload)] * jobs)
+        client.enqueue_many([corvo.add(self.name, next(self.payloads)) for _ in range(jobs)])
 
     def work(self, slots, handler):
         """The handler is a plain function, so it runs in threads, as it does in Dramatiq."""

@@ -10,12 +10,12 @@ client = redis.Redis.from_url(f"redis://{os.environ['BENCH_SERVER']}")
 
 
 class Queue:
-    def __init__(self, name, payload):
-        self.name, self.payload, self.broker = name, payload, RedisBroker(client=client)
+    def __init__(self, name, payloads):
+        self.name, self.payloads, self.broker = name, payloads, RedisBroker(client=client)
         self.actor = dramatiq.actor(lambda _: None, actor_name="job", queue_name=name, broker=self.broker)
 
     def add(self):
-        self.actor.send(self.payload)
+        self.actor.send(next(self.payloads))
 
     def add_many(self, jobs):
         for _ in range(jobs):

@@ -10,12 +10,12 @@ from concurrent.futures import ThreadPoolExecutor
 
 
 def serve(open_queue):
-    """Executes commands until stdin ends. `open_queue(name, payload)` returns the calls that differ between products."""
+    """Executes commands until stdin ends. `open_queue(name, payloads)` returns the calls of one product."""
     for line in sys.stdin:
         command = json.loads(line)
         answer = {}
         if command["do"] == "open":
-            queue = open_queue(command["queue"], json.loads(command["payload"]))
+            queue = open_queue(command["queue"], itertools.cycle([json.loads(text) for text in command["payloads"]]))
         elif command["do"] == "count":
             answer = {"jobs": queue.unfinished()}
         elif command["do"] != "close":
@@ -27,18 +27,23 @@ def serve(open_queue):
 def enqueue(queue, command):
     batch, start = command["batch"], time.perf_counter()
     offsets = itertools.count(0, batch)
+    latencies = []
 
     def caller(_):
         jobs = 0
         while (size := min(batch, command["jobs"] - next(offsets))) > 0:
+            called = time.perf_counter()
             queue.add() if batch == 1 else queue.add_many(size)
+            latencies.append(ms_since(called))
             jobs += size
             if ms_since(start) >= command["ms"]:
                 break
         return jobs
 
     with ThreadPoolExecutor(command["concurrency"]) as callers:
-        return {"jobs": sum(callers.map(caller, range(command["concurrency"]))), "ms": ms_since(start)}
+        answer = {"jobs": sum(callers.map(caller, range(command["concurrency"]))), "ms": ms_since(start)}
+    latencies.sort()
+    return answer | {"p50Ms": latencies[len(latencies) // 2], "p99Ms": latencies[len(latencies) * 99 // 100]}
 
 
 def work(queue, command):

@@ -4,10 +4,11 @@ import { serve } from "./loads.mjs";
 const [host, port] = process.env.BENCH_SERVER.split(":");
 const connection = { host, port: Number(port) };
 
-await serve(async (name) => {
+await serve(async function open(name) {
   const queue = new Queue(name, { connection });
   await queue.waitUntilReady();
   return {
+    connect: () => open(name),
     add: (data) => queue.add("job", data),
     addMany: (payloads) => queue.addBulk(payloads.map((data) => ({ name: "job", data }))),
     work(concurrency, handler) {

@@ -6,6 +6,10 @@ const options = { url: process.env.BENCH_SERVER };
 const [producer, consumer] = [connect(options), connect(options)];
 
 await serve((name) => ({
+  connect() {
+    const client = connect(options);
+    return { add: (payload) => client.enqueue(name, payload), close: () => client.close() };
+  },
   add: (payload) => producer.enqueue(name, payload),
   addMany: (payloads) => producer.enqueueMany(payloads.map((payload) => ({ job: name, payload }))),
   work(concurrency, handler) {

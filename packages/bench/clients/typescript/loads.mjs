@@ -4,26 +4,40 @@ import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 
 let queue;
-let payload;
+let payloads;
+let sent = 0;
+/** The separate clients, if the callers have any. */
+let producers = [];
+const nextPayload = () => payloads[sent++ % payloads.length];
 
 /**
  * Executes commands until stdin ends. `openQueue(name)` returns an object with these methods:
  * `add(payload)` and `addMany(payloads)` resolve when the server has acknowledged the jobs, `work(slots, handler)` starts
  * a worker and returns a function that stops it, `unfinished()` asks the server for a count, and `close()` cleans up.
+ * `connect()` returns a producer with a new connection, which has only `add` and `close`.
  * A product with durable steps has `runWorkflows(count, body)`, which resolves when all of their results are stored.
  */
 export async function serve(openQueue) {
   const commands = {
     async open(command) {
-      payload = JSON.parse(command.payload);
+      payloads = command.payloads.map((text) => JSON.parse(text));
       queue = await openQueue(command.queue);
     },
+    async connect({ concurrency }) {
+      while (producers.length < concurrency) producers.push(await queue.connect());
+      await Promise.all(producers.map((producer) => producer.add(nextPayload())));
+      return { jobs: concurrency };
+    },
+    cycle,
     enqueue,
     work,
     latency,
     steps,
     count: async () => ({ jobs: await queue.unfinished() }),
-    close: async () => void (await queue.close()),
+    async close() {
+      for (const client of [...producers, queue]) await client.close();
+      producers = [];
+    },
   };
   for await (const line of createInterface({ input: process.stdin })) {
     const command = JSON.parse(line);
@@ -35,16 +49,62 @@ export async function serve(openQueue) {
 async function enqueue({ concurrency, batch, jobs: limit, ms }) {
   const startMs = performance.now();
   let jobs = 0;
-  const caller = async () => {
+  const latencies = [];
+  const caller = async (_, i) => {
+    const producer = producers[i] ?? queue;
     do {
       const size = Math.min(batch, limit - jobs);
       if (size === 0) return;
       jobs += size;
-      await (batch === 1 ? queue.add(payload) : queue.addMany(Array(size).fill(payload)));
+      const calledMs = performance.now();
+      await (batch === 1 ? producer.add(nextPayload()) : producer.addMany(Array.from({ length: size }, nextPayload)));
+      latencies.push(performance.now() - calledMs);
     } while (performance.now() - startMs < ms);
   };
   await Promise.all(Array.from({ length: concurrency }, caller));
-  return { jobs, ms: performance.now() - startMs };
+  return { jobs, ms: performance.now() - startMs, ...percentiles(latencies) };
+}
+
+async function cycle({ concurrency, handlerMs, ms }) {
+  const latencies = [];
+  const waitingProducers = [];
+  const stop = await startWorker(concurrency, (latencyMs) => {
+    latencies.push(latencyMs);
+    waitingProducers.shift()?.();
+    if (handlerMs > 0) return sleep(handlerMs);
+  });
+  const nextStart = () => new Promise((resolve) => waitingProducers.push(resolve));
+  const startMs = performance.now();
+  let added = 0;
+  const producer = async () => {
+    do {
+      while (added - latencies.length >= 10 * concurrency) await nextStart();
+      added++;
+      await queue.add({ ...nextPayload(), dueMs: performance.now() });
+    } while (performance.now() - startMs < ms);
+  };
+  await Promise.all(Array.from({ length: concurrency }, producer));
+  while (latencies.length < added) await nextStart();
+  await finished();
+  const elapsedMs = performance.now() - startMs;
+  await stop();
+  return { added, jobs: latencies.length, ms: elapsedMs, ...percentiles(latencies) };
+}
+
+/** Resolves when the worker has finished a first job. For each later job, `handler` gets the time since its `dueMs`. */
+async function startWorker(concurrency, handler) {
+  const ready = Promise.withResolvers();
+  const stop = await queue.work(concurrency, async ({ dueMs }) =>
+    dueMs === undefined ? ready.resolve() : handler(performance.now() - dueMs),
+  );
+  await Promise.all([queue.add(nextPayload()), ready.promise]);
+  await finished();
+  return stop;
+}
+
+function percentiles(latencies) {
+  const sorted = Float64Array.from(latencies).sort();
+  return { p50Ms: sorted[Math.floor(sorted.length * 0.5)], p99Ms: sorted[Math.floor(sorted.length * 0.99)] };
 }
 
 async function work({ concurrency, jobs: expected, keepRunning }) {
@@ -65,26 +125,22 @@ async function work({ concurrency, jobs: expected, keepRunning }) {
 /** Jobs are sent on a fixed schedule, whether or not earlier ones were answered. Latency starts when a job was due. */
 async function latency({ concurrency, jobs, perSecond }) {
   const latencies = [];
-  let handled = Promise.withResolvers();
-  const stop = await queue.work(concurrency, async ({ dueMs }) => {
-    if (dueMs !== undefined) latencies.push(performance.now() - dueMs);
-    if (dueMs === undefined || latencies.length === jobs) handled.resolve();
+  const handled = Promise.withResolvers();
+  const stop = await startWorker(concurrency, (latencyMs) => {
+    if (latencies.push(latencyMs) === jobs) handled.resolve();
   });
-  // The first job only shows that the worker is ready.
-  await Promise.all([queue.add(payload), handled.promise]);
-  await finished();
-  handled = Promise.withResolvers();
   const startMs = performance.now();
   const calls = [];
   while (calls.length < jobs) {
     const dueMs = startMs + (calls.length * 1000) / perSecond;
     if (dueMs > performance.now()) await sleep(1);
-    else calls.push(queue.add({ ...payload, dueMs }));
+    else calls.push(queue.add({ ...nextPayload(), dueMs }).then(() => {})); // Kept responses would fill the heap.
   }
   await Promise.all([...calls, handled.promise]);
   await finished();
+  const ms = performance.now() - startMs;
   await stop();
-  return { jobs: latencies.length, ms: latencies.sort((a, b) => a - b)[Math.floor(jobs / 2)] };
+  return { jobs: latencies.length, ms, ...percentiles(latencies) };
 }
 
 /** The time includes starting and finishing the workflows. Each step returns the payload. */
@@ -93,7 +149,7 @@ async function steps({ concurrency, jobs: total }) {
   let recorded = 0;
   await queue.runWorkflows(concurrency, async (step) => {
     for (let i = 0; i < total / concurrency; i++) {
-      await step(`step-${i}`, async () => payload);
+      await step(`step-${i}`, async () => nextPayload());
       recorded++;
     }
   });

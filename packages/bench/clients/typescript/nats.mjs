@@ -16,6 +16,11 @@ await serve(async (name) => {
   const producer = jetstream(connections.get(servers.length > 1 ? cluster.leader.replaceAll("_", ".") : servers[0]));
   const add = (payload) => producer.publish(name, JSON.stringify(payload));
   return {
+    async connect() {
+      const connection = await connect({ servers });
+      const own = jetstream(connection);
+      return { add: (payload) => own.publish(name, JSON.stringify(payload)), close: () => connection.close() };
+    },
     add,
     // An atomic batch is several times faster than concurrent publishes.
     async addMany([first, ...rest]) {
@@ -24,9 +29,19 @@ await serve(async (name) => {
       for (const payload of rest.slice(0, -1)) batch.add(name, JSON.stringify(payload));
       return batch.commit(name, JSON.stringify(rest.at(-1)));
     },
-    // A consumer has no slots. It fetches ahead, and it does not wait for the response to an acknowledgement.
-    async work(_, handler) {
-      const callback = (message) => void handler(message.json()).then(() => message.ack());
+    // A consumer has no slots, so they are counted here. It fetches ahead, and does not wait for acknowledgements.
+    async work(slots, handler) {
+      const waiting = [];
+      let running = 0;
+      const callback = (message) => void (running < slots ? runFrom(message) : waiting.push(message));
+      async function runFrom(first) {
+        running++;
+        for (let message = first; message; message = waiting.shift()) {
+          await handler(message.json());
+          message.ack();
+        }
+        running--;
+      }
       const messages = await (await consumers.get(name, "workers")).consume({ callback });
       return () => messages.close();
     },
