@@ -8,7 +8,7 @@ import { bytecodeCache } from "../sdks/python/environment.mjs";
 import { root, step } from "./lib.mjs";
 import { requireGo, requirePython } from "./toolchain.mjs";
 
-const { install, redisServer, run } = await import("../conformance/deploy/programs.ts");
+const { install, redisServer, run, seaweedFs } = await import("../conformance/deploy/programs.ts");
 
 const clients = join(root, "packages/bench/clients");
 const binaries = join(root, "node_modules/.cache/corvo-bench");
@@ -48,9 +48,6 @@ const programs = {
   },
 
   async redis() {
-    const skip = (reason) => {
-      throw new Error(reason);
-    };
     const command = await redisServer({ skip });
     return { command, version: `Redis ${/v=(\S+)/.exec((await run(command, ["--version"])).stdout)[1]}` };
   },
@@ -71,6 +68,21 @@ export async function startPostgres(home) {
   const { startPostgresIn } = await import("../conformance/deploy/postgres.ts");
   const postgres = await startPostgresIn(home);
   return { ...postgres, pids: [Number.parseInt(readFileSync(join(home, "data/postmaster.pid"), "utf8"), 10)] };
+}
+
+/** Starts SeaweedFS with the bucket `acme`, and puts its credentials into the environment of later processes. */
+export async function startS3(home) {
+  const { awsEnv, startSeaweedFs } = await import("../conformance/deploy/seaweedfs.ts");
+  mkdirSync(home);
+  const { port, ready, stop } = await startSeaweedFs(await seaweedFs({ skip }), home);
+  await ready;
+  Object.assign(process.env, awsEnv);
+  return { url: `http://127.0.0.1:${port}`, stop };
+}
+
+/** Where a test would be skipped because a program is missing, the benchmark fails. */
+function skip(reason) {
+  throw new Error(reason);
 }
 
 async function nodeClient(name, ...packages) {

@@ -2,8 +2,6 @@
 // under light load. No alert may fire while they are healthy, and each alert must fire for its fault and resolve after
 // the repair. The times in the rules are shortened from minutes to seconds.
 
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { cpSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
 import { join } from "node:path";
@@ -24,7 +22,6 @@ import { dataDirOf } from "../test/cluster/faults.js";
 import {
   type ClusterNode,
   documentedWithoutSearch,
-  freePort,
   leaderOf,
   nodesOf,
   settled,
@@ -32,7 +29,8 @@ import {
   voting,
 } from "../test/cluster/nodes.js";
 import { alertRules, dashboardQueries, readText, rulesPath } from "./monitoring.js";
-import { prometheusProgram, run } from "./programs.js";
+import { run } from "./programs.js";
+import { runPrometheus } from "./prometheus.js";
 
 const adminKey = "the-key-of-the-admin";
 const scrapeKey = "the-key-of-prometheus";
@@ -127,18 +125,7 @@ async function startPrometheus(
   writeFileSync(join(folder, "prometheus.yml"), JSON.stringify(config));
   writeFileSync(join(folder, config.rule_files[0]), shortened(readText(rulesPath)));
   writeFileSync(join(folder, cluster.authorization.credentials_file), `${scrapeKey}\n`);
-  const rest = new Rest(await freePort());
-  const args = ["--config.file=prometheus.yml", "--storage.tsdb.path=data", `--web.listen-address=${addressOf(rest)}`];
-  const child = spawn(await prometheusProgram(context, "prometheus"), [...args, "--log.level=error"], {
-    cwd: folder,
-    stdio: ["ignore", "ignore", "inherit"],
-  });
-  const exit = once(child, "exit");
-  cleanUps.push(async () => {
-    rest.close();
-    child.kill("SIGKILL");
-    await exit;
-  });
+  const rest = await runPrometheus(context, folder);
   const names = new Map(nodes.map((node) => [addressOf(node), nameOf(node)]));
   const prometheus = new Prometheus(rest, names);
   onTestFailed(() => console.log(prometheus.scrapeErrors));

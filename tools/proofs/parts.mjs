@@ -41,9 +41,11 @@ export const parts = {
     files: /^conformance\/test\/cluster\/orders\./,
   },
   backup: {
-    about: "three real nodes under load lose their leader and then all disks, and are restored from SeaweedFS",
-    files: /^conformance\/test\/cluster\/continuous-backup\.proof\./,
+    about:
+      "real nodes under load lose all disks and are restored from SeaweedFS, and the bucket is down for ten minutes",
+    files: /^conformance\/test\/cluster\/(continuous-backup|bucket-outage)\.proof\./,
     longOnly: true, // It measures the loss in real time.
+    workers: 1,
   },
   kills: {
     about: "a real server killed with -9 at random moments and at every failpoint",

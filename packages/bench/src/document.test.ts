@@ -50,7 +50,7 @@ test("the document has every row, with its targets", async () => {
     ...shapes.flatMap(({ memoryRow }) => memoryRow ?? []),
     ...backlogRows,
     ...aloneRows(bed, {} as Installer),
-    ...(await groups(bed)).flatMap(({ rows }) => rows),
+    ...(await groups(bed, {} as Installer)).flatMap(({ rows }) => rows),
   ];
   const all = plans.map(({ name, must, aim }) => ({ ...row("enqueue"), name, must, aim }));
   const targets = (text: string) =>

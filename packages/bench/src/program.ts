@@ -17,6 +17,7 @@ export interface Program {
 export interface Installer {
   /** Installs and builds a server, such as `redis`, or a client, such as `corvo-go`, which uses the SDK in `checkout`. */
   prepareProgram(name: string, checkout?: string): Promise<Program>;
+  startS3(home: string): Promise<{ url: string; stop(): Promise<unknown> }>;
   startPostgres(home: string): Promise<{ url: string; version: string; pids: number[]; stop(): Promise<unknown> }>;
 }
 

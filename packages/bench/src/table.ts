@@ -8,6 +8,7 @@ import { type Compared, type Figures, figureOf, type ProductResult } from "./com
 import { machine, syncsPerSecond } from "./machine.js";
 import type { Installer } from "./program.js";
 import { millionGroup } from "./rows-at-a-million.js";
+import { backupCostRow, restoreGroup } from "./rows-of-backup.js";
 import { clusterCycleGroup, clusterGroup } from "./rows-of-clusters.js";
 import { dashboardGroup } from "./rows-of-dashboards.js";
 import { flowControlGroup } from "./rows-of-flow-control.js";
@@ -92,7 +93,7 @@ export async function* runCorvoOnly(options: TableOptions, installer: Installer)
     report.rows.push(await fresh(options, plan));
     yield report;
   }
-  for (const group of await groups(bed))
+  for (const group of await groups(bed, installer))
     for (const row of await together(bed, group)) {
       report.rows.push(row);
       yield report;
@@ -101,11 +102,17 @@ export async function* runCorvoOnly(options: TableOptions, installer: Installer)
 
 /** Returns the rows that start a new server for each run. */
 export function aloneRows(bed: TestBed, installer: Installer): RowPlan<string>[] {
-  return [...sizeRows(bed), ...stepRows(bed), ...sdkRows(bed, installer), ...workerRows(bed)];
+  return [
+    ...sizeRows(bed),
+    ...stepRows(bed),
+    ...sdkRows(bed, installer),
+    ...workerRows(bed),
+    backupCostRow(bed, installer),
+  ];
 }
 
 /** The other rows of the table. */
-export async function groups(bed: TestBed): Promise<Group<unknown>[]> {
+export async function groups(bed: TestBed, installer: Installer): Promise<Group<unknown>[]> {
   return [
     millionGroup(bed),
     subscriberGroup(bed),
@@ -116,6 +123,7 @@ export async function groups(bed: TestBed): Promise<Group<unknown>[]> {
     await clusterCycleGroup(bed),
     await clusterGroup(bed),
     await shardGroup(bed),
+    restoreGroup(bed, installer),
     historyGroup(bed),
   ] as Group<unknown>[];
 }
