@@ -10,14 +10,15 @@ and each row shows Corvo's ratio to one of them, p99, and the CPU time per job o
 Usage: npm run bench -- [flags]
 
 Examples:
-  npm run bench -- --save report.json                    run the whole comparison (about 80 minutes)
+  npm run bench -- --save report.json                    run the whole comparison (about an hour)
   npm run bench -- --only "worker, Go"                   run only the rows for Go workers
   npm run bench -- --only "cycle of webhooks" --peers bullmq --seconds 8 --runs 2
                                                          take a quick look at one sustained row (about 90 seconds)
   npm run bench -- --only "Go" --against ../main         check that a change has made no Go row slower
-  npm run bench -- --publish report.json                 write the results into docs/operations/performance.md
+  npm run bench -- --publish report.json                 update the performance page, its charts and packages/bench/RESULTS.md
   npm run bench -- --corvo-only --only "flow control"    measure fairness between tenants, and the cost of groups and limits
   npm run bench -- --corvo-only --only "three shards"    measure the gain from sharding on three nodes (about 3 minutes, Linux only)
+  npm run bench -- --corvo-only --only backup            measure the cost of continuous backup, and a restore (12 GB of disk, Linux only)
   npm run bench -- --corvo-only --only history           measure a server with a week of finished jobs (20 GB of disk, Linux only)
 
   --corvo-only      measure failover, memory, a million jobs and the costs of features instead; all of these rows take two hours
@@ -28,7 +29,7 @@ Examples:
   --history-jobs N  with --corvo-only: finished jobs in the rows on history, as a multiple of 1000 (default: 20000000)
   --save FILE       write the report as JSON, after each row
   --compare FILE    print the change against a saved report
-  --publish FILE    write a saved report into docs/operations/performance.md and measure nothing; if you repeat the flag, later rows win
+  --publish FILE    write a saved report into the documentation and measure nothing; if you repeat the flag, later rows win
   --against DIR     take turns with the server and the SDKs of another built checkout; a row must keep 0.85 of its speed.
                     With --corvo-only, compare only the servers, by their main thread's CPU time per job (Linux only)
   --nodes N         with --corvo-only --against: 1 or 3. With 3, each checkout runs as a cluster, and its leader is measured (default: 1)
@@ -55,6 +56,17 @@ const options = {
   directory: text(join(tmpdir(), "corvo-bench")),
 };
 
+/** Writes nothing unless all of the reports can be published. */
+function publish({ updateDocument, updatePage, chartsOf }, reports) {
+  const updated = (path, update) => [path, reports.reduce(update, readFileSync(join(root, path), "utf8"))];
+  const files = [
+    updated("packages/bench/RESULTS.md", updateDocument),
+    updated("docs/operations/performance.md", updatePage),
+    ...reports.flatMap(chartsOf).map(({ file, svg }) => [`docs/images/${file}`, svg]),
+  ];
+  for (const [path, text] of files) writeFileSync(join(root, path), text);
+}
+
 main(
   async (values) => {
     const isComparison = !values["corvo-only"];
@@ -69,9 +81,7 @@ main(
     await ensureBuilt();
     const bench = await import("@corvo/bench");
     if (values.publish) {
-      const document = join(root, "packages/bench/RESULTS.md");
-      const reports = values.publish.map(bench.readReport);
-      writeFileSync(document, reports.reduce(bench.updateDocument, readFileSync(document, "utf8")));
+      publish(bench, values.publish.map(bench.readReport));
       return;
     }
     const { directory, only } = values;

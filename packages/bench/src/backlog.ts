@@ -56,9 +56,14 @@ export class Backlog {
     this.jobs = Math.ceil(fullJobs * Math.min(1, options.seconds / fullSeconds));
   }
 
-  /** Returns a row's result. A backlog that was smaller than the row's name says is mentioned in the note. */
+  /** Returns a row's result. A backlog that was smaller than the row's name says gets a caveat. */
   result(value: number, note: string): Result {
-    return { value: round(value), errors: 0, note: this.jobs < fullJobs ? `only ${this.jobs} jobs; ${note}` : note };
+    return {
+      value: round(value),
+      errors: 0,
+      note,
+      caveat: this.jobs < fullJobs ? `only ${this.jobs} jobs` : undefined,
+    };
   }
 
   private async measureEmpty(): Promise<{ memoryMegabytes: number; diskMegabytes: number }> {

@@ -47,7 +47,7 @@ export function figureOf({ turns }: ProductResult, figure: keyof Figures): numbe
  * Returns the shape's row, followed by its row on memory if it has one. If a product has failed, the row has an error and
  * no ratio. If a peer to which the targets refer was left out, the row has no targets.
  */
-export function rowsOf(shape: Shape, results: ProductResult[], note?: string) {
+export function rowsOf(shape: Shape, results: ProductResult[], caveat?: string) {
   const { name, figure, seconds, memoryRow } = shape;
   const [own, ...peers] = results.filter(({ product }) => product !== "everysec");
   const hasBaseline = peers.some(({ product }) => product === "baseline");
@@ -60,11 +60,11 @@ export function rowsOf(shape: Shape, results: ProductResult[], note?: string) {
   const unit = figure !== "perSecond" ? "ms" : shape.load === "steps" ? "steps/s" : "jobs/s";
   const rival = rivals.length === 1 ? products[rivals[0].product].name : "the best peer";
   const compared: Compared = { figure, unit, seconds, rival, results };
-  const row = { name, unit: "x", more: true, runs, median: median(runs), errors, note, compared };
+  const row = { name, unit: "x", more: true, runs, median: median(runs), errors, caveat, compared };
   const rows = [{ ...row, ...(found.length === wanted.length && targets) }];
   const memory = own.turns.flatMap(({ memoryMb }) => memoryMb ?? []);
   if (!memoryRow || own.error || memory.length === 0) return rows;
-  return [...rows, { ...memoryRow, unit: "MB", more: false, runs: memory, median: median(memory), errors: 0, note }];
+  return [...rows, { ...memoryRow, unit: "MB", more: false, runs: memory, median: median(memory), errors: 0, caveat }];
 }
 
 /** Returns, for each round, how many times better Corvo was than the best of its rivals. */

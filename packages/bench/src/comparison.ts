@@ -80,11 +80,13 @@ export class Comparison {
       }
     // No other row uses the servers on the slow disk.
     if (shape.syncDelayMs > 0) await this.stop();
-    const notes = [
+    const absent = shape.peers.filter((peer) => !this.options.against && !this.productsOf(shape).includes(peer));
+    const caveats = [
+      absent.length > 0 && `without ${absent.map((peer) => products[peer].name).join(" and ")}`,
       shape.seconds !== planned.seconds && `turns of ${shape.seconds} s instead of ${planned.seconds} s`,
       busyTurns > 0 && `the machine was busy before ${busyTurns} turns`,
     ];
-    return rowsOf(shape, results, notes.filter(Boolean).join("; ") || undefined);
+    return rowsOf(shape, results, caveats.filter(Boolean).join("; ") || undefined);
   }
 
   /** Stops all servers and clients, and deletes their data. */

@@ -3,12 +3,14 @@ import { expect, test } from "vitest";
 import { backlogRows } from "./backlog.js";
 import { type ProductResult, rowsOf } from "./comparison-row.js";
 import { updateDocument } from "./document.js";
+import { charts, chartsOf, labels, updatePage } from "./page.js";
 import type { Installer } from "./program.js";
 import { type Product, shapes } from "./shapes.js";
 import { aloneRows, chosen, groups, type Row, type TableReport } from "./table.js";
 import { TestBed } from "./test-bed.js";
 
 const document = readFileSync(new URL("../RESULTS.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../../../docs/operations/performance.md", import.meta.url), "utf8");
 const report = (commit: string, ...rows: Row[]): TableReport => ({
   timestamp: "2027-01-02T03:04:05.000Z",
   commit,
@@ -36,6 +38,7 @@ test("each round is compared with the row's rival, or else with its best peer th
 test("another checkout replaces the rival and the targets", () => {
   const results = [...products, product("baseline", 1000, 1000, 1000)];
   expect(row("enqueue, Go, c=1", results)).toMatchObject({ runs: [1, 2, 0.9], must: 0.85 });
+  expect(() => updateDocument(document, report("a", row("enqueue, Go, c=1", results)))).toThrow("--against");
 });
 
 test("--only takes parts of names, and a whole name selects only that row", () => {
@@ -61,6 +64,33 @@ test("the document has every row, with its targets", async () => {
         .map((cell) => cell.trim()),
     );
   expect(targets(updateDocument(document, report("a", ...all)))).toEqual(targets(document));
+  expect(plans.map(({ name }) => name)).toEqual(expect.arrayContaining(Object.keys({ ...labels, ...charts })));
+});
+
+test("publishing rewrites every result and every chart of the users' page", () => {
+  const firstCells = page.match(/(?<=^\| ).*?(?= \|)(?!.*\n\|-)/gm);
+  expect(firstCells?.sort()).toEqual(Object.values(labels).sort());
+  expect(page.match(/[\w-]+\.svg/g)).toEqual(Object.values(charts).map(([file]) => file));
+});
+
+test("users see the fastest peer, and how a run differed from the standard one", () => {
+  const measured = {
+    ...row("enqueue, Go, c=1", [...products.slice(0, 2), product("nats", 3333, 3333, 3333)]),
+    caveat: "short",
+  };
+  expect(updatePage(page, report("a", measured))).toContain(
+    "in Go | 1,000 jobs/s | 3,330 jobs/s (NATS) | **slower** | 2027-01-02 (short) |",
+  );
+});
+
+test("a chart's bars are in proportion", () => {
+  const results: ProductResult[] = [
+    { product: "corvo", turns: [{ p50Ms: 2, p99Ms: 40 }] },
+    { product: "bullmq", turns: [{ p50Ms: 4, p99Ms: 10 }] },
+  ];
+  const [{ svg }] = chartsOf(report("a", row("slow disk", results)));
+  expect(svg.match(/\d+(?=" height="18")/g)).toEqual(["100", "200", "200", "50"]);
+  expect(svg).toContain("One round of 5 s");
 });
 
 test("a report replaces only its own rows, and a run's conditions stay while a row names the run", () => {

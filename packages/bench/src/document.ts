@@ -12,9 +12,9 @@ export function updateDocument(text: string, report: TableReport): string {
   const run = `${report.timestamp.slice(0, 16).replace("T", " ")}, ${report.commit}`;
   const lines = text.split("\n");
   for (const row of report.rows) {
-    const at = lines.findIndex((line) => line.startsWith(`| ${row.name} |`));
-    if (at < 0) throw new Error(`the document has no row "${row.name}"`);
-    lines[at] = `| ${[row.name, ...cells(row), run].join(" | ")} |`;
+    if (row.compared?.results.some(({ product }) => product === "baseline"))
+      throw new Error("a comparison with another checkout cannot be published; measure without --against");
+    replaceLine(lines, [row.name, ...cells(row), run]);
   }
   const heading = lines.indexOf(runsHeading);
   if (heading < 0) throw new Error(`the document has no heading "${runsHeading}"`);
@@ -26,13 +26,20 @@ export function updateDocument(text: string, report: TableReport): string {
   return [...lines, ...list].join("\n");
 }
 
+/** Replaces the line of a Markdown table that has the same first cell. */
+export function replaceLine(lines: string[], cells: string[]): void {
+  const at = lines.findIndex((line) => line.startsWith(`| ${cells[0]} |`));
+  if (at < 0) throw new Error(`the document has no row "${cells[0]}"`);
+  lines[at] = `| ${cells.join(" | ")} |`;
+}
+
 function cells(row: Row): string[] {
-  const { runs, compared, note } = row;
+  const { runs, compared, caveat } = row;
   const spread = runs.length > 1 ? ` (${format(Math.min(...runs))} to ${format(Math.max(...runs))})` : "";
   const result = runs.length > 0 ? `${resultText(row)}${spread}` : "none";
   const limits = [row.must, row.aim].map((limit) => (limit === undefined ? "" : format(limit)));
-  const status = verdict(row).toLowerCase();
+  const status = verdict(row).toLowerCase() + (caveat ? `; ${caveat}` : "");
   if (!compared) return [result, ...limits, status];
   const [own, ...peers] = compared.results.map((one) => productText(one, compared));
-  return [result, ...limits, note ? `${status}; ${note}` : status, own, peers.join("<br>")];
+  return [result, ...limits, status, own, peers.join("<br>")];
 }

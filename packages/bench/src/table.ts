@@ -36,6 +36,8 @@ export interface Row {
   median: number;
   errors: number;
   note?: string;
+  /** Says how the measurement differed from the standard one. Unlike the note, it is published. */
+  caveat?: string;
   /** Only the rows of the comparison have it. */
   compared?: Compared;
 }
@@ -191,10 +193,11 @@ async function measured<T>(
     errors: 0,
   };
   for (let turn = 0; turn < (plan.once ? 1 : options.runs); turn++) {
-    const { value, errors, note } = await run(turn);
+    const { value, errors, note, caveat } = await run(turn);
     row.runs.push(value);
     row.errors += errors;
     if (note) row.note = note;
+    if (caveat) row.caveat = caveat;
   }
   row.median = median(row.runs);
   return row;
@@ -281,6 +284,7 @@ export function renderRow(row: Row): string {
     ...(compared?.results.flatMap((one) => [productText(one, compared), one.error]) ?? []),
     errors > 0 && `errors: ${errors}`,
     note,
+    row.caveat,
   ];
   return [`${row.name}: ${result}${limits}: ${verdict(row)}`, ...details.filter(Boolean)].join("\n    ");
 }

@@ -23,6 +23,8 @@ export interface Result {
   value: number;
   errors: number;
   note?: string;
+  /** See `Row.caveat`. */
+  caveat?: string;
 }
 
 /** Describes what a row of the table measures, and how. `T` is what the measurement runs on. */
