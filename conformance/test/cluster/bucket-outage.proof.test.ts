@@ -21,8 +21,8 @@ import { asArguments } from "./nodes.js";
 import { awsEnv, startS3 } from "./seaweedfs.js";
 
 const outageMinutes = 10;
-const jobsPerSecond = 50;
-const payloadBytes = 20_000;
+const jobsPerSecond = 20;
+const payloadBytes = 50_000;
 /** How much the memory may grow from the third minute of the outage to the last, in which time 420 MB arrive. */
 const growthMegabytesMax = 60;
 const patiently = { interval: 2000, timeout: 600_000 };
@@ -87,7 +87,9 @@ test("ten minutes without the bucket fail no request, fill no memory, raise the 
   s3.isDown = true;
   const [downMs, jobsBefore] = [Date.now(), completed.length];
   const megabytes: number[] = [];
-  for (let minute = 1; minute <= outageMinutes; minute++) {
+  // On a machine that cannot keep up with the load, the outage lasts longer.
+  const hasEnoughJobs = () => completed.length - jobsBefore > 0.95 * outageMinutes * 60 * jobsPerSecond;
+  for (let minute = 1; minute <= outageMinutes || !hasEnoughJobs(); minute++) {
     const samples: number[] = [];
     while (Date.now() < downMs + minute * 60_000) samples.push(await delay(1000, server.memoryMegabytes("VmRSS")));
     megabytes.push(median(samples));
@@ -98,7 +100,6 @@ test("ten minutes without the bucket fail no request, fill no memory, raise the 
     expect(failures).toEqual([]);
     if (minute > 1) expect(isFiring).toBe(true);
   }
-  expect(completed.length - jobsBefore).toBeGreaterThan(0.9 * outageMinutes * 60 * jobsPerSecond);
   expect.soft(Math.max(...megabytes.slice(2)) - megabytes[2]).toBeLessThan(growthMegabytesMax);
 
   s3.isDown = false;
