@@ -1,5 +1,5 @@
 // Bundles the server into one file that starts fast: dist/server.mjs. Loading about 500 modules one by one takes twice
-// as long. The threads of the search index have their own bundle, packages/view/dist/worker.mjs, because each thread
+// as long. The threads of the search index and of the backup have their own bundles, because each thread
 // loads its modules again.
 import { readFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
@@ -14,7 +14,7 @@ const requireOfBundle =
   'import { createRequire as requireFor } from "node:module";\nconst require = requireFor(import.meta.url);';
 
 async function buildServer() {
-  await build({
+  const options = {
     bundle: true,
     platform: "node",
     format: "esm",
@@ -27,9 +27,14 @@ async function buildServer() {
     plugins: [engineFromSource, placesStay],
     sourcemap: true,
     logLevel: "warning",
-    entryPoints: [`${outdir}/index.js`],
-    outfile: `${outdir}/server.mjs`,
     banner: { js: requireOfBundle },
+  };
+  await build({ ...options, entryPoints: [`${outdir}/index.js`], outfile: `${outdir}/server.mjs` });
+  await build({
+    ...options,
+    entryPoints: [`${outdir}/backup/continuous/upload-worker.js`],
+    outfile: `${outdir}/upload-worker.mjs`,
+    plugins: [onlyUsedExports],
   });
   const view = fileURLToPath(new URL("../packages/view/dist", import.meta.url));
   await build({
@@ -63,7 +68,7 @@ const engineFromSource = {
 };
 
 /**
- * The threads of the search index need only a few constants and helpers of the engine and the protocol. This leaves out
+ * The threads need only a few constants and helpers of the engine and the protocol. This leaves out
  * the other modules that those packages export, which would take each thread's time and memory.
  */
 const onlyUsedExports = {

@@ -64,6 +64,7 @@ const realTime =
 /** The files that may use the real time although the server was given another clock, and why. */
 const realTimeFiles: Record<string, string> = {
   "server/src/config/options.ts": "chooses the default clock",
+  "server/src/backup/continuous/upload-worker.ts": "limits the time of real uploads, in its own thread",
   "packages/transport/src/port.ts": "chooses the default clock",
   "packages/transport/src/rest/handler.ts": "chooses the default clock",
   "packages/transport/src/listener.ts": "chooses the default clock, and watches real sockets while it closes",

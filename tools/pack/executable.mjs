@@ -49,6 +49,7 @@ async function addCorvo(stage) {
     "packages/cli/dist/codeq.mjs",
     "packages/cli/dist/chunks",
     "server/dist/server.mjs",
+    "server/dist/upload-worker.mjs",
     "packages/view/dist/worker.mjs",
     "packages/raft/core.wasm",
     "packages/dashboard/dist/ui",

@@ -5,7 +5,8 @@ import { rmSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ManualClock, systemClock } from "@corvo/protocol";
-import { afterAll, beforeEach, expect, test, vi } from "vitest";
+import { afterAll, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { Bucket } from "../../../server/src/backup/continuous/bucket.js";
 import { FolderStore } from "../../../server/src/backup/continuous/folder-store.js";
 import { S3Store } from "../../../server/src/backup/continuous/s3-store.js";
 import { listBackupPeriods, resolveBucket } from "../../../server/src/index.js";
@@ -69,6 +70,23 @@ test("S3, a folder and the unit tests' bucket behave alike, and an error is not 
   await expect(pathsIn(storeAt("s3://absent"), "x")).rejects.toThrow("NoSuchBucket");
   vi.stubEnv("AWS_SECRET_ACCESS_KEY", "wrong");
   await expect(storeAt("s3://acme").get("x")).rejects.toThrow("403");
+});
+
+test("a large object moves to the upload thread, which reports an outage and ends with the bucket", async () => {
+  const bucket = new Bucket(bucketAt("s3://acme/large"), systemClock);
+  onTestFinished(() => bucket.close());
+  const content = randomBytes(300_000);
+  s3.isDown = true;
+  await expect(bucket.putLarge("x", new Uint8Array(content))).rejects.toThrow(
+    /^cannot access s3:..acme.large: (?!cannot|the upload)/,
+  );
+  s3.isDown = false;
+  const moved = new Uint8Array(content);
+  await bucket.putLarge("x", moved);
+  expect([moved.length, content.equals(await bucket.get("x"))]).toEqual([0, true]);
+  const interrupted = bucket.putLarge("y", new Uint8Array(content));
+  bucket.close();
+  await expect(interrupted).rejects.toThrow("did not respond in time");
 });
 
 test("a folder that hangs fails its requests until it responds again", async () => {

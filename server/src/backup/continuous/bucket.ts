@@ -7,13 +7,18 @@ import { decrypt, encrypt } from "./encryption.js";
 import { BackupError, ObjectDamaged } from "./errors.js";
 import { FolderStore } from "./folder-store.js";
 import { S3Store } from "./s3-store.js";
+import { UploadThread } from "./upload-thread.js";
 
 const deletesAtOnce = 8;
+/** A smaller object costs the main thread only a few milliseconds. */
+const threadBytesMin = 256 * 1024;
 
 /** All methods reject with a `BackupError`. */
 export class Bucket {
   readonly url: string;
   private readonly store: ObjectStore;
+  /** A folder has none, because it must run one operation at a time. */
+  private readonly thread: UploadThread | undefined;
   private readonly closing = new AbortController();
   private readonly hint: string;
   /** Objects are encrypted one at a time, so that many shards cannot take all the threads that also sync the log. */
@@ -28,6 +33,7 @@ export class Bucket {
     setMaxListeners(0, this.closing.signal);
     this.store =
       options.store ?? (folder ? new FolderStore(folder, clock) : new S3Store(options, clock, this.closing.signal));
+    this.thread = options.store || folder ? undefined : new UploadThread(options);
     this.hint = folder
       ? "check that the folder exists, and that this user can read and write it"
       : "check that the bucket exists, and check --backup-endpoint, AWS_REGION and your AWS credentials";
@@ -39,6 +45,13 @@ export class Bucket {
     this.encrypting = Promise.allSettled([encrypted]).then(() => {});
     const object = await encrypted;
     return this.request(() => this.store.put(path, object, ifAbsent));
+  }
+
+  /** Writes an object that may be large. This takes over the whole buffer of `content`, so do not use it afterwards. */
+  async putLarge(path: string, content: Uint8Array): Promise<void> {
+    const { thread } = this;
+    if (thread && content.length >= threadBytesMin) await this.request(async () => thread.put(path, content));
+    else await this.put(path, content);
   }
 
   putJson(path: string, value: object, ifAbsent = false): Promise<boolean> {
@@ -87,6 +100,7 @@ export class Bucket {
   /** Makes all running and later requests fail at once. */
   close(): void {
     this.closing.abort();
+    this.thread?.close();
   }
 
   private request<T>(run: () => Promise<T>): Promise<T> {
@@ -97,7 +111,7 @@ export class Bucket {
       if (signal.aborted) return abort();
       signal.addEventListener("abort", abort);
       void run()
-        .then(resolve, (cause: Error) => fail(cause.message))
+        .then(resolve, (cause: Error) => (cause instanceof BackupError ? reject(cause) : fail(cause.message)))
         .finally(() => signal.removeEventListener("abort", abort));
     });
   }

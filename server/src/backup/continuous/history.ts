@@ -120,7 +120,7 @@ export class ShardHistory {
 
   async putLog({ entries, ...header }: LogContent, timeMs: number): Promise<void> {
     const line = `${JSON.stringify(header)}\n`;
-    const bytes = Buffer.allocUnsafe(
+    const bytes = Buffer.allocUnsafeSlow(
       entries.reduce((sum, { data }) => sum + entryHeadBytes + data.length, line.length),
     );
     let at = bytes.write(line);
@@ -132,7 +132,7 @@ export class ShardHistory {
       at += data.length;
     }
     const name = `${sortable(entries.at(-1)!.index)}-${entries[0].index}-${timeMs}-${randomBytes(8).toString("hex")}`;
-    await this.bucket.put(`${this.folder}/log/${name}`, bytes);
+    await this.bucket.putLarge(`${this.folder}/log/${name}`, bytes);
   }
 
   /** Returns the periods that can be restored, oldest first. It trusts the names, and downloads nothing. */

@@ -20,8 +20,8 @@ export async function uploadBase(
     let piece = await backup.next();
     // The base has the time at which its snapshot began, because it lacks what was applied while that was written.
     base.timeMs = Math.max(startMs, shard.snapshotter.cutLogTimeMs);
-    const buffer = Buffer.allocUnsafe(objectBytes);
     while (piece !== undefined) {
+      const buffer = Buffer.allocUnsafeSlow(objectBytes);
       let length = 0;
       while (piece !== undefined && length < objectBytes) {
         const taken: Uint8Array = piece.subarray(0, objectBytes - length);
@@ -31,7 +31,7 @@ export async function uploadBase(
       }
       const part = buffer.subarray(0, length);
       if (base.parts === 0) base.index = await indexOf(part);
-      await bucket.put(history.partPath(base.id, base.parts++), part);
+      await bucket.putLarge(history.partPath(base.id, base.parts++), part);
     }
   } finally {
     await backup.close();

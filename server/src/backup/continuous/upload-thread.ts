@@ -1,0 +1,57 @@
+// Hands large objects to a thread, which compresses, encrypts and uploads them. Node's asynchronous functions for these steps
+// copy an object about six times on the calling thread, and that time would be lost to requests. The thread starts with the
+// first large object, so a quiet server does not pay for its memory.
+import { Worker } from "node:worker_threads";
+import type { BucketOptions } from "../../config/backup-flags.js";
+import { BackupError } from "./errors.js";
+
+/** The thread's code is one bundled file (see server/build.mjs), even if a test runs this module from its source. */
+const threadUrl = new URL("../../../dist/upload-worker.mjs", import.meta.url);
+
+export interface UploadRequest {
+  id: number;
+  path: string;
+  content: Uint8Array;
+}
+
+export interface UploadResponse {
+  id: number;
+  failure?: { message: string; hint: string };
+}
+
+export class UploadThread {
+  private worker: Worker | undefined;
+  private readonly running = new Map<number, { resolve(): void; reject(cause: Error): void }>();
+  private nextId = 0;
+
+  constructor(private readonly options: BucketOptions) {}
+
+  /** Moves the buffer of `content` to the thread. If the thread crashes, its uploads fail, and the next one starts it again. */
+  put(path: string, content: Uint8Array): Promise<void> {
+    const request: UploadRequest = { id: this.nextId++, path, content };
+    this.worker ??= this.start();
+    this.worker.postMessage(request, [content.buffer as ArrayBuffer]);
+    const upload = new Promise<void>((resolve, reject) => this.running.set(request.id, { resolve, reject }));
+    return upload.finally(() => this.running.delete(request.id));
+  }
+
+  close(): void {
+    void this.worker?.terminate();
+  }
+
+  private start(): Worker {
+    const worker = new Worker(threadUrl, { workerData: this.options, resourceLimits: { maxYoungGenerationSizeMb: 6 } });
+    let why = "it was stopped";
+    worker.on("message", ({ id, failure }: UploadResponse) => {
+      if (failure) this.running.get(id)?.reject(new BackupError(failure.message, failure.hint));
+      else this.running.get(id)?.resolve();
+    });
+    worker.on("error", (error: Error) => {
+      why = error.message;
+    });
+    return worker.on("exit", () => {
+      this.worker = undefined;
+      for (const { reject } of this.running.values()) reject(new Error(`the upload thread has ended: ${why}`));
+    });
+  }
+}

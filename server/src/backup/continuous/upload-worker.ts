@@ -1,0 +1,19 @@
+// The program of the thread that upload-thread.ts starts.
+import { parentPort, workerData } from "node:worker_threads";
+import { systemClock } from "@corvo/protocol";
+import { Bucket } from "./bucket.js";
+import { BackupError } from "./errors.js";
+import type { UploadRequest, UploadResponse } from "./upload-thread.js";
+
+const bucket = new Bucket(workerData, systemClock);
+
+parentPort!.on("message", async ({ id, path, content }: UploadRequest) => {
+  const response: UploadResponse = { id };
+  try {
+    await bucket.put(path, content);
+  } catch (cause) {
+    if (!(cause instanceof BackupError)) throw cause;
+    response.failure = { message: cause.message, hint: cause.hint };
+  }
+  parentPort!.postMessage(response);
+});
