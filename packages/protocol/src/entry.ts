@@ -106,6 +106,11 @@ export class EntryWriter {
     return this.w.pos;
   }
 
+  /** Returns the entry as it is so far. The bytes are valid until the next change. */
+  peek(): Uint8Array {
+    return this.w.view();
+  }
+
   /**
    * Returns the encoded entry, which later calls do not change. A `logTimeMs` replaces the time that was passed to
    * `start`, because the last value of a protobuf field wins. The other arguments are described in `LogEntry`.

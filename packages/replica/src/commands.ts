@@ -41,6 +41,20 @@ export interface Reply {
   reject(refusal: Refusal): void;
 }
 
+/** Returns a reply that calls `replied` before it passes on the response or the error. */
+export function alsoCalling(reply: Reply, replied: () => void): Reply {
+  return {
+    respond(bytes, granted) {
+      replied();
+      reply.respond(bytes, granted);
+    },
+    reject(refusal) {
+      replied();
+      reply.reject(refusal);
+    },
+  };
+}
+
 /** A command that is not in an entry yet. It has its own copy of its body. */
 export interface Waiting {
   command: Command;

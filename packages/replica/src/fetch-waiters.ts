@@ -8,10 +8,15 @@ export interface WaitingFetch {
   cancel(): boolean;
 }
 
-/** `share`, if given, is the most jobs that the fetch should take, so that other fetches get some too. */
-export type Wake = (byDeadline: boolean, share?: number) => void;
+/**
+ * `share`, if given, is the most jobs that the fetch should take, so that other fetches get some too. `place` is given if
+ * the fetch is woken early, for jobs that are not stored yet. If it gets none, it can return to that place in line.
+ */
+export type Wake = (byDeadline: boolean, share?: number, place?: number) => void;
 
 interface Entry {
+  /** Entries with a lower number are woken first. */
+  place: number;
   lines: WaitQueue[];
   slots: number;
   wake: Wake;
@@ -47,11 +52,12 @@ function sharesOf(entries: readonly Entry[], jobs: number): Map<Entry, number> |
 
 /**
  * Long polls that wait for jobs, by queue, first come, first served. They are woken by events, without polling. Every
- * operation costs O(queues of the fetch), amortised.
+ * operation costs O(queues of the fetch), amortised, except that a return to an earlier place is linear in the line.
  */
 export class FetchWaiters {
   private readonly lines = new Map<string, WaitQueue>();
   private waiting = 0;
+  private lastPlace = 0;
   /** Called after a fetch has started or stopped waiting. */
   onChange: (() => void) | undefined;
 
@@ -63,10 +69,17 @@ export class FetchWaiters {
 
   /**
    * Makes a fetch wait. `beforeWake` may cancel it, in which case the next fetch is woken instead. `slots` is the
-   * number of jobs that its worker can start.
+   * number of jobs that its worker can start. Without a `place`, it joins the end of the line.
    */
-  sleep(queues: readonly string[], waitMs: number, wake: Wake, beforeWake?: () => void, slots = 1): WaitingFetch {
-    const entry: Entry = { lines: [], slots, wake, beforeWake, cancelTimer: () => {}, done: false };
+  sleep(
+    queues: readonly string[],
+    waitMs: number,
+    wake: Wake,
+    beforeWake?: () => void,
+    slots = 1,
+    place = ++this.lastPlace,
+  ): WaitingFetch {
+    const entry: Entry = { place, lines: [], slots, wake, beforeWake, cancelTimer: () => {}, done: false };
     entry.cancelTimer = this.clock.after(waitMs, () => {
       if (this.stillWaits(entry)) this.finish(entry, true);
     });
@@ -74,7 +87,7 @@ export class FetchWaiters {
     for (const queue of new Set(queues)) {
       let line = this.lines.get(queue);
       if (!line) this.lines.set(queue, (line = { queue, entries: [], live: 0, slots: 0 }));
-      line.entries.push(entry);
+      line.entries.splice(line.entries.findLastIndex((other) => other.place < place) + 1, 0, entry);
       line.live++;
       line.slots += slots;
       entry.lines.push(line);
@@ -99,7 +112,7 @@ export class FetchWaiters {
   }
 
   /** Wakes fetches for `count` jobs of a queue, oldest first, and spreads the jobs over them. */
-  wake(queue: string, count: number): void {
+  wake(queue: string, count: number, isEarly = false): void {
     const line = this.lines.get(queue);
     if (!line) return;
     const chosen: Entry[] = [];
@@ -108,7 +121,7 @@ export class FetchWaiters {
       if (this.stillWaits(entry)) chosen.push(entry);
     }
     const shares = chosen.length > 1 && count < Infinity ? sharesOf(chosen, count) : undefined;
-    for (const entry of chosen) this.finish(entry, false, shares?.get(entry));
+    for (const entry of chosen) this.finish(entry, false, shares?.get(entry), isEarly ? entry.place : undefined);
   }
 
   wakeAll(): void {
@@ -120,10 +133,10 @@ export class FetchWaiters {
     return !entry.done;
   }
 
-  private finish(entry: Entry, byDeadline: boolean, share?: number): void {
+  private finish(entry: Entry, byDeadline: boolean, share?: number, place?: number): void {
     if (entry.done) return;
     this.drop(entry);
-    entry.wake(byDeadline, share);
+    entry.wake(byDeadline, share, place);
   }
 
   private drop(entry: Entry): boolean {

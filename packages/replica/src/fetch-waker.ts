@@ -3,6 +3,7 @@
 import type { Engine } from "@corvo/engine";
 import type { FetchWaiters } from "./fetch-waiters.js";
 import type { LogClock } from "./log-clock.js";
+import { countNewJobs } from "./new-jobs.js";
 
 /** If a queue seems to have jobs that no fetch gets, its waiting fetches retry at most this often. */
 const soonMs = 1;
@@ -26,6 +27,17 @@ export class FetchWaker {
   wakeReady(): void {
     if (this.waiters.size === 0) return void this.engine.takeReady();
     for (const queue of this.engine.takeReady()) this.wake(queue);
+  }
+
+  /** Wakes at most `fetchesMax` fetches for the jobs of an entry that is about to be proposed. */
+  wakeEarly(entry: Uint8Array, fetchesMax: number): void {
+    const waitingBefore = this.waiters.size;
+    for (const [queue, count] of countNewJobs(entry)) {
+      if (!this.waiters.has(queue)) continue;
+      const jobs = Math.min(count, this.engine.roomForLeases(queue, this.clock.nowMs()));
+      const woken = waitingBefore - this.waiters.size;
+      if (woken + Math.min(jobs, this.waiters.size) <= fetchesMax) this.waiters.wake(queue, jobs, true);
+    }
   }
 
   /** Wakes fetches of these queues in a moment, if they have jobs then. */

@@ -2,9 +2,9 @@
 
 import type { Engine } from "@corvo/engine";
 import { isRefusal, type Refusal } from "@corvo/protocol";
-import type { Command, Reply } from "./commands.js";
+import { alsoCalling, type Command, type Reply } from "./commands.js";
 import type { FetchPermits } from "./fetch-permits.js";
-import { slotsOf, withCount } from "./fetch-size.js";
+import { requestKeyOf, slotsOf, withCount } from "./fetch-request.js";
 import type { FetchWaiters, WaitingFetch, Wake } from "./fetch-waiters.js";
 import { FetchWaker } from "./fetch-waker.js";
 import type { LogClock } from "./log-clock.js";
@@ -14,8 +14,6 @@ interface Host {
   submit(command: Command, reply: Reply): void;
   /** Returns the error for commands if the replica is not serving. */
   notServing(): Refusal | undefined;
-  /** Reports whether commands are in flight, one of which may be an earlier attempt of the same fetch. */
-  hasPending(): boolean;
   /** Counts a fetch that was rejected because its queue has too many. */
   overloaded(): void;
 }
@@ -28,15 +26,15 @@ export interface FetchReply extends Reply {
   beforeWake?: () => void;
 }
 
-const noJobs = new Uint8Array(0);
-
-/** Fetches that can wait for the jobs of an engine. A fetch that would find no job is never proposed. */
+/** Fetches that can wait for the jobs of an engine. A fetch is proposed only if it is likely to find a job. */
 export class LongPolls {
   private readonly waker: FetchWaker;
   /**
-   * The waiting fetches that have a request ID, by their content. Each function makes one of them ask the log again.
+   * The waiting fetches that have a request ID, by `requestKeyOf`. Each function makes one of them ask the log again.
    */
   private readonly copies = new Map<string, Set<() => void>>();
+  /** How many copies of each fetch with a request ID have been submitted and have no response yet. */
+  private readonly submitted = new Map<string, number>();
   private ended = false;
 
   constructor(
@@ -63,11 +61,12 @@ export class LongPolls {
   ): void {
     const untilMs = this.clock.monotonicMs() + waitMs;
     const own = { ...command, body: command.body.slice() };
-    const attempt = (last: boolean, share?: number, mayBeRepeated = false): void => {
+    const key = requestKeyOf(own);
+    const attempt = (last: boolean, share?: number, place?: number, mayBeRepeated = false): void => {
       const respond: Reply["respond"] = (bytes, granted) => {
-        if (granted === 0) return sleep(last);
+        if (granted === 0) return sleep(last, place);
         reply.respond(bytes, granted);
-        this.wakeCopies(own);
+        this.wakeCopies(key);
         if (mayBeRepeated) return; // This fetch was not woken, so there is nothing to pass on.
         if (queues.length > 1) this.passOn(queues);
         else if (this.waiters.has(queues[0])) this.waker.watchThrottles(queues); // It may have used up a rate limit.
@@ -77,26 +76,30 @@ export class LongPolls {
         // Its worker has cancelled this fetch, so the jobs for which it was woken go to the next one.
         if (refusal.reason === "REQUEST_ID_REUSED") this.passOn(queues);
       };
-      const asksLog = mayBeRepeated && this.mayBeRemembered(own, queues, !last);
-      this.attempt(share === undefined ? own : withCount(own, share), queues, asksLog, { respond, reject: rejected });
+      const refusal = this.host.notServing();
+      if (refusal !== undefined) return rejected(refusal);
+      const isEarly = place !== undefined;
+      if (isEarly || this.available(queues) > 0 || ((mayBeRepeated || last) && this.mayBeRemembered(own, key)))
+        return this.submit(share === undefined ? own : withCount(own, share), key, queues, {
+          respond,
+          reject: rejected,
+        });
+      const budget = this.engine.refusesFetch(queues, this.clock.nowMs());
+      if (budget) rejected(budget);
+      else sleep(last);
     };
-    const sleep = (last: boolean): void => {
+    const sleep = (last: boolean, place?: number): void => {
       const leftMs = untilMs - this.clock.monotonicMs();
       if (last || leftMs <= 0 || this.ended) return reply.none();
+      // The leader can have changed while the fetch was in the log.
+      const refusal = this.host.notServing();
+      if (refusal !== undefined) return reply.reject(refusal);
       this.waker.watchThrottles(queues);
-      onSleep(this.sleep(own, queues, leftMs, attempt, reply.beforeWake, () => attempt(false, undefined, true)));
+      const wait = (wake: Wake) => this.waiters.sleep(queues, leftMs, wake, reply.beforeWake, slotsOf(own), place);
+      const copyGranted = (): void => attempt(false, undefined, undefined, true);
+      onSleep(key === undefined ? wait(attempt) : this.waitAsCopy(key, wait, attempt, copyGranted));
     };
-    attempt(waitMs <= 0, undefined, true);
-  }
-
-  /** Executes a fetch without waiting. `asksLog` says that the log may already have its response. */
-  private attempt(command: Command, queues: readonly string[], asksLog: boolean, reply: Reply): void {
-    const refusal = this.host.notServing();
-    if (refusal !== undefined) return reply.reject(refusal);
-    if (asksLog || this.available(queues) > 0) return this.submit(command, queues, reply);
-    const budget = this.engine.refusesFetch(queues, this.clock.nowMs());
-    if (budget) reply.reject(budget);
-    else reply.respond(noJobs, 0);
+    attempt(waitMs <= 0, undefined, undefined, true);
   }
 
   /** Returns the number of jobs that a fetch from these queues could lease now. */
@@ -118,6 +121,11 @@ export class LongPolls {
     this.waker.wakeReady();
   }
 
+  /** See `FetchWaker.wakeEarly`. With permits, no fetch is woken early, because it could be rejected for lack of one. */
+  wakeEarly(entry: Uint8Array, fetchesMax: number): void {
+    if (this.permits === undefined) this.waker.wakeEarly(entry, fetchesMax);
+  }
+
   /** Completes all waiting fetches without a job. Later fetches do not wait. */
   end(): void {
     this.ended = true;
@@ -126,28 +134,29 @@ export class LongPolls {
   }
 
   /**
-   * A retried fetch must get its first response, even without new jobs. So the log is asked once if it may contain that
-   * fetch.
-   *
-   * A fetch that waits for a limit does not follow the commands in flight. One of them is often its worker's ack, so the
-   * worker would get the freed unit back before the waiting fetches of other queues had their turn. If one of them is an
-   * earlier copy of the fetch, `wakeCopies` delivers the response.
+   * Reports whether another copy of a fetch has leased jobs, or may be about to. A retried fetch must get that response,
+   * so it goes into the log even if no job is available.
    */
-  private mayBeRemembered(
-    { requestHash, verb, namespace, body }: Command,
-    queues: readonly string[],
-    mayWait: boolean,
-  ): boolean {
-    if (requestHash === undefined) return false;
-    if (this.host.hasPending() && !(mayWait && this.engine.waitsForLimit(queues))) return true;
-    return this.engine.remembers(verb, namespace, body);
+  private mayBeRemembered({ verb, namespace, body }: Command, key: string | undefined): boolean {
+    return key !== undefined && (this.submitted.has(key) || this.engine.remembers(verb, namespace, body));
   }
 
-  private submit(command: Command, queues: readonly string[], reply: Reply): void {
+  private submit(command: Command, key: string | undefined, queues: readonly string[], reply: Reply): void {
     const permitted = this.permits === undefined ? reply : this.permits.take(queues[0], reply);
-    if (!isRefusal(permitted)) return this.host.submit(command, permitted);
+    if (!isRefusal(permitted))
+      return this.host.submit(command, key === undefined ? permitted : this.counted(key, permitted));
     this.host.overloaded();
     reply.reject(permitted);
+  }
+
+  /** Counts a fetch as submitted until the returned reply is called. */
+  private counted(key: string, reply: Reply): Reply {
+    this.submitted.set(key, (this.submitted.get(key) ?? 0) + 1);
+    return alsoCalling(reply, () => {
+      const left = this.submitted.get(key)! - 1;
+      if (left === 0) this.submitted.delete(key);
+      else this.submitted.set(key, left);
+    });
   }
 
   /**
@@ -155,26 +164,20 @@ export class LongPolls {
    * and the jobs go to the older one. `copyGranted` is called instead of `wake`, so that the other copy gets the same
    * response.
    */
-  private sleep(
-    command: Command,
-    queues: readonly string[],
-    waitMs: number,
+  private waitAsCopy(
+    key: string,
+    wait: (wake: Wake) => WaitingFetch,
     wake: Wake,
-    beforeWake: (() => void) | undefined,
     copyGranted: () => void,
   ): WaitingFetch {
-    const slots = slotsOf(command);
-    if (command.requestHash === undefined) return this.waiters.sleep(queues, waitMs, wake, beforeWake, slots);
-    const key = contentOf(command);
     const copies = this.copies.get(key) ?? new Set();
     const leave = (): void => {
       if (copies.delete(granted) && copies.size === 0) this.copies.delete(key);
     };
-    const woken: Wake = (byDeadline, share) => {
+    const waiting = wait((...why) => {
       leave();
-      wake(byDeadline, share);
-    };
-    const waiting = this.waiters.sleep(queues, waitMs, woken, beforeWake, slots);
+      wake(...why);
+    });
     const cancel = (): boolean => {
       leave();
       return waiting.cancel();
@@ -186,13 +189,7 @@ export class LongPolls {
     return { cancel };
   }
 
-  private wakeCopies(command: Command): void {
-    if (command.requestHash === undefined || this.copies.size === 0) return;
-    for (const granted of [...(this.copies.get(contentOf(command)) ?? [])]) granted();
+  private wakeCopies(key: string | undefined): void {
+    if (key !== undefined) for (const granted of [...(this.copies.get(key) ?? [])]) granted();
   }
-}
-
-/** Returns a key that all copies of a request share. The body contains the request ID. */
-function contentOf({ verb, namespace, body }: Command): string {
-  return `${verb} ${namespace} ${Buffer.from(body.buffer, body.byteOffset, body.length).toString("latin1")}`;
 }

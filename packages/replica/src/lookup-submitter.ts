@@ -4,7 +4,7 @@ import { type Engine, ValueUnreadable } from "@corvo/engine";
 import { commandFlags, formatJobId, mayNeedArchive, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { errorCode, Semaphore } from "@corvo/storage";
 import { finishedCommand, finishedFacts, lostJobCommand } from "./archive-lookup.js";
-import { accessLost, type Command, outcomeUnknown, type Reply } from "./commands.js";
+import { accessLost, alsoCalling, type Command, outcomeUnknown, type Reply } from "./commands.js";
 import { type FinishedJob, JobDamaged, type RepairingReader } from "./repairing-reader.js";
 import { isValueLost, unreadableRefusal } from "./unreadable-values.js";
 
@@ -213,17 +213,4 @@ function withLastingLoss(command: Command): Command {
   const { mayContinue } = command;
   let may = true;
   return mayContinue === undefined ? command : { ...command, mayContinue: () => (may &&= mayContinue()) };
-}
-
-function alsoCalling(reply: Reply, replied: () => void): Reply {
-  return {
-    respond(bytes, granted) {
-      replied();
-      reply.respond(bytes, granted);
-    },
-    reject(refusal) {
-      replied();
-      reply.reject(refusal);
-    },
-  };
 }

@@ -99,7 +99,6 @@ export class Replica {
     this.longPolls = new LongPolls(engine, this.waiters, clock, permits, {
       submit: (command, reply) => this.submit(command, reply),
       notServing: () => this.notServing(),
-      hasPending: () => !this.isDrained,
       overloaded: () => void this.counters.overloaded++,
     });
     this.capacity = new Capacity(
@@ -368,7 +367,15 @@ export class Replica {
     return under === 0 || (under < this.options.entriesInFlightMax && this.entry.bytes >= overlapBytesMin);
   }
 
+  /** Lets waiting fetches join the entry that has their jobs, so that storing and leasing a job take a single sync. */
+  private addWaitingFetches(): void {
+    if (this.waiters.size === 0 || !this.gathering || !this.mayPropose() || !this.serving || this.closed) return;
+    // These fetches must not be rejected as overloaded, and one client may fill only half of the queue.
+    this.longPolls.wakeEarly(this.entry.peek(), this.options.pendingMax / 2 - this.pending);
+  }
+
   private flush(force: boolean): void {
+    if (!force) this.addWaitingFetches();
     const batch = this.gathering;
     if (!batch || !this.raft || this.dead || (!force && !this.mayPropose())) return;
     this.gathering = undefined;

@@ -246,12 +246,17 @@ export class JobReads {
     return jobs;
   }
 
-  /** Reports whether one of these queues has pending jobs, of which its scheduler lets none start. */
-  waitsForLimit(queues: readonly string[]): boolean {
-    return queues.some((name) => {
-      const queue = this.queueNamed(name);
-      return queue !== undefined && queue.pending > 0 && queue.scheduler?.next() === -1;
-    });
+  /**
+   * Returns how many new jobs of a queue could be leased at once, which can be Infinity. The result is 0 for a queue with
+   * a scheduler, whose fetches must take turns with those of other queues (see `takeReady`).
+   */
+  roomForLeases(name: string, nowMs: number): number {
+    const queue = this.queueNamed(name);
+    if (queue === undefined) return Infinity;
+    const atMs = Math.max(nowMs, this.state.logTimeMs);
+    if (queue.paused || queue.scheduler !== undefined) return 0;
+    if (this.state.hooks.blocksQueue.first(always, this.state, queue, atMs)) return 0;
+    return Math.max(0, Math.min(...queue.gates.map((gate) => gate.room(queue, atMs))) - queue.pending);
   }
 
   /**

@@ -1,17 +1,28 @@
-// Reads and lowers the number of jobs that a fetch asks for, so that waiting fetches can share a burst of jobs.
+// Reads and changes the requests of all three kinds of fetch: a single one, a batch and a frame.
 
 import { putInt32, putRaw, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import {
   FetchBatchRequestReader,
   FetchBatchRequestTag,
+  FetchRequestReader,
   LifecycleStreamRequestReader,
   LifecycleStreamRequestTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { Verb } from "@corvo/protocol";
+import { textOf, Verb } from "@corvo/protocol";
 import type { Command } from "./commands.js";
 
+const single = new FetchRequestReader();
 const batch = new FetchBatchRequestReader();
 const frame = new LifecycleStreamRequestReader();
+
+/** Returns a key that all copies of a retried fetch share, or undefined if it has no request ID. */
+export function requestKeyOf({ verb, namespace, requestHash, body }: Command): string | undefined {
+  if (requestHash === undefined) return undefined;
+  const r = (verb === Verb.LIFECYCLE ? frame : verb === Verb.FETCH ? single : batch).read(body, 0, body.length);
+  const id =
+    "retryIdEnd" in r ? textOf(body, r.retryIdStart, r.retryIdEnd) : textOf(body, r.requestIdStart, r.requestIdEnd);
+  return `${verb} ${namespace} ${id}`;
+}
 
 /** Returns how many jobs the worker of a fetch can start at once, and at least 1. */
 export function slotsOf({ verb, body }: Command): number {

@@ -1,0 +1,121 @@
+import { create, type DescMessage, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import {
+  EnqueueBatchRequestSchema,
+  EnqueueRequestSchema,
+  FetchBatchRequestSchema,
+  LifecycleStreamRequestSchema,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
+import { commandRule, EntryReader, requestHash, Verb } from "@corvo/protocol";
+import { expect, test } from "vitest";
+import { node } from "../test/fake-node.js";
+import type { FetchReply } from "./long-polls.js";
+import type { ReplicaOptions } from "./replica-options.js";
+
+function leader(options?: Partial<ReplicaOptions>) {
+  const { clock, core, lead, replica } = node(options);
+  lead();
+  clock.endTurn();
+  const command = <S extends DescMessage>(verb: Verb, schema: S, init: MessageInitShape<S>, namespace = "") => {
+    const body = toBinary(schema, create(schema, init));
+    return { verb, flags: 0, namespace, principal: "", requestHash: undefined, body };
+  };
+  const send: (...args: Parameters<typeof command>) => void = (...args) => void replica.call(command(...args));
+  /** The number of jobs or the error that each fetch has got. */
+  const got: Record<string, number | string> = {};
+  function fetch(name: string, { requestId = name, waitMs = 1000, namespace = "" } = {}): void {
+    const asked = command(Verb.FETCH_BATCH, FetchBatchRequestSchema, { queues: ["q"], count: 5, requestId }, namespace);
+    const reply: FetchReply = {
+      respond: (_bytes, granted) => (got[name] = granted),
+      reject: ({ reason }) => (got[name] = reason),
+      none: () => (got[name] = 0),
+    };
+    const hashed = { ...asked, requestHash: requestHash(FetchBatchRequestSchema, asked.body) };
+    replica.fetch(hashed, [namespace ? `${namespace}::q` : "q"], waitMs, reply, () => {});
+  }
+  const enqueue = (more = {}, namespace = "") =>
+    send(Verb.ENQUEUE, EnqueueRequestSchema, { queue: "q", ...more }, namespace);
+  /** Ends the turn, and returns the number of commands in each entry that it has caused. */
+  function commit(): number[] {
+    core.log.length = 0;
+    clock.endTurn();
+    return core.log.map(({ data }) => new EntryReader().read(data).count);
+  }
+  return { clock, replica, got, send, fetch, enqueue, commit };
+}
+
+const jobs = Array(4).fill({ queue: "q" });
+
+test.each([
+  ["a batch", Verb.ENQUEUE_BATCH, EnqueueBatchRequestSchema, { jobs }],
+  ["a frame", Verb.LIFECYCLE, LifecycleStreamRequestSchema, { enqueues: jobs }],
+])("waiting fetches share the jobs of %s in the entry that stores them", (_name, verb, schema, request) => {
+  const { got, send, fetch, commit } = leader();
+  fetch("before");
+  send(verb, schema, request);
+  fetch("after");
+  expect([commit(), got]).toEqual([[3], { before: 2, after: 2 }]);
+});
+
+test("a job wakes only the oldest fetch of its own namespace", () => {
+  const { got, fetch, enqueue, commit } = leader();
+  fetch("default");
+  for (const name of ["old", "new"]) fetch(name, { namespace: "acme" });
+  enqueue({}, "acme");
+  expect([commit(), got]).toEqual([[2], { old: 1 }]);
+});
+
+test("no fetch is logged for a delayed job, or for a queue that is paused or at its limit", () => {
+  const { got, send, fetch, enqueue, commit } = leader();
+  const configure = (verb: Parameters<typeof commandRule>[0], more = {}): void => {
+    send(verb, commandRule(verb).schema, { name: "q", ...more });
+    commit();
+  };
+  for (const name of "ab") fetch(name);
+  enqueue({ delayMs: 500n });
+  expect(commit()).toEqual([1]);
+  configure(Verb.PAUSE_QUEUE);
+  enqueue();
+  expect(commit()).toEqual([1]);
+  configure(Verb.SET_CONCURRENCY, { max: 1 });
+  configure(Verb.RESUME_QUEUE);
+  enqueue();
+  expect([commit(), got]).toEqual([[1], { a: 1 }]);
+});
+
+test("a fetch that was woken for a duplicate keeps its place in line", () => {
+  const { got, fetch, enqueue, commit } = leader();
+  for (const name of "abc") fetch(name);
+  for (const uniqueKey of ["same", "same", "other"]) {
+    enqueue({ uniqueKey });
+    expect(commit()).toEqual([2]);
+  }
+  expect(got).toEqual({ a: 1, b: 1 });
+});
+
+test("a retry that does not wait gets the job that its first copy is about to lease", () => {
+  const { clock, got, fetch, enqueue, commit } = leader();
+  fetch("first");
+  enqueue();
+  clock.soon(() => fetch("retry", { requestId: "first", waitMs: 0 }));
+  commit();
+  expect(got).toEqual({ first: 1, retry: 1 });
+});
+
+test("a fetch that gets nothing does not go on waiting at a former leader", () => {
+  const { clock, replica, got, fetch, enqueue, commit } = leader();
+  for (const name of "ab") {
+    fetch(name);
+    enqueue({ uniqueKey: "same" });
+    if (name === "b") clock.soon(() => replica.roleChanged(false));
+    commit();
+  }
+  expect(got).toEqual({ a: 1, b: "NOT_LEADER" });
+});
+
+test("a fetch is not woken early if it would be rejected as overloaded", () => {
+  const { got, fetch, enqueue, commit } = leader({ pendingMax: 2 });
+  fetch("a");
+  enqueue();
+  enqueue();
+  expect([commit(), got]).toEqual([[2, 1], { a: 2 }]);
+});
