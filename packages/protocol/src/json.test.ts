@@ -64,6 +64,14 @@ describe("checkJson", () => {
       expect(checkJson(bytes, 1, end) === undefined).toBe(parses("[[1],truex".slice(1, end)));
   });
 
+  test("every byte is judged correctly at every position of a string", () => {
+    for (let at = 1; at <= 10; at++)
+      for (let byte = 0; byte < 256; byte++) {
+        const bytes = Buffer.from('"!#[] !#[] "').fill(byte, at, at + 1);
+        expect(verdict(bytes) === "ok", `${byte} at ${at}`).toBe(byte < 128 && parses(bytes.toString()));
+      }
+  });
+
   test("depth: as deep as the limit, not deeper", () => {
     const nest = (n: number) => "[".repeat(n) + "]".repeat(n);
     expect(verdict(nest(limits.jsonDepthMax))).toBe("ok");
