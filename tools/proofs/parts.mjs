@@ -27,6 +27,10 @@ export const parts = {
     files: /^conformance\/(test\/.*\/backlog|sdks\/large-payloads)\./,
     workers: 1, // A large payload must not cause an election, but a machine that is busy with another file does.
   },
+  payloads: {
+    about: "several tenants compare their payloads byte for byte, with slow readers and a follower that falls behind",
+    files: /^conformance\/test\/cluster\/payloads\./,
+  },
   steps: {
     about: "workflows, and the order and agent examples, while their workers and leaders are killed",
     files: /^conformance\/(test\/cluster\/steps|docs\/workflow-examples)\./,
