@@ -25,6 +25,7 @@ export { setBodySource } from "./limits/unread-responses.js";
 export * from "./listener.js";
 export {
   assertNodeInternals,
+  collectBuffersEarly,
   detachChunks,
   endOnlyWhenComplete,
   isCutOff,

@@ -10,7 +10,7 @@ import { ConditionWaits, failpoint, repeat, systemClock } from "@corvo/protocol"
 import { VirtualClock } from "@corvo/replica";
 import { lockDirectory } from "@corvo/storage";
 import type { Port } from "@corvo/transport";
-import { assertNodeInternals } from "@corvo/transport";
+import { assertNodeInternals, collectBuffersEarly } from "@corvo/transport";
 import { ExitGate } from "@corvo/view";
 import { openPort } from "../api/open-port.js";
 import { noteUsedKeys } from "../auth/key-use.js";
@@ -109,6 +109,7 @@ export async function runServer(
   process.stdout.removeAllListeners("error").on("error", () => {});
   killAtFailpoint(process.env.CORVO_FAILPOINT);
   ExitGate.install();
+  collectBuffersEarly();
   const signalled = nextSignal();
   const stop = new AbortController();
   void signalled.then(() => stop.abort());

@@ -1,10 +1,12 @@
 // Every use of a private Node API is in this folder, including methods that we replace on Node's objects. The rest of
 // the server imports only this file, and `tools/node-patches.test.ts` enforces that.
 //
-// Each file says which fault of Node it prevents. Add a patch only for a crash or a leak, and add the properties that
-// it needs to `check.ts`. If a short script shows the fault, add that to `test/node-faults.proof.test.ts`, so that `npm
+// Each file says which fault of Node it prevents. Add a patch only for a crash, a leak or a large, measured
+// cost, and add the properties that it needs to `check.ts`.
+// If a short script shows the fault, add that to `test/node-faults.proof.test.ts`, so that `npm
 // run prove` reports when Node has fixed it.
 
+export { collectBuffersEarly } from "./buffer-collection.js";
 export { assertNodeInternals } from "./check.js";
 export { ExceptionCatcher } from "./exceptions.js";
 export {

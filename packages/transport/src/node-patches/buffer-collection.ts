@@ -1,0 +1,15 @@
+// Keeps short-lived buffers from causing full garbage collections. Node allocates a buffer for every read from a socket.
+// V8 starts a full collection whenever buffers have grown by 64 MiB, but by default it starts a minor collection, which
+// would free them far more cheaply, only at 128 MiB. Large payloads therefore caused several full collections a second.
+
+import { setFlagsFromString } from "node:v8";
+
+/** Changes two settings of V8 for the whole process. The first one alone does not help a busy server. */
+export function collectBuffersEarly(): void {
+  // A minor collection runs after four times this many MiB of new buffers. The main thread's young generation keeps its
+  // size, which V8 has fixed at startup.
+  setFlagsFromString("--scavenger-max-new-space-capacity-mb=8");
+  // New buffers also count as growth of the heap, for which V8 would choose a limit between 10 % and 300 %. The heap has
+  // only about 35 MB, because jobs are stored outside it, so a low limit would be reached before that minor collection.
+  setFlagsFromString("--heap-growing-percent=200");
+}
