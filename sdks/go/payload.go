@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -144,12 +145,31 @@ func jsonBytes(value any) ([]byte, error) {
 	if !utf8.Valid(text) || (mayBeReplaced && findPart(reflect.ValueOf(value), isInvalidText, 0).IsValid()) {
 		return nil, errors.New("it contains text that is not valid UTF-8; use []byte for binary data")
 	}
-	if bytes.Contains(text, []byte("{}")) {
+	if bytes.Contains(text, []byte("{}")) && !isUntyped(value) {
 		if part := findPart(reflect.ValueOf(value), isOpaque, 0); part.IsValid() {
 			return nil, fmt.Errorf("the type %v has no exported fields, so its content would be lost; export them, or add a MarshalJSON method", part.Type())
 		}
 	}
 	return text, err
+}
+
+// isUntyped reports whether a value has only the types that decoding JSON into an interface gives, and so no struct. This
+// is many times faster than findPart. The value must have been encoded, which shows that it does not contain itself.
+func isUntyped(value any) bool {
+	switch v := value.(type) {
+	case nil, string, bool, float64, int, json.Number:
+		return true
+	case []any:
+		return !slices.ContainsFunc(v, func(part any) bool { return !isUntyped(part) })
+	case map[string]any:
+		for _, part := range v {
+			if !isUntyped(part) {
+				return false
+			}
+		}
+		return true
+	}
+	return false
 }
 
 func isInvalidText(v reflect.Value) bool {

@@ -69,7 +69,7 @@ func TestAStructIsRejectedOnlyIfAllOfItWouldBeLost(t *testing.T) {
 	type named struct {
 		hidden `json:"part"`
 	}
-	for _, value := range []any{hidden{7}, struct{ hidden }{hidden{7}}, struct{ Part hidden }{hidden{7}}, named{hidden{7}}} {
+	for _, value := range []any{hidden{7}, struct{ hidden }{hidden{7}}, struct{ Part hidden }{hidden{7}}, named{hidden{7}}, map[string]any{"a": []any{1, hidden{7}}}} {
 		if err := new(corvo.Delivery).SetResult(value); !errors.Is(err, corvo.InvalidArgument) {
 			t.Errorf("%T: %v", value, err)
 		}
