@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // Checks that generated code and common tools work with the server: each enqueues, fetches and completes one job.
 //
-//   npx node conformance/clients/run.mjs [--url URL] [--only go,python,python-v0.3,grpcurl,ghz,buf,curl] [--prepare]
+//   npx node conformance/clients/run.mjs [--url URL] [--only go,python,curl,...] [--prepare]
 //
 // Without --url, it starts a server, which needs a build. --prepare only builds the programs, once, into
 // node_modules/.cache/corvo-clients. A missing tool is reported and skipped; with CI=true it is an error.
@@ -28,7 +28,7 @@ import * as tools from "./tools.mjs";
 const here = fileURLToPath(new URL(".", import.meta.url));
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const cache = join(root, "node_modules", ".cache", "corvo-clients");
-const oldPackages = join(cache, "python-v0.3-packages");
+const packagesOf = (client) => join(cache, `${client}-packages`);
 const exec = promisify(execFile);
 Object.assign(process.env, goTestEnvironment);
 /** Tools that are compiled from their modules, once. */
@@ -44,14 +44,15 @@ async function goTool(name) {
   return program;
 }
 
-/** Installs the packages of v0.3 into a folder. They need a newer protobuf than the SDK's environment has. */
-async function installOldPackages() {
+/** Installs a client's packages into a folder of its own, so that their versions can differ from the SDK's. */
+async function installPackages(client) {
+  const packages = packagesOf(client);
   const python = await preparePython();
-  const stamp = join(oldPackages, "requirements.txt");
-  const requirements = join(here, "python-v0.3", "requirements.txt");
+  const stamp = join(packages, "requirements.txt");
+  const requirements = join(here, client, "requirements.txt");
   if (!fresh(stamp, [requirements])) {
-    rmSync(oldPackages, { recursive: true, force: true });
-    const flags = ["--quiet", "--disable-pip-version-check", "--no-compile", "--target", oldPackages];
+    rmSync(packages, { recursive: true, force: true });
+    const flags = ["--quiet", "--disable-pip-version-check", "--no-compile", "--target", packages];
     await exec(python, ["-m", "pip", "install", ...flags, "-r", requirements]);
     writeFileSync(stamp, readFileSync(requirements));
   }
@@ -79,13 +80,22 @@ const clients = {
         ...bytecodeCache,
       }),
   },
+  "python-connect": {
+    needs: "python3",
+    prepare: () => installPackages("python-connect"),
+    run: (python, url, prefix) =>
+      printed(python, ["-S", join(here, "python-connect", "client.py"), url, `${prefix}-connect`], {
+        PYTHONPATH: [join(root, "gen", "python"), packagesOf("python-connect")].join(delimiter),
+        ...bytecodeCache,
+      }),
+  },
   "python-v0.3": {
     needs: "python3",
-    prepare: installOldPackages,
+    prepare: () => installPackages("python-v0.3"),
     run: (python, url, prefix) =>
       // -S hides the packages of the SDK's environment.
       printed(python, ["-S", join(here, "python-v0.3", "client.py"), url, `${prefix}-old`], {
-        PYTHONPATH: oldPackages,
+        PYTHONPATH: packagesOf("python-v0.3"),
         ...bytecodeCache,
       }),
   },
@@ -169,7 +179,8 @@ async function startServer() {
 
 /** Checks that the job was completed as the client reports. */
 async function examine(url, way, id) {
-  const answer = await fetch(`${url}/api/v1/jobs/${id}`);
+  const key = process.env.CORVO_API_KEY;
+  const answer = await fetch(`${url}/api/v1/jobs/${id}`, { headers: key ? { "x-api-key": key } : {} });
   const job = await answer.json();
   if (job.state !== "completed" || job.result !== "done")
     throw new Error(`${way}: job ${id} is ${JSON.stringify(job)}`);
