@@ -203,7 +203,9 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
   const [caller, call] = originOf(state, child) ?? [];
   if (caller && call && hasSkippedUndos && (isOpen(call) || isWithdrawn(call)) && !call.detached)
     markBlocking(caller, call);
-  if (call && (isOpen(call) || isWithdrawn(call))) call.childHasUndos ||= childHasUndos && !call.detached;
+  const leavesUndos = outcome === "succeeded" && callsThatMayRollBack(state, child, false).length > 0;
+  if (call && (isOpen(call) || isWithdrawn(call)))
+    call.childHasUndos ||= (childHasUndos || leavesUndos) && !call.detached;
   const errorReason = { failed: "CHILD_DEAD", cancelled: "CHILD_CANCELLED", deleted: "CHILD_DELETED" }[
     outcome as string
   ];

@@ -6,7 +6,7 @@ import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { quoted, type Refusal, refuse, rollbackName, undoSuffix } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import type { RollbackStart } from "../../core/hooks.js";
-import { findJob, isVisible, liveJobRow, tenantOfJob } from "../../core/resolve.js";
+import { findJob, isVisible, liveJobRow, notFound, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { numericKey, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
@@ -68,15 +68,17 @@ function isBetweenUndoAndChild(run: Run): boolean {
 }
 
 /** Returns the calls whose unfinished children have undos. With `orChildren`, it is enough to have children that may have some. */
-function callsThatMayRollBack(run: Run, orChildren = true): Step[] {
+export function callsThatMayRollBack(run: Run, orChildren = true): Step[] {
   const { s, row } = run;
   return allSteps(run).filter((step) => {
     if (!mayHaveUnfinishedChild(step)) return false;
     const { buf, childJobIdStart, childJobIdEnd } = readStep(step);
     const childRow = findJob(s, buf, childJobIdStart, childJobIdEnd, tenantOfJob(s, row));
     // A child that is deleted together with its parent can no longer be asked.
-    if (childRow < 0 && step.isOpen && !isVisible(s, row)) return orChildren;
-    const child = childRow < 0 ? undefined : findRun(s, childRow);
+    if (childRow < 0 && (step.isOpen || childRow === notFound) && !isVisible(s, row)) return orChildren;
+    // A child whose queue has just been cleared is no longer found by its ID, but has yet to report its deletion.
+    const known = childRow === notFound ? liveJobRow(s, step.childSeq) : childRow;
+    const child = known < 0 ? undefined : findRun(s, known);
     return child !== undefined && (child.journal.hadUndo || (orChildren && allSteps(child).some(endsWithChild)));
   });
 }
