@@ -5,6 +5,7 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { commandTable } from "@corvo/gen/corvo/commands.js";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeContinueCallCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { encodeApproveJobRequest, encodeRetryJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
 import { encodeWriteStepsRequest, type StepUpdateInit } from "@corvo/gen/corvo/v1/step_fast.js";
 import { SignalJobRequestSchema, WriteStepsResponseSchema } from "@corvo/gen/corvo/v1/step_pb.js";
@@ -353,7 +354,8 @@ test("jobs that are deleted at random come back as they were, and outdated copie
       bench.apply(commandOf(Verb.DELETE, encodeRetryJobRequest, { jobId: id }));
       if (isAlone && !queue.includes("::") && dice.chance(50)) {
         copies.undelete([id]);
-        if (bench.job(id) && ++compared) expect(JSON.parse(describe(id))).toEqual(JSON.parse(before));
+        const isHeld = bench.job(id)?.holds.some(({ kind }) => kind === HoldKind.UNDELETED);
+        if (isHeld === false && ++compared) expect(JSON.parse(describe(id))).toEqual(JSON.parse(before));
       } else if (dice.chance(40))
         copies.undelete(
           copies.ids.filter(() => dice.chance(70)),

@@ -153,7 +153,7 @@ async function previewAndSend(session: Session, found: Undelete, { deleted }: Un
   if (!session.dryRun && preview.undeleted > 0) {
     const question = `Bring ${plural(preview.undeleted, "job")} back to ${session.client.server}?`;
     if (!(await session.confirm(question))) return exitCodes.failed;
-    await send(session, found);
+    await send(session, found, deleted?.sinceMs);
   }
   const report = reportOf(found, deleted !== undefined);
   if (!isTable) printForPrograms(session, found, report);
@@ -168,12 +168,13 @@ async function previewAndSend(session: Session, found: Undelete, { deleted }: Un
   return report.skipped > 0 || found.isBehind ? exitCodes.partly : 0;
 }
 
-async function send(session: Session, found: Undelete): Promise<void> {
+async function send(session: Session, found: Undelete, sinceMs: number | undefined): Promise<void> {
   const { onProgress, clear } = showProgress(session, "undeleting");
   try {
     await found.send(onProgress).finally(clear);
   } catch (error) {
-    session.note("Some jobs may be back already. Run the same command again to bring back the others.");
+    const since = sinceMs === undefined ? "" : ` with --since ${new Date(sinceMs).toISOString()}`;
+    session.note(`Some jobs may be back already. To bring back the others, run the command again${since}.`);
     throw (error as Error).name === "AbortError" ? new Failure(exitCodes.failed, "interrupted") : error;
   }
 }

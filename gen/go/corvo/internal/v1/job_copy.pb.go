@@ -39,10 +39,12 @@ type JobCopy struct {
 	Suspicion uint32 `protobuf:"varint,5,opt,name=suspicion,proto3" json:"suspicion,omitempty"`
 	// The IDs of the dependencies that had not completed.
 	UnmetDependencies [][]byte `protobuf:"bytes,6,rep,name=unmet_dependencies,json=unmetDependencies,proto3" json:"unmet_dependencies,omitempty"`
-	// The job's position in its sequence, if it has one.
+	// The job's position in its sequence, or 0 if it had started there or has no sequence.
 	SequencePosition float64 `protobuf:"fixed64,7,opt,name=sequence_position,json=sequencePosition,proto3" json:"sequence_position,omitempty"`
-	// The serial of the job's queue if that was paused or had a concurrency or rate limit, and otherwise 0.
-	LimitedQueue float64 `protobuf:"fixed64,8,opt,name=limited_queue,json=limitedQueue,proto3" json:"limited_queue,omitempty"`
+	// The serial of the job's queue.
+	QueueSerial float64 `protobuf:"fixed64,8,opt,name=queue_serial,json=queueSerial,proto3" json:"queue_serial,omitempty"`
+	// One bit each for that queue's pause, its concurrency limit and its rate limit.
+	QueueRestrictions uint32 `protobuf:"varint,12,opt,name=queue_restrictions,json=queueRestrictions,proto3" json:"queue_restrictions,omitempty"`
 	// The columns of the job's row in `journalTable`, if it has one.
 	Journal *CopiedColumns `protobuf:"bytes,9,opt,name=journal,proto3" json:"journal,omitempty"`
 	// The columns of the job's rows in `stepTable`, in the order of their records.
@@ -132,9 +134,16 @@ func (x *JobCopy) GetSequencePosition() float64 {
 	return 0
 }
 
-func (x *JobCopy) GetLimitedQueue() float64 {
+func (x *JobCopy) GetQueueSerial() float64 {
 	if x != nil {
-		return x.LimitedQueue
+		return x.QueueSerial
+	}
+	return 0
+}
+
+func (x *JobCopy) GetQueueRestrictions() uint32 {
+	if x != nil {
+		return x.QueueRestrictions
 	}
 	return 0
 }
@@ -210,7 +219,7 @@ var File_corvo_internal_v1_job_copy_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_copy_proto_rawDesc = "" +
 	"\n" +
-	" corvo/internal/v1/job_copy.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xda\x03\n" +
+	" corvo/internal/v1/job_copy.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\x87\x04\n" +
 	"\aJobCopy\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\fR\x06record\x12\x16\n" +
 	"\x06values\x18\x02 \x03(\fR\x06values\x12\x1f\n" +
@@ -218,8 +227,9 @@ const file_corvo_internal_v1_job_copy_proto_rawDesc = "" +
 	"\texpire_ms\x18\x04 \x01(\x01B\b\x8a\xb5\x18\x042\x02msR\bexpireMs\x12\x1c\n" +
 	"\tsuspicion\x18\x05 \x01(\rR\tsuspicion\x12-\n" +
 	"\x12unmet_dependencies\x18\x06 \x03(\fR\x11unmetDependencies\x12+\n" +
-	"\x11sequence_position\x18\a \x01(\x01R\x10sequencePosition\x12#\n" +
-	"\rlimited_queue\x18\b \x01(\x01R\flimitedQueue\x12:\n" +
+	"\x11sequence_position\x18\a \x01(\x01R\x10sequencePosition\x12!\n" +
+	"\fqueue_serial\x18\b \x01(\x01R\vqueueSerial\x12-\n" +
+	"\x12queue_restrictions\x18\f \x01(\rR\x11queueRestrictions\x12:\n" +
 	"\ajournal\x18\t \x01(\v2 .corvo.internal.v1.CopiedColumnsR\ajournal\x126\n" +
 	"\x05steps\x18\n" +
 	" \x03(\v2 .corvo.internal.v1.CopiedColumnsR\x05steps\x12D\n" +

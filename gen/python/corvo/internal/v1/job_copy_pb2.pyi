@@ -16,7 +16,8 @@ class JobCopy(_message.Message):
     SUSPICION_FIELD_NUMBER: _ClassVar[int]
     UNMET_DEPENDENCIES_FIELD_NUMBER: _ClassVar[int]
     SEQUENCE_POSITION_FIELD_NUMBER: _ClassVar[int]
-    LIMITED_QUEUE_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_SERIAL_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_RESTRICTIONS_FIELD_NUMBER: _ClassVar[int]
     JOURNAL_FIELD_NUMBER: _ClassVar[int]
     STEPS_FIELD_NUMBER: _ClassVar[int]
     CANCELLATION_FIELD_NUMBER: _ClassVar[int]
@@ -27,11 +28,12 @@ class JobCopy(_message.Message):
     suspicion: int
     unmet_dependencies: _containers.RepeatedScalarFieldContainer[bytes]
     sequence_position: float
-    limited_queue: float
+    queue_serial: float
+    queue_restrictions: int
     journal: CopiedColumns
     steps: _containers.RepeatedCompositeFieldContainer[CopiedColumns]
     cancellation: CopiedColumns
-    def __init__(self, record: _Optional[bytes] = ..., values: _Optional[_Iterable[bytes]] = ..., due_ms: _Optional[float] = ..., expire_ms: _Optional[float] = ..., suspicion: _Optional[int] = ..., unmet_dependencies: _Optional[_Iterable[bytes]] = ..., sequence_position: _Optional[float] = ..., limited_queue: _Optional[float] = ..., journal: _Optional[_Union[CopiedColumns, _Mapping]] = ..., steps: _Optional[_Iterable[_Union[CopiedColumns, _Mapping]]] = ..., cancellation: _Optional[_Union[CopiedColumns, _Mapping]] = ...) -> None: ...
+    def __init__(self, record: _Optional[bytes] = ..., values: _Optional[_Iterable[bytes]] = ..., due_ms: _Optional[float] = ..., expire_ms: _Optional[float] = ..., suspicion: _Optional[int] = ..., unmet_dependencies: _Optional[_Iterable[bytes]] = ..., sequence_position: _Optional[float] = ..., queue_serial: _Optional[float] = ..., queue_restrictions: _Optional[int] = ..., journal: _Optional[_Union[CopiedColumns, _Mapping]] = ..., steps: _Optional[_Iterable[_Union[CopiedColumns, _Mapping]]] = ..., cancellation: _Optional[_Union[CopiedColumns, _Mapping]] = ...) -> None: ...
 
 class CopiedColumns(_message.Message):
     __slots__ = ()

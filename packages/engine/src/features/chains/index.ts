@@ -111,6 +111,8 @@ export const chains = defineFeature({
       // Retention can purge the chain of a deleted job, whose later steps have yet to run.
       if (chain === undefined && !isFinished(job.state)) joinChain(s, row, r, queue, new Writer(64));
       if (chain === undefined) return;
+      // The outdated copy of a deleted job must not reopen a chain that the job itself has completed.
+      if (!isFinished(job.state) && ["completed", "exited"].includes(chainStates[chain.state])) return;
       s.jobs.setFlag(row, inChain);
       if (r.chainStep === chain.step) setState(s, chain, "running");
     },

@@ -83,7 +83,11 @@ export const sequences = defineFeature({
       if (options !== undefined) append(s, row, queue, keyOf(options), options.mode, job.recordsCount > 0);
     },
     needsPayload: (s, row) => isCollecting(memberOf(s, row)) || undefined,
-    leased: (s, row) => close(s, memberOf(s, row)),
+    leased(s, row) {
+      const member = memberOf(s, row);
+      member.hasStarted = true;
+      close(s, member);
+    },
     holdFailedJob: (s, row) =>
       storedOptions(s, row).holdOnFailure
         ? { kind: HoldKind.FAILED_SEQUENCE, reason: "the job failed, and its sequence has hold_on_failure" }

@@ -12,7 +12,7 @@ import { numericKey } from "../../core/tables/bytes.js";
 import { ensure } from "../../core/tables/invariant.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
-import { type WaitLink, workOfSkippedRow } from "../../core/wait-links.js";
+import { linksOf, type WaitLink, WaitSearch, workOfSkippedRow } from "../../core/wait-links.js";
 
 export const inSequence = jobFlag(13);
 export const behindEarlierJob = parkingCounter(14, 1);
@@ -24,6 +24,7 @@ export const sequenceTable = defineTable({ kind: 45, owner: "namespace", numbers
  * A job's place in its sequence. The key is `seq`, the number in the job's ID. `sequence`, `prev` and `next` are serials.
  *
  * - `isOpen` says that later requests may be merged into the job.
+ * - `hasStarted` says that the job has been leased since it joined.
  * - `dueByMs` is the latest time to which the mode `replace` can postpone the job, or 0 if there is no such time.
  * - `room` is the number of items that the mode `collect` can still add.
  * - `position` is higher for later members. It is the member's serial, unless the job has gone ahead of others.
@@ -35,7 +36,7 @@ export const memberTable = defineTable({
   owner: "namespace",
   numbers: ["seq", "sequence", "prev", "next", "dueByMs", "position", "prevLinked", "nextLinked"],
   integers: ["mode", "room"],
-  flags: ["isOpen", "isLinked"],
+  flags: ["isOpen", "isLinked", "hasStarted"],
 });
 export type Member = RowIn<typeof memberTable>;
 
@@ -111,20 +112,26 @@ export function moveAhead(s: State, row: number, otherRow: number): void {
 
 /**
  * Moves a job that has just been appended, and is not yet in a list, back to the position that it once had. It stays behind
- * a first job that has started.
+ * a job that has started, and behind the jobs that it waits for.
  */
 export function returnToPosition(s: State, row: number, position: number): void {
   const member = memberOf(s, row);
-  const first = firstMember(s, member);
-  if (first.serial !== member.serial && s.jobs.fence(liveJobRow(s, first.seq)) !== 0) first.position = 0;
+  const awaited = new Set<number>();
+  const collect = (link: WaitLink): boolean => {
+    awaited.add(link.row);
+    return false;
+  };
+  if (member.isLinked) new WaitSearch(s, collect).find(linksOf(s, row).filter(({ kind }) => kind !== "sequence"));
   member.position = Math.min(member.position, position);
   let next: Member | undefined;
   let nextLinked: Member | undefined;
+  let isBlocked = false;
   let other = memberTable.bySerial(s, member.prev);
   for (; other !== undefined && other.position > member.position; other = memberTable.bySerial(s, other.prev)) {
-    next = other;
-    if (other.isLinked && member.isLinked) nextLinked = other;
     s.work.archivedBytes += workOfSkippedRow;
+    isBlocked ||= other.hasStarted || awaited.has(liveJobRow(s, other.seq));
+    if (isBlocked) other.position = member.position;
+    else [next, nextLinked] = [other, other.isLinked && member.isLinked ? other : nextLinked];
   }
   if (next !== undefined) moveBefore(s, member, next, nextLinked);
 }

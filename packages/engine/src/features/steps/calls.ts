@@ -20,7 +20,7 @@ import { cutText, encodeUtf8, noBytes, textOf } from "../../core/tables/bytes.js
 import { type FinishedState, JobState } from "../../core/tables/job-table.js";
 import type { Tenant } from "../../core/tenant.js";
 import { storeValue } from "../../core/values.js";
-import { cancellingFlag, requestCancellation } from "../../lifecycle/cancellation.js";
+import { requestCancellation } from "../../lifecycle/cancellation.js";
 import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { EnqueueOutcome, insertPrevalidated } from "../../lifecycle/enqueue.js";
 import { checkJobs } from "../../lifecycle/enqueue-list.js";
@@ -256,11 +256,10 @@ const parentReasons = {
   cancelling: "its parent is being cancelled",
 };
 
-/** Reports whether a job is cancelling because of its parent, and not because somebody has cancelled the job itself. */
+/** Reports whether a job's cancellation came from its parent, and not from somebody who has cancelled the job itself. */
 export function isCancelledByParent(s: State, row: number): boolean {
   const { buf, releaseReasonStart, releaseReasonEnd } = readDocument(s, row);
-  const reason = textOf(buf, releaseReasonStart, releaseReasonEnd);
-  return s.jobs.hasFlag(row, cancellingFlag) && Object.values(parentReasons).includes(reason);
+  return Object.values(parentReasons).includes(textOf(buf, releaseReasonStart, releaseReasonEnd));
 }
 
 /** Cancels a child whose call has ended or is being cancelled, and lets one continue whose call has been reopened. */

@@ -91,8 +91,9 @@ function copyUnfinished(s: State, row: number): CopyFields {
     expireMs: jobs.expireMs(row),
     suspicion: jobs.suspicion(row),
     unmetDependencies: unmetDependencyIds(s, row),
-    sequencePosition: jobs.hasFlag(row, inSequence) ? memberOf(s, row).position : 0,
-    limitedQueue: isLimited(s, queue) ? queue.serial : 0,
+    sequencePosition: jobs.hasFlag(row, inSequence) && !memberOf(s, row).hasStarted ? memberOf(s, row).position : 0,
+    queueSerial: queue.serial,
+    queueRestrictions: restrictionsOf(s, queue),
     ...copyWorkflow(s, row),
   };
 }
@@ -107,9 +108,9 @@ function finalCosts(s: State, row: number): DocumentEdit {
   return Object.assign(new DocumentEdit(), { facts });
 }
 
-export function isLimited(s: State, queue: Queue): boolean {
+export function restrictionsOf(s: State, queue: Queue): number {
   const { maxConcurrency, rateLimit } = settingsOf(s, queue);
-  return queue.paused || maxConcurrency + rateLimit > 0;
+  return Number(queue.paused) | (maxConcurrency > 0 ? 2 : 0) | (rateLimit > 0 ? 4 : 0);
 }
 
 /** A copy starts with the engine level of the program that has made it, and a checksum. Each takes four bytes. */

@@ -1,9 +1,17 @@
 // The reasons for which a job comes back held. Each is a case in which running the job could repeat work or pass a control.
 
+import {
+  type ArchivedJobReader,
+  ArchivedJobTag,
+  JobDocumentReader,
+  JobDocumentTag,
+} from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { HoldListSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { perCommand } from "../../core/feature.js";
 import type { State } from "../../core/state.js";
-import { addHold, continueAfterHold, holdsOf, removeHold } from "../../lifecycle/holds.js";
+import { encode, replaceField } from "../../core/tables/bytes.js";
+import { addHold, continueAfterHold, holdsIn, holdsOf, removeHold } from "../../lifecycle/holds.js";
 
 export const undeleteHoldReasons = {
   outdated:
@@ -14,6 +22,12 @@ export const undeleteHoldReasons = {
     "The job's queue was paused or limited, and has lost those settings because it was deleted. Set them again, and then approve the job.",
   orphaned:
     "The job's parent no longer waits for it. Undelete the parent if it was deleted too. Otherwise retry the parent if it needs this work, and then approve this job.",
+  stoppedChild:
+    "The job was interrupted, failed or was cancelled while its parent was deleted. Approve it to let it run again, or reject it to fail its parent's step.",
+  superseded:
+    "A later job of the same sequence may have replaced this one. Approve it only if its payload is still the latest.",
+  missingDependency:
+    "The job depends on a job that no longer exists. Approve it to go on without the dependencies that have failed or are gone. To wait for them, first undelete or retry them.",
   missingChildren:
     "The job waits for children that are still deleted. Undelete them too, or approve the job to let their steps fail.",
 };
@@ -41,4 +55,12 @@ export function release(s: State, row: number, cause: Cause): boolean {
   if (holdsOf(s, row).length === 0) continueAfterHold(s, row);
   releasedJobs(s).add(s.jobs.seq(row));
   return true;
+}
+
+/** Adds the hold for an outdated copy to the record of a finished job, where it takes effect if the job is retried. */
+export function withOutdatedHold({ buf, documentStart, documentEnd }: ArchivedJobReader): Uint8Array {
+  const document = buf.subarray(documentStart, documentEnd);
+  const hold = { kind: HoldKind.UNDELETED, reason: undeleteHoldReasons.outdated };
+  const holds = encode(HoldListSchema, { holds: [hold, ...holdsIn(new JobDocumentReader().read(document))] });
+  return replaceField(buf, ArchivedJobTag.document, replaceField(document, JobDocumentTag.holds, holds));
 }

@@ -3,7 +3,6 @@
 // The reasons for the rules are in ARCHITECTURE.md, under "Undoing a delete".
 
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { UndeleteJobsRequestSchema, UndeleteService } from "@corvo/gen/corvo/v1/undelete_pb.js";
 import { command, defineFeature } from "../../core/feature.js";
 import { findQueueByFullName, isVisible, recordState } from "../../core/resolve.js";
@@ -11,12 +10,14 @@ import type { State } from "../../core/state.js";
 import { decode } from "../../core/tables/bytes.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { finishedSeqs } from "../dependencies/lookups.js";
+import { undeleteHoldRules } from "./approval.js";
 import { idsToLookUp, offerFinished, offerUnfinished, readCopy } from "./copies.js";
 import { hasExpired, latestUndelete, undeleteJobs } from "./restore.js";
+import { holdStoppedChild } from "./workflows.js";
 
 export const undelete = defineFeature({
   tables: [latestUndelete],
-  holds: [{ kind: HoldKind.UNDELETED, needsDecision: true }],
+  holds: [undeleteHoldRules],
   commands: [command(UndeleteService.method.undeleteJobs, undeleteJobs)],
   queries: {
     hasExpired,
@@ -43,6 +44,7 @@ export const undelete = defineFeature({
     finishedJobDeleted(s, job) {
       offerFinished(s, job, findQueueByFullName(s, job.buf, job.queueStart, job.queueEnd)!);
     },
+    revived: (s, row, _request, job, queue) => holdStoppedChild(s, row, job, queue),
     queueDestroyed: offerFinishedJobsOf,
   },
 });

@@ -2,6 +2,7 @@
 // takes the same hooks as a retried one, but keeps its state, its attempts, its times and its holds.
 
 import { putBytes, putRaw, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import type { UndeleteJobsRequest } from "@corvo/gen/corvo/v1/undelete_pb.js";
 import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
@@ -19,6 +20,7 @@ import {
   fullQueueName,
   liveJobRow,
   notLive,
+  recordState,
   visibleRecord,
 } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
@@ -41,13 +43,14 @@ import { revokeLease } from "../../lifecycle/leases.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
 import { batchOfJob } from "../batches/index.js";
 import { heldByBudget, overridesBudget, reservesFirst, scheduleReview } from "../budgets/holds.js";
-import { unmetDependencyIds } from "../dependencies/index.js";
+import { releaseDependents, unmetDependencyIds } from "../dependencies/index.js";
+import { isMissing } from "../dependencies/lookups.js";
 import { hasOutput } from "../output/entries.js";
-import { inSequence, returnToPosition } from "../sequences/members.js";
-import { usesSteps } from "../steps/tables.js";
-import { type Copy, idsToLookUp, isLimited, readCopy } from "./copies.js";
-import { holdFor, releasedJobs } from "./holds.js";
-import { rejoinWorkflow, restoreWorkflow } from "./workflows.js";
+import { inSequence, memberOf, returnToPosition } from "../sequences/members.js";
+import { findJournal, usesSteps } from "../steps/tables.js";
+import { type Copy, idsToLookUp, readCopy, restrictionsOf } from "./copies.js";
+import { holdFor, releasedJobs, withOutdatedHold } from "./holds.js";
+import { countReturnedChild, rejoinWorkflow, restoreWorkflow } from "./workflows.js";
 
 /** Has one row for a namespace, with the index of the latest entry that has brought jobs back to it. */
 export const latestUndelete = defineTable({ kind: 62, owner: "namespace", numbers: ["index"] });
@@ -99,7 +102,12 @@ function requestRefusal(s: State, copies: Copy[], knownIndex: number): Refusal |
     return refuse("OVERLOADED", "The server is still removing the jobs of a cleared queue. Try again shortly.", {
       retryAfterMs: 100,
     });
-  const isUnknown = (id: Uint8Array) => findJob(s, id, 0, id.length) === notLive && stateOfFinished(s) < 0;
+  const isUnknown = (id: Uint8Array): boolean => {
+    if (findJob(s, id, 0, id.length) !== notLive) return false;
+    // If the leader found no record, another undelete can have added one since, which then has a mark.
+    const hasNoRecord = s.command.fact(s.foundSeq)?.state === 0;
+    return (hasNoRecord ? recordState(s, s.foundSeq, undefined, JobState.completed, 0, 0) : stateOfFinished(s)) < 0;
+  };
   return copies.flatMap(idsToLookUp).some(isUnknown) ? staleLookup : memoryRefusal(s, namespace);
 }
 
@@ -123,8 +131,11 @@ function undeleteJob(s: State, copy: Copy, isOutdated: boolean): Outcome {
   s.hash.mix(Hashed.undeleted, seq, state);
   s.events.add(EventType.undeleted, seq, createdMs, queue, s.logTimeMs);
   if (isFinished(state)) {
-    markAsCurrent(s, seq, queue, state, s.archive.append(seq, copy.record, job.endedMs, queue, state, values));
+    const record = isOutdated && state !== JobState.completed ? withOutdatedHold(job) : copy.record;
+    markAsCurrent(s, seq, queue, state, s.archive.append(seq, record, job.endedMs, queue, state, values));
     s.endedNow!.set(seq, { state, createdMs, namespace: queue.namespace });
+    if (state === JobState.completed) releaseDependents(s, jobId);
+    countReturnedChild(s, job, queue);
     return { jobId, state: jobStateNames[state], notes: [] };
   }
   addUnfinished(s, copy, queue, isOutdated);
@@ -138,7 +149,7 @@ function obstacleOf(s: State, { job }: Copy): string | undefined {
   const { seq } = job;
   const owner = creationTimeOf(s, seq);
   if (owner === job.createdMs) return "The server still has the job.";
-  if (owner !== undefined || seq > s.lastSeq)
+  if (owner !== undefined || seq > s.lastSeq || job.fence > s.lastFence)
     return "The job is not from this server's history, so its ID cannot be used here. Export and import it instead.";
   // An erasure overwrites all values under such a job's sequence number.
   if (writtenOff(s).has(seq))
@@ -169,8 +180,9 @@ export function hasExpired(s: State, tenant: Tenant, name: string, state: number
 }
 
 /** Returns a job's request for the hooks. It has only the unmet dependencies, because the others may have expired since. */
-function requestOf({ job, unmetDependencies }: Copy): EnqueueRequestReader {
-  const stored = job.buf.subarray(job.requestStart, job.requestEnd);
+function requestOf({ job, unmetDependencies }: Copy, omitsKey = false): EnqueueRequestReader {
+  const whole = job.buf.subarray(job.requestStart, job.requestEnd);
+  const stored = omitsKey ? replaceField(whole, EnqueueRequestTag.uniqueKey, "") : whole;
   const request = new EnqueueRequestReader().read(stored);
   if (request.dependsOnCount === 0) return request;
   const { dependsOn, ignoreMissingDependencies } = EnqueueRequestTag;
@@ -192,7 +204,7 @@ function addUnfinished(s: State, copy: Copy, queue: Queue, isOutdated: boolean):
   // A job that may have completed must not die by expiring, which would send webhooks and callbacks.
   jobs.setExpireMs(row, isOutdated && copy.expireMs > 0 ? -copy.expireMs : copy.expireMs);
   jobs.setSuspicion(row, copy.suspicion);
-  s.hooks.revived.each(always, s, row, requestOf(copy), job, queue);
+  s.hooks.revived.each(always, s, row, requestOf(copy, isOutdated), job, queue);
   jobs.setFlag(row, job.jobFlags & (wasRunning || isOutdated ? copiedFlags : copiedFlags | overridesBudget));
   if (job.jobFlags & inStartedWorkflow) markStartedWorkflow(s, row);
   if (jobs.hasFlag(row, inSequence)) returnToPosition(s, row, copy.sequencePosition);
@@ -202,8 +214,11 @@ function addUnfinished(s: State, copy: Copy, queue: Queue, isOutdated: boolean):
 
   for (const hold of holdsOf(s, row)) rulesOf(s, hold).added?.(s, row, hold);
   if (jobs.hasFlag(row, heldByBudget)) scheduleReview(s);
-  if (copy.limitedQueue !== 0 && copy.limitedQueue !== queue.serial && !isLimited(s, queue))
+  if (copy.queueSerial !== queue.serial && (copy.queueRestrictions & ~restrictionsOf(s, queue)) !== 0)
     holdFor(s, row, "queueDeleted");
+  const mode = jobs.hasFlag(row, inSequence) && memberOf(s, row).mode;
+  if (mode === SequenceMode.REPLACE || mode === SequenceMode.CANCEL) holdFor(s, row, "superseded");
+  if (unmetDependencyIds(s, row).some((id) => isMissing(s, id))) holdFor(s, row, "missingDependency");
   if (wasRunning) revokeLease(s, row);
   if (isOutdated) {
     s.hooks.interrupted.each(jobs.flags(row), s, row);
@@ -220,8 +235,10 @@ function outcomeOf(s: State, row: number): Outcome {
     notes.push("The job's batch has completed without it, and will not run its callback again.");
   if (s.jobs.hasFlag(row, inSequence))
     notes.push("The job is back in its sequence, but comes after any jobs that have started in the meantime.");
-  if (unmetDependencyIds(s, row).some((id) => findJob(s, id, 0, id.length) < 0))
-    notes.push("The job depends on a job that has failed or no longer exists. Undelete or retry that job.");
+  if (findJournal(s, row)?.dormant && notes.length === 0)
+    notes.push(
+      "Some of the job's children have ended meanwhile. Those that were running or have failed will be held when it continues them.",
+    );
   if (s.jobs.expireMs(row) > 0 && s.jobs.expireMs(row) <= s.logTimeMs)
     notes.push("The job's expiry time has passed, so it dies at once. Retry it if it should still run.");
   return { jobId: s.jobId(row), state: jobStateNames[s.jobs.state(row)], notes };

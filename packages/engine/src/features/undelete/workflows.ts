@@ -6,16 +6,21 @@
 import type { CopiedColumns, JobCopy } from "@corvo/gen/corvo/internal/v1/job_copy_pb.js";
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { StepCarryOverSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { StepKind, StepRecordSchema, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
+import { Verb } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
+import { readDocument } from "../../core/document.js";
 import { perCommand } from "../../core/feature.js";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
-import { findJob, liveJobRow, notFound } from "../../core/resolve.js";
+import { findJob, liveJobRow, notFound, visibleJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { decode, encodeUtf8, numericKey, textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
+import type { Queue } from "../../core/tables/queues.js";
 import { withoutIntervention } from "../../lifecycle/ancestors.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
+import { holdLater } from "../../lifecycle/holds.js";
 import { resume, suspendedFlag } from "../../lifecycle/suspension.js";
 import { alignChildLater, isCancelledByParent } from "../steps/calls.js";
 import { allSteps, cancelIfWithoutSteps, findCancellation } from "../steps/cancellation.js";
@@ -39,7 +44,7 @@ import {
   stepTable,
 } from "../steps/tables.js";
 import { indexAwaitedSteps } from "../steps/waiting.js";
-import { findHold, holdFor, release } from "./holds.js";
+import { findHold, holdFor, release, undeleteHoldReasons } from "./holds.js";
 
 /** The columns that cannot be derived from the records. Copies have only their values, so add new names at the end. */
 const journalColumns = ["suspension", "needed", "hasUncheckedCost", "hadUndo"] as const;
@@ -119,8 +124,8 @@ function joinParent(s: State, row: number, job: ArchivedJobReader): void {
   if (run && call && canForgetDeletion(run, call)) awaitChildAgain(run, call);
   if (run && call?.isDormant) {
     call.childSeq = job.seq;
+    countReturnedChild(s, job, s.queueOfJob(row));
     endDormancy(run, call);
-    if (findHold(s, run.row, "missingChildren") && --run.journal.needed <= 0) release(s, run.row, "missingChildren");
   }
   if (run && call?.isOpen && !findHold(s, run.row, "orphaned")) adopt(run, call);
   else if (!isDetached) holdFor(s, row, "orphaned");
@@ -137,7 +142,7 @@ function joinChildren(run: Run): void {
     if (child === notFound) missing++;
     if (child >= 0) adopt(run, call);
     else if (!call.isDormant) journal.dormant++;
-    call.isDormant = child < 0;
+    call.isDormant = call.wasUndeleted = child < 0;
     // After a restore, another job can have the child's sequence number.
     if (child < 0 && liveJobRow(s, call.childSeq) !== -1) call.childSeq = 0;
   }
@@ -153,16 +158,38 @@ function adopt(run: Run, call: Step): void {
   const { s, row } = run;
   failLaterIfDeadlocked(run, call);
   if (findHold(s, row, "outdated") || findHold(s, row, "orphaned")) return;
-  const { childSeq, namespace } = call;
-  const child = liveJobRow(s, childSeq);
-  const adoptGrandchildren = (): void => {
-    const ofChild = liveJobRow(s, childSeq) === child ? findRun(s, child) : undefined;
-    for (const step of ofChild ? allSteps(ofChild) : [])
-      if (step.isOpen && step.kind === StepKind.CALL && !step.isDormant && liveJobRow(s, step.childSeq) !== -1)
-        adopt(ofChild!, step);
+  const child = liveJobRow(s, call.childSeq);
+  release(s, child, "orphaned");
+  if (call.isCancelling || (s.jobs.hasFlag(child, cancellingFlag) && isCancelledByParent(s, child)))
+    alignChildLater(run, call);
+}
+
+/** Lets the unfinished children of a job continue at the end of the command, because one of the job's holds has ended. */
+export function adoptChildrenLater(s: State, row: number): void {
+  const seq = s.jobs.seq(row);
+  const adoptAll = (): void => {
+    const run = liveJobRow(s, seq) === row ? findRun(s, row) : undefined;
+    for (const step of run ? allSteps(run) : [])
+      if (step.isOpen && !step.isDormant && visibleJobRow(s, s.tenant, step.childSeq) !== -1) adopt(run!, step);
   };
-  if (release(s, child, "orphaned")) defer(s, { namespace, run: adoptGrandchildren });
-  if (call.isCancelling || isCancelledByParent(s, child)) alignChildLater(run, call);
+  defer(s, { namespace: s.queueOfJob(row).namespace, run: adoptAll });
+}
+
+/** Ends the hold of a parent if this job, finished or not, is the last of its deleted children to come back. */
+export function countReturnedChild(s: State, job: ArchivedJobReader, queue: Queue): void {
+  const { run, call } = originOf(s, job, queue) ?? {};
+  if (run && call?.isDormant && findHold(s, run.row, "missingChildren") && --run.journal.needed <= 0)
+    release(s, run.row, "missingChildren");
+}
+
+/** Nobody has asked to retry a child that its undeleted parent continues, so it is held unless it was only waiting. */
+export function holdStoppedChild(s: State, row: number, job: ArchivedJobReader, queue: Queue): void {
+  const { run, call } = originOf(s, job, queue) ?? {};
+  if (!call?.wasUndeleted) return;
+  call.wasUndeleted = false;
+  const wasWaiting = job.state === JobState.cancelled && isCancelledByParent(s, row) && !readDocument(s, row).leaseLost;
+  if (s.command.verb === Verb.CONTINUE_CALL && !wasWaiting && !run!.journal.hasRollback)
+    holdLater(s, row, { kind: HoldKind.UNDELETED, reason: undeleteHoldReasons.stoppedChild });
 }
 
 /** What the handlers of jobs have acted on, by sequence number. One command can bring back hundreds of a job's children. */

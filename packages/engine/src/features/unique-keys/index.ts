@@ -156,7 +156,7 @@ function lockOfJob(s: State, row: number): number {
   return s.jobs.hasFlag(row, holdsKey) && !table.isFree(lock) && table.seq(lock) === s.jobs.seq(row) ? lock : -1;
 }
 
-function takeUniqueKey(s: State, row: number, queue: Queue, r: EnqueueRequestReader): void {
+export function takeUniqueKey(s: State, row: number, queue: Queue, r: EnqueueRequestReader): void {
   if (r.uniqueKeyEnd === r.uniqueKeyStart) return;
   const job = { seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) };
   s.jobs.setLock(row, locks.of(s).put(queue.serial, queue.namespace, uniqueKey(r), job));
@@ -175,7 +175,7 @@ function namespaceScope(namespace: number): number {
   return -1 - namespace;
 }
 
-function uniqueKey(r: EnqueueRequestReader): Uint8Array {
+export function uniqueKey(r: EnqueueRequestReader): Uint8Array {
   return r.buf.subarray(r.uniqueKeyStart, r.uniqueKeyEnd);
 }
 

@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/job_copy.proto.
  */
 export const file_corvo_internal_v1_job_copy: GenFile = /*@__PURE__*/
-  fileDesc("CiBjb3J2by9pbnRlcm5hbC92MS9qb2JfY29weS5wcm90bxIRY29ydm8uaW50ZXJuYWwudjEi3QIKB0pvYkNvcHkSDgoGcmVjb3JkGAEgASgMEg4KBnZhbHVlcxgCIAMoDBIYCgZkdWVfbXMYAyABKAFCCIq1GAQyAm1zEhsKCWV4cGlyZV9tcxgEIAEoAUIIirUYBDICbXMSEQoJc3VzcGljaW9uGAUgASgNEhoKEnVubWV0X2RlcGVuZGVuY2llcxgGIAMoDBIZChFzZXF1ZW5jZV9wb3NpdGlvbhgHIAEoARIVCg1saW1pdGVkX3F1ZXVlGAggASgBEjEKB2pvdXJuYWwYCSABKAsyIC5jb3J2by5pbnRlcm5hbC52MS5Db3BpZWRDb2x1bW5zEi8KBXN0ZXBzGAogAygLMiAuY29ydm8uaW50ZXJuYWwudjEuQ29waWVkQ29sdW1ucxI2CgxjYW5jZWxsYXRpb24YCyABKAsyIC5jb3J2by5pbnRlcm5hbC52MS5Db3BpZWRDb2x1bW5zIh8KDUNvcGllZENvbHVtbnMSDgoGdmFsdWVzGAEgAygBQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
+  fileDesc("CiBjb3J2by9pbnRlcm5hbC92MS9qb2JfY29weS5wcm90bxIRY29ydm8uaW50ZXJuYWwudjEi+AIKB0pvYkNvcHkSDgoGcmVjb3JkGAEgASgMEg4KBnZhbHVlcxgCIAMoDBIYCgZkdWVfbXMYAyABKAFCCIq1GAQyAm1zEhsKCWV4cGlyZV9tcxgEIAEoAUIIirUYBDICbXMSEQoJc3VzcGljaW9uGAUgASgNEhoKEnVubWV0X2RlcGVuZGVuY2llcxgGIAMoDBIZChFzZXF1ZW5jZV9wb3NpdGlvbhgHIAEoARIUCgxxdWV1ZV9zZXJpYWwYCCABKAESGgoScXVldWVfcmVzdHJpY3Rpb25zGAwgASgNEjEKB2pvdXJuYWwYCSABKAsyIC5jb3J2by5pbnRlcm5hbC52MS5Db3BpZWRDb2x1bW5zEi8KBXN0ZXBzGAogAygLMiAuY29ydm8uaW50ZXJuYWwudjEuQ29waWVkQ29sdW1ucxI2CgxjYW5jZWxsYXRpb24YCyABKAsyIC5jb3J2by5pbnRlcm5hbC52MS5Db3BpZWRDb2x1bW5zIh8KDUNvcGllZENvbHVtbnMSDgoGdmFsdWVzGAEgAygBQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
 
 /**
  * Everything that is needed to add a job again under its own ID.
@@ -64,18 +64,25 @@ export type JobCopy = Message<"corvo.internal.v1.JobCopy"> & {
   unmetDependencies: Uint8Array[];
 
   /**
-   * The job's position in its sequence, if it has one.
+   * The job's position in its sequence, or 0 if it had started there or has no sequence.
    *
    * @generated from field: double sequence_position = 7;
    */
   sequencePosition: number;
 
   /**
-   * The serial of the job's queue if that was paused or had a concurrency or rate limit, and otherwise 0.
+   * The serial of the job's queue.
    *
-   * @generated from field: double limited_queue = 8;
+   * @generated from field: double queue_serial = 8;
    */
-  limitedQueue: number;
+  queueSerial: number;
+
+  /**
+   * One bit each for that queue's pause, its concurrency limit and its rate limit.
+   *
+   * @generated from field: uint32 queue_restrictions = 12;
+   */
+  queueRestrictions: number;
 
   /**
    * The columns of the job's row in `journalTable`, if it has one.
