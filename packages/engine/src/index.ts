@@ -45,6 +45,7 @@ export { type MemberRecord, Standing } from "./features/cluster-nodes/index.js";
 export type { DocumentRecord } from "./features/documents/index.js";
 export type { ErrorGroupRecord } from "./features/error-groups/index.js";
 export type { LimitMetrics } from "./features/flow-control/limits.js";
+export { verbsThatStopFetches } from "./features/index.js";
 export type { FinalOutput, JobOutput } from "./features/output/read.js";
 export type { ScheduleAwaitingSlots, ScheduleRecord } from "./features/schedules/index.js";
 export { slotJitterMs } from "./features/schedules/schedule.js";

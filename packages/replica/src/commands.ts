@@ -1,5 +1,6 @@
 // A command, its reply, and the errors that the replica itself can return for it.
 
+import { verbsThatStopFetches } from "@corvo/engine";
 import { commandFlags, type Refusal, refuse } from "@corvo/protocol";
 
 /** A command for the replica: a verb and the public request in protobuf, already validated. */
@@ -74,7 +75,9 @@ export class Batch {
   readonly replies: (Reply | undefined)[] = [];
   /** The commands, for the fields that the log does not store. Their bodies are no longer valid. */
   readonly given: (Command | undefined)[] = [];
+  mayStopFetches = false;
   add(reply: Reply | undefined, command?: Command): void {
+    this.mayStopFetches ||= command !== undefined && verbsThatStopFetches.has(command.verb);
     this.replies.push(reply);
     this.given.push(command);
   }

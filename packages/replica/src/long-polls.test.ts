@@ -119,3 +119,11 @@ test("a fetch is not woken early if it would be rejected as overloaded", () => {
   enqueue();
   expect([commit(), got]).toEqual([[2, 1], { a: 2 }]);
 });
+
+test("no fetch joins an entry that may revoke its key", () => {
+  const { send, fetch, enqueue, commit } = leader();
+  fetch("revoked");
+  send(Verb.DELETE_API_KEY, EnqueueRequestSchema, {});
+  enqueue();
+  expect(commit()).toEqual([2, 1]);
+});

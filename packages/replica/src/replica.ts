@@ -61,6 +61,8 @@ export class Replica {
   private gatheringSinceMs = 0;
   private readonly inFlight: InFlight;
   readonly handingOver: HandOver;
+  /** The index of the latest proposed entry that has one of the `verbsThatStopFetches`. */
+  private stopsFetchesIndex = 0;
   private flushPlanned = false;
   private readonly leadership: Leadership;
   private stopping = false;
@@ -370,6 +372,8 @@ export class Replica {
   /** Lets waiting fetches join the entry that has their jobs, so that storing and leasing a job take a single sync. */
   private addWaitingFetches(): void {
     if (this.waiters.size === 0 || !this.gathering || !this.mayPropose() || !this.serving || this.closed) return;
+    // A fetch is authorized against the applied state, which lacks the revocations that are still on their way.
+    if (this.gathering.mayStopFetches || this.engine.appliedIndex < this.stopsFetchesIndex) return;
     // These fetches must not be rejected as overloaded, and one client may fill only half of the queue.
     this.longPolls.wakeEarly(this.entry.peek(), this.options.pendingMax / 2 - this.pending);
   }
@@ -392,6 +396,7 @@ export class Replica {
     const place = this.raft.propose(data);
     failpoint("propose-after");
     if (place) {
+      if (batch.mayStopFetches) this.stopsFetchesIndex = place.index;
       this.clock.step(stepMs);
       this.pauses.lastEntryMs = nowMs + stepMs;
       this.inFlight.push({ index: place.index, batch, term: place.term, sinceMs: this.gatheringSinceMs });

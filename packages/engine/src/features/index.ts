@@ -59,3 +59,8 @@ export const features = [
   quotes,
   undelete,
 ] as const;
+
+/** The commands after which a waiting fetch may have to be stopped, because its key is revoked or its worker is told to be quiet. */
+export const verbsThatStopFetches: ReadonlySet<number> = new Set(
+  [...access.commands, ...workerCommands.commands].map(({ verb }) => verb),
+);
