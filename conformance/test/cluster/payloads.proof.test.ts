@@ -208,6 +208,7 @@ test("every tenant gets its own payloads unchanged, with slow readers and from a
       tenants.push(new Tenant(`${name} ${seed}`, protocol, key));
     }
 
+    await settled(nodes); // The followers must know the new keys.
     const hasTime = startDeadline();
     let rounds = 0;
     do {

@@ -84,6 +84,7 @@ export class Comparison {
     const caveats = [
       absent.length > 0 && `without ${absent.map((peer) => products[peer].name).join(" and ")}`,
       shape.seconds !== planned.seconds && `turns of ${shape.seconds} s instead of ${planned.seconds} s`,
+      shape.runs < planned.runs && `${shape.runs} of ${planned.runs} rounds`,
       busyTurns > 0 && `the machine was busy before ${busyTurns} turns`,
     ];
     return rowsOf(shape, results, caveats.filter(Boolean).join("; ") || undefined);

@@ -82,6 +82,7 @@ async function measureCost(setup: Setup): Promise<Result> {
   const cycle = async ({ server, client }: (typeof sides)[number]) => {
     const response = await client.ask({ do: "cycle", concurrency: 100, handlerMs: 0, ms }, ms + 60_000);
     await uploaded(server);
+    await server.idle(); // Otherwise a base or the search index would take time from the other server's turn.
     return response;
   };
   for (const side of [...sides, ...sides]) await cycle(side);
@@ -104,6 +105,8 @@ async function measureCost(setup: Setup): Promise<Result> {
     const rate = Math.round((total.jobs * 1000) / total.ms);
     return { mainUs: us("main"), text: `${rate} jobs/s, main thread ${us("main")} µs, all threads ${us("all")} µs` };
   });
+  // A server whose backup does nothing reports no lag either.
+  await promisify(execFile)(process.execPath, [options.corvo, "verify", bucketUrl, ...setup.access]);
   return {
     value: round((100 * on.mainUs) / off.mainUs - 100),
     errors: 0,

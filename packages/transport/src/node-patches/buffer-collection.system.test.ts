@@ -13,7 +13,7 @@ function fullCollections(setUp: string): number {
     console.log(profiler.stop().statistics.filter(({ gcType }) => gcType === "MarkSweepCompact").length);`;
   // Without helper threads, the count does not depend on how busy the machine is.
   const args = ["--single-threaded-gc", "--no-incremental-marking-task", "--input-type=module", "--eval", program];
-  return Number(execFileSync(process.execPath, args, { encoding: "utf8", env: {} }));
+  return Number.parseInt(execFileSync(process.execPath, args, { encoding: "utf8", env: {} }), 10);
 }
 
 test("short-lived buffers cause full collections, unless they are collected early", () => {

@@ -4,9 +4,9 @@
 
 import { setFlagsFromString } from "node:v8";
 
-/** Changes two settings of V8 for the whole process. The first one alone does not help a busy server. */
+/** Changes two settings of V8 for the whole process. A busy server needs both. */
 export function collectBuffersEarly(): void {
-  // A minor collection runs after four times this many MiB of new buffers. The main thread's young generation keeps its
+  // A minor collection then runs after 32 MiB of new buffers, which is four times this value. The main thread's young generation keeps its
   // size, which V8 has fixed at startup.
   setFlagsFromString("--scavenger-max-new-space-capacity-mb=8");
   // New buffers also count as growth of the heap, for which V8 would choose a limit between 10 % and 300 %. The heap has
