@@ -268,7 +268,8 @@ export class View {
     const { reused, feed } = this;
     // A file is ahead of the engine until the node has learned that the last entries of its log are committed.
     if (reused !== undefined && reused.reached.index > this.options.engine.appliedIndex) return;
-    if (reused === undefined || reused.index >= this.options.restoredIndex) feed.begin();
+    if (reused === undefined) feed.begin();
+    else if (reused.index >= this.options.restoredIndex) feed.beginFrom(reused.archiveEnd);
     else {
       // The feed lacks the changes between the file and the snapshot.
       await this.deleteStale(reused.queues);

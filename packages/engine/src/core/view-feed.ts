@@ -202,6 +202,19 @@ export class ViewFeed {
   }
 
   /**
+   * Works like `begin`, for an index that already has the finished jobs before a place in the archive, as it does after a
+   * restart. Those are not written again, and the later ones are read from the archive.
+   */
+  beginFrom(archiveFrom?: ArchivePlace): void {
+    this.begin();
+    const one = this.interval!;
+    one.uncopied.push(...one.finished.splice(0));
+    const [first] = this.s.archive.segments.keys();
+    const isFromStart = archiveFrom === undefined || archiveFrom.segment < first;
+    one.scanFrom = first === undefined ? undefined : isFromStart ? { segment: first, offset: 0 } : archiveFrom;
+  }
+
+  /**
    * Starts an interval with the whole state, to fill a new search index. It replaces the current interval.
    *
    * Pass `archiveFrom` for an existing index that has all finished jobs before that place, but is older than the
@@ -209,15 +222,10 @@ export class ViewFeed {
    */
   beginAll(archiveFrom?: ArchivePlace): void {
     const { s } = this;
-    this.begin();
+    this.beginFrom(archiveFrom);
     const all = this.interval!;
     all.queues = [...s.queues.bySerial.values()];
     if (archiveFrom === undefined) Object.assign(all, { ops: [], uncopied: [], deleted: [] });
-    else all.uncopied.push(...all.finished);
-    all.finished = [];
-    const [first] = s.archive.segments.keys();
-    const isFromStart = archiveFrom === undefined || archiveFrom.segment < first;
-    all.scanFrom = first === undefined ? undefined : isFromStart ? { segment: first, offset: 0 } : archiveFrom;
     all.rows = new Int32Array(s.jobs.used);
     all.rowsCount = 0;
     this.bits.fill(0);
