@@ -41,6 +41,19 @@ export const oursRows: readonly Row[] = [
   },
   {
     method: "POST",
+    path: "/admin/missing-jobs",
+    cases: [{ what: "an unknown job", body: { jobs: [{ job_id: "job_0" }] }, status: 200 }],
+  },
+  {
+    method: "POST",
+    path: "/admin/undelete",
+    cases: [
+      { what: "no copies", body: {}, status: 200, answers: { handled: 0, jobs: [], known_index: 0 } },
+      { what: "a damaged copy", body: { copies: ["AAAAAQAAAAAKAA=="] }, status: 400, error: /is damaged/ },
+    ],
+  },
+  {
+    method: "POST",
     path: "/cluster/nodes/{name}/drain",
     cases: [{ what: "the only node", at: "/cluster/nodes/node-1/drain", status: 409, code: "WRONG_STATE" }],
   },
