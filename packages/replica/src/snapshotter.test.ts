@@ -22,6 +22,7 @@ function room(given: {
       return { next: () => chunks.pop(), release: () => {} };
     },
   };
+  const log = { bytes: 0 };
   const cuts: number[] = [];
   const entriesKept: (number | undefined)[] = [];
   const deletedThrough: number[] = [];
@@ -46,7 +47,7 @@ function room(given: {
         entriesKept.push(kept);
       },
     } as unknown as RaftNode,
-    log: { bytes: 0 } as LogStore,
+    log: log as LogStore,
     archive: { sync: async () => {} } as unknown as ArchiveStore,
     snapshots: { create, prune: async () => {} } as unknown as SnapshotStore,
     latest: undefined,
@@ -56,6 +57,7 @@ function room(given: {
   });
   const apply = async (entries: number, bytes = 100): Promise<void> => {
     for (let i = 0; i < entries; i++) {
+      log.bytes += bytes;
       snapshotter.entriesApplied(++engine.appliedIndex, bytes);
       await snapshotter.settled();
     }
@@ -132,6 +134,15 @@ test("a snapshot ends when it has no room, and can be cut at the same index afte
   isFull = false;
   await snapshotter.cut();
   expect(cuts).toEqual([2]);
+});
+
+test("only entries that the backup lacks count towards its limit of 1 GiB", async () => {
+  const { snapshotter, apply } = room({ thresholdEntries: 1000, logBytesMin: 0 });
+  snapshotter.backedUpIndex = 200;
+  await apply(295, 10 * 1024 ** 2);
+  expect(snapshotter.deletableIndex).toBe(200);
+  await apply(10, 10 * 1024 ** 2);
+  expect(snapshotter.deletableIndex).toBe(Infinity);
 });
 
 test("entries that the backup lacks outlast the older snapshot, and a few seconds of a full disk", async () => {

@@ -61,6 +61,8 @@ export class Snapshotter {
   private logBytesAtLast: number;
   private valueBytesAtLast = 0;
   private appended = 0;
+  /** The value of `appended` at some recent entries, from which the size of the log after `backedUpIndex` is estimated. */
+  private readonly marks: { index: number; bytes: number }[];
   /** The monotonic time after which a new snapshot is worth its cost, however small the log is. */
   private oldMs: number;
   private readonly cancelFirst: () => void;
@@ -71,18 +73,25 @@ export class Snapshotter {
     this.lastIndex = o.latest?.index ?? 1;
     this.logBytesAtLast = 0;
     this.appended = o.log.bytes;
+    this.marks = [{ index: o.engine.appliedIndex, bytes: this.appended }];
     this.oldMs = o.clock.monotonicMs() + oldAfterMs;
     this.cancelFirst = o.latest ? () => {} : o.clock.after(firstAfterMs, () => void (this.latest ?? this.cut()));
   }
 
   /** The last entry that may be deleted without an urgent reason. The continuous backup still needs the later ones. */
   get deletableIndex(): number {
-    return this.o.log.bytes > backupLogBytesMax ? Infinity : this.backedUpIndex;
+    const uploadedBytes = this.marks.findLast(({ index }) => index <= this.backedUpIndex)?.bytes ?? 0;
+    const waitingBytes = Math.min(this.o.log.bytes, this.appended - uploadedBytes);
+    return waitingBytes > backupLogBytesMax ? Infinity : this.backedUpIndex;
   }
 
   /** Call this after entries up to `index` were applied. It is cheap if there is nothing to do. */
   entriesApplied(index: number, bytes: number): void {
     this.appended += bytes;
+    if (this.appended - this.marks.at(-1)!.bytes >= backupLogBytesMax / marksMax) {
+      this.marks.push({ index, bytes: this.appended });
+      if (this.marks.length > marksMax) this.marks.shift();
+    }
     if (this.running || this.holds > 0 || !this.hasEnoughEntries(index) || !this.isWorthwhile()) return;
     void this.cut();
   }
@@ -257,8 +266,9 @@ const valueWeight = 1 / 4;
  * between the two snapshots has this size.
  */
 const followerBytesMin = 32 * 1024 * 1024;
-/** A larger log is no longer kept for the continuous backup, so that an outage of the bucket cannot fill the disk. */
+/** At most this much log waits for the continuous backup, so that an outage of the bucket cannot fill the disk. */
 const backupLogBytesMax = 1024 ** 3;
+const marksMax = 64;
 /** How long a node that is short of disk space keeps entries that the continuous backup has not uploaded. */
 const backupWaitMs = 5000;
 /** The first snapshot is cut after this time, however small the log is, because operators expect one. */
