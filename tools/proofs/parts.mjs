@@ -49,6 +49,7 @@ export const parts = {
       "real nodes under load lose all disks and are restored from SeaweedFS, and the bucket is down for ten minutes",
     files: /^conformance\/test\/cluster\/(continuous-backup|bucket-outage)\.proof\./,
     longOnly: true, // It measures the loss in real time.
+    secondsMin: 1500, // Its 50 rounds need about this long.
     workers: 1,
   },
   kills: {
