@@ -15,6 +15,8 @@ export class TestBucket implements ObjectStore {
   objects = new Map<string, Uint8Array>();
   /** Requests for matching paths fail. */
   failing: RegExp | undefined;
+  /** Writes to matching paths fail. */
+  full: RegExp | undefined;
   ignoresConditions = false;
   keys = [backupKey];
 
@@ -22,6 +24,7 @@ export class TestBucket implements ObjectStore {
   constructor(readonly clock = new ManualClock()) {}
 
   async put(path: string, bytes: Uint8Array, ifAbsent = false): Promise<boolean> {
+    if (this.full?.test(path)) throw new Error("the bucket is full");
     if ((await this.get(path)) && ifAbsent && !this.ignoresConditions) return false;
     this.objects.set(path, bytes);
     return true;

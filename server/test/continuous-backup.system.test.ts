@@ -1,5 +1,7 @@
 // What a server uploads, keeps and deletes, with a bucket in memory.
-import { beforeEach, expect, test } from "vitest";
+import { ManualClock, systemClock } from "@corvo/protocol";
+import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { TemporaryFailure } from "../src/backup/continuous/errors.js";
 import { resolveServerOptions } from "../src/index.js";
 import { addAndUpload, backupKey, backupStatus, dayMs, TestBucket } from "./backup-bucket.js";
 import { cleanUpFromHere } from "./clean-up.js";
@@ -92,6 +94,51 @@ test("retention keeps the whole period, and removes older bases, unfinished base
   expect(bucket.paths("timelines/")).toEqual(["timelines/000002"]);
   expect([bucket.paths("/bases/").length, bucket.paths("/parts/").length]).toEqual([3, 3]);
   expect((await bucket.restore({ atMs: server.clock.nowMs() - 2 * dayMs })).liveJobs).toBe(3);
+});
+
+test("a full bucket loses the parts of a failed base and its expired objects, also after a restart", async () => {
+  const bucket = new TestBucket();
+  await (await bucket.serve()).stop();
+  const first = await bucket.serve({ "restore-if-empty": "true" });
+  await first.advance(dayMs);
+  bucket.full = /bases\/./;
+  await first.advance(dayMs);
+  expect.soft(bucket.paths("/parts/")).toHaveLength(3);
+  await first.stop();
+  bucket.full = /./;
+  const server = await bucket.serve({}, { dir: first.dir });
+  await server.advance(7 * dayMs);
+  expect(bucket.paths("/parts/")).toHaveLength(1);
+  bucket.full = undefined;
+  await addAndUpload(server, 5);
+  expect((await bucket.restore()).liveJobs).toBe(5);
+});
+
+test("a base and a restore outlast a temporary failure", async () => {
+  const bucket = new TestBucket();
+  const get = bucket.get.bind(bucket);
+  let failures = 1;
+  bucket.get = (path) =>
+    /parts\/./.test(path) && failures-- > 0 ? Promise.reject(new TemporaryFailure("503")) : get(path);
+  for (const clock of [bucket.clock, systemClock]) {
+    const after = clock.after.bind(clock);
+    const spy = vi
+      .spyOn(clock, "after")
+      .mockImplementation((ms, run, ...rest) => (ms === 3000 ? systemClock.after(0, run) : after(ms, run, ...rest)));
+    onTestFinished(() => spy.mockRestore());
+  }
+  await addAndUpload(await bucket.serve());
+  failures = 3;
+  expect((await bucket.restore()).liveJobs).toBe(1);
+});
+
+test("a base from the future does not postpone the next one", async () => {
+  const bucket = new TestBucket();
+  bucket.clock.jump(365 * dayMs);
+  const { dir, stop } = await bucket.serve();
+  await stop();
+  await addAndUpload(await bucket.serve({}, { dir, clock: new ManualClock() }), 3);
+  expect(bucket.paths("/bases/")).toHaveLength(2);
 });
 
 test("a server writes a new base when its log has grown, and when someone has emptied the bucket", async () => {

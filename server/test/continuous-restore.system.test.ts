@@ -51,10 +51,10 @@ test("a moment within an object can be restored, before a queue was cleared and 
   await server.rest.post("queues/mail/clear");
   for (let i = 0; i < 6; i++) await server.advance(5000);
   expect(await bucket.restore({ atMs })).toMatchObject({ liveJobs: 2, finishedJobs: 1, timeMs: atMs, warnings: [] });
+  await server.stop();
   const latest = await bucket.restore();
   expect(latest).toMatchObject({ liveJobs: 0, finishedJobs: 0 });
   await expect(bucket.restore({ atMs: atMs + dayMs })).rejects.toThrow("it covers");
-  await server.stop();
   const restored = await bucket.serve({}, { dir: latest.dir });
   await addAndUpload(restored, 1, "y".repeat(2000));
   expect((await restored.rest.take("mail")).payload).toBe("y".repeat(2000));

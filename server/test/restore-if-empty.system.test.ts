@@ -2,6 +2,7 @@
 import { cpSync, readdirSync } from "node:fs";
 import { ManualClock } from "@corvo/protocol";
 import { beforeEach, expect, test } from "vitest";
+import { recoverCluster } from "../src/index.js";
 import { addAndUpload, backupStatus, dayMs, TestBucket } from "./backup-bucket.js";
 import { cleanUpFromHere, cleanUps } from "./clean-up.js";
 import { isInLog } from "./damage-archive.js";
@@ -64,6 +65,25 @@ test("a disk that was rolled back does not start, even once its log is as long a
   for (let i = 0; i < 2; i++) await server.advance(5000);
   const { json } = await server.rest.post("enqueue", { queue: "mail" });
   expect(json).toMatchObject({ reason: "READ_ONLY", error: expect.stringContaining("rolled back") });
+});
+
+test.each(["1", "2"])("a recovery or restore that is behind its source does not start: %s shards", async (shards) => {
+  const [bucket, flags] = [new TestBucket(), { "raft-shards": shards }];
+  const first = await bucket.serve(flags);
+  await first.stop();
+  const lagging = temporaryDirectory();
+  cpSync(first.dir, lagging, { recursive: true });
+  const second = await bucket.serve(flags, { dir: first.dir });
+  const [early, past] = [await bucket.restore(), await bucket.restore({ atMs: bucket.clock.nowMs() })];
+  await addAndUpload(second);
+  const crashed = bucket.copy();
+  await second.stop();
+  for (const dir of [lagging, first.dir]) await recoverCluster(dir);
+  for (const dir of [lagging, early.dir])
+    await expect(crashed.serve(flags, { dir }).then(() => {})).rejects.toThrow("a node that was behind");
+  expect(crashed.paths("timelines/")).toHaveLength(1);
+  for (const { dir } of [first, past])
+    expect(await backupStatus(await bucket.copy().serve(flags, { dir }))).toMatchObject({ timeline: 2 });
 });
 
 test("a directory whose timeline has expired does not become the newest timeline", async () => {

@@ -20,6 +20,7 @@ import { directoryOfShard, noteShards, shardsOf } from "../config/shard-director
 import { compileCore } from "../shards/replica.js";
 import { nodeRandom } from "../util/random.js";
 import { serverVersion } from "../util/version.js";
+import { noteSource } from "./continuous/source.js";
 import { applyPendingRestore, previousData, RestoreRejected, staging, writeSynced } from "./restore.js";
 import { openFresh, together } from "./restore-parts.js";
 
@@ -130,6 +131,7 @@ async function copyStates(
       copies.push(await restoreBackup({ ...contentOf(stores, engines[shard]), place }, open, fenceFloor));
     }
     if (dirs.length > 1) await noteShards(target, dirs.length);
+    await noteSource(target, copies);
     const ends = opened.map(({ log }) => log.found);
     const term = Math.max(...ends.map(({ lastTerm }) => lastTerm));
     return { ...together(copies), term, index: ends.reduce((sum, { lastIndex }) => sum + lastIndex, 0) };

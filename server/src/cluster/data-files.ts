@@ -1,7 +1,7 @@
 // Tells the server's own files from anything else in its data directory.
 
 const own =
-  /^(identity|hard-state|log|log-level|snapshots|view|shards\.json|shard-\d+|cluster\.json)(\.(copy|tmp|damaged))*$/;
+  /^(identity|hard-state|log|log-level|snapshots|view|shards\.json|source\.json|shard-\d+|cluster\.json)(\.(copy|tmp|damaged))*$/;
 
 /**
  * Reports whether the server stores data under this name. Only such files may be moved or deleted, because the

@@ -8,7 +8,10 @@ export interface ListedObject {
 
 /** Stores objects under paths such as `a/b/c`. Every method rejects if the store cannot be reached or does not exist. */
 export interface ObjectStore {
-  /** Writes an object atomically and durably. With `ifAbsent`, it resolves to false instead of replacing an object. */
+  /**
+   * Writes an object atomically and durably. With `ifAbsent`, it resolves to false instead of replacing an object. A store that
+   * cannot do that ignores `ifAbsent`, which `Bucket.hasConditionalWrites` detects.
+   */
   put(path: string, bytes: Uint8Array, ifAbsent?: boolean): Promise<boolean>;
   /** Resolves to undefined only if the store confirms that it has no such object. */
   get(path: string): Promise<Uint8Array | undefined>;

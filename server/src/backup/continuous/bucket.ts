@@ -1,21 +1,28 @@
 // Reads and writes the encrypted objects of a backup, in S3 or in a folder.
 import { setMaxListeners } from "node:events";
-import type { Clock } from "@corvo/protocol";
+import { type Clock, sleepOrAbort } from "@corvo/protocol";
 import { type BucketOptions, folderOf } from "../../config/backup-flags.js";
 import type { ListedObject, ObjectStore } from "../../util/object-store.js";
 import { decrypt, encrypt } from "./encryption.js";
-import { BackupError, ObjectDamaged } from "./errors.js";
+import { BackupError, ObjectDamaged, TemporaryFailure } from "./errors.js";
 import { FolderStore } from "./folder-store.js";
 import { S3Store } from "./s3-store.js";
 import { UploadThread } from "./upload-thread.js";
 
 const deletesAtOnce = 8;
+const patienceMs = 60_000;
+const retryPauseMs = 3000;
 /** A smaller object costs the main thread only a few milliseconds. */
 const threadBytesMin = 256 * 1024;
 
 /** All methods reject with a `BackupError`. */
 export class Bucket {
   readonly url: string;
+  /**
+   * Whether requests are retried for a minute after a temporary failure. That suits a restore or a base, which would have to
+   * start over. Other requests fail quickly, so that an outage is reported.
+   */
+  isPatient = false;
   private readonly store: ObjectStore;
   /** A folder has none, because it must run one operation at a time. */
   private readonly thread: UploadThread | undefined;
@@ -26,7 +33,7 @@ export class Bucket {
 
   constructor(
     private readonly options: BucketOptions,
-    clock: Clock,
+    private readonly clock: Clock,
   ) {
     this.url = options.url;
     const folder = folderOf(options.url);
@@ -40,22 +47,27 @@ export class Bucket {
   }
 
   /** See `ObjectStore.put`. */
-  async put(path: string, content: Uint8Array, ifAbsent = false): Promise<boolean> {
+  async put(
+    path: string,
+    content: Uint8Array,
+    { ifAbsent = false, isPatient = this.isPatient } = {},
+  ): Promise<boolean> {
     const encrypted = this.encrypting.then(() => encrypt(this.options.keys[0], path, content));
     this.encrypting = Promise.allSettled([encrypted]).then(() => {});
     const object = await encrypted;
-    return this.request(() => this.store.put(path, object, ifAbsent));
+    return this.request(() => this.store.put(path, object, ifAbsent), isPatient);
   }
 
   /** Writes an object that may be large. This takes over the whole buffer of `content`, so do not use it afterwards. */
-  async putLarge(path: string, content: Uint8Array): Promise<void> {
+  async putLarge(path: string, content: Uint8Array, { isPatient = false } = {}): Promise<void> {
     const { thread } = this;
-    if (thread && content.length >= threadBytesMin) await this.request(async () => thread.put(path, content));
-    else await this.put(path, content);
+    if (thread && content.length >= threadBytesMin)
+      await this.request(async () => thread.put(path, content, isPatient));
+    else await this.put(path, content, { isPatient });
   }
 
   putJson(path: string, value: object, ifAbsent = false): Promise<boolean> {
-    return this.put(path, Buffer.from(JSON.stringify(value)), ifAbsent);
+    return this.put(path, Buffer.from(JSON.stringify(value)), { ifAbsent });
   }
 
   /** Rejects with `ObjectDamaged` if the object is missing or has been changed. */
@@ -80,6 +92,11 @@ export class Bucket {
       const objects: ListedObject[] = [];
       for await (const object of this.store.list(folder, after)) {
         if (this.closing.signal.aborted || (before !== undefined && object.name >= before)) break;
+        if (object.name < (objects.at(-1)?.name ?? ""))
+          throw new BackupError(
+            `${this.url} does not list its objects in the order of their names`,
+            "use a bucket that does, such as a general purpose bucket in Amazon S3",
+          );
         objects.push(object);
       }
       return objects;
@@ -103,14 +120,27 @@ export class Bucket {
     this.thread?.close();
   }
 
-  private request<T>(run: () => Promise<T>): Promise<T> {
+  private async retry<T>(run: () => Promise<T>): Promise<T> {
+    let endMs: number | undefined;
+    for (;;) {
+      try {
+        return await run();
+      } catch (cause) {
+        endMs ??= this.clock.monotonicMs() + patienceMs;
+        if (!(cause instanceof TemporaryFailure) || this.clock.monotonicMs() >= endMs) throw cause;
+      }
+      await sleepOrAbort(this.clock, retryPauseMs, this.closing.signal);
+    }
+  }
+
+  private request<T>(run: () => Promise<T>, isPatient = this.isPatient): Promise<T> {
     const { signal } = this.closing;
     return new Promise((resolve, reject) => {
       const fail = (why: string): void => reject(new BackupError(`cannot access ${this.url}: ${why}`, this.hint));
       const abort = (): void => fail("it did not respond in time");
       if (signal.aborted) return abort();
       signal.addEventListener("abort", abort);
-      void run()
+      void (isPatient ? this.retry(run) : run())
         .then(resolve, (cause: Error) => (cause instanceof BackupError ? reject(cause) : fail(cause.message)))
         .finally(() => signal.removeEventListener("abort", abort));
     });

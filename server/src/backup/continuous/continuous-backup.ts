@@ -10,6 +10,7 @@ import { durationText } from "../../util/times.js";
 import { Bucket } from "./bucket.js";
 import { BackupError, HistoryDiffers } from "./errors.js";
 import { pruneEarlier } from "./retention.js";
+import { assertContinuesSource } from "./source.js";
 import { Task } from "./task.js";
 import {
   type Claim,
@@ -143,9 +144,11 @@ export class ContinuousBackup implements BackgroundWork {
     }
     for (const uploader of this.uploaders) uploader.poll();
     const [first] = this.uploaders;
+    // Retention also runs while uploads fail, because the bucket may be full.
+    const isReadable = this.claiming.error === undefined && differs === undefined;
     for (const task of [this.watching, this.upkeep]) {
       if (!first.leads) task.error = undefined;
-      else if (first.log.error === undefined) task.poll();
+      else if (first.log.error === undefined || (task === this.upkeep && isReadable)) task.poll();
     }
   }
 
@@ -189,17 +192,19 @@ export class ContinuousBackup implements BackgroundWork {
     let claim: Claim | undefined;
     while (claim === undefined) {
       const known = await readTimelines(bucket);
-      claim =
-        known.find((one) => one.claim.clusterId === clusterId)?.claim ??
-        (await claimNext(bucket, known, {
-          clusterId,
-          shards: shards.length,
-          createdMs: clock.nowMs(),
-          isTakeover: false,
-          isStarting: this.isStarting,
-        }));
+      claim = known.find((one) => one.claim.clusterId === clusterId)?.claim;
+      if (claim !== undefined) break;
+      await assertContinuesSource(this.node.options.dataDir, known);
+      claim = await claimNext(bucket, known, {
+        clusterId,
+        shards: shards.length,
+        createdMs: clock.nowMs(),
+        isTakeover: false,
+        isStarting: this.isStarting,
+      });
     }
-    if (!(await bucket.hasConditionalWrites()))
+    // A full bucket fails this test, and retention needs the claim to make room.
+    if (!(await bucket.hasConditionalWrites().catch(() => true)))
       log.warn("the backup's bucket ignores conditional writes, so --restore-if-empty cannot restore from it");
     log.info("continuous backup is on", { url: bucket.url, timeline: claim.number });
     return claim;
@@ -241,10 +246,10 @@ export class ContinuousBackup implements BackgroundWork {
   }
 
   private async pruneTimelines(): Promise<void> {
-    // The claim never expires, so it is encrypted again in case the key has been rotated.
-    const claim = await this.currentClaim();
-    await this.bucket.putJson(claimPath(claim.number), claim);
     const { all, own } = await this.readOwn();
     if (own !== undefined) await pruneEarlier(own, all, this.node.clock.nowMs(), this.options.retentionMs);
+    // The claim never expires, so it is encrypted again in case the key has been rotated.
+    const claim = await this.currentClaim();
+    if (this.uploaders[0].log.error === undefined) await this.bucket.putJson(claimPath(claim.number), claim);
   }
 }

@@ -21,13 +21,16 @@ export class ObjectDamaged extends BackupError {
 
 /** The bucket has log entries of this cluster that this node does not have, or a later timeline has replaced this cluster's. */
 export class HistoryDiffers extends BackupError {
-  constructor(number: number, kind: "log entry" | "timeline" = "log entry") {
+  constructor(number: number, kind: "log entry" | "timeline" = "log entry", how = "rolled back or copied") {
     super(
-      `the backup has changes that this data directory lacks (${kind} ${number}), so the directory was rolled back or copied`,
+      `the backup has changes that this data directory lacks (${kind} ${number}), so the directory was ${how}`,
       "restore the backup into an empty data directory; to continue with this directory instead, give --backup-url a new prefix",
     );
   }
 }
+
+/** A store's request has failed for a reason that may pass, such as the status 503 or a lost connection. */
+export class TemporaryFailure extends Error {}
 
 /** Use this with `catch` to treat a damaged object as absent. */
 export function ignoreDamage(cause: unknown): undefined {

@@ -13,6 +13,13 @@ const hangs = "the folder has not responded for two minutes";
 
 const hasCode = (cause: unknown, code: string): boolean => (cause as NodeJS.ErrnoException).code === code;
 
+/** A file system without hard links replaces the file, like a bucket that ignores conditional writes. */
+const linkIfSupported = (from: string, to: string): Promise<void> =>
+  link(from, to).catch((cause) => {
+    if (!["EPERM", "ENOTSUP", "ENOSYS", "EMLINK"].some((code) => hasCode(cause, code))) throw cause;
+    return rename(from, to);
+  });
+
 export class FolderStore implements ObjectStore {
   private last: Promise<unknown> = Promise.resolve();
   private isBusy = false;
@@ -30,7 +37,7 @@ export class FolderStore implements ObjectStore {
       const temporary = `${file}.${randomUUID()}.tmp`;
       try {
         await writeFile(temporary, bytes, { flush: true });
-        await (ifAbsent ? link : rename)(temporary, file);
+        await (ifAbsent ? linkIfSupported : rename)(temporary, file);
       } catch (cause) {
         if (ifAbsent && hasCode(cause, "EEXIST")) return false;
         throw cause;

@@ -9,6 +9,7 @@ import type { RestoreWarnings } from "../restore-warnings.js";
 import type { Bucket } from "./bucket.js";
 import { BackupError, ObjectDamaged } from "./errors.js";
 import { ShardRestore } from "./restore-shard.js";
+import { noteSource } from "./source.js";
 import { hasBases, noBackup, overlap, periodsOf, type Timeline } from "./timelines.js";
 
 export interface TimelineRestore {
@@ -87,6 +88,7 @@ export async function restoreTimeline(
 ): Promise<RestoredTimeline> {
   const { atMs = Infinity, logBackend = "segments", warnings } = request;
   const { number, shards } = timeline.claim;
+  timeline.shards[0].bucket.isPatient = true;
   const clusterId = randomBytes(16).toString("hex");
   const holdings: Holdings[] = [];
   const restored: RestoredBackup[] = [];
@@ -123,6 +125,7 @@ export async function restoreTimeline(
     timeMs = Math.min(timeMs, restore.timeMs);
   }
   if (shards > 1) await noteShards(root, shards);
+  if (request.atMs === undefined) await noteSource(root, restored);
   return { ...together(restored), timeline: number, shards, timeMs, clusterId, damagedObjects };
 }
 

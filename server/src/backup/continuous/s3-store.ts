@@ -4,6 +4,7 @@ import { subtle } from "node:crypto";
 import { type Clock, sleepOrAbort } from "@corvo/protocol";
 import type { BucketOptions } from "../../config/backup-flags.js";
 import { type ListedObject, type ObjectStore, objectBytesLimit } from "../../util/object-store.js";
+import { TemporaryFailure } from "./errors.js";
 import { withTimeLimit } from "./time-limit.js";
 
 const attemptsMax = 3;
@@ -34,7 +35,7 @@ async function loadLibraries() {
   const { defaultProvider } = await import("@aws-sdk/credential-provider-node");
   const { XMLParser } = await import("fast-xml-parser");
   const xml = new XMLParser({ parseTagValue: false, isArray: (tag) => tag === "Contents" });
-  return { AwsV4Signer, credentials: defaultProvider(), xml };
+  return { AwsV4Signer, credentials: defaultProvider({ ignoreCache: true }), xml };
 }
 
 export class S3Store implements ObjectStore {
@@ -104,21 +105,26 @@ export class S3Store implements ObjectStore {
 
   /** Resolves to the response's body, or to undefined if it has the error code `expected`. Retries temporary failures. */
   private async send(request: S3Request, expected?: string): Promise<Buffer | undefined> {
-    const { xml } = await this.libraries;
     for (let attempt = 1; ; attempt++) {
       const isLast = attempt === attemptsMax;
       const response = await this.sendOnce(request).catch((error: Error) => {
-        if (isLast) throw error.cause instanceof Error && error.cause.message ? error.cause : error;
+        if (isLast) throw new TemporaryFailure((error.cause instanceof Error && error.cause.message) || error.message);
       });
       if (response) {
         const { status, body } = response;
         if (status < 300) return body;
-        if (isLast || (status < 500 && ![408, 409, 429].includes(status))) {
-          // The rest of an error's body can quote the request's credentials.
-          const code: string = xml.parse(String(body)).Error?.Code ?? "";
-          if (code === expected) return undefined;
-          throw new Error(`${request.method} failed with status ${status} ${code}`.trim());
-        }
+        const { "if-none-match": condition, ...headers } = request.headers ?? {};
+        if (status === 501 && condition) return this.send({ ...request, headers });
+        // The rest of an error's body can quote the request's credentials, and a proxy's error page need not be XML.
+        const code = /<Code>([\w.]+)<\/Code>/.exec(String(body))?.[1] ?? "";
+        if (code === expected) return undefined;
+        const isDenied = status === 403 || code === "ExpiredToken";
+        if (isDenied) this.loaded = undefined; // The credentials may have been replaced.
+        const isTemporary = status >= 500 || [408, 409, 429].includes(status) || code === "RequestTimeout";
+        if (isLast || !(isTemporary || (isDenied && attempt === 1)))
+          throw new (isTemporary ? TemporaryFailure : Error)(
+            `${request.method} failed with status ${status} ${code}`.trim(),
+          );
       }
       await sleepOrAbort(this.clock, 100 * attempt ** 2, this.signal);
     }

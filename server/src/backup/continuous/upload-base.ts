@@ -1,5 +1,5 @@
 // Uploads a base: one shard's backup file, cut into objects. A shard reclaims no disk space meanwhile, so the first part that
-// cannot be uploaded ends the attempt.
+// cannot be uploaded for a minute ends the attempt.
 import { randomBytes } from "node:crypto";
 import { openBackup } from "@corvo/storage";
 import type { Shard } from "../../shards/shard.js";
@@ -16,6 +16,7 @@ export async function uploadBase(
   const startMs = nowMs();
   const base: Base = { id: `${startMs}.${randomBytes(4).toString("hex")}`, index: 0, timeMs: 0, parts: 0, damaged: 0 };
   const backup = shard.beginBackup({ nowMs: startMs, serverVersion }, () => base.damaged++);
+  let isComplete = false;
   try {
     let piece = await backup.next();
     // The base has the time at which its snapshot began, because it lacks what was applied while that was written.
@@ -31,13 +32,21 @@ export async function uploadBase(
       }
       const part = buffer.subarray(0, length);
       if (base.parts === 0) base.index = await indexOf(part);
-      await bucket.putLarge(history.partPath(base.id, base.parts++), part);
+      await bucket.putLarge(history.partPath(base.id, base.parts++), part, { isPatient: true });
     }
+    await bucket.put(history.manifestPath(base), Buffer.from(JSON.stringify({ serverVersion })), { isPatient: true });
+    isComplete = true;
   } finally {
     await backup.close();
+    if (!isComplete) await discard(history, base).catch(() => {}); // Retention deletes what is left after a day.
   }
-  await bucket.putJson(history.manifestPath(base), { serverVersion });
   return { base, omitsRepairable: backup.omitsRepairable() };
+}
+
+/** Frees the space of a failed attempt. Its manifest can exist if only the response was lost. */
+async function discard(history: ShardHistory, base: Base): Promise<void> {
+  await history.bucket.delete([history.manifestPath(base)]);
+  await history.bucket.delete(history.partPaths(base));
 }
 
 async function indexOf(firstPart: Uint8Array): Promise<number> {

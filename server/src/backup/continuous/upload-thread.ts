@@ -12,6 +12,7 @@ export interface UploadRequest {
   id: number;
   path: string;
   content: Uint8Array;
+  isPatient: boolean;
 }
 
 export interface UploadResponse {
@@ -27,8 +28,8 @@ export class UploadThread {
   constructor(private readonly options: BucketOptions) {}
 
   /** Moves the buffer of `content` to the thread. If the thread crashes, its uploads fail, and the next one starts it again. */
-  put(path: string, content: Uint8Array): Promise<void> {
-    const request: UploadRequest = { id: this.nextId++, path, content };
+  put(path: string, content: Uint8Array, isPatient: boolean): Promise<void> {
+    const request: UploadRequest = { id: this.nextId++, path, content, isPatient };
     this.worker ??= this.start();
     this.worker.postMessage(request, [content.buffer as ArrayBuffer]);
     const upload = new Promise<void>((resolve, reject) => this.running.set(request.id, { resolve, reject }));

@@ -7,10 +7,10 @@ import type { UploadRequest, UploadResponse } from "./upload-thread.js";
 
 const bucket = new Bucket(workerData, systemClock);
 
-parentPort!.on("message", async ({ id, path, content }: UploadRequest) => {
+parentPort!.on("message", async ({ id, path, content, isPatient }: UploadRequest) => {
   const response: UploadResponse = { id };
   try {
-    await bucket.put(path, content);
+    await bucket.put(path, content, { isPatient });
   } catch (cause) {
     if (!(cause instanceof BackupError)) throw cause;
     response.failure = { message: cause.message, hint: cause.hint };

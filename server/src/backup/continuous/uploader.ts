@@ -50,6 +50,9 @@ export interface UploaderDeps {
   onBase(): Promise<void>;
 }
 
+/** A base whose time is further in the future was written with a wrong clock, so its age is unknown. */
+const clockSkewMsMax = 60_000;
+
 export const upkeepPauses = { afterSuccessMs: 3_600_000, afterFailureMsMax: 600_000 };
 
 export class Uploader {
@@ -156,6 +159,8 @@ export class Uploader {
   private async lead(): Promise<void> {
     const { shard, options } = this.deps;
     const position = await this.locate();
+    // Retention comes first, because a full bucket fails every upload. It would delete the parts of a very slow base, though.
+    if (!this.needsBase || this.base.running === undefined) this.upkeep.poll();
     const { isStatusDue } = this;
     // After a snapshot, an erasure may be waiting to delete the log.
     const mayPostpone = !isStatusDue && (shard.snapshotter.latest?.index ?? 0) <= position.uploaded.index;
@@ -163,9 +168,9 @@ export class Uploader {
     if (isStatusDue) await this.writeStatus(position);
     const { base, logBytes } = position;
     const isLong = logBytes > Math.max(options.baseLogBytesMin, (base?.parts ?? 0) * options.objectBytes);
-    if (this.needsBase || isLong || this.nowMs() - (base?.timeMs ?? 0) >= dayMs) this.base.poll();
+    const ageMs = this.nowMs() - (base?.timeMs ?? 0);
+    if (this.needsBase || isLong || ageMs >= dayMs || ageMs < -clockSkewMsMax) this.base.poll();
     else this.base.error = undefined;
-    if (!this.needsBase) this.upkeep.poll();
   }
 
   /** Finds out where the bucket's history ends. Throws `HistoryDiffers` if this node's log does not continue it. */
@@ -341,9 +346,11 @@ export class Uploader {
     const { position } = this;
     if (position === undefined) return;
     const { history, restorable } = position;
-    const base = (await completeBases(history)).at(-1);
-    if (base === undefined || endOfLog(base, await history.log(base.index)).index < restorable.index)
-      this.requireBase(position, "objects have been deleted from the bucket");
+    if (!this.needsBase) {
+      const base = (await completeBases(history)).at(-1);
+      if (base === undefined || endOfLog(base, await history.log(base.index)).index < restorable.index)
+        this.requireBase(position, "objects have been deleted from the bucket");
+    }
     await pruneShard(history, this.nowMs(), this.deps.options.retentionMs);
   }
 }
