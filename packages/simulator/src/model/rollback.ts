@@ -83,6 +83,11 @@ export function callsThatMayRollBack(state: State, job: Job, orChildren = true):
   });
 }
 
+export function mayLeaveUndos(state: State, job: Job): boolean {
+  const children = callsThatMayRollBack(state, job).map(({ childJobId }) => state.jobs.get(childJobId)!);
+  return children.some((child) => child.hadUndo || mayLeaveUndos(state, child));
+}
+
 export function markBlocking(job: Job, call: Step): void {
   Object.assign(call, { blocksRollback: true, version: ++job.stepsVersion });
   if (!isOpen(call)) Object.assign(call, { childUndoUnfinished: true, childCheckedVersion: call.version });

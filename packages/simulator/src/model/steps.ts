@@ -31,6 +31,7 @@ import {
   isUndo,
   isWithdrawn,
   markBlocking,
+  mayLeaveUndos,
   requireUndo,
   rollbackOf,
 } from "./rollback.js";
@@ -203,7 +204,7 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
   const [caller, call] = originOf(state, child) ?? [];
   if (caller && call && hasSkippedUndos && (isOpen(call) || isWithdrawn(call)) && !call.detached)
     markBlocking(caller, call);
-  const leavesUndos = outcome === "succeeded" && callsThatMayRollBack(state, child, false).length > 0;
+  const leavesUndos = outcome === "succeeded" && mayLeaveUndos(state, child);
   if (call && (isOpen(call) || isWithdrawn(call)))
     call.childHasUndos ||= (childHasUndos || leavesUndos) && !call.detached;
   const errorReason = { failed: "CHILD_DEAD", cancelled: "CHILD_CANCELLED", deleted: "CHILD_DELETED" }[

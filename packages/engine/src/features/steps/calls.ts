@@ -33,7 +33,7 @@ import { failIfDeadlocked } from "./deadlocks.js";
 import { finishStep } from "./finish.js";
 import { stopListening } from "./listeners.js";
 import { addStep, changeStep, countedSize, findStep, hasRoom, hasUndo, readStep, workOfRow } from "./records.js";
-import { callsThatMayRollBack, markBlocking, requireUndo } from "./rollback.js";
+import { markBlocking, mayLeaveUndos, requireUndo } from "./rollback.js";
 import { hasUndosLeft, isRollbackUnfinished } from "./rollback-records.js";
 import { isWithdrawn } from "./selection.js";
 import { findJournal, findRun, orphanTable, type Run, type Step, stepsOf, stepTable, usesSteps } from "./tables.js";
@@ -143,7 +143,7 @@ export function reportToParent(
   });
   // A grandchild that outlives the job can still complete, and then has no parent to tell.
   const own = state === JobState.completed ? findRun(s, row) : undefined;
-  const leavesUndos = own !== undefined && callsThatMayRollBack(own, false).length > 0;
+  const leavesUndos = own !== undefined && mayLeaveUndos(own);
   call.childHasUndos ||= (childHasUndos || leavesUndos) && !readStep(call).detached;
   if (!call.isOpen) return;
   const { serial } = call;

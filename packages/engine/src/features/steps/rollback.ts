@@ -68,7 +68,7 @@ function isBetweenUndoAndChild(run: Run): boolean {
 }
 
 /** Returns the calls whose unfinished children have undos. With `orChildren`, it is enough to have children that may have some. */
-export function callsThatMayRollBack(run: Run, orChildren = true): Step[] {
+function callsThatMayRollBack(run: Run, orChildren = true): Step[] {
   const { s, row } = run;
   return allSteps(run).filter((step) => {
     if (!mayHaveUnfinishedChild(step)) return false;
@@ -81,6 +81,20 @@ export function callsThatMayRollBack(run: Run, orChildren = true): Step[] {
     const child = known < 0 ? undefined : findRun(s, known);
     return child !== undefined && (child.journal.hadUndo || (orChildren && allSteps(child).some(endsWithChild)));
   });
+}
+
+/** Reports whether one of a job's unfinished descendants has an undo. */
+export function mayLeaveUndos(run: Run): boolean {
+  const runs = [run];
+  for (const one of runs)
+    for (const call of stepsOf(run.s, one.journal).filter(mayHaveUnfinishedChild)) {
+      const { buf, childJobIdStart, childJobIdEnd } = readStep(call);
+      const row = findJob(run.s, buf, childJobIdStart, childJobIdEnd, tenantOfJob(run.s, run.row));
+      const child = row < 0 ? undefined : findRun(run.s, row);
+      if (child?.journal.hadUndo) return true;
+      if (child !== undefined) runs.push(child);
+    }
+  return false;
 }
 
 /** Call this when a job ends without completing. An ancestor's rollback must not pass the children that it has not waited for. */
