@@ -134,6 +134,7 @@ export class Undelete {
     signal.addEventListener("abort", () => bucket.close());
     try {
       const { shards, claim } = await this.findTimeline(bucket);
+      bucket.isPatient = true;
       for (const [shard, history] of shards.entries()) {
         const restore = new ShardRestore({
           history,

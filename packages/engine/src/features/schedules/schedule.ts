@@ -17,7 +17,7 @@ import { perEngine } from "../../core/feature.js";
 import { findQueue, isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
-import { decode, encodeUtf8, replaceField } from "../../core/tables/bytes.js";
+import { decode, encodeUtf8, replaceField, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { hashNumber } from "../../core/tables/hash-index.js";
 import { tenantOf } from "../../core/tenant.js";
@@ -270,4 +270,14 @@ export function clockSetBack(s: State, schedule: ScheduleRow): void {
     askForSlots(s, schedule, false);
   }
   planNextRun(s, schedule, parseContent(schedule.bytes));
+}
+
+/** Reports whether a job belongs to a schedule that forbids overlaps, and that has added a later job. */
+export function isSupersededRun(s: State, row: number): boolean {
+  const { buf, scheduleIdStart, scheduleIdEnd } = s.readRequest(row, new EnqueueRequestReader());
+  const id = textOf(buf, scheduleIdStart, scheduleIdEnd);
+  // A schedule's ID ends with its serial.
+  const schedule = id === "" ? undefined : scheduleTable.bySerial(s, Number.parseInt(id.slice(-10), 16) || 0);
+  if (schedule === undefined || scheduleId(schedule) !== id || schedule.lastSeq === s.jobs.seq(row)) return false;
+  return parseContent(schedule.bytes).overlap !== OverlapPolicy.ALLOW;
 }

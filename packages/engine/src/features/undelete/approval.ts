@@ -10,7 +10,7 @@ import { findJob, findQueue, notFound, tenantOfJob } from "../../core/resolve.js
 import type { State } from "../../core/state.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { dropEndedDependencies, unmetDependencyIds } from "../dependencies/index.js";
-import { holderOfKey, takeUniqueKey, uniqueKey } from "../unique-keys/index.js";
+import { holderOfKey, releaseUniqueKey, takeUniqueKey, uniqueKey } from "../unique-keys/index.js";
 import { holdFor, undeleteHoldReasons } from "./holds.js";
 import { adoptChildrenLater } from "./workflows.js";
 
@@ -19,6 +19,9 @@ const { outdated, orphaned, missingDependency } = undeleteHoldReasons;
 export const undeleteHoldRules: HoldRules = {
   kind: HoldKind.UNDELETED,
   needsDecision: true,
+  added(s, row, { reason }) {
+    if (reason === outdated) releaseUniqueKey(s, row);
+  },
   admitRelease(s, row, { reason }) {
     const { holder } = keyOf(s, row);
     if (reason !== outdated || holder === undefined || holder.seq === s.jobs.seq(row)) return undefined;

@@ -25,9 +25,9 @@ export const undeleteHoldReasons = {
   stoppedChild:
     "The job was interrupted, failed or was cancelled while its parent was deleted. Approve it to let it run again, or reject it to fail its parent's step.",
   superseded:
-    "A later job of the same sequence may have replaced this one. Approve it only if its payload is still the latest.",
+    "A later job of the same sequence or schedule may have replaced this one. Approve it if it still has to run, and otherwise delete it.",
   missingDependency:
-    "The job depends on a job that no longer exists. Approve it to go on without the dependencies that have failed or are gone. To wait for them, first undelete or retry them.",
+    "The job depends on a job that no longer exists. Approve it to go on without the dependencies that have failed or are gone. To wait for them, first undelete them, and retry those that are dead or cancelled.",
   missingChildren:
     "The job waits for children that are still deleted. Undelete them too, or approve the job to let their steps fail.",
 };

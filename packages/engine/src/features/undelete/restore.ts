@@ -46,6 +46,7 @@ import { heldByBudget, overridesBudget, reservesFirst, scheduleReview } from "..
 import { releaseDependents, unmetDependencyIds } from "../dependencies/index.js";
 import { isMissing } from "../dependencies/lookups.js";
 import { hasOutput } from "../output/entries.js";
+import { isSupersededRun } from "../schedules/schedule.js";
 import { inSequence, memberOf, returnToPosition } from "../sequences/members.js";
 import { findJournal, usesSteps } from "../steps/tables.js";
 import { type Copy, idsToLookUp, readCopy, restrictionsOf } from "./copies.js";
@@ -180,9 +181,8 @@ export function hasExpired(s: State, tenant: Tenant, name: string, state: number
 }
 
 /** Returns a job's request for the hooks. It has only the unmet dependencies, because the others may have expired since. */
-function requestOf({ job, unmetDependencies }: Copy, omitsKey = false): EnqueueRequestReader {
-  const whole = job.buf.subarray(job.requestStart, job.requestEnd);
-  const stored = omitsKey ? replaceField(whole, EnqueueRequestTag.uniqueKey, "") : whole;
+function requestOf({ job, unmetDependencies }: Copy): EnqueueRequestReader {
+  const stored = job.buf.subarray(job.requestStart, job.requestEnd);
   const request = new EnqueueRequestReader().read(stored);
   if (request.dependsOnCount === 0) return request;
   const { dependsOn, ignoreMissingDependencies } = EnqueueRequestTag;
@@ -204,7 +204,7 @@ function addUnfinished(s: State, copy: Copy, queue: Queue, isOutdated: boolean):
   // A job that may have completed must not die by expiring, which would send webhooks and callbacks.
   jobs.setExpireMs(row, isOutdated && copy.expireMs > 0 ? -copy.expireMs : copy.expireMs);
   jobs.setSuspicion(row, copy.suspicion);
-  s.hooks.revived.each(always, s, row, requestOf(copy, isOutdated), job, queue);
+  s.hooks.revived.each(always, s, row, requestOf(copy), job, queue);
   jobs.setFlag(row, job.jobFlags & (wasRunning || isOutdated ? copiedFlags : copiedFlags | overridesBudget));
   if (job.jobFlags & inStartedWorkflow) markStartedWorkflow(s, row);
   if (jobs.hasFlag(row, inSequence)) returnToPosition(s, row, copy.sequencePosition);
@@ -217,7 +217,8 @@ function addUnfinished(s: State, copy: Copy, queue: Queue, isOutdated: boolean):
   if (copy.queueSerial !== queue.serial && (copy.queueRestrictions & ~restrictionsOf(s, queue)) !== 0)
     holdFor(s, row, "queueDeleted");
   const mode = jobs.hasFlag(row, inSequence) && memberOf(s, row).mode;
-  if (mode === SequenceMode.REPLACE || mode === SequenceMode.CANCEL) holdFor(s, row, "superseded");
+  if (mode === SequenceMode.REPLACE || mode === SequenceMode.CANCEL || isSupersededRun(s, row))
+    holdFor(s, row, "superseded");
   if (unmetDependencyIds(s, row).some((id) => isMissing(s, id))) holdFor(s, row, "missingDependency");
   if (wasRunning) revokeLease(s, row);
   if (isOutdated) {

@@ -7,7 +7,7 @@ import type { CopiedColumns, JobCopy } from "@corvo/gen/corvo/internal/v1/job_co
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { StepCarryOverSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
-import { StepKind, StepRecordSchema, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepKind, StepRecordSchema, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { Verb } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import { readDocument } from "../../core/document.js";
@@ -134,6 +134,7 @@ function joinParent(s: State, row: number, job: ArchivedJobReader): void {
 function joinChildren(run: Run): void {
   const { s, row, journal } = run;
   let missing = 0;
+  markStoppedCalls(s, row);
   for (const call of allSteps(run)) {
     if (canForgetDeletion(run, call)) awaitChildAgain(run, call);
     if (!call.isOpen || call.kind !== StepKind.CALL) continue;
@@ -142,7 +143,7 @@ function joinChildren(run: Run): void {
     if (child === notFound) missing++;
     if (child >= 0) adopt(run, call);
     else if (!call.isDormant) journal.dormant++;
-    call.isDormant = call.wasUndeleted = child < 0;
+    call.isDormant = child < 0;
     // After a restore, another job can have the child's sequence number.
     if (child < 0 && liveJobRow(s, call.childSeq) !== -1) call.childSeq = 0;
   }
@@ -160,6 +161,7 @@ function adopt(run: Run, call: Step): void {
   if (findHold(s, row, "outdated") || findHold(s, row, "orphaned")) return;
   const child = liveJobRow(s, call.childSeq);
   release(s, child, "orphaned");
+  if (s.jobs.hasFlag(child, cancellingFlag)) markStoppedCalls(s, child);
   if (call.isCancelling || (s.jobs.hasFlag(child, cancellingFlag) && isCancelledByParent(s, child)))
     alignChildLater(run, call);
 }
@@ -182,11 +184,28 @@ export function countReturnedChild(s: State, job: ArchivedJobReader, queue: Queu
     release(s, run.row, "missingChildren");
 }
 
+/** Marks the calls below a job whose children have finished, because a deletion cancels descendants at every depth. */
+function markStoppedCalls(s: State, row: number): void {
+  const rows = new Set([row]);
+  for (const one of rows) {
+    const run = findRun(s, one);
+    for (const call of run ? allSteps(run) : []) {
+      // A retry that continues a failed call is an operator's own decision.
+      if (call.kind !== StepKind.CALL || readStep(call).state === StepState.FAILED) continue;
+      const id = encodeUtf8(childIdOf(call));
+      const child = findJob(s, id, 0, id.length);
+      if (child < 0) call.wasUndeleted = true;
+      else if (s.jobs.hasFlag(child, cancellingFlag)) rows.add(child);
+    }
+  }
+}
+
 /** Nobody has asked to retry a child that its undeleted parent continues, so it is held unless it was only waiting. */
 export function holdStoppedChild(s: State, row: number, job: ArchivedJobReader, queue: Queue): void {
   const { run, call } = originOf(s, job, queue) ?? {};
   if (!call?.wasUndeleted) return;
   call.wasUndeleted = false;
+  markStoppedCalls(s, row);
   const wasWaiting = job.state === JobState.cancelled && isCancelledByParent(s, row) && !readDocument(s, row).leaseLost;
   if (s.command.verb === Verb.CONTINUE_CALL && !wasWaiting && !run!.journal.hasRollback)
     holdLater(s, row, { kind: HoldKind.UNDELETED, reason: undeleteHoldReasons.stoppedChild });

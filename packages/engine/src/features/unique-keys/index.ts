@@ -62,10 +62,7 @@ export const uniqueKeys = defineFeature({
       locks.of(s).keepUntil(lock, Math.min(s.logTimeMs + uniquePeriod * 1000, Number.MAX_SAFE_INTEGER));
       s.jobs.clearFlag(row, holdsKey);
     },
-    jobRemoved(s, row) {
-      const lock = lockOfJob(s, row);
-      if (lock !== -1) locks.of(s).remove(lock);
-    },
+    jobRemoved: releaseUniqueKey,
     admitRetry(s, job, r, action) {
       const queue = originalQueue(s, job, r);
       const holder = queue && holderOfKey(s, queue, uniqueKey(r));
@@ -154,6 +151,12 @@ function lockOfJob(s: State, row: number): number {
   const lock = s.jobs.lock(row);
   const table = locks.of(s);
   return s.jobs.hasFlag(row, holdsKey) && !table.isFree(lock) && table.seq(lock) === s.jobs.seq(row) ? lock : -1;
+}
+
+export function releaseUniqueKey(s: State, row: number): void {
+  const lock = lockOfJob(s, row);
+  if (lock !== -1) locks.of(s).remove(lock);
+  s.jobs.clearFlag(row, holdsKey);
 }
 
 export function takeUniqueKey(s: State, row: number, queue: Queue, r: EnqueueRequestReader): void {
