@@ -81,6 +81,7 @@ const realTimeFiles: Record<string, string> = {
   "server/src/backup/restore-warnings.ts": "also runs without a server, in `corvo restore`",
   "server/src/backup/continuous/commands.ts": "runs without a server",
   "server/src/backup/recover-cluster.ts": "runs without a server",
+  "server/src/backup/undelete/undelete.ts": "runs without a server",
   "server/src/features/webhooks/names.ts": "runs in the thread that sends webhooks",
   "packages/view/src/worker.ts": "runs in the search index's threads",
   "packages/view/src/idle-indexer.ts": "runs in the search index's threads",

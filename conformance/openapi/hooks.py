@@ -64,6 +64,8 @@ def filter_failure(context, failure, case, response):
         return False  # whether a node can join depends on the network
     if error["error"].startswith("The cursor is not valid"):
         return False  # a search's cursor must come from an earlier response
+    if error.get("field") == "copies" and "is damaged" in error["error"]:
+        return False  # only corvo undelete can make a copy of a job
     if error.get("field") == "cron" and (case.query or {}).get("cron", CRONS[0]) not in CRONS:
         return False  # Schemathesis cannot check this format, and sometimes sends another text as if it were valid
     if "already exists outside this set" in error["error"]:

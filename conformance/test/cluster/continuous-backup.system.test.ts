@@ -168,8 +168,8 @@ test("three nodes with three shards lose their leader, undo a delete, and lose a
     await until(async () => (await client.delete("queues/orders")).status === 200);
   }
   const undelete = () => corvo("undelete", url, "--since", "1h", "--yes", "--server", others[1].url);
-  // If a moving leader interrupts the command, its next run finishes the work or finds nothing left.
-  await expect.poll(undelete, { timeout: 120_000 }).toMatch(/^[03] /);
+  // If a moving leader interrupts the command, its next run finishes the work.
+  await expect.poll(undelete, { timeout: 120_000 }).toMatch(/^0 /);
   const acknowledgedMs = Date.now() + 1000; // The cluster's clock can be slightly ahead.
   await until(
     async () => (await listBackupPeriods(bucketAt(url)).catch(() => [])).some(({ toMs }) => toMs > acknowledgedMs),

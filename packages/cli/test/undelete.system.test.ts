@@ -60,7 +60,10 @@ test("a cleared queue comes back in its order, once, and without the jobs that w
   expect((await rest.take("mail", 60)).job_id).toBe(ids[0]);
   await rest.post(`ack/${ids[0]}`, {});
   expect((await rest.post("admin/purge", { older_than: "0s" })).json.completed).toBe(1);
-  expect(await undelete(live, `${command} --yes`)).toMatchObject({ code: 3 });
+  expect(await undelete(live, `${command} --yes`)).toMatchObject({
+    code: 0,
+    out: expect.stringContaining("Undeleted 0 jobs"),
+  });
 });
 
 test("a tenant's deleted queue comes back with its dead jobs and its steps, and can be backed up again", async () => {
@@ -70,7 +73,10 @@ test("a tenant's deleted queue comes back with its dead jobs and its steps, and 
   const before = [await rest.job(dead), await rest.job(waiting)];
   expect((await rest.delete("queues/orders")).status).toBe(200);
 
-  expect(await undelete(live, `${url} --queue orders --since 1h --yes`)).toMatchObject({ code: 3 });
+  expect(await undelete(live, `${url} --queue orders --since 1h --yes`)).toMatchObject({
+    code: 3,
+    err: expect.stringContaining("in queue acme::orders at"),
+  });
   expect(await undelete(live, `${url} --namespace acme --since 1h --yes`)).toMatchObject({ code: 0 });
 
   expect([await rest.job(dead), await rest.job(waiting)]).toEqual(before);

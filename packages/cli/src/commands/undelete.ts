@@ -48,7 +48,7 @@ export const undelete: CommandSpec = {
   notes: [
     "Jobs keep their IDs, attempts, steps, signals and holds, and those that the server still has are skipped. You see a preview and are asked to confirm, so scripts must pass --yes. It is safe to run the command again. It needs the key of an admin of the whole server.",
     "With --since, jobs come back as they were just before their deletion, and workers can fetch them at once. A backup file does not show what happened later, so its unfinished jobs come back held. Find them with corvo search --where hold:undeleted.",
-    "Use -o name to list the IDs, or -o ndjson for the outcome of each job. The exit code is 7 if some jobs cannot come back, or if the backup lacks the server's latest changes.",
+    "Use -o name to list the IDs, or -o ndjson for the outcome of each job. The exit code is 3 if no job matches. It is 7 if some jobs cannot come back, or if the backup lacks the server's latest changes.",
     continuousBackupNote,
   ],
   async run(session, [source], flags) {
@@ -60,7 +60,8 @@ export const undelete: CommandSpec = {
     const live = await liveServer(session);
     const signal = session.io.interruption();
     const { onProgress, clear } = showProgress(session, "reading the backup");
-    const found = await (await session.io.load.backups()).Undelete.read(backup, { live, selection, signal, onProgress })
+    const { Undelete } = await session.io.load.backups();
+    const found = await Undelete.read(backup, { live, selection, signal, onProgress })
       .finally(clear)
       .catch((error) =>
         asFailure(signal.aborted ? new Failure(exitCodes.failed, "interrupted; nothing was changed") : error),
@@ -78,7 +79,7 @@ function selectionOf(session: Session, flags: Flags, isContinuous: boolean): Und
   if (!isContinuous && (flags.since ?? flags.until) !== undefined)
     throw usageFailure(
       "--since and --until need a continuous backup, because a file does not show when jobs were deleted",
-      "choose the jobs with --queue, --state or --id",
+      "choose the jobs with --queue, --state or --id; name a continuous backup in a folder as file:///ABSOLUTE/PATH",
     );
   if (isContinuous && (sinceMs ?? atMs) === undefined)
     throw usageFailure(
@@ -141,12 +142,8 @@ async function whenNotBusy<T>({ io }: Session, call: () => Promise<T>): Promise<
 
 async function previewAndSend(session: Session, found: Undelete, { deleted }: UndeleteSelection): Promise<number> {
   printWarnings(session, found);
-  if (found.jobs.count === 0)
-    throw new Failure(exitCodes.notFound, "the backup has no matching jobs that are missing from the server", {
-      hint: deleted
-        ? "check the filters and try an earlier --since; for finished jobs that a purge or retention has removed, use --at"
-        : "check the filters; jobs that were enqueued after the backup are not in it",
-    });
+  if (found.jobs.count === 0 && found.present === 0) throw nothingFound(found, deleted !== undefined);
+  if (found.jobs.count === 0) session.note("All matching jobs are on the server, or have been brought back already.");
   const isTable = session.output === "table" || session.output === "wide";
   const preview = reportOf(found, deleted !== undefined);
   if (isTable) printReport(session, preview);
@@ -166,6 +163,19 @@ async function previewAndSend(session: Session, found: Undelete, { deleted }: Un
     session.success(session.dryRun ? `Would undelete ${counts}; nothing was changed (dry run)` : `Undeleted ${counts}`);
   }
   return report.skipped > 0 || found.isBehind ? exitCodes.partly : 0;
+}
+
+function nothingFound({ latestOther: other }: Undelete, hasTimes: boolean): Failure {
+  const ofHistory = other
+    ? `check the flags; the latest other deletion was in queue ${fullName(other)} at ${new Date(other.deletedMs).toISOString()}`
+    : "try an earlier --since; for finished jobs that a purge or retention has removed, use --at";
+  return new Failure(exitCodes.notFound, "the backup has no matching jobs to bring back", {
+    hint: hasTimes ? ofHistory : "check the flags; jobs that were enqueued after the backup are not in it",
+  });
+}
+
+function fullName({ namespace, queue }: { namespace: string; queue: string }): string {
+  return namespace === "default" ? queue : `${namespace}::${queue}`;
 }
 
 async function send(session: Session, found: Undelete, sinceMs: number | undefined): Promise<void> {
@@ -199,7 +209,7 @@ function reportOf({ jobs }: Undelete, hasTimes: boolean) {
     undeleted: jobs.count - skipped,
     skipped,
     groups: groups.map((group) => ({
-      queue: group.namespace === "default" ? group.queue : `${group.namespace}::${group.queue}`,
+      queue: fullName(group),
       jobs: group.jobs,
       state: group.state,
       outcome: group.outcome || "skipped",
@@ -213,6 +223,7 @@ type Report = ReturnType<typeof reportOf>;
 type Group = Report["groups"][number];
 
 function printReport(session: Session, { groups, notes }: Report): void {
+  if (groups.length === 0) return;
   const period = (group: Group) => [...new Set([group.first_deleted_at, group.last_deleted_at])].join(" to ");
   printTable<Group>(
     session,

@@ -63,8 +63,10 @@ export class CollectedJobs {
     this.sql("REPLACE INTO jobs VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)").run(...row, JSON.stringify(notes));
   }
 
-  remove(seq: number): void {
-    for (const table of ["jobs", "copies"]) this.sql(`DELETE FROM ${table} WHERE seq = ?`).run(seq);
+  /** Returns false if there is no such job. */
+  remove(seq: number): boolean {
+    this.sql("DELETE FROM copies WHERE seq = ?").run(seq);
+    return this.sql("DELETE FROM jobs WHERE seq = ?").run(seq).changes > 0;
   }
 
   removeShard(shard: number): void {

@@ -68,6 +68,10 @@ export class Undelete {
   isBehind = false;
   /** The number of missing jobs that were left out because their retention has passed. */
   expired = 0;
+  /** The number of chosen jobs that the server still has, or that an earlier undelete has brought back. */
+  present = 0;
+  /** The latest deletion that the selection has left out, which helps to correct a wrong queue or time. */
+  latestOther: Pick<OfferedJob, "namespace" | "queue" | "deletedMs"> | undefined;
   private readonly knownIndexes = new Map<string, number>();
 
   /** Reads a backup file or a continuous backup, and changes nothing. Throws `BackupError` or `BackupDamaged`. */
@@ -191,8 +195,10 @@ export class Undelete {
     this.jobs.removeShard(shard); // An attempt with another base may have failed.
     let isCollecting = selection.deleted !== undefined;
     const collector: JobCollector = {
-      offer: (job) => isCollecting && isSelected(selection, job) && this.jobs.add(job, shard),
-      undeleted: (seq) => isCollecting && this.jobs.remove(seq),
+      offer: (job) => isCollecting && this.offer(job, shard),
+      undeleted: (seq) => {
+        if (isCollecting && this.jobs.remove(seq)) this.present++;
+      },
       recordsOf: (queue) => (isCollecting ? archive.recordsOf(queue) : []),
     };
     const content = backupFile(base, shards === 1 ? undefined : { shard, shards });
@@ -216,12 +222,19 @@ export class Undelete {
     if (selection.deleted !== undefined) await this.rehearse(engine, archive, shard);
   }
 
+  private offer(job: OfferedJob, shard: number): void {
+    if (isSelected(this.options.selection, job)) return this.jobs.add(job, shard);
+    const { namespace, queue, deletedMs } = job;
+    if (deletedMs > (this.latestOther?.deletedMs ?? 0)) this.latestOther = { namespace, queue, deletedMs };
+  }
+
   private async keepMissing(namespace: string): Promise<void> {
     for (const batch of this.jobs.batches(namespace)) {
       this.options.signal.throwIfAborted();
       const { missing, expired } = await this.options.live.findMissing(namespace, batch);
       const kept = new Set(missing);
       for (const [i, { seq }] of batch.entries()) if (!kept.has(i)) this.jobs.remove(seq);
+      this.present += batch.length - missing.length - expired.length;
       this.expired += expired.length;
     }
   }
