@@ -85,14 +85,14 @@ function callsThatMayRollBack(run: Run, orChildren = true): Step[] {
 
 /** Reports whether one of a job's unfinished descendants has an undo. */
 export function mayLeaveUndos(run: Run): boolean {
-  const runs = [run];
-  for (const one of runs)
+  const runs = new Map([[run.row, run]]);
+  for (const one of runs.values())
     for (const call of stepsOf(run.s, one.journal).filter(mayHaveUnfinishedChild)) {
       const { buf, childJobIdStart, childJobIdEnd } = readStep(call);
       const row = findJob(run.s, buf, childJobIdStart, childJobIdEnd, tenantOfJob(run.s, run.row));
       const child = row < 0 ? undefined : findRun(run.s, row);
       if (child?.journal.hadUndo) return true;
-      if (child !== undefined) runs.push(child);
+      if (child !== undefined) runs.set(row, child);
     }
   return false;
 }
