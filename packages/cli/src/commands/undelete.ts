@@ -142,8 +142,12 @@ async function whenNotBusy<T>({ io }: Session, call: () => Promise<T>): Promise<
 
 async function previewAndSend(session: Session, found: Undelete, { deleted }: UndeleteSelection): Promise<number> {
   printWarnings(session, found);
-  if (found.jobs.count === 0 && found.present === 0) throw nothingFound(found, deleted !== undefined);
-  if (found.jobs.count === 0) session.note("All matching jobs are on the server, or have been brought back already.");
+  if (found.jobs.count === 0 && (found.present === 0 || found.expired > 0))
+    throw nothingFound(found, deleted !== undefined);
+  if (found.jobs.count === 0)
+    session.note(
+      "The backup's matching jobs are on the server, or have been brought back already. Jobs that were enqueued after the backup are not in it.",
+    );
   const isTable = session.output === "table" || session.output === "wide";
   const preview = reportOf(found, deleted !== undefined);
   if (isTable) printReport(session, preview);
