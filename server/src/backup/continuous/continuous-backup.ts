@@ -247,9 +247,12 @@ export class ContinuousBackup implements BackgroundWork {
 
   private async pruneTimelines(): Promise<void> {
     const { all, own } = await this.readOwn();
-    if (own !== undefined) await pruneEarlier(own, all, this.node.clock.nowMs(), this.options.retentionMs);
-    // The claim never expires, so it is encrypted again in case the key has been rotated.
-    const claim = await this.currentClaim();
-    if (this.uploaders[0].log.error === undefined) await this.bucket.putJson(claimPath(claim.number), claim);
+    try {
+      if (own !== undefined) await pruneEarlier(own, all, this.node.clock.nowMs(), this.options.retentionMs);
+    } finally {
+      // The claim never expires, so it is encrypted again in case the key has been rotated.
+      const claim = await this.currentClaim();
+      if (this.uploaders[0].log.error === undefined) await this.bucket.putJson(claimPath(claim.number), claim);
+    }
   }
 }

@@ -88,7 +88,8 @@ export async function restoreTimeline(
 ): Promise<RestoredTimeline> {
   const { atMs = Infinity, logBackend = "segments", warnings } = request;
   const { number, shards } = timeline.claim;
-  timeline.shards[0].bucket.isPatient = true;
+  const [{ bucket }] = timeline.shards;
+  bucket.isPatient = true;
   const clusterId = randomBytes(16).toString("hex");
   const holdings: Holdings[] = [];
   const restored: RestoredBackup[] = [];
@@ -124,6 +125,7 @@ export async function restoreTimeline(
     damagedObjects.push(...restore.damage.map(({ message }) => message));
     timeMs = Math.min(timeMs, restore.timeMs);
   }
+  bucket.isPatient = false; // A takeover follows, for which an outage of the bucket must not count as another server's silence.
   if (shards > 1) await noteShards(root, shards);
   if (request.atMs === undefined) await noteSource(root, restored);
   return { ...together(restored), timeline: number, shards, timeMs, clusterId, damagedObjects };
