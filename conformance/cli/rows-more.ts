@@ -303,9 +303,10 @@ export const more: readonly CliRow[] = [
     ],
   },
   {
-    command: "backup, restore, verify",
+    command: "backup, restore, undelete, verify",
     cases: [
       { line: "backup b.backup -o name", out: "b.backup\n" },
+      { line: "undelete nowhere.backup", code: 3, err: /there is no file nowhere\.backup/ },
       { line: "restore nowhere.backup", code: 3, err: /there is no file nowhere\.backup/ },
       {
         line: "backups s3://acme/corvo",

@@ -36,6 +36,7 @@ const overridesByRoute: Record<string, Fields> = {
   "/api/v1/jobs/search": { cursor: "" },
   "/api/v1/jobs/{job_id}/children": { cursor: "" },
   "/api/v1/namespaces": { shard: 0 },
+  "/api/v1/admin/undelete": { copies: [] }, // Only `corvo undelete` can make a copy of a job.
   // Each of these requests gets a new running job. Other values would name somebody else's lease, or reuse a request ID.
   "/api/v1/jobs/{job_id}/step": { fence: 0, worker_id: "", attempt: 0, request_id: "" },
 };

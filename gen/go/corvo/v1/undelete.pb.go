@@ -102,7 +102,10 @@ func (x *BackedUpJob) GetEndedMs() uint64 {
 type FindMissingJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The jobs to look for.
-	Jobs          []*BackedUpJob `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	Jobs []*BackedUpJob `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
+	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -144,6 +147,13 @@ func (x *FindMissingJobsRequest) GetJobs() []*BackedUpJob {
 	return nil
 }
 
+func (x *FindMissingJobsRequest) GetMinIndex() uint64 {
+	if x != nil {
+		return x.MinIndex
+	}
+	return 0
+}
+
 // The result of `FindMissingJobs`.
 type FindMissingJobsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -155,8 +165,10 @@ type FindMissingJobsResponse struct {
 	ClusterId string `protobuf:"bytes,3,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// The index of the latest log entry of each shard. A continuous backup is up to date once it has these entries.
 	ShardLogIndexes []uint64 `protobuf:"varint,4,rep,packed,name=shard_log_indexes,json=shardLogIndexes,proto3" json:"shard_log_indexes,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The position in the replicated log that this response reflects.
+	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FindMissingJobsResponse) Reset() {
@@ -215,6 +227,13 @@ func (x *FindMissingJobsResponse) GetShardLogIndexes() []uint64 {
 		return x.ShardLogIndexes
 	}
 	return nil
+}
+
+func (x *FindMissingJobsResponse) GetLogIndex() uint64 {
+	if x != nil {
+		return x.LogIndex
+	}
+	return 0
 }
 
 // The parameters of `UndeleteJobs`.
@@ -429,15 +448,17 @@ const file_corvo_v1_undelete_proto_rawDesc = "" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04@\x03`@R\x05jobId\x12\x1f\n" +
 	"\x05queue\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05@\x02`\xc0\x02R\x05queue\x12\x1c\n" +
 	"\x05state\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02`\x10R\x05state\x12#\n" +
-	"\bended_ms\x18\x04 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\aendedMs\"L\n" +
+	"\bended_ms\x18\x04 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\aendedMs\"j\n" +
 	"\x16FindMissingJobsRequest\x122\n" +
-	"\x04jobs\x18\x01 \x03(\v2\x15.corvo.v1.BackedUpJobB\a\x8a\xb5\x18\x03h\xe8\aR\x04jobs\"\xb8\x01\n" +
+	"\x04jobs\x18\x01 \x03(\v2\x15.corvo.v1.BackedUpJobB\a\x8a\xb5\x18\x03h\xe8\aR\x04jobs\x12\x1c\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xd6\x01\n" +
 	"\x17FindMissingJobsResponse\x12 \n" +
 	"\amissing\x18\x01 \x03(\rB\x06\x8a\xb5\x18\x02\x18\x01R\amissing\x12 \n" +
 	"\aexpired\x18\x02 \x03(\rB\x06\x8a\xb5\x18\x02\x18\x01R\aexpired\x12%\n" +
 	"\n" +
 	"cluster_id\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\tclusterId\x122\n" +
-	"\x11shard_log_indexes\x18\x04 \x03(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\x0fshardLogIndexes\"\xa5\x01\n" +
+	"\x11shard_log_indexes\x18\x04 \x03(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\x0fshardLogIndexes\x12\x1c\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xa5\x01\n" +
 	"\x13UndeleteJobsRequest\x12\x1f\n" +
 	"\x06copies\x18\x01 \x03(\fB\a\x8a\xb5\x18\x03h\xe8\aR\x06copies\x12\x1f\n" +
 	"\vknown_index\x18\x02 \x01(\x04R\n" +

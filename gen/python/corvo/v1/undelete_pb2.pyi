@@ -23,8 +23,10 @@ class BackedUpJob(_message.Message):
 class FindMissingJobsRequest(_message.Message):
     __slots__ = ()
     JOBS_FIELD_NUMBER: _ClassVar[int]
+    MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     jobs: _containers.RepeatedCompositeFieldContainer[BackedUpJob]
-    def __init__(self, jobs: _Optional[_Iterable[_Union[BackedUpJob, _Mapping]]] = ...) -> None: ...
+    min_index: int
+    def __init__(self, jobs: _Optional[_Iterable[_Union[BackedUpJob, _Mapping]]] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class FindMissingJobsResponse(_message.Message):
     __slots__ = ()
@@ -32,11 +34,13 @@ class FindMissingJobsResponse(_message.Message):
     EXPIRED_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     SHARD_LOG_INDEXES_FIELD_NUMBER: _ClassVar[int]
+    LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     missing: _containers.RepeatedScalarFieldContainer[int]
     expired: _containers.RepeatedScalarFieldContainer[int]
     cluster_id: str
     shard_log_indexes: _containers.RepeatedScalarFieldContainer[int]
-    def __init__(self, missing: _Optional[_Iterable[int]] = ..., expired: _Optional[_Iterable[int]] = ..., cluster_id: _Optional[str] = ..., shard_log_indexes: _Optional[_Iterable[int]] = ...) -> None: ...
+    log_index: int
+    def __init__(self, missing: _Optional[_Iterable[int]] = ..., expired: _Optional[_Iterable[int]] = ..., cluster_id: _Optional[str] = ..., shard_log_indexes: _Optional[_Iterable[int]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class UndeleteJobsRequest(_message.Message):
     __slots__ = ()

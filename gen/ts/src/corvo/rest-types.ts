@@ -1151,6 +1151,7 @@ export interface FindMissingJobsResponse {
   expired: number[];
   cluster_id: string;
   shard_log_indexes: number[];
+  log_index?: number;
 }
 
 export interface UndeleteJobsResponse {
