@@ -20,9 +20,9 @@ import { directoryOfShard, noteShards, shardsOf } from "../config/shard-director
 import { compileCore } from "../shards/replica.js";
 import { nodeRandom } from "../util/random.js";
 import { serverVersion } from "../util/version.js";
-import { noteSource } from "./continuous/source.js";
 import { applyPendingRestore, previousData, RestoreRejected, staging, writeSynced } from "./restore.js";
 import { openFresh, together } from "./restore-parts.js";
+import { noteSource } from "./source-file.js";
 
 /** What `recoverCluster` has saved. */
 export interface RecoveredCluster extends Omit<RestoredBackup, "meta"> {

@@ -6,10 +6,10 @@ import { directoryOfShard, noteShards } from "../../config/shard-directories.js"
 import { isoTime } from "../../util/times.js";
 import { openFresh, together } from "../restore-parts.js";
 import type { RestoreWarnings } from "../restore-warnings.js";
+import { noteSource } from "../source-file.js";
 import type { Bucket } from "./bucket.js";
 import { BackupError, ObjectDamaged } from "./errors.js";
 import { ShardRestore } from "./restore-shard.js";
-import { noteSource } from "./source.js";
 import { hasBases, noBackup, overlap, periodsOf, type Timeline } from "./timelines.js";
 
 export interface TimelineRestore {

@@ -1,32 +1,15 @@
 // A recovery, or a restore of the latest state, is meant to continue where another cluster has ended. Its data directory notes
 // how much of that cluster's log it has, so that it cannot become the newest timeline while the bucket has later changes.
-import { existsSync } from "node:fs";
-import { readFile } from "node:fs/promises";
-import { join } from "node:path";
-import type { RestoredBackup } from "@corvo/replica";
-import { replaceFile } from "../../util/files.js";
+import { readSource } from "../source-file.js";
 import { HistoryDiffers, ignoreDamage } from "./errors.js";
 import { decodeLog } from "./history.js";
 import type { Timeline } from "./timelines.js";
 
-const fileName = "source.json";
-
-interface Source {
-  clusterId: string;
-  /** The last log entry of each shard. */
-  ends: { index: number; term: number }[];
-}
-
-export function noteSource(root: string, shards: readonly RestoredBackup[]): Promise<void> {
-  const ends = shards.map(({ meta: { index, term } }) => ({ index, term }));
-  return replaceFile(root, fileName, JSON.stringify({ clusterId: shards[0].meta.clusterId, ends } satisfies Source));
-}
-
 /** Throws `HistoryDiffers` if the timeline from which this data directory came has entries that the directory lacks. */
 export async function assertContinuesSource(root: string, timelines: readonly Timeline[]): Promise<void> {
-  const path = join(root, fileName);
-  if (!existsSync(path)) return;
-  const { clusterId, ends }: Source = JSON.parse(await readFile(path, "utf8"));
+  const source = await readSource(root);
+  if (source === undefined) return;
+  const { clusterId, ends } = source;
   const timeline = timelines.find(({ claim }) => claim.clusterId === clusterId);
   if (timeline === undefined) return;
   for (const [shard, history] of timeline.shards.entries()) {
