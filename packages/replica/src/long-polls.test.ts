@@ -101,6 +101,16 @@ test("a retry that does not wait gets the job that its first copy is about to le
   expect(got).toEqual({ first: 1, retry: 1 });
 });
 
+test("a waiting retry gets the job that its first copy is about to lease, although the node shuts down", () => {
+  const { clock, replica, got, fetch, enqueue, commit } = leader();
+  fetch("first");
+  fetch("retry", { requestId: "first" });
+  enqueue();
+  clock.soon(() => replica.endLongPolls());
+  commit();
+  expect(got).toEqual({ first: 1, retry: 1 });
+});
+
 test("a fetch that gets nothing does not go on waiting at a former leader", () => {
   const { clock, replica, got, fetch, enqueue, commit } = leader();
   for (const name of "ab") {

@@ -79,7 +79,7 @@ export class LongPolls {
       const refusal = this.host.notServing();
       if (refusal !== undefined) return rejected(refusal);
       const isEarly = place !== undefined;
-      if (isEarly || this.available(queues) > 0 || ((mayBeRepeated || last) && this.mayBeRemembered(own, key)))
+      if (isEarly || this.available(queues) > 0 || this.mayBeRemembered(own, key))
         return this.submit(share === undefined ? own : withCount(own, share), key, queues, {
           respond,
           reject: rejected,
