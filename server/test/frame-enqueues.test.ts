@@ -56,7 +56,11 @@ test("a key that may not enqueue never gets the response to another's enqueue, e
   const key = as(await newKey({ name: "consumer", role: "consumer", namespace: "replayed" }));
   const frame = { retryId: "known", enqueues: [{ queue: "q" }] };
   await post(frame, { ...admin, "x-corvo-namespace": "replayed" });
-  expect(await post(frame, key)).toMatchObject({ enqueueErrors: [{ reason: "FORBIDDEN" }] });
+  // An error for the job would claim that it has not been added.
+  expect(await post(frame, key)).toEqual({
+    error: expect.any(String),
+    frameError: expect.objectContaining({ reason: "FORBIDDEN" }),
+  });
   expect(await post(frame, key)).toMatchObject({ frameError: { reason: "RATE_LIMITED" } });
 });
 

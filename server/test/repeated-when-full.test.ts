@@ -38,6 +38,16 @@ it("a request that is repeated while the memory is full gets its first response"
   await server.stop();
 });
 
+it("a full server rejects a frame of jobs as a whole, because another copy of it may still add them", async () => {
+  const server = await start();
+  const free = await fill(server);
+  const frame = { retryId: "frame", enqueues: [{ queue: "mail" }] };
+  expect(await send(server, frame)).toMatchObject({ frameError: { reason: "MEMORY_FULL" }, enqueueOutcomes: [] });
+  await free();
+  expect((await send(server, frame)).enqueueOutcomes).toEqual([EnqueueOutcome.PENDING]);
+  await server.stop();
+});
+
 it("a frame whose jobs were refused gets its first leases again when there is room", async () => {
   const server = await start();
   const jobId = await server.rest.add("work");

@@ -169,8 +169,7 @@ class LifecycleStream implements BidiStream {
     );
     if (report.refusal) throw toRpcError(report.refusal);
     try {
-      // The client then sends the same frame again, which is safe even if an earlier copy of it is still on its way.
-      if (!report.hasWork && report.jobsRejected?.reason === "RATE_LIMITED")
+      if (!report.hasWork && report.jobsRejected && this.rejectsWholeFrame(report, report.jobsRejected))
         return await this.respond(report, report.rejectionResponse(report.jobsRejected));
       if (report.watchedRevision !== undefined) return await this.watchLeases(report, report.watchedRevision);
       if (!report.hasWork) return await this.respond(report, report.response(undefined));
@@ -188,6 +187,16 @@ class LifecycleStream implements BidiStream {
       this.check.forget();
       this.stopSleeping = undefined;
     }
+  }
+
+  /**
+   * An error for a single job says that no copy of its frame has added it, so a client may send the job in a new frame.
+   * If an earlier copy has been executed or may still be on its way, the frame must be rejected as a whole instead.
+   */
+  private rejectsWholeFrame({ hasRetryId, body }: FrameReport, { reason, retryAfterMs }: Refusal): boolean {
+    if (!hasRetryId) return reason === "RATE_LIMITED";
+    const { engine } = this.context.replica;
+    return retryAfterMs !== undefined || engine.remembers(Verb.LIFECYCLE, callerOf(this.call).namespace, body);
   }
 
   /** A single frame is not counted as a stream, so its long poll must be counted like any other. */
