@@ -1,6 +1,7 @@
 // Sends one buffered HTTP request to the leader's peer port and classifies the result, so that the caller knows whether
 // it is safe to retry the request with the next leader.
 import { type ClientHttp2Stream, constants, type IncomingHttpHeaders, type OutgoingHttpHeaders } from "node:http2";
+import { Code } from "@connectrpc/connect";
 import { endOnlyWhenComplete, misdirected, resetStream } from "@corvo/transport";
 import type { PeerHttp } from "./peer-http.js";
 
@@ -82,6 +83,14 @@ function interpret(response: LeaderResponse): Outcome {
 /** Reports whether the leader executed the call without an error, as far as the part that has arrived shows. */
 export function isSuccess(response: LeaderResponse): boolean {
   return Number(response.headers[":status"]) < 400 && (grpcStatusOf(response) ?? "0") === "0";
+}
+
+/** Reports whether the leader rejected the call because of its credentials, a lack of room, or an outage. */
+export function isNotAdmitted(response: LeaderResponse): boolean {
+  const codes = [Code.Unauthenticated, Code.PermissionDenied, Code.ResourceExhausted, Code.Unavailable];
+  return (
+    [401, 403, 429, 503].includes(Number(response.headers[":status"])) || codes.includes(Number(grpcStatusOf(response)))
+  );
 }
 
 function grpcStatusOf({ headers, trailers, parts }: LeaderResponse): string | undefined {

@@ -2,6 +2,8 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { Readable } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
+import { create, toBinary } from "@bufbuild/protobuf";
+import { LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { TlsLinks } from "@corvo/raft";
 import { Budget, Listener } from "@corvo/transport";
 import { afterAll, expect, test, vi } from "vitest";
@@ -140,6 +142,29 @@ test.each([true, false])("a leader is lost while it executes a call: it may be r
   const { status, json } = await rest.post("a", "x");
   expect([status, json?.code, calls]).toEqual(mayRetry ? [201, undefined, 2] : [504, "OUTCOME_UNKNOWN", 1]);
   rest.close();
+});
+
+test.each([
+  [{ ":status": 429 }, {}, 504],
+  [{ ":status": 401 }, {}, 504],
+  [{ ":status": 404 }, {}, 404],
+  [{ ":status": 200, "grpc-status": "8" }, {}, 504],
+  [{ ":status": 200 }, { frameError: { reason: "OVERLOADED" } }, 504],
+  [{ ":status": 200 }, { error: "NOT_LEADER" }, 504],
+  [{ ":status": 200 }, { enqueuedJobIds: ["job_1"] }, 200],
+])("after a lost try, the next leader's response %j %j has the status %i", async (headers, frame, status) => {
+  const { http, listener } = await peer();
+  let calls = 0;
+  http.on("/", (stream) => {
+    stream.on("error", () => {}).resume();
+    if (++calls === 1) return stream.session?.destroy();
+    stream.respond({ ...headers, "content-type": "application/proto" });
+    stream.end(toBinary(LifecycleStreamResponseSchema, create(LifecycleStreamResponseSchema, frame)));
+  });
+  const whenLeader = async () => ({ peerAddress: listener.address });
+  const port = await follower({ http, whenLeader } as unknown as Cluster);
+  const post = () => fetch(`http://127.0.0.1:${port}/corvo.v1.WorkerService/StreamLifecycle`, { method: "POST" });
+  expect([(await post()).status, (await post()).status]).toEqual([status, headers[":status"]]);
 });
 
 test.each([

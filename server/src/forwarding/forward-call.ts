@@ -1,6 +1,8 @@
 // Forwards a unary request to the leader. The body is buffered, so that the request can be retried with the next leader
 // when that is safe.
 import type { Http2Stream } from "node:http2";
+import { fromBinary } from "@bufbuild/protobuf";
+import { LifecycleStreamResponseSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { sleep } from "@corvo/protocol";
 import {
   BodyBuffer,
@@ -8,6 +10,7 @@ import {
   type BudgetPart,
   countedBytes,
   isCutOff,
+  methodPath,
   type NodeRequest,
   type NodeResponse,
   outOfBudget,
@@ -18,7 +21,7 @@ import {
   SharedTurns,
   transportLimits,
 } from "@corvo/transport";
-import { askLeader, isSuccess } from "../cluster/ask-leader.js";
+import { askLeader, isNotAdmitted, isSuccess, type LeaderResponse } from "../cluster/ask-leader.js";
 import type { Cluster } from "../cluster/cluster.js";
 import { leaderHeader, requestHeaders, withTimeLeft } from "./forward-headers.js";
 import { relayResponse } from "./forward-response.js";
@@ -114,6 +117,12 @@ async function askLeaders(
     const response = await askLeader(cluster.http, leader.peerAddress, left, body, gone);
     if (gone.aborted) return;
     if (typeof response === "object") {
+      // These rejections can come before the request ID is looked up, so they say nothing about the lost try. A client that
+      // knows of no earlier try would conclude that nothing has happened, and could send its jobs again with a new ID.
+      if (losses > 0 && (isNotAdmitted(response) || isRejectedFrame(req, response))) {
+        count("unknown");
+        throw outcomeUnknown();
+      }
       count("answered");
       if (namesLeader && leader.clientUrl !== "" && isSuccess(response))
         response.headers[leaderHeader] = leader.clientUrl;
@@ -129,6 +138,14 @@ async function askLeaders(
     count("repeated");
     await sleep(clock, pauseMs);
   }
+}
+
+/** A frame that was not executed has its error in a short response with a successful status. */
+function isRejectedFrame({ url }: NodeRequest, response: LeaderResponse): boolean {
+  if (!url?.startsWith(methodPath(WorkerService.method.streamLifecycle)) || !isSuccess(response)) return false;
+  if (response.rest !== undefined || response.headers["content-encoding"] !== undefined) return false;
+  const { error, frameError } = fromBinary(LifecycleStreamResponseSchema, Buffer.concat(response.parts));
+  return error === "NOT_LEADER" || frameError !== undefined;
 }
 
 /**
