@@ -143,7 +143,7 @@ func (e *Error) Retryable() bool {
 // outcome. The server checks its load and the credentials before it looks up the request ID, so those rejections say
 // nothing about that try.
 func (e *Error) ofCall(wasUnknown bool) *Error {
-	if !wasUnknown || !(e.Retryable() || e.Code == "unauthenticated" || e.Code == "permission_denied") {
+	if !wasUnknown || !(e.Retryable() || e.Reason == "READ_ONLY" || e.Code == "unauthenticated" || e.Code == "permission_denied") {
 		return e
 	}
 	marked := *e

@@ -56,6 +56,7 @@ func TestARefusalDoesNotHideThatAnEarlierTryHadNoAnswer(t *testing.T) {
 	for last, unknown := range map[*Error]bool{
 		{Reason: Overloaded, Code: "resource_exhausted"}:   true,
 		{Reason: Unauthenticated, Code: "unauthenticated"}: true,
+		{Reason: "READ_ONLY", Code: "unavailable"}:         true,
 		{Reason: NotFound, Code: "not_found"}:              false,
 	} {
 		next := &Error{Reason: Unavailable}

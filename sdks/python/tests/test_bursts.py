@@ -58,6 +58,17 @@ async def test_a_frame_without_a_response_goes_again_unchanged() -> None:
     assert frames[0].retry_id
 
 
+@pytest.mark.parametrize("reason", ["READ_ONLY", "REQUEST_ID_REUSED"])
+async def test_jobs_do_not_go_alone_if_their_frame_may_have_been_executed(reason: str) -> None:
+    rejection = pb.LifecycleStreamResponse(frame_error=pb.FrameError(code="aborted", reason=reason))
+    answers = iter([Code.UNAVAILABLE, rejection])
+    with FakeServer(lambda method, request: accept(method, request) if method == "Enqueue" else next(answers)) as url:
+        async with corvo.connect(url) as client:
+            _, in_frame = await asyncio.gather(client.enqueue("q", 0), client.enqueue("q", 1), return_exceptions=True)
+    assert isinstance(in_frame, corvo.CorvoError)
+    assert (in_frame.reason, in_frame.outcome_unknown) == (reason, True)
+
+
 async def test_jobs_go_alone_if_a_proxy_rejects_their_frame() -> None:
     def answer(method: str, request: Any) -> Any:
         return accept(method, request) if method == "Enqueue" else HTTPStatus(413)

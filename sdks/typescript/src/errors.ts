@@ -97,7 +97,11 @@ export function toCorvoError(thrown: unknown, signal?: AbortSignal): CorvoError 
  * looks up the request ID, so those rejections say nothing about the earlier try.
  */
 export function afterUnknown(error: CorvoError): CorvoError {
-  const early = error.retryable || error.code === "unauthenticated" || error.code === "permission_denied";
+  const early =
+    error.retryable ||
+    error.reason === "READ_ONLY" ||
+    error.code === "unauthenticated" ||
+    error.code === "permission_denied";
   return early ? new CorvoError(error.message, { ...error, cause: error.cause, afterUnknown: true }) : error;
 }
 

@@ -89,6 +89,7 @@ test("durations out of range are named", () => {
 test.each([
   ["resource_exhausted", "OVERLOADED", true],
   ["unauthenticated", "UNAUTHENTICATED", true],
+  ["unavailable", "READ_ONLY", true],
   ["not_found", "NOT_FOUND", false],
 ])(
   "after a try without an answer, the outcome of a call that ends with %s is unknown: %s %s",

@@ -101,7 +101,9 @@ class Connection:
                 wait = self.backoff.wait(attempt, error.retry_after)
                 attempt += 1
                 if not is_temporary(error) or attempt >= self.tries or time.monotonic() + wait >= until:
-                    error.after_unknown = any(_leaves_in_doubt(error, has_moved=url != other) for other in unknown_at)
+                    error.after_unknown = any(
+                        _leaves_in_doubt(request, error, has_moved=url != at) for at in unknown_at
+                    )
                     raise
                 if error.outcome_unknown:
                     unknown_at.append(url)
@@ -154,11 +156,13 @@ class Connection:
             raise _not_checkable(path)
 
 
-def _leaves_in_doubt(error: CorvoError, *, has_moved: bool) -> bool:
+def _leaves_in_doubt(request: Message, error: CorvoError, *, has_moved: bool) -> bool:
     """Whether an earlier try may have taken effect, because this error came before the request ID was looked up."""
     if error.reason == "TOO_LARGE":  # the same proxy would have rejected the earlier try too
         return has_moved
-    return error.retryable or error.code in ("unauthenticated", "permission_denied")
+    if isinstance(request, LifecycleStreamRequest):  # an executed frame has its errors in its response
+        return True
+    return error.retryable or error.reason == "READ_ONLY" or error.code in ("unauthenticated", "permission_denied")
 
 
 def _not_checkable(path: str) -> CorvoError:
