@@ -17,8 +17,11 @@ export const awsEnv = {
   AWS_EC2_METADATA_DISABLED: "true",
 };
 
-/** Starts the `weed` program in an empty folder. `ready` resolves when the bucket `acme` accepts objects. */
-export async function startSeaweedFs(program: string, folder: string) {
+/**
+ * Starts the `weed` program in an empty folder. `ready` resolves when the bucket `acme` accepts objects. If that takes
+ * longer than `timeoutMs`, the program is stopped and `ready` rejects.
+ */
+export async function startSeaweedFs(program: string, folder: string, timeoutMs = 180_000) {
   const identities = [
     { name: "test", credentials: [{ accessKey, secretKey }], actions: ["Admin", "Read", "Write", "List"] },
   ];
@@ -39,15 +42,21 @@ export async function startSeaweedFs(program: string, folder: string) {
     log = (log + text).slice(-4000);
   });
   const exit = once(child, "exit");
+  const stop = async () => child.kill("SIGKILL") && exit;
+  const signal = AbortSignal.timeout(timeoutMs);
 
   const client = new AwsClient({ accessKeyId: accessKey, secretAccessKey: secretKey, service: "s3", retries: 0 });
   const put = (path: string, body?: string) =>
-    client.fetch(`http://127.0.0.1:${port}/${path}`, { method: "PUT", body }).catch(() => undefined);
+    client.fetch(`http://127.0.0.1:${port}/${path}`, { method: "PUT", body, signal }).catch(() => undefined);
   const createBucket = async (): Promise<void> => {
     while (!((await put("acme")) && (await put("acme/ready", "x".repeat(100_000)))?.ok)) {
       if (child.exitCode !== null || child.signalCode !== null) throw new Error(`SeaweedFS has exited:\n${log}`);
+      if (signal.aborted) {
+        await stop();
+        throw new Error(`SeaweedFS was not ready within ${timeoutMs} ms:\n${log}`);
+      }
       await sleep(200);
     }
   };
-  return { port, ready: createBucket(), stop: async () => child.kill("SIGKILL") && exit };
+  return { port, ready: createBucket(), stop };
 }
