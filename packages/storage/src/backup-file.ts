@@ -6,7 +6,6 @@
 
 import { type ArchiveItem, type ArchivePlace, archiveSegmentBytesMax, restOfSegment } from "./archive/archive-store.js";
 import type { DiskFile } from "./disk/disk.js";
-import { checksum } from "./format/checksum.js";
 import {
   decodeSegmentHeader,
   encodeRecord,
@@ -15,6 +14,7 @@ import {
   kinds,
   putU64,
   recordHeaderBytes,
+  sealRecord,
   seedOf,
   segmentHeaderBytes,
 } from "./format/segment.js";
@@ -56,6 +56,8 @@ const bodyBytesMax = 48 * 1024 * 1024;
 const itemHeadBytes = 16;
 const valueBit = 0x8000_0000;
 const lostBit = 0x4000_0000;
+/** The last record counts the chunks, items and bytes. Its link in the chain of checksums covers all earlier records. */
+const totalsBytes = 24;
 
 /** Thrown for a file that is not a complete, undamaged backup. None of its content may be used. */
 export class BackupDamaged extends Error {
@@ -76,7 +78,6 @@ export class BackupEncoder {
   #chunks = 0;
   #records = 0;
   #bytes = 0;
-  #sum = 0;
   #segment = -1;
   #gathered: ArchiveItem[] = [];
   #gatheredBytes = 0;
@@ -102,7 +103,7 @@ export class BackupEncoder {
   }
 
   chunk(chunk: Uint8Array): Uint8Array {
-    this.#count(chunk);
+    this.#bytes += chunk.length;
     return this.#record(kinds.backupChunk, this.#chunks++, chunk);
   }
 
@@ -123,18 +124,18 @@ export class BackupEncoder {
 
   end(): Uint8Array[] {
     const out = this.#gathered.length > 0 ? [this.#flush()] : [];
-    const body = new Uint8Array(28);
+    const body = new Uint8Array(totalsBytes);
     const view = new DataView(body.buffer);
     putU64(view, 0, this.#chunks);
     putU64(view, 8, this.#records);
     putU64(view, 16, this.#bytes);
-    view.setUint32(24, this.#sum, true);
     return [...out, this.#record(kinds.backupEnd, 0, body)];
   }
 
   #flush(): Uint8Array {
-    const body = new Uint8Array(this.#gatheredBytes);
-    const view = new DataView(body.buffer);
+    const record = new Uint8Array(recordHeaderBytes + this.#gatheredBytes);
+    const body = record.subarray(recordHeaderBytes);
+    const view = viewOf(body);
     let at = 0;
     for (const item of this.#gathered) {
       if ("skipTo" in item) {
@@ -156,13 +157,9 @@ export class BackupEncoder {
     this.#records += this.#gathered.length;
     this.#gathered = [];
     this.#gatheredBytes = 0;
-    this.#count(body);
-    return this.#record(kinds.backupRecords, this.#segment, body);
-  }
-
-  #count(body: Uint8Array): void {
     this.#bytes += body.length;
-    this.#sum = checksum(body, this.#sum);
+    this.#chain = sealRecord(record, this.#seed, kinds.backupRecords, this.#segment, this.#chain);
+    return record;
   }
 
   #record(kind: number, index: number, body: Uint8Array): Uint8Array {
@@ -196,7 +193,6 @@ export async function* readBackup(file: BackupFile): AsyncIterable<BackupStep> {
   let chunks = 0;
   let records = 0;
   let bytes = 0;
-  let sum = 0;
   let place: ArchivePlace = { segment: 0, offset: 0 };
   for (;;) {
     const { kind, index, body, offset } = await nextRecord(reader, chain, (link) => {
@@ -205,8 +201,11 @@ export async function* readBackup(file: BackupFile): AsyncIterable<BackupStep> {
     if (kind === kinds.backupEnd) {
       const view = viewOf(body);
       const right =
-        body.length === 28 && getU64(view, 0) === chunks && getU64(view, 8) === records && getU64(view, 16) === bytes;
-      if (!right || view.getUint32(24, true) !== sum)
+        body.length >= totalsBytes &&
+        getU64(view, 0) === chunks &&
+        getU64(view, 8) === records &&
+        getU64(view, 16) === bytes;
+      if (!right)
         throw new BackupDamaged(offset, "the file does not contain the amount of data that its summary lists");
       if (reader.offset !== reader.sizeBytes)
         throw new BackupDamaged(reader.offset, "the file has extra bytes after the end of the backup");
@@ -217,7 +216,6 @@ export async function* readBackup(file: BackupFile): AsyncIterable<BackupStep> {
       return;
     }
     bytes += body.length;
-    sum = checksum(body, sum);
     if (kind === kinds.backupChunk) {
       if (index !== chunks || records > 0) throw new BackupDamaged(offset, `part ${chunks} of the file is missing`);
       chunks++;

@@ -225,18 +225,15 @@ export function encodeRecord(
   chain: number,
 ): { bytes: Uint8Array; sum: number } {
   const bytes = new Uint8Array(recordHeaderBytes + body.length);
-  const sum = putRecordHeader(
-    new DataView(bytes.buffer),
-    0,
-    seed,
-    kind,
-    index,
-    body.length,
-    checksum(body, seed),
-    chain,
-  );
   bytes.set(body, recordHeaderBytes);
-  return { bytes, sum };
+  return { bytes, sum: sealRecord(bytes, seed, kind, index, chain) };
+}
+
+/** Writes the header of a record whose body is already in place, and returns the header's checksum. */
+export function sealRecord(record: Uint8Array, seed: number, kind: number, index: number, chain: number): number {
+  const body = record.subarray(recordHeaderBytes);
+  const view = new DataView(record.buffer, record.byteOffset);
+  return putRecordHeader(view, 0, seed, kind, index, body.length, checksum(body, seed), chain);
 }
 
 export function putU64(view: DataView, at: number, value: number): void {
