@@ -6,7 +6,7 @@
 // cannot be swapped. That path does not include the bucket's prefix, so a backup can be copied elsewhere.
 import { hkdfSync, randomBytes, subtle } from "node:crypto";
 import { promisify } from "node:util";
-import { crc32, zstdCompress, zstdDecompress } from "node:zlib";
+import { constants, crc32, zstdCompress, zstdDecompress } from "node:zlib";
 import { objectBytesLimit } from "../../util/object-store.js";
 import { BackupError, ObjectDamaged } from "./errors.js";
 
@@ -14,6 +14,8 @@ const format = Buffer.from("CORVOBK1");
 const [saltAt, keyIdAt, checksumAt, headerBytes] = [8, 40, 48, 52];
 /** zlib returns to the main thread after each chunk, and its default of 16 KiB would make that the main cost. */
 const chunkSize = 256 * 1024;
+/** The default level of 3 takes more than twice as long for payloads that hardly compress, and does not make them smaller. */
+const compression = { [constants.ZSTD_c_compressionLevel]: 1 };
 
 async function derive(backupKey: Uint8Array, salt: Uint8Array, path: string) {
   const bytes = Buffer.from(hkdfSync("sha256", backupKey, salt, format, 52));
@@ -29,7 +31,7 @@ export async function encrypt(backupKey: Uint8Array, path: string, content: Uint
   const { key, cipher, keyId } = await derive(backupKey, salt, path);
   const header = Buffer.concat([format, salt, keyId], headerBytes);
   header.writeUInt32LE(crc32(header.subarray(0, checksumAt)), checksumAt);
-  const compressed = await promisify(zstdCompress)(content, { chunkSize });
+  const compressed = await promisify(zstdCompress)(content, { chunkSize, params: compression });
   return Buffer.concat([header, Buffer.from(await subtle.encrypt(cipher, key, compressed))]);
 }
 
