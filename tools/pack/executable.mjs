@@ -78,7 +78,8 @@ async function addCorvo(stage) {
     target: "node24",
     // Only `npm run bench`, in a checkout, loads the SDK.
     external: ["classic-level", "better-sqlite3", "@corvo/server/bundle", "@corvo/sdk"],
-    banner: { js: 'import { createRequire } from "node:module";\nconst require = createRequire(import.meta.url);' },
+    // An import here would collide with a bundled module's import of the same name.
+    banner: { js: 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);' },
     logLevel: "warning",
   });
 }

@@ -1,7 +1,7 @@
 // Provides the payloads with which Corvo is compared to other products. They differ from job to job, because some
 // products compress what they store.
 import { randomBytes, randomInt, randomUUID } from "node:crypto";
-import Module from "node:module"; // The executable declares the name `createRequire` in every bundle.
+import { createRequire } from "node:module";
 
 /**
  * A number stands for random payloads of that many bytes. The webhooks are 329 real deliveries from GitHub, which have
@@ -12,7 +12,7 @@ export type PayloadKind = number | "webhooks" | "ten webhooks";
 /** Returns JSON objects, which a client sends one after another. */
 export function payloadsOf(kind: PayloadKind): string[] {
   if (typeof kind === "number") return Array.from({ length: 5000 }, () => randomPayload(kind));
-  const events: { examples: object[] }[] = Module.createRequire(import.meta.url)("@octokit/webhooks-examples");
+  const events: { examples: object[] }[] = createRequire(import.meta.url)("@octokit/webhooks-examples");
   const sorted = events.flatMap(({ examples }) => examples.map((example) => JSON.stringify(example)));
   // Stepping by a prime mixes the events, so that even a short turn gets all sizes.
   const mixed = sorted.map((_, i) => sorted[(i * 101) % sorted.length]);
