@@ -7,7 +7,7 @@ import { Rest } from "../../server/test/rest.js";
 import { freePort } from "../test/cluster/nodes.js";
 import { prometheusProgram } from "./programs.js";
 
-/** Starts it with the file `prometheus.yml` in `folder`. Returns a client of its API, which may not be listening yet. */
+/** Starts Prometheus with the configuration `prometheus.yml` from `folder`. Returns an API client before Prometheus is ready. */
 export async function runPrometheus(context: TestContext, folder: string): Promise<Rest> {
   const rest = new Rest(await freePort());
   const args = [

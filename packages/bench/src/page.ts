@@ -56,7 +56,7 @@ export const labels: Record<string, string> = {
     "CPU time of the busiest node with three shards, compared with one shard",
 };
 
-/** Products whose results differ by less than this factor count as level. */
+/** The page reports a tie if two products' results differ by less than this factor. */
 const tieFactor = 1.25;
 
 /** Returns the page with the report's results. A row that has failed keeps its earlier result and date. */
