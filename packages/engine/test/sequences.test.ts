@@ -2,7 +2,7 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
-import { encodeMoveJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
+import { encodeMoveJobRequest, encodeRetryJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
 import { encodePauseQueueRequest } from "@corvo/gen/corvo/v1/queue_fast.js";
 import {
   type EnqueueRequestInit,
@@ -13,6 +13,7 @@ import { EnqueueBatchResponseSchema, FetchBatchResponseSchema } from "@corvo/gen
 import { Verb } from "@corvo/protocol";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Arena } from "../src/core/tables/arena.js";
+import { JobCopies } from "./job-copies.js";
 import { Bench, type CommandGiven } from "./kit.js";
 
 const { APPEND, REPLACE, COLLECT } = SequenceMode;
@@ -45,6 +46,21 @@ test("a request is neither merged into a cleared job nor kept waiting by one who
   expect(payloads(bench)).toEqual(["1"]);
   for (let i = 0; i < 2; i++) bench.apply({ verb: Verb.TICK });
   bench.engine.checkInvariants();
+});
+
+test("undeleted jobs go ahead of a long sequence in their order, within the work limit of one command", () => {
+  const bench = new Bench();
+  const copies = new JobCopies(bench);
+  const ids = add(bench, ...Array.from({ length: 500 }, (_, n) => job(APPEND, { payloadJson: `${n}` })));
+  const remove = (jobId: string) => bench.apply(command(Verb.DELETE, encodeRetryJobRequest, { jobId }));
+  for (const id of ids.toSpliced(2, 1)) remove(id);
+  for (let i = 0; i < 2; i++) add(bench, ...Array(1000).fill(job(APPEND)));
+  copies.undelete([]);
+  expect(copies.ids).toHaveLength(0);
+  for (let n = 0; n < 6; n++) {
+    expect(payloads(bench)).toEqual([`${n}`]);
+    remove(ids[n]);
+  }
 });
 
 test("a list rewrites a job only once, however many of its items are merged into that job", () => {

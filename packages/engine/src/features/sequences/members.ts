@@ -111,6 +111,12 @@ export function moveAhead(s: State, row: number, otherRow: number): void {
 }
 
 /**
+ * For each sequence, the member that the latest returning job has gone ahead of, both as serials. Neither that member nor a later
+ * one has started, so the command's next job need not walk past them again.
+ */
+const overtaken = perCommand(() => new Map<number, number>());
+
+/**
  * Moves a job that has just been appended, and is not yet in a list, back to the position that it once had. It stays behind
  * a job that has started, and behind the jobs that it waits for.
  */
@@ -126,14 +132,18 @@ export function returnToPosition(s: State, row: number, position: number): void 
   let next: Member | undefined;
   let nextLinked: Member | undefined;
   let isBlocked = false;
-  let other = memberTable.bySerial(s, member.prev);
+  const canSkip = !member.isLinked && member.next === 0;
+  const known = canSkip ? memberTable.bySerial(s, overtaken(s).get(member.sequence) ?? 0) : undefined;
+  let other = known && known.position > member.position ? known : memberTable.bySerial(s, member.prev);
   for (; other !== undefined && other.position > member.position; other = memberTable.bySerial(s, other.prev)) {
     s.work.archivedBytes += workOfSkippedRow;
     isBlocked ||= other.hasStarted || awaited.has(liveJobRow(s, other.seq));
     if (isBlocked) other.position = member.position;
     else [next, nextLinked] = [other, other.isLinked && member.isLinked ? other : nextLinked];
   }
-  if (next !== undefined) moveBefore(s, member, next, nextLinked);
+  if (next === undefined) return;
+  moveBefore(s, member, next, nextLinked);
+  overtaken(s).set(member.sequence, next.serial);
 }
 
 /** Moves a member directly ahead of an earlier one. With `nextLinked`, it also goes ahead of that in the second list. */
