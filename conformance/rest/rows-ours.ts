@@ -42,7 +42,16 @@ export const oursRows: readonly Row[] = [
   {
     method: "POST",
     path: "/admin/missing-jobs",
-    cases: [{ what: "an unknown job", body: { jobs: [{ job_id: "job_0" }] }, status: 200 }],
+    cases: [
+      { what: "an unknown job", body: { jobs: [{ job_id: `job_${"0".repeat(26)}`, state: "held" }] }, status: 200 },
+      { what: "a malformed ID", body: { jobs: [{ job_id: "job_0", state: "held" }] }, status: 400, error: /job_id/ },
+      {
+        what: "an unknown state",
+        body: { jobs: [{ job_id: `job_${"0".repeat(26)}`, state: "done" }] },
+        status: 400,
+        error: /state.*completed/,
+      },
+    ],
   },
   {
     method: "POST",

@@ -24,7 +24,8 @@ import { noteIntervention } from "./ancestors.js";
 import { suspendedFlag } from "./suspension.js";
 
 /** The content of a hold. It gets a new ID unless it has one. */
-export type NewHold = Pick<Hold, "kind"> & Partial<Pick<Hold, "id" | "reason" | "step" | "policy" | "amountUsd">>;
+export type NewHold = Pick<Hold, "kind"> &
+  Partial<Pick<Hold, "id" | "reason" | "step" | "policy" | "amountUsd" | "undeleteCause">>;
 
 export function rulesOf(s: State, { kind }: NewHold): HoldRules {
   return s.registry.holdRules.get(kind)!;

@@ -2,6 +2,7 @@
 // they are in a temporary database.
 
 import { jobStateNames, type OfferedJob, undeleteHoldReasons } from "@corvo/engine";
+import { UndeleteCause } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { formatJobId, limits } from "@corvo/protocol";
 import type { Database, Statement } from "better-sqlite3";
 
@@ -55,7 +56,7 @@ export class CollectedJobs {
   add(job: OfferedJob, shard: number): void {
     const { seq, namespace, queue, endedMs, deletedMs } = job;
     const [jobId, state, copy] = [formatJobId(job.createdMs, seq), jobStateNames[job.state], job.copy()];
-    let [outcome, notes] = endedMs === 0 ? ["held", [undeleteHoldReasons.outdated]] : [state, []];
+    let [outcome, notes] = endedMs === 0 ? ["held", [undeleteHoldReasons[UndeleteCause.OUTDATED]]] : [state, []];
     if (copy === undefined) [outcome, notes] = ["", ["The backup lacks some of the job's data, which was damaged."]];
     else if (copy.length > copyBytesMax) [outcome, notes] = ["", ["The job is larger than the limit of 12 MiB."]];
     else this.sql("REPLACE INTO copies VALUES(?, ?)").run(seq, copy);
@@ -82,7 +83,9 @@ export class CollectedJobs {
    * depend on them. The order of their IDs puts a job after its dependencies and its parent.
    */
   *batches(namespace: string): Iterable<CollectedJob[]> {
-    const page = this.sql("SELECT * FROM jobs WHERE namespace = ? AND (endedMs = 0) = ? AND seq > ? ORDER BY seq");
+    const page = this.sql(`
+      SELECT seq, jobId, queue, state, endedMs, bytes FROM jobs
+      WHERE namespace = ? AND (endedMs = 0) = ? AND seq > ? ORDER BY seq`);
     for (const isUnfinished of [0, 1])
       for (let after = 0; ; ) {
         const batch: CollectedJob[] = [];
@@ -112,6 +115,10 @@ export class CollectedJobs {
     return this.sql("SELECT count(*) FROM jobs").pluck().get() as number;
   }
 
+  countOf(shard: number): number {
+    return this.sql("SELECT count(*) FROM jobs WHERE shard = ?").pluck().get(shard) as number;
+  }
+
   *outcomes(): Iterable<Outcome> {
     const rows = this.sql("SELECT jobId, outcome, notes FROM jobs ORDER BY seq").raw().iterate() as Iterable<string[]>;
     for (const [jobId, state, notes] of rows) yield { jobId, state, notes: JSON.parse(notes) };
@@ -121,8 +128,10 @@ export class CollectedJobs {
     const groups = this.sql(`
       SELECT namespace, queue, state, outcome, count(*) AS jobs, min(deletedMs) AS firstDeletedMs, max(deletedMs) AS lastDeletedMs
       FROM jobs GROUP BY 1, 2, 3, 4`).all();
+    // Most jobs have the same notes, and grouping those first saves a call of `kindOfNote` for each job.
     const notes = this.sql(`
-      SELECT value AS note, count(*) AS jobs, min(jobId) AS jobId FROM jobs, json_each(notes) GROUP BY kindOfNote(value)`).all();
+      WITH alike AS (SELECT notes, count(*) AS size, min(jobId) AS jobId FROM jobs WHERE notes <> '[]' GROUP BY notes)
+      SELECT value AS note, sum(size) AS jobs, min(jobId) AS jobId FROM alike, json_each(notes) GROUP BY kindOfNote(value)`).all();
     return { groups, notes } as UndeleteSummary;
   }
 

@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/hold.proto.
  */
 export const file_corvo_v1_hold: GenFile = /*@__PURE__*/
-  fileDesc("ChNjb3J2by92MS9ob2xkLnByb3RvEghjb3J2by52MSK4AQoESG9sZBIUCgJpZBgBIAEoCUIIirUYBBgBQAESKAoEa2luZBgCIAEoDjISLmNvcnZvLnYxLkhvbGRLaW5kQgaKtRgCGAESDgoGcmVhc29uGAMgASgJEgwKBHN0ZXAYBCABKAkSDgoGcG9saWN5GAUgASgJEhIKCmFtb3VudF91c2QYBiABKAESLgoKY3JlYXRlZF9hdBgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAqogMKCEhvbGRLaW5kEhkKFUhPTERfS0lORF9VTlNQRUNJRklFRBAAEhYKEkhPTERfS0lORF9PUEVSQVRPUhABEhUKEUhPTERfS0lORF9IQU5ETEVSEAISFAoQSE9MRF9LSU5EX1BPTElDWRADEhwKGEhPTERfS0lORF9NQVhfSVRFUkFUSU9OUxAEEhYKEkhPTERfS0lORF9NQVhfQ09TVBAFEhQKEEhPTERfS0lORF9CVURHRVQQBhIYChRIT0xEX0tJTkRfSk9CX0JVREdFVBAHEhkKFUhPTERfS0lORF9SRVNFUlZBVElPThAIEhsKF0hPTERfS0lORF9VTktOT1dOX0xJTUlUEAkSHQoZSE9MRF9LSU5EX0ZBSUxFRF9TRVFVRU5DRRAKEhYKEkhPTERfS0lORF9RVUVTVElPThALEhYKEkhPTERfS0lORF9SRUpFQ1RFRBAMEhYKEkhPTERfS0lORF9JTVBPUlRFRBANEhgKFEhPTERfS0lORF9SRVBFVElUSU9OEA4SFwoTSE9MRF9LSU5EX1VOREVMRVRFRBAPQilaJ2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vdjE7Y29ydm92MWIGcHJvdG8z", [file_corvo_options_v1_options, file_google_protobuf_timestamp]);
+  fileDesc("ChNjb3J2by92MS9ob2xkLnByb3RvEghjb3J2by52MSLxAQoESG9sZBIUCgJpZBgBIAEoCUIIirUYBBgBQAESKAoEa2luZBgCIAEoDjISLmNvcnZvLnYxLkhvbGRLaW5kQgaKtRgCGAESDgoGcmVhc29uGAMgASgJEgwKBHN0ZXAYBCABKAkSDgoGcG9saWN5GAUgASgJEhIKCmFtb3VudF91c2QYBiABKAESLgoKY3JlYXRlZF9hdBgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASNwoOdW5kZWxldGVfY2F1c2UYCCABKA4yFy5jb3J2by52MS5VbmRlbGV0ZUNhdXNlQgaKtRgCIAEqogMKCEhvbGRLaW5kEhkKFUhPTERfS0lORF9VTlNQRUNJRklFRBAAEhYKEkhPTERfS0lORF9PUEVSQVRPUhABEhUKEUhPTERfS0lORF9IQU5ETEVSEAISFAoQSE9MRF9LSU5EX1BPTElDWRADEhwKGEhPTERfS0lORF9NQVhfSVRFUkFUSU9OUxAEEhYKEkhPTERfS0lORF9NQVhfQ09TVBAFEhQKEEhPTERfS0lORF9CVURHRVQQBhIYChRIT0xEX0tJTkRfSk9CX0JVREdFVBAHEhkKFUhPTERfS0lORF9SRVNFUlZBVElPThAIEhsKF0hPTERfS0lORF9VTktOT1dOX0xJTUlUEAkSHQoZSE9MRF9LSU5EX0ZBSUxFRF9TRVFVRU5DRRAKEhYKEkhPTERfS0lORF9RVUVTVElPThALEhYKEkhPTERfS0lORF9SRUpFQ1RFRBAMEhYKEkhPTERfS0lORF9JTVBPUlRFRBANEhgKFEhPTERfS0lORF9SRVBFVElUSU9OEA4SFwoTSE9MRF9LSU5EX1VOREVMRVRFRBAPKrQCCg1VbmRlbGV0ZUNhdXNlEh4KGlVOREVMRVRFX0NBVVNFX1VOU1BFQ0lGSUVEEAASGwoXVU5ERUxFVEVfQ0FVU0VfT1VUREFURUQQARIaChZVTkRFTEVURV9DQVVTRV9SVU5OSU5HEAISIAocVU5ERUxFVEVfQ0FVU0VfUVVFVUVfREVMRVRFRBADEhsKF1VOREVMRVRFX0NBVVNFX09SUEhBTkVEEAQSIAocVU5ERUxFVEVfQ0FVU0VfU1RPUFBFRF9DSElMRBAFEh0KGVVOREVMRVRFX0NBVVNFX1NVUEVSU0VERUQQBhIlCiFVTkRFTEVURV9DQVVTRV9NSVNTSU5HX0RFUEVOREVOQ1kQBxIjCh9VTkRFTEVURV9DQVVTRV9NSVNTSU5HX0NISUxEUkVOEAhCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_google_protobuf_timestamp]);
 
 /**
  * One reason why a job may not run. A job can have several holds, and runs when all of them have ended.
@@ -72,6 +72,13 @@ export type Hold = Message<"corvo.v1.Hold"> & {
    * @generated from field: google.protobuf.Timestamp created_at = 7;
    */
   createdAt?: Timestamp | undefined;
+
+  /**
+   * The cause that `reason` describes, for the kind `undeleted`.
+   *
+   * @generated from field: corvo.v1.UndeleteCause undelete_cause = 8;
+   */
+  undeleteCause: UndeleteCause;
 };
 
 /**
@@ -207,4 +214,80 @@ export enum HoldKind {
  */
 export const HoldKindSchema: GenEnum<HoldKind> = /*@__PURE__*/
   enumDesc(file_corvo_v1_hold, 0);
+
+/**
+ * Why `corvo undelete` has held a job. It determines how the hold ends.
+ *
+ * @generated from enum corvo.v1.UndeleteCause
+ */
+export enum UndeleteCause {
+  /**
+   * The hold is of another kind.
+   *
+   * @generated from enum value: UNDELETE_CAUSE_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED = 0,
+
+  /**
+   * The backup does not show whether the job has run since.
+   *
+   * @generated from enum value: UNDELETE_CAUSE_OUTDATED = 1;
+   */
+  OUTDATED = 1,
+
+  /**
+   * The job was running when it was deleted.
+   *
+   * @generated from enum value: UNDELETE_CAUSE_RUNNING = 2;
+   */
+  RUNNING = 2,
+
+  /**
+   * The job's queue has lost its pause or its limits.
+   *
+   * @generated from enum value: UNDELETE_CAUSE_QUEUE_DELETED = 3;
+   */
+  QUEUE_DELETED = 3,
+
+  /**
+   * The job's parent no longer waits for it.
+   *
+   * @generated from enum value: UNDELETE_CAUSE_ORPHANED = 4;
+   */
+  ORPHANED = 4,
+
+  /**
+   * The job ended while its parent was deleted.
+   *
+   * @generated from enum value: UNDELETE_CAUSE_STOPPED_CHILD = 5;
+   */
+  STOPPED_CHILD = 5,
+
+  /**
+   * A later job may have replaced this one.
+   *
+   * @generated from enum value: UNDELETE_CAUSE_SUPERSEDED = 6;
+   */
+  SUPERSEDED = 6,
+
+  /**
+   * The job depends on a job that no longer exists.
+   *
+   * @generated from enum value: UNDELETE_CAUSE_MISSING_DEPENDENCY = 7;
+   */
+  MISSING_DEPENDENCY = 7,
+
+  /**
+   * The job waits for children that are still deleted.
+   *
+   * @generated from enum value: UNDELETE_CAUSE_MISSING_CHILDREN = 8;
+   */
+  MISSING_CHILDREN = 8,
+}
+
+/**
+ * Describes the enum corvo.v1.UndeleteCause.
+ */
+export const UndeleteCauseSchema: GenEnum<UndeleteCause> = /*@__PURE__*/
+  enumDesc(file_corvo_v1_hold, 1);
 

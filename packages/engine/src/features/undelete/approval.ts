@@ -1,7 +1,7 @@
 // What happens when the hold of an undeleted job ends. An outdated copy may be of a job that has long completed, so it gets its
 // unique key and its expiry time only once a person has approved it.
 
-import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
+import { HoldKind, UndeleteCause } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId, refuse } from "@corvo/protocol";
 import type { HoldRules } from "../../core/hold-rules.js";
@@ -11,28 +11,26 @@ import type { State } from "../../core/state.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { dropEndedDependencies, unmetDependencyIds } from "../dependencies/index.js";
 import { holderOfKey, releaseUniqueKey, takeUniqueKey, uniqueKey } from "../unique-keys/index.js";
-import { holdFor, undeleteHoldReasons } from "./holds.js";
+import { holdFor } from "./holds.js";
 import { adoptChildrenLater } from "./workflows.js";
-
-const { outdated, orphaned, missingDependency } = undeleteHoldReasons;
 
 export const undeleteHoldRules: HoldRules = {
   kind: HoldKind.UNDELETED,
   needsDecision: true,
-  added(s, row, { reason }) {
-    if (reason === outdated) releaseUniqueKey(s, row);
+  added(s, row, { undeleteCause: cause }) {
+    if (cause === UndeleteCause.OUTDATED) releaseUniqueKey(s, row);
   },
-  admitRelease(s, row, { reason }) {
+  admitRelease(s, row, { undeleteCause: cause }) {
     const { holder } = keyOf(s, row);
-    if (reason !== outdated || holder === undefined || holder.seq === s.jobs.seq(row)) return undefined;
+    if (cause !== UndeleteCause.OUTDATED || holder === undefined || holder.seq === s.jobs.seq(row)) return undefined;
     const message = `Job "${s.jobId(row)}" cannot run, because job "${formatJobId(holder.createdMs, holder.seq)}" now holds its unique key. Delete one of the two jobs.`;
     return refuse("ALREADY_EXISTS", message);
   },
-  ended(s, row, { reason }, decision) {
+  ended(s, row, { undeleteCause: cause }, decision) {
     if (decision === "rejected") return;
-    if (reason === outdated) acceptOutdated(s, row);
-    if (reason === outdated || reason === orphaned) adoptChildrenLater(s, row);
-    if (reason === missingDependency) dropEndedDependencies(s, row);
+    if (cause === UndeleteCause.OUTDATED) acceptOutdated(s, row);
+    if (cause === UndeleteCause.OUTDATED || cause === UndeleteCause.ORPHANED) adoptChildrenLater(s, row);
+    if (cause === UndeleteCause.MISSING_DEPENDENCY) dropEndedDependencies(s, row);
   },
 };
 
@@ -54,5 +52,5 @@ function acceptOutdated(s: State, row: number): void {
   }
   // The reviewer may have deleted a dependency because it had already run.
   if (unmetDependencyIds(s, row).some((id) => findJob(s, id, 0, id.length, tenantOfJob(s, row)) === notFound))
-    holdFor(s, row, "missingDependency");
+    holdFor(s, row, UndeleteCause.MISSING_DEPENDENCY);
 }

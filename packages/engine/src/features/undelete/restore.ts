@@ -3,7 +3,7 @@
 
 import { putBytes, putRaw, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
-import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
+import { HoldKind, UndeleteCause } from "@corvo/gen/corvo/v1/hold_pb.js";
 import type { UndeleteJobsRequest } from "@corvo/gen/corvo/v1/undelete_pb.js";
 import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
@@ -215,18 +215,18 @@ function addUnfinished(s: State, copy: Copy, queue: Queue, isOutdated: boolean):
   for (const hold of holdsOf(s, row)) rulesOf(s, hold).added?.(s, row, hold);
   if (jobs.hasFlag(row, heldByBudget)) scheduleReview(s);
   if (copy.queueSerial !== queue.serial && (copy.queueRestrictions & ~restrictionsOf(s, queue)) !== 0)
-    holdFor(s, row, "queueDeleted");
+    holdFor(s, row, UndeleteCause.QUEUE_DELETED);
   const mode = jobs.hasFlag(row, inSequence) && memberOf(s, row).mode;
   if (mode === SequenceMode.REPLACE || mode === SequenceMode.CANCEL || isSupersededRun(s, row))
-    holdFor(s, row, "superseded");
-  if (unmetDependencyIds(s, row).some((id) => isMissing(s, id))) holdFor(s, row, "missingDependency");
+    holdFor(s, row, UndeleteCause.SUPERSEDED);
+  if (unmetDependencyIds(s, row).some((id) => isMissing(s, id))) holdFor(s, row, UndeleteCause.MISSING_DEPENDENCY);
   if (wasRunning) revokeLease(s, row);
   if (isOutdated) {
     s.hooks.interrupted.each(jobs.flags(row), s, row);
     // The job may have made the reservation that a person had approved.
     updateFacts(s, row, { approvedNanos: 0 });
   }
-  if (wasRunning || isOutdated) holdFor(s, row, isOutdated ? "outdated" : "running");
+  if (wasRunning || isOutdated) holdFor(s, row, isOutdated ? UndeleteCause.OUTDATED : UndeleteCause.RUNNING);
   if (jobs.hasFlag(row, usesSteps)) rejoinWorkflow(s, row, job);
 }
 

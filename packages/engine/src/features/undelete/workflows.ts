@@ -6,7 +6,7 @@
 import type { CopiedColumns, JobCopy } from "@corvo/gen/corvo/internal/v1/job_copy_pb.js";
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { StepCarryOverSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
-import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
+import { UndeleteCause } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { StepKind, StepRecordSchema, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { Verb } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
@@ -44,7 +44,7 @@ import {
   stepTable,
 } from "../steps/tables.js";
 import { indexAwaitedSteps } from "../steps/waiting.js";
-import { findHold, holdFor, release, undeleteHoldReasons } from "./holds.js";
+import { findHold, holdFor, holdWith, release } from "./holds.js";
 
 /** The columns that cannot be derived from the records. Copies have only their values, so add new names at the end. */
 const journalColumns = ["suspension", "needed", "hasUncheckedCost", "hadUndo"] as const;
@@ -127,8 +127,8 @@ function joinParent(s: State, row: number, job: ArchivedJobReader): void {
     countReturnedChild(s, job, s.queueOfJob(row));
     endDormancy(run, call);
   }
-  if (run && call?.isOpen && !findHold(s, run.row, "orphaned")) adopt(run, call);
-  else if (!isDetached) holdFor(s, row, "orphaned");
+  if (run && call?.isOpen && !findHold(s, run.row, UndeleteCause.ORPHANED)) adopt(run, call);
+  else if (!isDetached) holdFor(s, row, UndeleteCause.ORPHANED);
 }
 
 function joinChildren(run: Run): void {
@@ -149,18 +149,18 @@ function joinChildren(run: Run): void {
   }
   // Dormant calls continue with the job's next lease. Its handler then suspends it again.
   if (journal.dormant > 0 && s.jobs.hasFlag(row, suspendedFlag)) resume(s, row);
-  if (missing === 0) return void release(s, row, "missingChildren");
+  if (missing === 0) return void release(s, row, UndeleteCause.MISSING_CHILDREN);
   journal.needed = missing; // The job cannot be suspended while it has this hold, so the column is free.
-  withoutIntervention(s, row, () => holdFor(s, row, "missingChildren"));
+  withoutIntervention(s, row, () => holdFor(s, row, UndeleteCause.MISSING_CHILDREN));
 }
 
 /** Undoes what the absence of its parent has done to the unfinished child of an open call. */
 function adopt(run: Run, call: Step): void {
   const { s, row } = run;
   failLaterIfDeadlocked(run, call);
-  if (findHold(s, row, "outdated") || findHold(s, row, "orphaned")) return;
+  if (findHold(s, row, UndeleteCause.OUTDATED) || findHold(s, row, UndeleteCause.ORPHANED)) return;
   const child = liveJobRow(s, call.childSeq);
-  release(s, child, "orphaned");
+  release(s, child, UndeleteCause.ORPHANED);
   if (s.jobs.hasFlag(child, cancellingFlag)) markStoppedCalls(s, child);
   if (call.isCancelling || (s.jobs.hasFlag(child, cancellingFlag) && isCancelledByParent(s, child)))
     alignChildLater(run, call);
@@ -180,8 +180,8 @@ export function adoptChildrenLater(s: State, row: number): void {
 /** Ends the hold of a parent if this job, finished or not, is the last of its deleted children to come back. */
 export function countReturnedChild(s: State, job: ArchivedJobReader, queue: Queue): void {
   const { run, call } = originOf(s, job, queue) ?? {};
-  if (run && call?.isDormant && findHold(s, run.row, "missingChildren") && --run.journal.needed <= 0)
-    release(s, run.row, "missingChildren");
+  if (run && call?.isDormant && findHold(s, run.row, UndeleteCause.MISSING_CHILDREN) && --run.journal.needed <= 0)
+    release(s, run.row, UndeleteCause.MISSING_CHILDREN);
 }
 
 /** Marks the calls below a job whose children have finished, because a deletion cancels descendants at every depth. */
@@ -208,7 +208,7 @@ export function holdStoppedChild(s: State, row: number, job: ArchivedJobReader, 
   markStoppedCalls(s, row);
   const wasWaiting = job.state === JobState.cancelled && isCancelledByParent(s, row) && !readDocument(s, row).leaseLost;
   if (s.command.verb === Verb.CONTINUE_CALL && !wasWaiting && !run!.journal.hasRollback)
-    holdLater(s, row, { kind: HoldKind.UNDELETED, reason: undeleteHoldReasons.stoppedChild });
+    holdLater(s, row, holdWith(UndeleteCause.STOPPED_CHILD));
 }
 
 /** What the handlers of jobs have acted on, by sequence number. One command can bring back hundreds of a job's children. */
