@@ -2,6 +2,7 @@
 import { cpSync, readdirSync } from "node:fs";
 import { ManualClock } from "@corvo/protocol";
 import { beforeEach, expect, test } from "vitest";
+import { TemporaryFailure } from "../src/backup/continuous/errors.js";
 import { recoverCluster } from "../src/index.js";
 import { addAndUpload, backupStatus, dayMs, TestBucket } from "./backup-bucket.js";
 import { cleanUpFromHere, cleanUps } from "./clean-up.js";
@@ -45,6 +46,20 @@ test("an empty directory gets the backup or no server at all", async () => {
   await second.stop();
   bucket.failing = /./;
   expect((await (await bucket.serve(restoring, { dir })).rest.job(id)).state).toBe("pending");
+});
+
+test("a takeover fails instead of waiting if the bucket goes down after the restore", async () => {
+  const bucket = new TestBucket();
+  await (await bucket.serve()).stop();
+  const get = bucket.get.bind(bucket);
+  let hasReadBase = false;
+  bucket.get = (path) => {
+    hasReadBase ||= path.includes("/parts/");
+    return hasReadBase && path === "timelines" ? Promise.reject(new TemporaryFailure("503")) : get(path);
+  };
+  const pausesToRetry = bucket.clock.whenTimerIsSet(3000);
+  await expect(Promise.race([bucket.serve(restoring), pausesToRetry])).rejects.toThrow("503");
+  expect(bucket.paths("timelines/")).toHaveLength(1);
 });
 
 test("a disk that was rolled back does not start, even once its log is as long as the bucket's", async () => {

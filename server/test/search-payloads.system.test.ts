@@ -1,6 +1,7 @@
 // The search index has no payloads, so searches read them from where the server keeps them.
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import Database from "better-sqlite3";
 import { expect, it, vi } from "vitest";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
 
@@ -107,6 +108,20 @@ it.each([
   expect(await search(second)).toEqual(expected);
   expect(await search(second, { payload_contains: "needle" })).toEqual(expected);
   expect(second.lines.filter((line) => line.includes("search index"))).toEqual([]);
+  await second.stop();
+});
+
+it("a restart does not write the finished jobs again that the index already has", async () => {
+  const first = await serve();
+  const id = await first.rest.add("q");
+  await first.rest.post(`jobs/${id}/cancel`);
+  await first.idle();
+  await first.stop();
+  // Writing the job's row again would remove this mark.
+  new Database(join(first.dir, "view", "view-1.sqlite")).exec("UPDATE jobs SET worker = 'mark'").close();
+  const second = await serve({}, first.dir);
+  await second.idle();
+  expect(ids(await search(second, { worker_id: "mark" }))).toEqual([id]);
   await second.stop();
 });
 
