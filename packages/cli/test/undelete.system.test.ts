@@ -1,23 +1,46 @@
 // `corvo undelete` against a running server. The engine's transcripts `undelete*.txt` cover the rules for single jobs.
-import { writeFileSync } from "node:fs";
+import { once } from "node:events";
+import { cpSync, writeFileSync } from "node:fs";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
+import { systemClock } from "@corvo/protocol";
 import * as server from "@corvo/server";
-import { expect, test } from "vitest";
-import { backupKey } from "../../../server/test/backup-bucket.js";
-import { serveInRealTime, type TestServer, temporaryDirectory } from "../../../server/test/harness.js";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { backupKey, dayMs } from "../../../server/test/backup-bucket.js";
+import { serve, serveInRealTime, type TestServer, temporaryDirectory } from "../../../server/test/harness.js";
 import type { Rest } from "../../../server/test/rest.js";
 import { runCli, type Surroundings } from "./support/run-cli.js";
 
 const large = "x".repeat(5000);
 
-function undelete({ url }: TestServer, line: string, around?: Surroundings) {
+function undelete({ url }: Pick<TestServer, "url">, line: string, around?: Surroundings) {
   const surroundings = { env: { CORVO_BACKUP_KEY: backupKey }, load: { backups: async () => server }, nowMs: Date.now };
   return runCli(["undelete", ...line.split(" "), "--server", url], { ...surroundings, ...around });
 }
 
 async function serveWithBackup() {
   const url = `file://${temporaryDirectory()}`;
-  return { url, live: await serveInRealTime({ "backup-url": url, "backup-key": backupKey }) };
+  // The server gets a copy of the clock, so that a test can speed up the command's clock alone.
+  const live = await serve({ "backup-url": url, "backup-key": backupKey }, undefined, { clock: { ...systemClock } });
+  return { url, live };
+}
+
+async function backUpToFile({ url }: TestServer) {
+  const file = join(temporaryDirectory(), "corvo.backup");
+  writeFileSync(file, await (await fetch(`${url}/api/v1/admin/backup?format=archive`)).bytes());
+  return { file, around: { files: { [file]: "" } } };
+}
+
+/** Starts a proxy that closes a connection when the client reuses it, as if it had been idle for too long. */
+async function impatientProxy({ port }: TestServer) {
+  const proxy = createServer((client) => {
+    const upstream = client.pipe(connect(port, "127.0.0.1"));
+    upstream.once("data", () => client.once("data", () => client.destroy())).pipe(client);
+    client.on("error", () => {}).on("close", () => upstream.destroy());
+  });
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void proxy.close());
+  return { url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` };
 }
 
 function whenFound(rest: Rest, filter: object, jobs: number): Promise<void> {
@@ -52,6 +75,9 @@ test("a cleared queue comes back in its order, once, and without the jobs that w
   expect((await undelete(live, `${command} --dry-run`)).out).toMatch(
     /mail\s+1200\s+pending\s+pending.*Would undelete/s,
   );
+  let nowMs = Date.now();
+  const slow = await undelete(await impatientProxy(live), `${command} --dry-run`, { nowMs: () => (nowMs += 10_000) });
+  expect(slow.err).toMatch(/jobs found: 1000.*comparing with the server \S+ 41%.*preparing the preview \S+ 100%/s);
   expect(await undelete(live, command)).toMatchObject({ code: 2, err: expect.stringContaining("--yes") });
   expect(await undelete(live, `${command} --until 30m --yes`)).toMatchObject({ code: 3 });
   expect(await undelete(live, `${command} --yes -o name`)).toMatchObject({ code: 0, out: `${ids.join("\n")}\n` });
@@ -66,7 +92,30 @@ test("a cleared queue comes back in its order, once, and without the jobs that w
   });
 });
 
-test("a tenant's deleted queue comes back with its dead jobs and its steps, and can be backed up again", async () => {
+test("a backup that is behind says so, and --at brings back the jobs of one moment", async () => {
+  const { url, live } = await serveWithBackup();
+  const { rest } = live;
+  const [early, late] = [await rest.add("mail"), await rest.add("mail")];
+  await rest.delete(`jobs/${early}`);
+  // This waits until the backup has the first deletion.
+  const preview = JSON.parse((await undelete(live, `${url} --since 1h --dry-run -o json`)).out);
+  const behind = temporaryDirectory();
+  cpSync(new URL(url), behind, { recursive: true, filter: (path) => !path.endsWith(".tmp") });
+  await rest.delete(`jobs/${late}`);
+  const fromBehind = (id: string) => {
+    let nowMs = 0;
+    const clock = vi.spyOn(systemClock, "monotonicMs").mockImplementation(() => (nowMs += 60_000));
+    return undelete(live, `file://${behind} --since 1h --id ${id} --yes`).finally(() => clock.mockRestore());
+  };
+
+  expect(await fromBehind(early)).toMatchObject({ code: 7, err: expect.stringContaining("lacks the server's latest") });
+  expect(await fromBehind(late)).toMatchObject({ code: 7, err: expect.stringContaining("no matching jobs yet") });
+  const atMoment = await undelete(live, `${url} --at ${preview.groups[0].last_deleted_at} --yes -o name`);
+  expect(atMoment).toMatchObject({ code: 0, out: `${late}\n` });
+  expect([(await rest.job(early)).state, (await rest.job(late)).state]).toEqual(["pending", "held"]);
+});
+
+test("a tenant's deleted queue comes back with its dead jobs and its steps, and its backup still works after a restore", async () => {
   const { url, live } = await serveWithBackup();
   const rest = live.rest.with({ "x-corvo-namespace": "acme" });
   const { dead, waiting } = await addOrders(rest);
@@ -81,9 +130,20 @@ test("a tenant's deleted queue comes back with its dead jobs and its steps, and 
 
   expect([await rest.job(dead), await rest.job(waiting)]).toEqual(before);
   expect((await rest.get(`jobs/${waiting}/steps`)).text).toContain(large);
+  const deletedLast = await live.rest.add("mail");
+  await live.rest.delete(`jobs/${deletedLast}`);
   await live.stop();
   const around = { env: { CORVO_BACKUP_KEY: backupKey }, load: { backups: async () => server } };
   expect((await runCli(["verify", url], around)).out).toContain("intact  1 live and 1 finished");
+  const dir = join(temporaryDirectory(), "data");
+  const source = JSON.parse((await runCli(["restore", url, "--data-dir", dir, "-o", "json"], around)).out);
+
+  // The old cluster's history does not show what the restored server has done, so the job comes back held.
+  const restored = await serveInRealTime({}, dir);
+  const command = `${url} --since 1h --yes`;
+  expect((await undelete(restored, command)).err).toContain(`add --cluster-id ${source.cluster_id}`);
+  expect(await undelete(restored, `${command} --cluster-id ${source.cluster_id}`)).toMatchObject({ code: 0 });
+  expect((await restored.rest.job(deletedLast)).state).toBe("held");
 });
 
 test("a backup file brings unfinished jobs back held, and only to its own cluster", async () => {
@@ -91,10 +151,8 @@ test("a backup file brings unfinished jobs back held, and only to its own cluste
   const { rest } = live;
   const { dead, waiting } = await addOrders(rest);
   await rest.add("kept");
-  const file = join(temporaryDirectory(), "corvo.backup");
-  writeFileSync(file, await (await fetch(`${live.url}/api/v1/admin/backup?format=archive`)).bytes());
+  const { file, around } = await backUpToFile(live);
   await rest.post("jobs/bulk", { action: "delete", job_ids: [dead, waiting] });
-  const around = { files: { [file]: "" } };
 
   expect(await undelete(other, `${file} --yes`, around)).toMatchObject({
     err: expect.stringContaining("--cluster-id"),
@@ -108,4 +166,26 @@ test("a backup file brings unfinished jobs back held, and only to its own cluste
   await whenFound(rest, filter, 1);
   expect((await rest.post("jobs/bulk", { action: "approve", filter })).json).toMatchObject({ affected: 1 });
   expect(await rest.job(waiting)).toMatchObject({ state: "scheduled", step_count: 2 });
+});
+
+test("a job just below 12 MiB comes back, and a larger or expired one is left out with the reason", async () => {
+  const live = await serve({ "max-payload-size": "16000000" });
+  const { rest } = live;
+  const add = (bytes: number) => rest.add("q", { payload: "x".repeat(bytes) });
+  const [tooLarge, fitting, expired] = [await add(12 * 1024 ** 2), await add(12 * 1024 ** 2 - 2000), await add(1)];
+  await rest.post(`jobs/${expired}/cancel`);
+  const { file, around } = await backUpToFile(live);
+  await rest.delete("queues/q");
+  live.clock.jump(400 * dayMs);
+
+  expect(await undelete(live, `${file} --yes`, around)).toMatchObject({
+    code: 7,
+    out: expect.stringContaining("Undeleted 1 job (1 skipped)"),
+    err: expect.stringContaining(`${tooLarge}: The job is larger than the limit of 12 MiB.`),
+  });
+  expect((await rest.job(fitting)).state).toBe("held");
+  expect(await undelete(live, `${file} --id ${expired} --id ${fitting} --yes`, around)).toMatchObject({
+    code: 3,
+    err: expect.stringContaining("all missing jobs finished longer ago"),
+  });
 });

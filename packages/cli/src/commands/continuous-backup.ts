@@ -149,11 +149,11 @@ export function showProgress(session: Session, action: string) {
   const { io } = session;
   const isInPlace = io.stderrIsTty && !session.quiet;
   let shownMs = isInPlace ? 0 : io.nowMs();
-  const onProgress = (share: number): void => {
+  const onProgress = (share: number, phase = action): void => {
     if (io.nowMs() - shownMs < (isInPlace ? 100 : 10_000)) return;
     shownMs = io.nowMs();
-    if (isInPlace) io.stderr(`\r${action} ${progressBar(share)}\u001b[K`);
-    else session.note(`${action} ${progressBar(share)}`);
+    if (isInPlace) io.stderr(`\r${phase} ${progressBar(share)}\u001b[K`);
+    else session.note(`${phase} ${progressBar(share)}`);
   };
   onProgress(0);
   return { onProgress, clear: () => isInPlace && io.stderr("\r\u001b[K") };

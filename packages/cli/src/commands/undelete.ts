@@ -16,7 +16,7 @@ import {
   showProgress,
 } from "./continuous-backup.js";
 
-/** How often a request is sent while the server is busy, half a second apart. */
+/** The maximum number of attempts for a request that a busy server rejects. The attempts are half a second apart. */
 const triesMax = 120;
 
 export const undelete: CommandSpec = {
@@ -117,7 +117,9 @@ async function liveServer(session: Session): Promise<LiveServer> {
         state,
         ended_ms: endedMs,
       }));
-      return (await whenNotBusy(session, () => client.call("findMissingJobs", { jobs }, to(namespace)))).body;
+      const find = () => whenNotBusy(session, () => client.call("findMissingJobs", { jobs }, to(namespace)));
+      // Copying a large queue blocks this process, so it may not have noticed that its idle connection was closed.
+      return (await find().catch((error) => (error instanceof ServerError ? Promise.reject(error) : find()))).body;
     },
     async sendCopies(namespace, copies, knownIndex) {
       const request = { copies: copies.map((copy) => Buffer.from(copy).toString("base64")), known_index: knownIndex };
@@ -151,13 +153,14 @@ async function previewAndSend(session: Session, found: Undelete, { deleted }: Un
   const isTable = session.output === "table" || session.output === "wide";
   const preview = reportOf(found, deleted !== undefined);
   if (isTable) printReport(session, preview);
+  let report = preview;
   if (!session.dryRun && preview.undeleted > 0) {
     const question = `Bring ${plural(preview.undeleted, "job")} back to ${session.client.server}?`;
     if (!(await session.confirm(question))) return exitCodes.failed;
     await send(session, found, deleted?.sinceMs);
+    report = reportOf(found, deleted !== undefined);
   }
-  const report = reportOf(found, deleted !== undefined);
-  if (!isTable) printForPrograms(session, found, report);
+  if (!isTable) await printForPrograms(session, found, report);
   else {
     if (JSON.stringify(report) !== JSON.stringify(preview)) {
       session.note("The result differs from the preview:");
@@ -169,7 +172,15 @@ async function previewAndSend(session: Session, found: Undelete, { deleted }: Un
   return report.skipped > 0 || found.isBehind ? exitCodes.partly : 0;
 }
 
-function nothingFound({ latestOther: other }: Undelete, hasTimes: boolean): Failure {
+function nothingFound({ latestOther: other, isBehind, expired }: Undelete, hasTimes: boolean): Failure {
+  if (isBehind)
+    return new Failure(exitCodes.partly, "the backup has no matching jobs yet, but it is behind the server", {
+      hint: "repeat this command when the backup has caught up",
+    });
+  if (expired > 0)
+    return new Failure(exitCodes.notFound, "all missing jobs finished longer ago than their queue's retention", {
+      hint: "raise it with corvo retention set, and repeat this command",
+    });
   const ofHistory = other
     ? `check the flags; the latest other deletion was in queue ${fullName(other)} at ${new Date(other.deletedMs).toISOString()}`
     : "try an earlier --since; for finished jobs that a purge or retention has removed, use --at";
@@ -244,10 +255,12 @@ function printReport(session: Session, { groups, notes }: Report): void {
     session.note(`${job_id}${jobs > 1 ? ` and ${plural(jobs - 1, "other job")}` : ""}: ${note}`);
 }
 
-function printForPrograms(session: Session, { jobs }: Undelete, report: Report): void {
+async function printForPrograms(session: Session, { jobs }: Undelete, report: Report): Promise<void> {
   if (session.output === "name" || session.output === "ndjson") {
-    for (const { jobId, state, notes } of jobs.outcomes())
+    for (const { jobId, state, notes } of jobs.outcomes()) {
       if (!session.item(JSON.stringify({ job_id: jobId, outcome: state || "skipped", notes })) && state !== "")
         session.line(jobId);
+      await session.io.stdoutDrained();
+    }
   } else if (!session.object(report)) printReport(session, report);
 }

@@ -7,6 +7,8 @@
 export interface Io {
   /** Writes data to standard output. */
   stdout(text: string | Uint8Array): void;
+  /** Resolves when standard output can take more. Await it in long output, which otherwise piles up in memory if it goes to a pipe. */
+  stdoutDrained(): Promise<unknown>;
   /** Writes errors, hints and progress to standard error. */
   stderr(text: string): void;
   stdoutIsTty: boolean;

@@ -1,5 +1,6 @@
 // The real implementation of `Io`, based on Node's process, file system and terminal APIs.
 
+import { once } from "node:events";
 import { constants, createReadStream, existsSync, fstatSync, writeFileSync } from "node:fs";
 import {
   access,
@@ -49,6 +50,7 @@ export function nodeIo(): Io {
   const isFile = fstatSync(1, { bigint: true }).isFile();
   return {
     stdout: isFile ? writeToOutputFile : (text) => void process.stdout.write(text),
+    stdoutDrained: async () => process.stdout.writableNeedDrain && once(process.stdout, "drain"),
     stderr: (text) => void process.stderr.write(text),
     stdoutIsTty: process.stdout.isTTY === true,
     stderrIsTty: process.stderr.isTTY === true,

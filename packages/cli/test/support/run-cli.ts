@@ -69,6 +69,7 @@ export async function runCli(argv: readonly string[], around: Surroundings = {})
       around.onOutput?.(outcome.out);
       look();
     },
+    stdoutDrained: async () => {},
     stderr: (text) => {
       outcome.err += text;
       around.onError?.(outcome.err);

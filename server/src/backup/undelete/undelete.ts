@@ -53,8 +53,8 @@ interface ReadOptions {
   live: LiveServer;
   selection: UndeleteSelection;
   signal: AbortSignal;
-  /** Receives the share of the backup that has been read, from 0 to 1. */
-  onProgress(share: number): void;
+  /** Receives the name of the current phase, and the share of it that is done, from 0 to 1. Each shard repeats the phases. */
+  onProgress(share: number, phase: string): void;
 }
 
 /** A shard that logs nothing but ticks uploads them with its next status. */
@@ -73,6 +73,8 @@ export class Undelete {
   /** The latest deletion that the selection has left out, which helps to correct a wrong queue or time. */
   latestOther: Pick<OfferedJob, "namespace" | "queue" | "deletedMs"> | undefined;
   private readonly knownIndexes = new Map<string, number>();
+  private readShare = 0;
+  private copied = 0;
 
   /** Reads a backup file or a continuous backup, and changes nothing. Throws `BackupError` or `BackupDamaged`. */
   static async read(source: string | BucketOptions, options: ReadOptions): Promise<Undelete> {
@@ -101,10 +103,9 @@ export class Undelete {
 
   /** Brings the jobs back. If this fails halfway, a new undelete continues with the rest. */
   async send(onProgress: (share: number) => void): Promise<void> {
-    const { count } = this.jobs;
-    let done = 0;
+    const onSent = progressOf(this.jobs.count, onProgress);
     for (const namespace of this.knownIndexes.keys())
-      await this.sendNamespace(namespace, this.options.live.sendCopies, (jobs) => onProgress((done += jobs) / count));
+      await this.sendNamespace(namespace, this.options.live.sendCopies, onSent);
   }
 
   close(): void {
@@ -115,13 +116,24 @@ export class Undelete {
     return this.options.selection.clusterId ?? this.options.live.clusterId;
   }
 
+  /** One log entry can delete millions of jobs, so their count shows progress while the share stands still. */
+  private reportReading(share = this.readShare): void {
+    this.readShare = share;
+    this.options.onProgress(share, `reading the backup (jobs found: ${this.copied})`);
+  }
+
+  /** Returns a function that takes the size of each batch of a shard's jobs that the phase has finished. */
+  private beginPhase(phase: string, shard: number): OnBatch {
+    return progressOf(this.jobs.countOf(shard), (share) => this.options.onProgress(share, phase));
+  }
+
   private async readFile(file: BackupFile): Promise<void> {
     const parts = await partsOfBackup(file);
     const { clusterId } = await openBackup(parts[0]);
     if (clusterId !== this.clusterId) throw this.otherCluster(clusterId);
     for (const [shard, part] of parts.entries()) {
       await this.readShard(part, shard, parts.length);
-      this.options.onProgress((shard + 1) / parts.length);
+      this.reportReading((shard + 1) / parts.length);
     }
   }
 
@@ -133,7 +145,7 @@ export class Undelete {
   }
 
   private async readBucket(source: BucketOptions, directory: string): Promise<void> {
-    const { selection, signal, onProgress } = this.options;
+    const { selection, signal } = this.options;
     const bucket = new Bucket(source, systemClock);
     signal.addEventListener("abort", () => bucket.close());
     try {
@@ -146,7 +158,7 @@ export class Undelete {
           atMs: selection.atMs ?? Infinity,
           baseIndexMax: selection.deleted && (await this.baseBefore(history, selection.deleted.sinceMs, claim)),
           write: (base, replay) => this.readShard(base, shard, shards.length, replay),
-          onProgress: (share) => onProgress((shard + share) / shards.length),
+          onProgress: (share) => this.reportReading((shard + share) / shards.length),
           onWarning: (warning) => this.warnings.add(warning),
         });
         await restore.run().catch((cause) => {
@@ -172,6 +184,7 @@ export class Undelete {
       for (const [shard, history] of timeline.shards.entries())
         while (!this.isBehind && !(await hasEntry(history, live.shardLogIndexes[shard]))) {
           this.isBehind = systemClock.monotonicMs() > untilMs;
+          this.options.onProgress(shard / timeline.shards.length, "waiting for the backup to catch up");
           await sleep(systemClock, 250);
         }
     }
@@ -215,20 +228,24 @@ export class Undelete {
     if (isCollecting) engine.offerAllJobs();
 
     const isCurrent = selection.deleted !== undefined && this.clusterId === live.clusterId;
+    const onCompared = this.beginPhase("comparing with the server", shard);
     for (const namespace of this.jobs.namespacesOf(shard)) {
       this.knownIndexes.set(namespace, isCurrent ? engine.appliedIndex : 0);
-      await this.keepMissing(namespace);
+      await this.keepMissing(namespace, onCompared);
     }
     if (selection.deleted !== undefined) await this.rehearse(engine, archive, shard);
   }
 
   private offer(job: OfferedJob, shard: number): void {
-    if (isSelected(this.options.selection, job)) return this.jobs.add(job, shard);
+    if (isSelected(this.options.selection, job)) {
+      if (++this.copied % 1000 === 0) this.reportReading();
+      return this.jobs.add(job, shard);
+    }
     const { namespace, queue, deletedMs } = job;
     if (deletedMs > (this.latestOther?.deletedMs ?? 0)) this.latestOther = { namespace, queue, deletedMs };
   }
 
-  private async keepMissing(namespace: string): Promise<void> {
+  private async keepMissing(namespace: string, onCompared: OnBatch): Promise<void> {
     for (const batch of this.jobs.batches(namespace)) {
       this.options.signal.throwIfAborted();
       const { missing, expired } = await this.options.live.findMissing(namespace, batch);
@@ -236,16 +253,18 @@ export class Undelete {
       for (const [i, { seq }] of batch.entries()) if (!kept.has(i)) this.jobs.remove(seq);
       this.present += batch.length - missing.length - expired.length;
       this.expired += expired.length;
+      onCompared(batch.length);
     }
   }
 
   private async rehearse(engine: Engine, archive: ScratchArchive, shard: number): Promise<void> {
     const send = rehearsal(engine, archive, systemClock.nowMs());
-    for (const namespace of this.jobs.namespacesOf(shard)) await this.sendNamespace(namespace, send);
+    const onSent = this.beginPhase("preparing the preview", shard);
+    for (const namespace of this.jobs.namespacesOf(shard)) await this.sendNamespace(namespace, send, onSent);
     engine.checkInvariants();
   }
 
-  private async sendNamespace(namespace: string, send: SendCopies, onSent?: (jobs: number) => void): Promise<void> {
+  private async sendNamespace(namespace: string, send: SendCopies, onSent: OnBatch): Promise<void> {
     let knownIndex = this.knownIndexes.get(namespace)!;
     for (const batch of this.jobs.batches(namespace)) {
       for (const copies = this.jobs.copiesOf(batch); copies.length > 0; ) {
@@ -255,9 +274,16 @@ export class Undelete {
         copies.splice(0, response.handled);
         ({ knownIndex } = response);
       }
-      onSent?.(batch.length);
+      onSent(batch.length);
     }
   }
+}
+
+type OnBatch = (jobs: number) => void;
+
+function progressOf(total: number, onProgress: (share: number) => void): OnBatch {
+  let done = 0;
+  return (jobs) => onProgress((done += jobs) / total);
 }
 
 async function hasEntry(history: ShardHistory, index: number): Promise<boolean> {
