@@ -165,6 +165,66 @@ func TestAFrameThatIsTooLargeForAProxyIsSplit(t *testing.T) {
 	}
 }
 
+// connectWithStream returns a client that has an idle stream. From then on, reject answers all its calls, and a frame with
+// several jobs breaks its stream.
+func connectWithStream(t *testing.T, reject http.Handler) *corvo.Client {
+	var calls atomic.Int64
+	var hasStream atomic.Bool
+	server := fakeHandler(func(f *frame) *frameAnswer {
+		if len(f.Enqueues) > 1 {
+			panic(http.ErrAbortHandler)
+		}
+		return addedByPayload(f)
+	})
+	client := connectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !isStream(r) {
+			if calls.Add(1); hasStream.Load() {
+				reject.ServeHTTP(w, r)
+				return
+			}
+		}
+		server.ServeHTTP(w, r)
+	}), corvo.WithTries(1))
+	for ctx := within(t); !hasStream.Load(); {
+		before := calls.Load()
+		_, err := client.Enqueue(ctx, corvo.To("q", 0))
+		must(t, err)
+		hasStream.Store(calls.Load() == before)
+	}
+	return client
+}
+
+func TestAFrameWhoseStreamBrokeIsNotSplit(t *testing.T) {
+	for reason, reject := range map[corvo.Reason]http.Handler{
+		corvo.TooLarge: limitingProxy(t, 0),
+		corvo.RequestIDReused: fakeHandler(func(*frame) *frameAnswer {
+			return &frameAnswer{FrameError: &corvov1.FrameError{Code: "invalid_argument", Reason: "REQUEST_ID_REUSED"}}
+		}),
+	} {
+		client := connectWithStream(t, reject)
+		resume := client.HoldEnqueues()
+		one, two := joinGroup(t, within(t), client, corvo.To("q", 1)), joinGroup(t, within(t), client, corvo.To("q", 2))
+		resume()
+		for _, got := range []enqueueResult{receive(t, one), receive(t, two)} {
+			var failed *corvo.Error
+			if !errors.As(got.err, &failed) || failed.Reason != reason || !failed.OutcomeUnknown() {
+				t.Errorf("%s: %#v", reason, got.err)
+			}
+		}
+	}
+}
+
+func TestAFrameTakesNoStreamUntilACallOfItsSizeHasPassed(t *testing.T) {
+	client := connectWithStream(t, limitingProxy(t, 0))
+	for range 2 {
+		var failed *corvo.Error
+		_, err := client.Enqueue(within(t), corvo.To("q", strings.Repeat("x", 20_000)))
+		if !errors.As(err, &failed) || failed.Reason != corvo.TooLarge || failed.OutcomeUnknown() {
+			t.Errorf("%#v", err)
+		}
+	}
+}
+
 func TestEachEnqueueHasTheBearerTokenOfItsOwnContext(t *testing.T) {
 	type tenant struct{}
 	var last atomic.Value

@@ -141,9 +141,12 @@ func (e *Error) Retryable() bool {
 
 // ofCall returns the error of a call whose last try failed with e. wasUnknown says that an earlier try has an unknown
 // outcome. The server checks its load and the credentials before it looks up the request ID, so those rejections say
-// nothing about that try.
+// nothing about that try. Neither does a proxy's size limit, nor a reused ID, which that try may have used on a node with
+// other limits.
 func (e *Error) ofCall(wasUnknown bool) *Error {
-	if !wasUnknown || !(e.Retryable() || e.Reason == "READ_ONLY" || e.Code == "unauthenticated" || e.Code == "permission_denied") {
+	leavesDoubt := e.Retryable() || e.Reason == "READ_ONLY" || e.Reason == RequestIDReused ||
+		(e.Reason == TooLarge && e.Code == "resource_exhausted") || e.Code == "unauthenticated" || e.Code == "permission_denied"
+	if !wasUnknown || !leavesDoubt {
 		return e
 	}
 	marked := *e

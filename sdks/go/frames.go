@@ -63,8 +63,8 @@ func (c *Client) exchangeAt(ctx context.Context, t target, f *frame) (*frameResp
 	r := c.connector.routeTo(t.url)
 	timeout := time.Duration(f.WaitMs)*time.Millisecond + c.o.answerTime
 	var response *frameResponse
-	wasUnknown := false
-	if s := c.takeStream(t, r, proto.Size(f)); s != nil {
+	wasUnknown, size := false, proto.Size(f)
+	if s := c.takeStream(t, r, size); s != nil {
 		var sent bool
 		response, sent = s.exchange(ctx, f, timeout)
 		wasUnknown = sent && response == nil
@@ -77,7 +77,9 @@ func (c *Client) exchangeAt(ctx context.Context, t target, f *frame) (*frameResp
 	}
 	if response == nil {
 		var e *Error
-		if response, e = c.callWithFrame(ctx, t, f, timeout); e != nil {
+		response, e = c.callWithFrame(ctx, t, f, timeout)
+		r.streams.called(size, e)
+		if e != nil {
 			if e.Reason == Unavailable || e.Reason == NotLeader {
 				r.streams.forgetFailures()
 			}

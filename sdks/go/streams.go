@@ -27,6 +27,8 @@ const (
 	// streamBytesMax is how much is sent on one stream before it is replaced. nginx applies its default limit of 1 MiB to
 	// the whole stream, and resets a stream that exceeds it.
 	streamBytesMax = 1_000_000
+	// smallCallBytes is the size of a call that every proxy is assumed to accept.
+	smallCallBytes = 4096
 	// streamIdleMax is how long an unused stream stays open. It is longer than a worker's default long poll, and shorter
 	// than the idle timeouts of common proxies.
 	streamIdleMax = 25 * time.Second
@@ -47,6 +49,9 @@ type streamPool struct {
 	isOpening bool
 	retryWait time.Duration
 	retryAt   time.Time
+	// passedBytes is the size of the largest frame that has passed as a call. A larger one takes no stream: if that stream
+	// broke and a proxy rejected the retry as too large, the frame's outcome would stay unknown.
+	passedBytes int
 }
 
 // takeStream returns an idle stream with room for a frame of this size. If there is none, it returns nil and opens one for
@@ -58,6 +63,9 @@ func (c *Client) takeStream(t target, r *route, frameBytes int) *stream {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if frameBytes > max(smallCallBytes, p.passedBytes) {
+		return nil
+	}
 	for len(p.idle) > 0 {
 		s := p.idle[len(p.idle)-1]
 		p.idle = slices.Delete(p.idle, len(p.idle)-1, len(p.idle))
@@ -103,6 +111,20 @@ func (p *streamPool) forgetFailures() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.retryWait, p.retryAt = 0, time.Time{}
+}
+
+// called records the result of a call with a frame of this size. The error is nil after a success.
+func (p *streamPool) called(frameBytes int, e *Error) {
+	if p == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if e == nil {
+		p.passedBytes = max(p.passedBytes, frameBytes)
+	} else if e.Reason == TooLarge { // the proxy may have a new limit
+		p.passedBytes = 0
+	}
 }
 
 func (p *streamPool) put(s *stream) {

@@ -58,7 +58,7 @@ async def test_a_frame_without_a_response_goes_again_unchanged() -> None:
     assert frames[0].retry_id
 
 
-@pytest.mark.parametrize("reason", ["READ_ONLY", "REQUEST_ID_REUSED"])
+@pytest.mark.parametrize("reason", ["READ_ONLY", "REQUEST_ID_REUSED", "TOO_LARGE"])
 async def test_jobs_do_not_go_alone_if_their_frame_may_have_been_executed(reason: str) -> None:
     rejection = pb.LifecycleStreamResponse(frame_error=pb.FrameError(code="aborted", reason=reason))
     answers = iter([Code.UNAVAILABLE, rejection])

@@ -104,6 +104,20 @@ test("a frame is resent unchanged if its stream was ended with an error, because
   expect(retryIds).toEqual(Array(3).fill(retryIds[0]));
 });
 
+test("a frame is not split if its stream was ended with an error, and its retry is rejected", async () => {
+  const retryIds = new Set<string>();
+  const frame = async ({ retryId }: LifecycleStreamRequest): Promise<Answer> => {
+    retryIds.add(retryId);
+    return { frameError: { code: "invalid_argument", reason: "REQUEST_ID_REUSED" } };
+  };
+  const client = fakeClient({ frame }, {}, async () => {
+    throw new CorvoError("the server is shutting down", { code: "unavailable", reason: "SHUTTING_DOWN" });
+  });
+  const errors = await Promise.all([1, 2].map((n) => client.enqueue("q", n).catch((error) => error)));
+  expect(retryIds.size).toBe(1);
+  expect(errors).toMatchObject(Array(2).fill({ outcomeUnknown: true }));
+});
+
 test("a rejection after an unknown outcome does not claim that nothing happened", async () => {
   const frameError = { code: "unauthenticated", reason: "UNAUTHENTICATED" };
   const { enqueue, frames } = setUp((count) => (count === 1 ? broken() : { frameError }));

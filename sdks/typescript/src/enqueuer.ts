@@ -136,8 +136,6 @@ export class Enqueuer {
       if (shared.callers === 0) return;
       result = await this.tryOnce(frame);
       if (!(result instanceof CorvoError) || result.outcomeUnknown) continue;
-      // A proxy that finds the frame too large has not passed on its earlier tries either. Any other rejection leaves them in doubt.
-      if (result.reason === "TOO_LARGE" && !frame.hasMoved) break;
       const isFinal = !result.retryable;
       result = new CorvoError(result.message, { ...result, cause: result.cause, afterUnknown: true });
       if (isFinal) for (const entry of entries) this.reject(entry, result);

@@ -94,12 +94,15 @@ export function toCorvoError(thrown: unknown, signal?: AbortSignal): CorvoError 
 
 /**
  * Marks an error that follows a try with an unknown outcome. The server checks its load and the credentials before it
- * looks up the request ID, so those rejections say nothing about the earlier try.
+ * looks up the request ID, so those rejections say nothing about the earlier try. Neither does a proxy's size limit, nor
+ * a reused ID, which the earlier try may have used on a node with other limits.
  */
 export function afterUnknown(error: CorvoError): CorvoError {
   const early =
     error.retryable ||
     error.reason === "READ_ONLY" ||
+    error.reason === "REQUEST_ID_REUSED" ||
+    (error.reason === "TOO_LARGE" && error.code === "resource_exhausted") ||
     error.code === "unauthenticated" ||
     error.code === "permission_denied";
   return early ? new CorvoError(error.message, { ...error, cause: error.cause, afterUnknown: true }) : error;

@@ -11,7 +11,7 @@ const server = await serveInRealTime();
 afterAll(() => server.stop());
 
 async function throughProxy(options: ConnectOptions = {}) {
-  const seen = { calls: 0, streamBytes: [] as number[], buffers: false, cutsNextResponse: false };
+  const seen = { calls: 0, streamBytes: [] as number[], buffers: false, cutsNextResponse: false, rejectsCalls: false };
   const upstream = dial(server.url);
   const proxy = createServer().on("stream", (near, headers) => {
     near.on("error", () => {});
@@ -21,6 +21,10 @@ async function throughProxy(options: ConnectOptions = {}) {
       const index = seen.streamBytes.push(0) - 1;
       near.on("data", (bytes) => (seen.streamBytes[index] += bytes.length));
       if (seen.buffers) return;
+    }
+    if (!isStream && seen.rejectsCalls) {
+      seen.rejectsCalls = false;
+      return void near.resume().on("end", () => near.respond({ ":status": 413 }, { endStream: true }));
     }
     const far = upstream.request(headers).on("error", () => {});
     near.on("close", () => far.close(constants.NGHTTP2_CANCEL)).pipe(far);
@@ -51,8 +55,8 @@ test("a single enqueue opens no stream, and later ones share a stream that is re
   expect(seen).toMatchObject({ calls: 1, streamBytes: [] });
   await warmUp();
   const { calls } = seen;
-  for (let i = 0; i < 6; i++) await client.enqueue("sizes", "x".repeat(200_000));
-  expect(seen.calls).toBe(calls);
+  for (let i = 0; i < 7; i++) await client.enqueue("sizes", "x".repeat(200_000 - i));
+  expect(seen.calls).toBe(calls + 1); // The first frame of this size is a call.
   expect(seen.streamBytes).toHaveLength(2);
   expect(Math.max(...seen.streamBytes)).toBeLessThan(1024 * 1024);
 });
@@ -73,6 +77,25 @@ test("a frame whose stream breaks is repeated as a call, and adds its jobs once"
   expect(seen.calls).toBe(calls + 1);
   expect(await client.jobs(added.map(({ id }) => id))).toHaveLength(2);
   expect(await client.queue("once")).toMatchObject({ enqueued: 2 });
+});
+
+test("a frame whose stream breaks is not split if a proxy then finds it too large", async () => {
+  const { client, seen, warmUp } = await throughProxy();
+  await warmUp();
+  seen.cutsNextResponse = seen.rejectsCalls = true;
+  const results = await Promise.all([1, 2].map((n) => client.enqueue("limited", n).catch((error) => error)));
+  expect(await client.queue("limited")).toMatchObject({ enqueued: 2 });
+  expect(results).toMatchObject(Array(2).fill({ reason: "TOO_LARGE", outcomeUnknown: true }));
+});
+
+test("a frame takes no stream until a call of its size has passed, so a proxy's limit gives a definite error", async () => {
+  const { client, seen, warmUp } = await throughProxy();
+  await warmUp();
+  for (let i = 0; i < 2; i++) {
+    seen.rejectsCalls = true;
+    const large = client.enqueue("large", "x".repeat(20_000));
+    await expect(large).rejects.toMatchObject({ reason: "TOO_LARGE", outcomeUnknown: false });
+  }
 });
 
 test("a proxy that buffers streams gets one empty frame, and no job waits for it", async () => {

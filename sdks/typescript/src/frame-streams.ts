@@ -22,6 +22,8 @@ import type { Identity } from "./transport-options.js";
 
 /** By default nginx limits a request to 1 MiB, and all frames of a stream count as one request. */
 const streamBytesMax = 1000 * 1000;
+/** Every proxy is assumed to accept a call of this size. */
+const smallCallBytes = 4096;
 /** A new stream costs no round trip, so an idle one is ended long before a proxy's read timeout. */
 const idleSeconds = 5;
 /** A proxy that buffers requests never passes the probe on. */
@@ -34,6 +36,11 @@ export class FrameStreams {
   private readonly streams = new Set<FrameStream>();
   /** The connection on which an empty frame was answered, with the headers that were accepted there. */
   private proven: { connection: Http2Connection; headers: Record<string, string> } | undefined;
+  /**
+   * The size of the largest frame that has passed as a call. A larger one takes no stream: if that stream broke and a proxy
+   * rejected the retry as too large, the frame's outcome would stay unknown.
+   */
+  private passedBytes = smallCallBytes;
   private isProbing = false;
   private readonly probes = new ProbeSchedule();
 
@@ -67,6 +74,10 @@ export class FrameStreams {
   ): Promise<FrameResponse> | undefined {
     const bytes = encode(frame.request);
     if (bytes.length > streamBytesMax) return undefined;
+    if (bytes.length > this.passedBytes) {
+      frame.onPassed = () => (this.passedBytes = Math.max(this.passedBytes, bytes.length));
+      return undefined;
+    }
     for (const stream of this.streams) {
       if (stream.isBusy) continue;
       const fits = stream.bytesSent + bytes.length <= streamBytesMax;
@@ -84,6 +95,7 @@ export class FrameStreams {
     request.on("response", this.onHeaders);
     const stream = new FrameStream(connection, request, headers.authorization, (hasFailed) => {
       this.streams.delete(stream);
+      if (hasFailed) this.passedBytes = smallCallBytes; // The proxy may have a new limit.
       if (hasFailed && this.proven?.connection === connection) this.proven = undefined;
     });
     this.streams.add(stream);

@@ -32,7 +32,6 @@ export type FrameResponse = Pick<
 /** The transports that can carry a frame to the server. */
 export interface FrameRoutes {
   readonly transport: Transport;
-  readonly currentUrl?: string;
   /** Returns undefined if the frame was not sent, because no stream is available for it. */
   readonly sendOnStream?: (frame: Frame) => Promise<FrameResponse | undefined> | undefined;
 }
@@ -55,9 +54,8 @@ export class Frame {
   isCancelled = false;
   /** Set by whatever is sending the frame. */
   onCancel: (() => void) | undefined;
-  /** True if its tries went to different URLs. */
-  hasMoved = false;
-  private firstUrl: string | undefined;
+  /** Called if the frame's first try was a call, and has reached the server. */
+  onPassed: (() => void) | undefined;
   private wasSent = false;
 
   constructor(content: LifecycleStreamRequestInit) {
@@ -71,11 +69,9 @@ export class Frame {
    * Makes one try, and rejects with a `CorvoError` unless the frame was executed. Later tries are unary calls, because a
    * proxy that rejects a frame on an open stream can only reset that stream, without saying why.
    */
-  async send({ transport, sendOnStream, currentUrl }: FrameRoutes): Promise<FrameResponse> {
+  async send({ transport, sendOnStream }: FrameRoutes): Promise<FrameResponse> {
     const isFirst = !this.wasSent;
     this.wasSent = true;
-    this.firstUrl ??= currentUrl;
-    this.hasMoved ||= currentUrl !== this.firstUrl;
     let response: FrameResponse | undefined;
     try {
       if (isFirst) response = await sendOnStream?.(this);
@@ -84,9 +80,10 @@ export class Frame {
       if (error.outcomeUnknown) throw error;
       // The error may concern only this stream, for example because its token has expired. It may also have ended the stream
       // after the frame was executed, so a rejection of the next try does not prove that nothing happened.
-      return this.send({ transport, currentUrl }).catch((next: CorvoError) => Promise.reject(afterUnknown(next)));
+      return this.send({ transport }).catch((next: CorvoError) => Promise.reject(afterUnknown(next)));
     }
     if (response === undefined || response.error === "NOT_LEADER") response = await this.call(transport);
+    if (isFirst) this.onPassed?.();
     if (response.frameError) throw errorOf(response.frameError);
     if (response.error === "NOT_LEADER")
       throw new CorvoError("This node is not the cluster's leader. Try again shortly.", {

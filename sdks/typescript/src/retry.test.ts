@@ -90,6 +90,7 @@ test.each([
   ["resource_exhausted", "OVERLOADED", true],
   ["unauthenticated", "UNAUTHENTICATED", true],
   ["unavailable", "READ_ONLY", true],
+  ["resource_exhausted", "TOO_LARGE", true],
   ["not_found", "NOT_FOUND", false],
 ])(
   "after a try without an answer, the outcome of a call that ends with %s is unknown: %s %s",

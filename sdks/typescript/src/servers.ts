@@ -45,7 +45,7 @@ export interface ServersOptions {
 }
 
 export class Servers implements FrameRoutes {
-  currentUrl: string;
+  private currentUrl: string;
   /** The last server that failed. */
   private lost = { url: "", untilMs: 0 };
   private isProbing = false;

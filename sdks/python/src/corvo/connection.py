@@ -91,9 +91,8 @@ class Connection:
             self._complete(path, request)
         until = time.monotonic() + (self.timeout if timeout is None else timeout)
         attempt = 0
-        unknown_at: list[str] = []  # the servers of the tries whose outcome is unknown
+        was_unknown = False
         while True:
-            url = self.servers.url if self.servers else ""
             try:
                 left = max(0.001, until - time.monotonic())
                 return await self.wire.unary(path, request, response, left, self.metadata())
@@ -101,12 +100,9 @@ class Connection:
                 wait = self.backoff.wait(attempt, error.retry_after)
                 attempt += 1
                 if not is_temporary(error) or attempt >= self.tries or time.monotonic() + wait >= until:
-                    error.after_unknown = any(
-                        _leaves_in_doubt(request, error, has_moved=url != at) for at in unknown_at
-                    )
+                    error.after_unknown = was_unknown and _leaves_in_doubt(request, error)
                     raise
-                if error.outcome_unknown:
-                    unknown_at.append(url)
+                was_unknown = was_unknown or error.outcome_unknown
             await self.wire.sleep(wait)
 
     async def require_features(self, jobs: Iterable[EnqueueRequest | JobOptions]) -> None:
@@ -156,13 +152,12 @@ class Connection:
             raise _not_checkable(path)
 
 
-def _leaves_in_doubt(request: Message, error: CorvoError, *, has_moved: bool) -> bool:
+def _leaves_in_doubt(request: Message, error: CorvoError) -> bool:
     """Whether an earlier try may have taken effect, because this error came before the request ID was looked up."""
-    if error.reason == "TOO_LARGE":  # the same proxy would have rejected the earlier try too
-        return has_moved
     if isinstance(request, LifecycleStreamRequest):  # an executed frame has its errors in its response
         return True
-    return error.retryable or error.reason == "READ_ONLY" or error.code in ("unauthenticated", "permission_denied")
+    reasons = ("READ_ONLY", "TOO_LARGE", "REQUEST_ID_REUSED")
+    return error.retryable or error.reason in reasons or error.code in ("unauthenticated", "permission_denied")
 
 
 def _not_checkable(path: str) -> CorvoError:
