@@ -1,6 +1,8 @@
 // The SDKs send single enqueues in frames, so a job in a frame must be treated as its own call would be.
 import { Code, ConnectError } from "@connectrpc/connect";
 import { AckOutcome, EnqueueOutcome, ErrorDetailSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { Verb } from "@corvo/protocol";
+import { Replica } from "@corvo/replica";
 import { OpenLimit, rejected } from "@corvo/transport";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { AuthServer, admin, as } from "./auth-server.js";
@@ -168,6 +170,25 @@ test("a single frame that waits for a job counts as a waiting fetch, and ends wh
   await call("DELETE", "/auth/keys", { key_hash }, admin);
   expect(await waiting).toMatchObject({ code: "unauthenticated" });
   expect(isFull).toBe(false);
+});
+
+test("a single frame whose jobs are stored is not rejected if its key is revoked before the response", async () => {
+  const { api_key, key_hash } = (await call("POST", "/auth/keys", { name: "late", role: "worker" }, admin)).json;
+  const { submit } = Replica.prototype;
+  const spy = vi.spyOn(Replica.prototype, "submit").mockImplementation(function (this: Replica, command, reply) {
+    if (command.verb !== Verb.LIFECYCLE) return submit.call(this, command, reply);
+    submit.call(this, command, {
+      ...reply,
+      respond(bytes, granted) {
+        const kept = Uint8Array.from(bytes);
+        void call("DELETE", "/auth/keys", { key_hash }, admin).then(() => reply.respond(kept, granted));
+      },
+    });
+  });
+  onTestFinished(() => spy.mockRestore());
+  const frame = { enqueues: [{ queue: "late" }] };
+  expect(await post(frame, as(api_key))).toHaveProperty("enqueuedJobIds");
+  expect(await post(frame, as(api_key))).toMatchObject({ code: "unauthenticated" });
 });
 
 test("a fetch can be cancelled only from its namespace, and only for queues in the key's scope", async () => {

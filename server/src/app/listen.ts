@@ -280,7 +280,7 @@ function endForbiddenCalls(
       checked += open.size;
       open.visit((call) => {
         const why = guard.mustEnd(call.principal, (call as { method?: DescMethod }).method);
-        if (why) call.cut(why);
+        if (why && !guard.finishing.has(call)) call.cut(why);
       });
     }
     return checked;

@@ -87,6 +87,8 @@ export class Guard {
   readonly chosenKeys = new RateLimiter(() => this.options.clock.monotonicMs());
   readonly changes: AccessChanges;
   readonly watched = new WatchedCalls((principal, access) => this.denial(principal, access));
+  /** Calls of a streaming method that, like unary calls, get their response even if the caller loses access meanwhile. */
+  readonly finishing = new WeakSet<object>();
   /** By the path of the method. */
   private readonly rules = new Map<string, Access>();
   private readonly wrongCredentials: WrongCredentials;

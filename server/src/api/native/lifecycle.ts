@@ -361,6 +361,9 @@ class LifecycleStream implements BidiStream {
           reject: rejected,
           idle,
         });
+      // The error of a single frame says that none of its jobs were added, and it is now too late to promise that.
+      if (report.adds && isSingleExchange(this.call.header("content-type")))
+        this.context.guard.finishing.add(this.call);
       this.context.replica.submit(query.command, {
         respond: (bytes, granted) => {
           endSpans(bytes);
