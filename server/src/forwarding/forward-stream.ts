@@ -1,7 +1,7 @@
 // Forwards a streaming request to the leader in both directions, with back pressure. A stream is never retried, so it
 // fails when the leader changes.
 import { once } from "node:events";
-import type { ClientHttp2Stream } from "node:http2";
+import { type ClientHttp2Stream, constants } from "node:http2";
 import {
   endOnlyWhenComplete,
   misdirected,
@@ -38,8 +38,11 @@ export async function forwardStream(
   const response = { headers: {}, trailers, parts: [], rest: stream };
   stream.on("trailers", (received) => Object.assign(trailers, received));
   const [headers] = await Promise.race([once(stream, "response"), once(stream, "close")]).catch(() => []);
-  if (typeof headers !== "object" || headers[":status"] === misdirected)
-    return res.destroyed ? undefined : respondWithError(req, res, isRpc, leaderGone());
+  if (typeof headers !== "object" || headers[":status"] === misdirected) {
+    const isLost =
+      typeof headers !== "object" && !stream.pending && stream.rstCode !== constants.NGHTTP2_REFUSED_STREAM;
+    return res.destroyed ? undefined : respondWithError(req, res, isRpc, isLost ? connectionLost() : leaderGone());
+  }
   if (namesLeader && leader.clientUrl !== "") headers[leaderHeader] = leader.clientUrl;
   await relayResponse({ ...response, headers }, req, res);
 }
@@ -58,3 +61,9 @@ async function send(req: NodeRequest, stream: ClientHttp2Stream): Promise<void> 
 }
 
 const leaderGone = (): RpcError => rejected("NOT_LEADER", "The leader has changed. Try again.", { retryAfterMs: 100 });
+/** Unlike `NOT_LEADER`, this does not promise that nothing has happened. Its code still makes clients reconnect. */
+const connectionLost = (): RpcError =>
+  rejected(
+    "UNAVAILABLE",
+    "The connection to the leader broke. The request may have taken effect, so check before you repeat a write.",
+  );
