@@ -53,7 +53,7 @@ func defaultClientOptions() *clientOptions {
 		transport:     Transport(cmp.Or(os.Getenv("CORVO_TRANSPORT"), string(TransportAuto))),
 		followLeader:  cmp.Or(os.Getenv("CORVO_FOLLOW_LEADER"), "true"),
 		timeout:       30 * time.Second,
-		tries:         10,
+		tries:         30,
 		backoff:       defaultBackoff,
 		pingAfter:     10 * time.Second, pingTimeout: 5 * time.Second,
 		answerTime: 30 * time.Second,
@@ -150,8 +150,8 @@ func WithRoundTripper(roundTripper http.RoundTripper) ClientOption {
 // deadline applies instead. The minimum is 1ms. Default: 30s.
 func WithTimeout(d time.Duration) ClientOption { return func(o *clientOptions) { o.timeout = d } }
 
-// WithTries sets how many times a request is tried at most. Use 1 to turn retries off. Default: 10, which usually
-// outlasts a server restart.
+// WithTries sets how many times a request is tried at most. Use 1 to turn retries off. Default: 30, which is enough for
+// about a minute, so that the call's time limit normally ends the retries.
 func WithTries(n int) ClientOption { return func(o *clientOptions) { o.tries = n } }
 
 // WithRetryWait sets the delay between two tries of a request. The delay is random, below a limit that starts at first

@@ -11,8 +11,8 @@ export interface RetryOptions {
   /** The time limit for a call, including its retries, in ms. `fetch` adds its `waitMs` to it. Default: 30,000. */
   timeoutMs?: number;
   /**
-   * How many times a request is tried at most. Use 1 to turn retries off. Default: 10, which usually outlasts a server
-   * restart.
+   * How many times a request is tried at most. Use 1 to turn retries off. Default: 30, which is enough for about
+   * a minute, so that `timeoutMs` normally ends the retries. Raise both to outlast a longer outage.
    */
   tries?: number;
   /** How long the client waits between two tries of a request. */

@@ -98,7 +98,7 @@ export class Connection {
       batches: stub(BatchService),
     };
     this.timeoutMs = checkedMs("timeoutMs", options.timeoutMs ?? 30_000);
-    this.tries = options.tries ?? 10;
+    this.tries = options.tries ?? 30;
     this.backoff = {
       baseMs: checkedMs("backoff.baseMs", options.backoff?.baseMs ?? defaultBackoff.baseMs, 0),
       capMs: checkedMs("backoff.capMs", options.backoff?.capMs ?? defaultBackoff.capMs, 0),

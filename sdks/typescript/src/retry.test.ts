@@ -1,4 +1,6 @@
-import { expect, test } from "vitest";
+import { Code, ConnectError, type Transport } from "@connectrpc/connect";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { CorvoClient } from "./client.js";
 import { CorvoError } from "./errors.js";
 import { checkedMs, jitteredMs, pause, type RepeatPolicy, repeat } from "./retry.js";
 
@@ -22,6 +24,25 @@ test("full jitter: between 0 and a bound that doubles up to its cap", () => {
     50, 100, 200, 3_200, 5_000, 5_000,
   ]);
   expect(jitteredMs(3, backoff, () => 0)).toBe(0);
+});
+
+test("by default, a client keeps retrying until its time limit is nearly over, even if its random delays are short", async () => {
+  vi.useFakeTimers();
+  const random = vi.spyOn(Math, "random").mockReturnValue(0.25);
+  onTestFinished(() => {
+    vi.useRealTimers();
+    random.mockRestore();
+  });
+  const triedMs: number[] = [];
+  const refuse = async (): Promise<never> => {
+    triedMs.push(performance.now());
+    throw new ConnectError("connection refused", Code.Unavailable);
+  };
+  const transport: Transport = { unary: refuse, stream: refuse };
+  const failed = expect(new CorvoClient({ transport }).enqueue("emails", {})).rejects.toThrow("connection refused");
+  await vi.runAllTimersAsync();
+  await failed;
+  expect(triedMs.at(-1)! - triedMs[0]).toBeGreaterThan(25_000);
 });
 
 test("repeats what is unknown or may work later, as often as allowed", async () => {

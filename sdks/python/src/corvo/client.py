@@ -213,7 +213,7 @@ def connect(
     namespace: str | None = None,
     bearer_token: str | Callable[[], str] | None = None,
     timeout: Duration = 30,
-    tries: int = 10,
+    tries: int = 30,
     tls: Tls | None = None,
     transport: Transport | None = None,
     follow_leader: bool | None = None,
@@ -230,7 +230,7 @@ def connect(
             namespace.
         bearer_token: A token for the `Authorization` header, or a function that returns one before every request.
         timeout: The time limit for a call, including its retries, in seconds or as a `timedelta`.
-        tries: How many times a request is tried at most. The default usually outlasts a server restart.
+        tries: How many times a request is tried at most. The default is enough for about a minute.
         tls: Certificates for `https` URLs.
         transport: With `auto`, the client uses HTTP/1.1, and switches to HTTP/2 if a proxy accepts nothing else. With
             `http1`, it never switches. Default: `CORVO_TRANSPORT`, else `auto`.

@@ -49,7 +49,7 @@ class Connection:
     wire: Wire
     servers: Servers | None = None
     timeout: float = 30.0
-    tries: int = 10
+    tries: int = 30
     backoff: Backoff = field(default_factory=Backoff)
     api_key: str | None = None
     namespace: str | None = None

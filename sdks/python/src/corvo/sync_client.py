@@ -302,7 +302,7 @@ def connect_sync(
     namespace: str | None = None,
     bearer_token: str | Callable[[], str] | None = None,
     timeout: Duration = 30,
-    tries: int = 10,
+    tries: int = 30,
     tls: Tls | None = None,
     transport: Transport | None = None,
     follow_leader: bool | None = None,
