@@ -45,3 +45,8 @@ test("a report that cannot be read is reported by its name, before anything is m
   expect(await run("--compare", nowhere)).toEqual([1, expect.stringContaining(`cannot read ${nowhere}`)]);
   expect(await run("--with", text)).toEqual([2, expect.stringContaining("--with needs --compare")]);
 });
+
+test.each(["emails", "benchmarks"])("the queue %s is rejected, because its jobs would be deleted", async (queue) => {
+  const result = await run("--queue", queue, "--server", "http://127.0.0.1:1");
+  expect(result).toEqual([2, expect.stringContaining(`use bench.${queue}`)]);
+});

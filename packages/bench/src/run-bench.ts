@@ -16,7 +16,7 @@ Options:
   --worker-queues          give each worker its own queue
   --repeats N              number of times to run the benchmark (default: 1)
   --repeat-pause MS        pause between runs, in milliseconds (default: 0)
-  --queue NAME             queue to use (default: bench.q)
+  --queue NAME             queue to use, whose jobs are deleted; it must be bench or start with "bench." (default: bench.q)
   --enqueue-batch-size N   jobs per enqueue request (default: 64)
   --fetch-batch-size N     jobs per fetch request (default: 64)
   --ack-batch-size N       jobs per acknowledgement request (default: 64)
@@ -33,6 +33,10 @@ Examples:
   corvo bench                                              10,000 jobs against http://localhost:8080
   corvo bench --jobs 500000 --concurrency 16 --combined    producers and workers at the same time
   corvo bench --protocol http --save before.json           use REST, and save the report for --compare
+
+The load runs at full speed. For enqueueing, the percentiles are the duration of a request. For processing, they are the
+time from a job's fetch to its acknowledgement. cv is their standard deviation divided by their mean. The lines that start
+with srv describe the server: its CPU use, its memory, and the 99th percentile of its garbage collection pauses.
 
 In a cluster, the load goes to the leader, whichever node you name. If the server has several shards and you are an
 admin, the load is divided among the namespaces bench-0, bench-1 and so on, one in each shard. They remain afterwards.
@@ -130,12 +134,12 @@ function readOptions(argv: readonly string[], output: Output): (BenchOptions & {
     workerQueues: values["worker-queues"] ?? base.workerQueues ?? false,
     repeats: whole("repeats", values.repeats, 1, 1, 1000),
     repeatPauseMs: whole("repeat-pause", values["repeat-pause"], 0, 0, 3_600_000),
-    queue: values.queue ?? "bench.q",
+    queue: benchQueue(values.queue ?? "bench.q"),
     enqueueBatchSize: whole("enqueue-batch-size", values["enqueue-batch-size"], 64, 1, 10_000),
     fetchBatchSize: whole("fetch-batch-size", values["fetch-batch-size"], 64, 1, 10_000),
     ackBatchSize: whole("ack-batch-size", values["ack-batch-size"], 64, 1, 10_000),
     workDurationMs: whole("work-duration", values["work-duration"], base.workDurationMs ?? 0, 0, 3_600_000),
-    payloadBytes: whole("payload-bytes", values["payload-bytes"], 200, 2, 200_000),
+    payloadBytes: whole("payload-bytes", values["payload-bytes"], 200, 2, 16 * 1024 ** 2),
     combined: values.combined ?? false,
     preset,
     save: values.save ?? "",
@@ -144,6 +148,14 @@ function readOptions(argv: readonly string[], output: Output): (BenchOptions & {
     print: (line) => output[json ? "stderr" : "stdout"](`${line}\n`),
     json,
   };
+}
+
+/** Keeps the benchmark away from an application's queue, whose jobs it would delete or complete without running them. */
+function benchQueue(name: string): string {
+  if (/^bench(\.|$)/.test(name)) return name;
+  throw new Error(
+    `--queue "${name}" must start with "bench.", because the benchmark deletes the queue's jobs; use bench.${name}`,
+  );
 }
 
 function oneOf<T extends string>(flag: string, value: string, allowed: readonly T[]): T {
