@@ -72,18 +72,23 @@ test("S3, a folder and the unit tests' bucket behave alike, and an error is not 
   await expect(storeAt("s3://acme").get("x")).rejects.toThrow("403");
 });
 
-test("a large object moves to the upload thread, which reports an outage and ends with the bucket", async () => {
+test("a large object moves to the upload thread once that has started, and fails in an outage or a shutdown", async () => {
   const bucket = new Bucket(bucketAt("s3://acme/large"), systemClock);
   onTestFinished(() => bucket.close());
   const content = randomBytes(300_000);
+  const usesThread = async (path: string): Promise<boolean> => {
+    const copy = new Uint8Array(content);
+    await bucket.putLarge(path, copy);
+    return copy.length === 0;
+  };
+  expect(await usesThread("first")).toBe(false);
+  await expect.poll(() => usesThread("later"), { timeout: 60_000 }).toBe(true);
   s3.isDown = true;
   await expect(bucket.putLarge("x", new Uint8Array(content))).rejects.toThrow(
     /^cannot access s3:..acme.large: (?!cannot|the upload)/,
   );
   s3.isDown = false;
-  const moved = new Uint8Array(content);
-  await bucket.putLarge("x", moved);
-  expect([moved.length, content.equals(await bucket.get("x"))]).toEqual([0, true]);
+  expect([await usesThread("x"), content.equals(await bucket.get("x"))]).toEqual([true, true]);
   const interrupted = bucket.putLarge("y", new Uint8Array(content));
   bucket.close();
   await expect(interrupted).rejects.toThrow("did not respond in time");

@@ -61,7 +61,7 @@ export class Bucket {
   /** Writes an object that may be large. This takes over the whole buffer of `content`, so do not use it afterwards. */
   async putLarge(path: string, content: Uint8Array, { isPatient = false } = {}): Promise<void> {
     const { thread } = this;
-    if (thread && content.length >= threadBytesMin)
+    if (content.length >= threadBytesMin && !this.closing.signal.aborted && thread?.prepare())
       await this.request(async () => thread.put(path, content, isPatient));
     else await this.put(path, content, { isPatient });
   }

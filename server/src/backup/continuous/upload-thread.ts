@@ -22,16 +22,25 @@ export interface UploadResponse {
 
 export class UploadThread {
   private worker: Worker | undefined;
+  private isReady = false;
   private readonly running = new Map<number, { resolve(): void; reject(cause: Error): void }>();
   private nextId = 0;
 
   constructor(private readonly options: BucketOptions) {}
 
-  /** Moves the buffer of `content` to the thread. If the thread crashes, its uploads fail, and the next one starts it again. */
+  /**
+   * Starts the thread unless it is running, and reports whether it can take an object now. Its start takes seconds on a busy
+   * machine, and a log object that waited for it would be lost with the disk.
+   */
+  prepare(): boolean {
+    this.worker ??= this.start();
+    return this.isReady;
+  }
+
+  /** Moves the buffer of `content` to the thread, which must be ready. If the thread crashes, its uploads fail. */
   put(path: string, content: Uint8Array, isPatient: boolean): Promise<void> {
     const request: UploadRequest = { id: this.nextId++, path, content, isPatient };
-    this.worker ??= this.start();
-    this.worker.postMessage(request, [content.buffer as ArrayBuffer]);
+    this.worker!.postMessage(request, [content.buffer as ArrayBuffer]);
     const upload = new Promise<void>((resolve, reject) => this.running.set(request.id, { resolve, reject }));
     return upload.finally(() => this.running.delete(request.id));
   }
@@ -43,7 +52,10 @@ export class UploadThread {
   private start(): Worker {
     const worker = new Worker(threadUrl, { workerData: this.options, resourceLimits: { maxYoungGenerationSizeMb: 6 } });
     let why = "it was stopped";
-    worker.on("message", ({ id, failure }: UploadResponse) => {
+    worker.on("message", (message: "ready" | UploadResponse) => {
+      this.isReady = true;
+      if (message === "ready") return;
+      const { id, failure } = message;
       if (failure) this.running.get(id)?.reject(new BackupError(failure.message, failure.hint));
       else this.running.get(id)?.resolve();
     });
@@ -51,7 +63,7 @@ export class UploadThread {
       why = error.message;
     });
     return worker.on("exit", () => {
-      this.worker = undefined;
+      [this.worker, this.isReady] = [undefined, false];
       for (const { reject } of this.running.values()) reject(new Error(`the upload thread has ended: ${why}`));
     });
   }

@@ -17,3 +17,7 @@ parentPort!.on("message", async ({ id, path, content, isPatient }: UploadRequest
   }
   parentPort!.postMessage(response);
 });
+
+// The first request loads the libraries and the credentials. If it fails, the uploads report why.
+await bucket.list("timelines").catch(() => {});
+parentPort!.postMessage("ready");
