@@ -34,9 +34,9 @@ Examples:
   corvo bench --jobs 500000 --concurrency 16 --combined    producers and workers at the same time
   corvo bench --protocol http --save before.json           use REST, and save the report for --compare
 
-The load runs at full speed. For enqueueing, the percentiles are the duration of a request. For processing, they are the
-time from a job's fetch to its acknowledgement. cv is their standard deviation divided by their mean. The lines that start
-with srv describe the server: its CPU use, its memory, and the 99th percentile of its garbage collection pauses.
+The load runs at full speed. The percentiles show how long the requests for a batch of jobs take, and not how long a job
+waits in its queue. cv is the standard deviation of those times divided by their mean. The lines that start with srv
+describe the server: its CPU use, its memory, and the 99th percentile of its garbage collection pauses.
 
 In a cluster, the load goes to the leader, whichever node you name. If the server has several shards and you are an
 admin, the load is divided among the namespaces bench-0, bench-1 and so on, one in each shard. They remain afterwards.
