@@ -61,8 +61,11 @@ export class UploadThread {
     });
     worker.on("error", (error: Error) => {
       why = error.message;
+      if (!this.isReady)
+        process.emitWarning(`The backup uploads on the main thread, because its own has failed: ${why}`);
     });
     return worker.on("exit", () => {
+      if (!this.isReady) return; // Another start would fail in the same way.
       [this.worker, this.isReady] = [undefined, false];
       for (const { reject } of this.running.values()) reject(new Error(`the upload thread has ended: ${why}`));
     });
