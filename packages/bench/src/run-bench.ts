@@ -21,7 +21,7 @@ Options:
   --fetch-batch-size N     jobs per fetch request (default: 64)
   --ack-batch-size N       jobs per acknowledgement request (default: 64)
   --work-duration MS       simulated work per job, in milliseconds (default: 0)
-  --payload-bytes N        payload size in bytes; 2 sends an empty object (default: 200)
+  --payload-bytes N        payload size in bytes, up to 200000; 2 sends an empty object (default: 200)
   --combined               run producers and workers at the same time, not one after the other
   --preset NAME            start from a preset: single-node, cluster or failure; other flags override it
   --save FILE              save the report as JSON
@@ -139,7 +139,7 @@ function readOptions(argv: readonly string[], output: Output): (BenchOptions & {
     fetchBatchSize: whole("fetch-batch-size", values["fetch-batch-size"], 64, 1, 10_000),
     ackBatchSize: whole("ack-batch-size", values["ack-batch-size"], 64, 1, 10_000),
     workDurationMs: whole("work-duration", values["work-duration"], base.workDurationMs ?? 0, 0, 3_600_000),
-    payloadBytes: whole("payload-bytes", values["payload-bytes"], 200, 2, 16 * 1024 ** 2),
+    payloadBytes: whole("payload-bytes", values["payload-bytes"], 200, 2, 200_000),
     combined: values.combined ?? false,
     preset,
     save: values.save ?? "",
