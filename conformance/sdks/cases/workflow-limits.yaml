@@ -24,7 +24,8 @@
         handlers:
           - { queue: =q, program: [{ callAll: parts, queue: =child, payloads: [{ n: 1 }, { n: 2 }, { n: 3 }, { n: 4 }] }] }
     - { job: { id: $job.id }, gives: { state: scheduled }, eventually: true }
-    - { enqueue: { queue: =child, payload: {} }, fails: QUEUE_FULL }
+    - connect: { client: once, tries: 1 }
+    - { enqueue: { client: once, queue: =child, payload: {} }, fails: QUEUE_FULL }
     - work: { worker: =v, handlers: [{ queue: =child, echo: true }] }
     - { finished: { id: $job.id }, gives: { state: completed, attempt: 1, result: [[{ n: 1 }, { n: 2 }, { n: 3 }, { n: 4 }]] } }
 

@@ -45,6 +45,9 @@ _EXCEPTION_PATH = re.compile(r"(\w+(?:\.[\w<>]+)+)(?:: |$)")
 _OTHER_FAILURE = "corvo.errors.JobFailedError"
 """The exception class of failures in which the task raised nothing, such as a crash of its worker."""
 
+_TIMEOUT_SECONDS = 10
+"""The default time limit of a call. A view must get its error before gunicorn kills the worker, after 30 seconds."""
+
 _clients: dict[str, SyncClient] = {}
 """By their options. Django makes a backend for each thread or request, and all of them share the connections."""
 
@@ -82,7 +85,7 @@ class Backend(BaseTaskBackend):
         if key not in _clients:
             if problem := next(self._option_problems(), None):
                 raise ImproperlyConfigured(f"TASKS[{self.alias!r}]: {problem}")
-            _clients.setdefault(key, connect_sync(**self.connection_options))
+            _clients.setdefault(key, connect_sync(**{"timeout": _TIMEOUT_SECONDS, **self.connection_options}))
         return _clients[key]
 
     def enqueue(self, task: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
