@@ -361,7 +361,7 @@ class LifecycleStream implements BidiStream {
           reject: rejected,
           idle,
         });
-      // The error of a single frame says that none of its jobs were added, and it is now too late to promise that.
+      // These jobs may now be stored, so revoking the key must not fail the call: the client would take them as rejected.
       if (report.adds && isSingleExchange(this.call.header("content-type")))
         this.context.guard.finishing.add(this.call);
       this.context.replica.submit(query.command, {

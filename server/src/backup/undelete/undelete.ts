@@ -116,7 +116,7 @@ export class Undelete {
     return this.options.selection.clusterId ?? this.options.live.clusterId;
   }
 
-  /** One log entry can delete millions of jobs, so their count shows progress while the share stands still. */
+  /** One log entry can delete millions of jobs, so we also show their count while the percentage does not move. */
   private reportReading(share = this.readShare): void {
     this.readShare = share;
     this.options.onProgress(share, `reading the backup (jobs found: ${this.copied})`);
