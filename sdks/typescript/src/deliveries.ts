@@ -11,6 +11,7 @@ import { CorvoError, isAboutContent, toCorvoError } from "./errors.js";
 import { describe } from "./failure.js";
 import { FetchedJob } from "./fetched-job.js";
 import type { WorkerCounters } from "./health.js";
+import { InFlight } from "./in-flight.js";
 import type { LeaseKeeper } from "./lease-keeper.js";
 import type { Middleware } from "./middleware.js";
 import type { Verdict } from "./outcome.js";
@@ -56,7 +57,7 @@ interface Loop {
 
 export class Deliveries {
   /** Every job that is leased to this worker, until the server has confirmed its outcome. */
-  private readonly held = new Map<string, Delivery>();
+  private readonly held = new InFlight<string, Delivery>();
   private waiting: Delivery[] = [];
   private running = 0;
   /** Handlers that have lost their slot and still have not returned. */
@@ -371,7 +372,7 @@ export class Deliveries {
     const by = new CorvoError("The worker is shutting down.", { code: "aborted", reason: "SHUTDOWN" });
     for (const delivery of this.held.values()) if (delivery.state === "running") delivery.interrupt(by);
     await this.whenEmpty(lastCheckpointMs);
-    const unfinished = [...this.held.values()].filter(({ state }) => state !== "finished");
+    const unfinished = this.held.values().filter(({ state }) => state !== "finished");
     await Promise.all([...unfinished.map((delivery) => this.giveUp(delivery)), this.whenEmpty(lastResultsMs)]);
     // These are not released, because a result that the server has not confirmed may have reached it.
     for (const { job, timer } of this.held.values()) {

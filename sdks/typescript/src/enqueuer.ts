@@ -7,6 +7,7 @@ import { EnqueueOutcome, type EnqueueRequest } from "@corvo/gen/corvo/v1/worker_
 import type { Enqueued } from "./client-options.js";
 import { CorvoError, cancelled } from "./errors.js";
 import { errorOf, Frame, type FrameResponse, type FrameRoutes } from "./frames.js";
+import { InFlight } from "./in-flight.js";
 import { enqueuedAs, textLengthOf } from "./requests.js";
 import { jitteredMs, pause, type RetryPolicy } from "./retry.js";
 
@@ -47,7 +48,7 @@ function isLarge(entries: readonly Entry[]): boolean {
 
 export class Enqueuer {
   private waiting: Entry[] = [];
-  private readonly unsettled = new Set<Entry>();
+  private readonly unsettled = new InFlight<Entry, true>();
   private inFlight = 0;
   private isScheduled = false;
   /** Resolves in the turn of the event loop in which the callers of the latest large frame get their results. */
@@ -62,7 +63,7 @@ export class Enqueuer {
   ) {
     policy.closed.addEventListener("abort", () => {
       clearTimeout(this.timer);
-      for (const entry of this.unsettled) this.reject(entry, cancelled(policy.closed.reason));
+      for (const entry of this.unsettled.keys()) this.reject(entry, cancelled(policy.closed.reason));
     });
   }
 
@@ -77,13 +78,13 @@ export class Enqueuer {
         signal,
         resolve,
         reject,
-        onAbort: undefined,
+        onAbort: signal && (() => this.reject(entry, cancelled(signal.reason))),
         tries: 0,
         isSettled: false,
         shared: undefined,
       };
-      signal?.addEventListener("abort", (entry.onAbort = () => this.reject(entry, cancelled(signal.reason))));
-      this.unsettled.add(entry);
+      if (entry.onAbort) signal?.addEventListener("abort", entry.onAbort);
+      this.unsettled.set(entry, true);
       if (deadlineMs < this.timerDueMs) this.expireAt(deadlineMs);
       this.waiting.push(entry);
       this.schedule();
@@ -229,7 +230,7 @@ export class Enqueuer {
   private expire(): void {
     const nowMs = Math.max(performance.now(), this.timerDueMs);
     let nextMs = Number.POSITIVE_INFINITY;
-    for (const entry of this.unsettled) {
+    for (const entry of this.unsettled.keys()) {
       if (entry.deadlineMs > nowMs) nextMs = Math.min(nextMs, entry.deadlineMs);
       else
         this.reject(

@@ -59,7 +59,7 @@ export class FrameStreams {
     if (connection !== this.proven?.connection) return void this.probe(connection);
     if (!this.identity.canChange) return this.sendWith(connection, this.proven.headers, frame);
     const waiting = new AbortController();
-    frame.onCancel = () => waiting.abort();
+    frame.whenCancelled(() => waiting.abort());
     return this.identity
       .headers(waiting.signal)
       .then((headers) =>
@@ -175,11 +175,11 @@ class FrameStream {
       this.secondsLeft = isProbe ? probeSeconds : frame.timeoutMs / 1000;
       this.bytesSent += bytes.length;
       const { pending } = this;
-      frame.onCancel = () => {
+      frame.whenCancelled(() => {
         if (this.pending !== pending) return;
         this.takePending()?.reject(new ConnectError("the request was cancelled", Code.Canceled));
         this.fail(undefined);
-      };
+      });
       if (!isProbe) this.connection.hold();
       this.stream.write(bytes);
     });

@@ -52,8 +52,7 @@ export class Frame {
   /** A proxy can keep a connection alive whose server is gone, so each try has this time limit. */
   readonly timeoutMs: number;
   isCancelled = false;
-  /** Set by whatever is sending the frame. */
-  onCancel: (() => void) | undefined;
+  private onCancel: (() => void) | undefined;
   /** Called if the frame's first try was a call, and has reached the server. */
   onPassed: (() => void) | undefined;
   private wasSent = false;
@@ -99,6 +98,14 @@ export class Frame {
     return response;
   }
 
+  /**
+   * Tells the frame how to stop its current try. This is a method because V8 allocates a function literal in the old generation
+   * if it is assigned directly to a property. The function would then keep the frame's payloads alive until the next full collection.
+   */
+  whenCancelled(stop: () => void): void {
+    this.onCancel = stop;
+  }
+
   /** Stops waiting for the response. The frame may still take effect. */
   cancel(): void {
     this.isCancelled = true;
@@ -108,7 +115,7 @@ export class Frame {
   private async call(transport: Transport): Promise<FrameResponse> {
     if (this.isCancelled) throw cancelled(undefined);
     const call = new AbortController();
-    this.onCancel = () => call.abort();
+    this.whenCancelled(() => call.abort());
     const request = { ...this.request, requestId: BigInt(this.request.requestId) };
     const message = request as MessageInitShape<typeof LifecycleStreamRequestSchema>;
     try {

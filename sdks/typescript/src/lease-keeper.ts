@@ -12,6 +12,7 @@ import type { HeartbeatAnswer, WorkerFacts, WorkerOrder } from "./fetched-job.js
 import type { HealthAddress, WorkerCounters } from "./health.js";
 import type { FromThread, ThreadSettings, ToThread } from "./heartbeat-thread.js";
 import { heartbeats, type Lease } from "./heartbeats.js";
+import { InFlight } from "./in-flight.js";
 import type { Heartbeat } from "./work-calls.js";
 
 /** How often the event loop tells the heartbeat thread that it is not blocked. */
@@ -37,7 +38,7 @@ export interface KeeperListener {
  * the event loop. With a custom transport, or in a bundle without the thread's file, the main thread sends them.
  */
 export class LeaseKeeper {
-  private readonly leases = new Map<string, Delivery>();
+  private readonly leases = new InFlight<string, Delivery>();
   private port: MessagePort | undefined;
   /** True once the heartbeat thread has taken over. */
   private threadIsSending = false;
@@ -72,13 +73,13 @@ export class LeaseKeeper {
 
   /** Whether one of the jobs was fetched before this time. */
   holdsJobSince(timeMs: number): boolean {
-    const oldest: Delivery | undefined = this.leases.values().next().value;
+    const { oldest } = this.leases;
     return oldest !== undefined && oldest.fetchedAtMs <= timeMs;
   }
 
   /** Sends a heartbeat now, to find out which leases are lost. */
   async renewNow(signal: AbortSignal): Promise<void> {
-    const leases = [...this.leases.values()].map(({ job }) => job);
+    const leases = this.leases.values().map(({ job }) => job);
     if (leases.length > 0) this.applyAnswer(await this.client.beat(this.renewals(leases), { signal }), leases);
   }
 
@@ -128,7 +129,7 @@ export class LeaseKeeper {
       named: this.o.facts() !== undefined,
       intervalMs,
       signal,
-      leases: () => (this.threadIsSending ? undefined : [...this.leases.values()].map(({ job }) => job)),
+      leases: () => (this.threadIsSending ? undefined : this.leases.values().map(({ job }) => job)),
       send: (leases) =>
         this.client.beat(this.renewals(leases), {
           timeoutMs: intervalMs,

@@ -159,3 +159,29 @@ test("types refuse what would go wrong", async () => {
     lines: [],
   });
 });
+
+test("a minor garbage collection frees the payloads of finished jobs", async () => {
+  const program = `
+    import { connect, Worker } from "@corvo/sdk";
+    const client = connect();
+    const waiting = [];
+    const worker = new Worker(client).handle("garbage", () => waiting.shift()());
+    const running = worker.run();
+    const text = "x".repeat(20_000);
+    const runJob = () => Promise.all([new Promise((resolve) => waiting.push(resolve)), client.enqueue("garbage", { text })]);
+    async function runJobs(count) {
+      for (let i = 0; i < count; i += 5) await Promise.all(Array.from({ length: 5 }, runJob));
+    }
+    await runJobs(50);
+    gc();
+    const before = process.memoryUsage().heapUsed;
+    await runJobs(300);
+    gc({ type: "minor" });
+    console.log((process.memoryUsage().heapUsed - before) / (300 * text.length));
+    worker.stop();
+    await running;
+    await client.close();`;
+  const { lines } = await run(["--expose-gc", "--min-semi-space-size=64", "--input-type=module", "-e", program]).end;
+  const survivingCopiesPerJob = Number(lines.at(-1));
+  expect(survivingCopiesPerJob, lines.join("\n")).toBeLessThan(1);
+});

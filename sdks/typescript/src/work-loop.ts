@@ -10,6 +10,7 @@ import { Deliveries, type WorkerParts } from "./deliveries.js";
 import type { Delivery } from "./delivery.js";
 import { type CorvoError, cancelled, toCorvoError } from "./errors.js";
 import { errorOf, Frame, type FrameResponse } from "./frames.js";
+import { InFlight } from "./in-flight.js";
 import { watchLeases } from "./lease-watch.js";
 import { encodeReports } from "./limit-reports.js";
 import { QueueOrder } from "./queue-order.js";
@@ -63,7 +64,7 @@ export class WorkLoop {
   private readonly queues: QueueOrder;
   private isScheduled = false;
   /** Every frame in flight, with the promise of its exchange. */
-  private readonly frames = new Map<Frame, Promise<unknown>>();
+  private readonly frames = new InFlight<Frame, Promise<unknown>>();
   private readonly stopped = new AbortController();
   private readonly ended = new AbortController();
 
@@ -86,9 +87,9 @@ export class WorkLoop {
     this.wake();
     if (!this.isStopping) await new Promise((resolve) => this.stopped.signal.addEventListener("abort", resolve));
     this.state = "draining";
-    const polls = [...this.frames].filter(([frame]) => !frame.request.acks);
-    for (const [frame] of polls) frame.cancel();
-    await Promise.all([this.deliveries.finish(), ...polls.map(([, exchange]) => exchange)]);
+    const polls = this.frames.keys().filter((frame) => !frame.request.acks);
+    for (const frame of polls) frame.cancel();
+    await Promise.all([this.deliveries.finish(), ...polls.map((frame) => this.frames.get(frame))]);
     this.state = "ended";
     this.ended.abort();
     for (const frame of this.frames.keys()) frame.cancel();

@@ -292,10 +292,12 @@ class LifecycleStream implements BidiStream {
     const onWaiting = (started: WaitingFetch): void => {
       waiting = started;
       this.releaseSlot();
-      this.stopSleeping = () => {
+      // A function literal that is assigned directly to a property would keep the request alive until a full garbage collection.
+      const stopSleeping = (): void => {
         started.cancel();
         none();
       };
+      this.stopSleeping = stopSleeping;
       awake ??= this.context.workerCommands.sleeps(
         namespaceName(this.call),
         { workerId, hostname, queues: wanted },
