@@ -78,6 +78,7 @@ export class Enqueuer {
         signal,
         resolve,
         reject,
+        // Assigning this function later would keep the payload alive. See `Frame.whenCancelled`.
         onAbort: signal && (() => this.reject(entry, cancelled(signal.reason))),
         tries: 0,
         isSettled: false,

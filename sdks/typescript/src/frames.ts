@@ -99,7 +99,7 @@ export class Frame {
   }
 
   /**
-   * Tells the frame how to stop its current try. This is a method because V8 allocates a function literal in the old generation
+   * Replaces the function that `cancel` calls. This is a method because V8 allocates a function literal in the old generation
    * if it is assigned directly to a property. The function would then keep the frame's payloads alive until the next full collection.
    */
   whenCancelled(stop: () => void): void {

@@ -1,11 +1,11 @@
 // A map for jobs and requests, which come and go many times a second.
 //
-// A long-lived `Map` or `Set` keeps such entries alive until the next full garbage collection. V8 replaces its hash table
-// after a few changes, and the old table keeps its entries and points to the new table. Once one table has reached the old
+// A long-lived `Map` or `Set` keeps deleted entries alive until the next full garbage collection. V8 replaces its hash table
+// after a few changes, and the discarded table keeps its entries and points to the new table. Once one table has reached the old
 // generation, every minor collection copies all later tables and their payloads, which pauses the process for 10 ms or more.
 // Moving the entries to a new `Map` from time to time breaks that chain.
 
-/** The entries move after this many deletions, plus one for each entry, so that a deletion takes constant time on average. */
+/** The map is copied once the deletions exceed its size by this number, so that a deletion takes constant time on average. */
 const deletionsMin = 16;
 
 export class InFlight<Key, Value> {

@@ -177,11 +177,12 @@ test("a minor garbage collection frees the payloads of finished jobs", async () 
     const before = process.memoryUsage().heapUsed;
     await runJobs(300);
     gc({ type: "minor" });
-    console.log((process.memoryUsage().heapUsed - before) / (300 * text.length));
+    console.log("copies", (process.memoryUsage().heapUsed - before) / (300 * text.length));
     worker.stop();
     await running;
     await client.close();`;
+  // With this young generation, no collection starts by itself while the jobs run.
   const { lines } = await run(["--expose-gc", "--min-semi-space-size=64", "--input-type=module", "-e", program]).end;
-  const survivingCopiesPerJob = Number(lines.at(-1));
+  const survivingCopiesPerJob = Number(/^copies (.+)$/m.exec(lines.join("\n"))?.[1]);
   expect(survivingCopiesPerJob, lines.join("\n")).toBeLessThan(1);
 });

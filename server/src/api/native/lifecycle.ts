@@ -292,7 +292,7 @@ class LifecycleStream implements BidiStream {
     const onWaiting = (started: WaitingFetch): void => {
       waiting = started;
       this.releaseSlot();
-      // A function literal that is assigned directly to a property would keep the request alive until a full garbage collection.
+      // V8 allocates a function literal in the old generation if it is assigned directly to a property, which would keep the request alive.
       const stopSleeping = (): void => {
         started.cancel();
         none();
