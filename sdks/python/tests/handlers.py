@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import signal
 import socket
 import subprocess
 import threading
@@ -64,8 +63,7 @@ def hangs(task: int) -> None:
 @corvo.job("process-signalled", process=True, max_attempts=1)
 def signalled(task: None, job: corvo.SyncJob[None]) -> int:
     if job.releases == 0:
-        signal.raise_signal(signal.SIGTERM)
-    job.raise_if_cancelled()
+        subprocess.run(["sh", "-c", "kill -TERM 0"], check=True)
     return job.releases
 
 

@@ -91,7 +91,7 @@ async def test_a_signal_to_a_process_that_still_imports_costs_no_attempt(
 ) -> None:
     async with running(server, queue, SIGNAL_AT_IMPORT=str(int(number))):
         releases = await client.call(f"{queue}-asks", None, max_attempts=1, timeout=60)
-    assert releases == (1 if number == signal.SIGTERM else 0)
+    assert releases == 0
 
 
 @pytest.mark.parametrize(

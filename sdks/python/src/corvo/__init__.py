@@ -31,6 +31,7 @@ from .errors import (
     PermissionDeniedError as PermissionDeniedError,
     QuotaExceededError as QuotaExceededError,
     RequestIdReusedError as RequestIdReusedError,
+    SoftTimeLimitError as SoftTimeLimitError,
     StaleFenceError as StaleFenceError,
     StaleHoldError as StaleHoldError,
     StepFailed as StepFailed,

@@ -79,13 +79,15 @@ async def _run_middleware(job: Job[Any, Any], step: Next, middleware: Sequence[M
     for one in reversed(middleware):
         step = _wrapped(one, job, step)
     try:
-        with in_trace(job):
+        with in_trace(job, context.worker_span):
             returned = await step()
     except Outcome as outcome:
         return outcome
-    except JobCancelledError as error:  # `on_error` must not override a cancellation
-        return Failed(error)
     except Exception as error:  # noqa: BLE001 - whatever a handler raises fails its attempt
+        if context.process_failure and context.process_failure.__cause__ is error:
+            return context.process_failure
+        if isinstance(error, JobCancelledError):  # `on_error` must not override a cancellation
+            return Failed(error)
         return context.verdict or apply_on_error(error, context.on_error)
     except asyncio.CancelledError:
         if context.verdict:

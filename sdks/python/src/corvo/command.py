@@ -31,9 +31,11 @@ from .connection import SDK_VERSION
 from .errors import CorvoError
 from .fetched_job import FetchedJob
 from .job import JobDefinition
+from .pool.messages import SetupError
+from .pool.options import memory_bytes
 from .signals import handling, stopping_signals
 from .worker import Worker
-from .worker_options import WorkerEvent, reject_async
+from .worker_options import IN_POOL, WorkerEvent, reject_async
 
 log = logging.getLogger("corvo")
 
@@ -62,6 +64,11 @@ _WORKER_OPTIONS: dict[str, tuple[Callable[[str], Any], str, str]] = {
     ),
     "shutdown_timeout": (float, "SECONDS", "how long running jobs may take to finish after SIGTERM"),
     "stuck_grace": (float, "SECONDS", "how long to wait for a cancelled handler before starting another job instead"),
+    "processes": (int, "N", "the size of the pool for handlers with process=True (default: up to --concurrency)"),
+    "process_max_jobs": (int, "N", "replace a process of the pool after N jobs (default: --max-jobs)"),
+    "process_max_memory": (str, "SIZE", "replace a process of the pool that has grown larger (default: --max-memory)"),
+    "setup_timeout": (float, "SECONDS", "how long a process of the pool may take to start"),
+    "kill_grace": (float, "SECONDS", "how long a process of the pool may clean up before it is killed"),
     "worker_id": (str, "ID", "the worker's name in the dashboard and in `corvo workers` (default: HOST:PID)"),
     "hostname": (str, "HOST", "the host name that is shown for this worker (default: this machine's name)"),
     "health": (str, "ADDRESS", "serve /livez, /readyz and /metrics at this address, such as :8081"),
@@ -75,12 +82,12 @@ _WORKER_OPTIONS: dict[str, tuple[Callable[[str], Any], str, str]] = {
 
 _HOOKS = {
     "lifespan": "an async context manager that yields what handlers get as job.state",
+    "process_lifespan": "a context manager that each process of the pool enters (default: --lifespan)",
     "around_job": "a context manager that wraps each handler and runs on the handler's thread",
     "on_error": "a function that turns a handler's exception into an outcome such as Discard",
     "on_event": "a function that is called with each WorkerEvent, for logs or metrics",
 }
 _EXIT_S = 5
-_UNITS = {"mb": 10**6, "gb": 10**9, "mib": 2**20, "gib": 2**30}
 
 
 class CommandError(Exception):
@@ -158,9 +165,9 @@ def add_options(parser: ArgumentParser) -> None:
     add("--reload", action="store_true", help="restart when a Python file changes; needs corvo-sdk[reload]")
     text = "with --reload, watch this directory instead of the project directory; can be repeated"
     add("--reload-dir", type=Path, action="append", metavar="PATH", help=text)
-    add("--max-jobs", type=_positive, metavar="N", help="restart the worker process after N jobs")
-    text = "restart the worker process if it uses more memory than this after a job, such as 512MiB"
-    add("--max-memory", type=_bytes, metavar="SIZE", help=text)
+    add("--max-jobs", type=_positive, metavar="N", help="replace a process after it has run N jobs")
+    text = "replace a process that uses more memory than this after it has run a job, such as 512MiB"
+    add("--max-memory", type=_size, metavar="SIZE", help=text)
 
     add = parser.add_argument_group("hooks").add_argument
     for name, text in _HOOKS.items():
@@ -183,14 +190,12 @@ def _positive(text: str) -> int:
     return int(text)
 
 
-def _bytes(text: str) -> int:
-    match = re.fullmatch(r"(\d+(?:\.\d+)?) ?([mg]i?b)", text.lower())
-    size = round(float(match[1]) * _UNITS[match[2]]) if match else 0
-    if not size:
-        raise ArgumentTypeError(f"use a size in MB, MiB, GB or GiB, such as 512MiB, not {text!r}")
-    if sys.platform == "win32":
-        raise ArgumentTypeError("this option is not available on Windows")
-    return size
+def _size(text: str) -> str:
+    try:
+        memory_bytes("it", text)
+    except ValueError as error:
+        raise ArgumentTypeError(str(error)) from error
+    return text
 
 
 def import_module(name: str) -> ModuleType:
@@ -270,6 +275,7 @@ class _WorkerProcess:
     def __init__(self, options: Namespace) -> None:
         self._options = options
         self._supervisor_pid = supervisor.claim()
+        self._bytes_max = options.max_memory and memory_bytes("--max-memory", options.max_memory)
         self._jobs_started = 0
         self._has_started = False
         self._is_restarting = False
@@ -281,7 +287,7 @@ class _WorkerProcess:
             self._set_up(application)
             try:
                 asyncio.run(self._work())
-            except CorvoError as error:
+            except (CorvoError, SetupError) as error:
                 raise CommandError(f"the worker stopped: {error}") from error
             except OSError as error:
                 if error.errno != errno.EADDRINUSE or not self._options.health:
@@ -303,8 +309,11 @@ class _WorkerProcess:
         options = self._options
         jobs = _chosen(application.jobs, options.queues)
         self._listener = import_hook(options.on_event)
-        hooks = {name: import_hook(getattr(options, name)) for name in ("lifespan", "on_error")}
+        hooks = {name: import_hook(getattr(options, name)) for name in ("lifespan", "process_lifespan", "on_error")}
         given = {name: getattr(options, name) for name in _WORKER_OPTIONS}
+        for name in ("max_jobs", "max_memory"):
+            if given[f"process_{name}"] is None:
+                given[f"process_{name}"] = getattr(options, name)
         try:
             reject_async(on_event=self._listener)
             self._client = connect(**application.connection)
@@ -327,7 +336,7 @@ class _WorkerProcess:
         self._log = WorkerLog(self._client, application.describe)
         queues = ", ".join(job.queue for job in jobs)
         log.info("Starting a worker (process %d, concurrency %d) for: %s", os.getpid(), options.concurrency, queues)
-        if options.max_memory and (used := supervisor.resident_bytes()) > options.max_memory:
+        if self._bytes_max and (used := supervisor.resident_bytes()) > self._bytes_max:
             log.warning("The worker needs %d MiB to start, so --max-memory will restart it after each job.", used >> 20)
 
     async def _work(self) -> None:
@@ -372,13 +381,13 @@ class _WorkerProcess:
         limits = self._options
         if self._is_restarting or self._worker._stopping.is_set():
             return None
-        if event.type == "started":
+        if event.type == "started" and event.detail != IN_POOL:
             self._jobs_started += 1
             if self._jobs_started == limits.max_jobs:
                 return f"it has reached --max-jobs {limits.max_jobs}"
         elif limits.max_memory and self._jobs_started and event.type in ("acked", "failed", "released", "suspended"):
             used = supervisor.resident_bytes()
-            if used > limits.max_memory:
+            if used > self._bytes_max:
                 return f"it uses {used >> 20} MiB, which is more than --max-memory"
         return None
 

@@ -26,15 +26,16 @@ from .frames import FrameLoop
 from .heartbeats import Held
 from .job import JobDefinition, OnError
 from .outcome import Continue, Discard, Done, Failed, Hold, Outcome, Release, Suspend
+from .pool.options import PoolOptions
+from .pool.pool import Member, Pool
 from .prefetch import WAIT_MAX_S, Prefetch
-from .process import Processes
 from .queue_order import QueueOrder
 from .reports import Unstarted, report
 from .servers import Servers
 from .steps.context import StepContext
 from .steps.host import StepHost
 from .threads import Threads, keep, post, run, until
-from .worker_options import WorkerEvent, WorkerOptions
+from .worker_options import IN_POOL, WorkerEvent, WorkerOptions
 
 _LAST_CHECKPOINT_S = 2.0
 """How long cancelled handlers have to save a checkpoint after the shutdown timeout."""
@@ -43,6 +44,8 @@ _LAST_ACKS_S = 1.0
 """How long to wait for the server to confirm jobs that finished just before the shutdown timeout."""
 _EARLY_NOTICE_S = 0.25
 """The server starts to count a time limit earlier, so its notice can arrive this long before the worker's timer."""
+_POOL_HORIZON = 4
+"""The pool fetches this many times further ahead, because a process that waits for a job leaves a whole core idle."""
 _UNACKED_MAX = 2_000
 """The worker stops fetching while this many results, failures and releases are unconfirmed."""
 _ACKED = frozenset({pb.ACK_OUTCOME_ACKED, pb.ACK_OUTCOME_CONTINUED, pb.ACK_OUTCOME_HELD})
@@ -59,6 +62,7 @@ class _Delivery:
         finished: It has an outcome that the server is being told, or it no longer belongs to this worker.
         stuck: Its handler ignored a cancellation, and has lost its slot.
         grace: Fires if its handler does not return after a step has interrupted it.
+        member: The process of the pool that is reserved for it, while it runs.
     """
 
     job: Job[Any, Any]
@@ -69,6 +73,7 @@ class _Delivery:
     finished: bool = False
     stuck: bool = False
     grace: asyncio.TimerHandle | None = None
+    member: Member | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,12 +93,16 @@ class Handling:
     on_error: OnError | None
     state: Any
     around: AroundJob | None
+    pool: PoolOptions
 
 
 class Deliveries:
     """Fetches jobs, has their handlers called, and reports their ends.
 
     All state belongs to the event loop. `FrameLoop` fetches and acknowledges.
+
+    A worker with a process pool has a second `FrameLoop`, which fetches from all queues, but only as many jobs as the
+    pool could start. The first one fills the remaining slots from the queues that never need a process.
     """
 
     def __init__(
@@ -123,10 +132,15 @@ class Deliveries:
         self._finishing = False
         self._prefetch = Prefetch(options.prefetch, options.concurrency)
         self._wait_timer: asyncio.TimerHandle | None = None
-        self._processes = Processes(handling.around, handling.on_error, options.stuck_grace)
+        hooks = (handling.around, handling.on_error)
+        self._pool = Pool(handling.pool, hooks, options.stuck_grace, self.proceed, self.fail)
+        self._pool_prefetch = Prefetch(options.prefetch, handling.pool.size_min * _POOL_HORIZON)
+        self._pool_queues = QueueOrder(options.order, handling.definitions.values())
+        self._pool_frames = FrameLoop(connection, servers, options, self._pool_queues, self, self._pool_demand)
         self._steps = StepHost(connection, self._loop, stuck_grace=options.stuck_grace)
         self._steps.on_interrupt = self._interrupted
-        self.frames = FrameLoop(connection, servers, options, handling.queues, self)
+        self.frames = FrameLoop(connection, servers, options, handling.queues, self, self._demand)
+        self._frame_loops = [self.frames]
         self.threads = Threads("corvo-handler")
         self.leases: dict[str, Held] = {}
         """For the thread that renews them."""
@@ -136,6 +150,22 @@ class Deliveries:
         self.quiet = False
         """An operator wants no more jobs to be fetched."""
         self.error: BaseException | None = None
+        for definition in handling.definitions.values():
+            if definition.process:
+                self._add_to_pool(definition)
+
+    def add(self, definition: JobDefinition[Any, Any]) -> None:
+        """Starts to fetch the jobs of another definition."""
+        self._pool_queues.add(definition)
+        if definition.process:
+            self._add_to_pool(definition)
+        for frames in self._frame_loops:
+            frames.fetch_again()
+
+    def _add_to_pool(self, definition: JobDefinition[Any, Any]) -> None:
+        self._handling.queues.skipped.add(definition.queue)
+        self._frame_loops = [self._pool_frames, self.frames]
+        self._pool.add(definition)
 
     @property
     def held(self) -> int:
@@ -145,24 +175,50 @@ class Deliveries:
     def proceed(self) -> None:
         """Starts handlers as long as slots are free, and has more jobs fetched."""
         while self._ready and self.running < self._options.concurrency:
-            self._context.copy().run(self._start, self._ready.popleft())  # the caller may be the end of another job
+            delivery: _Delivery | None = self._ready[0]
+            if self._ready[0].definition.process and not self._pool.free:
+                delivery = next((one for one in self._ready if not one.definition.process), None)
+            if not delivery:
+                break
+            self._ready.remove(delivery)
+            self._context.copy().run(self._start, delivery)  # the caller may be the end of another job
         if self._finishing and not self.running and not self._held:
             self._stop()
-        self.frames.wake()
+        for frames in self._frame_loops:
+            frames.wake()
         self._changed.set()
 
     def _start(self, delivery: _Delivery) -> None:
         self.running += 1
-        self._options.tell(WorkerEvent("started", job=delivery.job))
+        if delivery.definition.process:
+            delivery.member = self._pool.take()
+        self._options.tell(WorkerEvent("started", job=delivery.job, detail=IN_POOL if delivery.member else None))
         keep(self._attempts, self._changed, self._attempt(delivery))
 
-    def demand(self) -> tuple[int, int]:
-        """Returns how many jobs to fetch, and how many of them could start at once."""
+    def _free_slots(self) -> int | None:
+        """Returns the slots that no job has or waits for, which can be negative, or None if nothing may be fetched."""
         occupied = self.running + len(self._ready)
         if self.quiet or self._finishing or self.error or len(self._held) - occupied >= _UNACKED_MAX:
+            return None
+        return self._options.concurrency - occupied
+
+    def _demand(self) -> tuple[int, int]:
+        free_slots, skipped = self._free_slots(), self._handling.queues.skipped
+        if free_slots is None or len(skipped) == len(self._handling.definitions):
             return 0, 0
-        free_slots = self._options.concurrency - occupied
+        if skipped:
+            waiting = sum(one.definition.process for one in self._ready)
+            free_slots += max(0, waiting - self._pool.free) - self._pool_demand()[1]
         return max(0, free_slots + self._prefetch.count()), max(0, free_slots)
+
+    def _pool_demand(self) -> tuple[int, int]:
+        if (free_slots := self._free_slots()) is None:
+            return 0, 0
+        # The jobs that are fetched ahead for threads would otherwise never leave a slot for the pool.
+        has_threads = len(self._handling.queues.skipped) < len(self._handling.definitions)
+        room = free_slots + (self._prefetch.count() if has_threads else 0)
+        free = min(room, self._pool.free - sum(one.definition.process for one in self._ready))
+        return max(0, free + self._pool_prefetch.count()), max(0, free)
 
     # Jobs come and go.
 
@@ -175,6 +231,8 @@ class Deliveries:
 
     def _delivery(self, message: pb.FetchBatchJob) -> _Delivery:
         definition = self._handling.definitions[message.queue]
+        if definition._variant:
+            definition = definition._variant(message.payload_json)
         lease_state = LeaseState()
         context = StepContext(self._steps, message, lease_state)
         job: Job[Any, Any] = Job(context, definition.payload.decode, self._connection, self._handling.state)
@@ -187,9 +245,12 @@ class Deliveries:
             if earlier := self._held.get(one.job.id):  # no heartbeat will ask for it any more
                 self._lost(earlier)
             self._held[one.job.id] = one
+            if one.definition.process and one.definition.queue not in self._handling.queues.skipped:
+                self._add_to_pool(one.definition)
         urgent = [one for one in deliveries if one.job._message.start_now]
         if urgent:
             self._prefetch.pause()
+            self._pool_prefetch.pause()
         free_slots = 0 if self._finishing else self._options.concurrency - self.running
         self._ready.extendleft(reversed(urgent[:free_slots]))
         unwanted = urgent[free_slots:]
@@ -199,6 +260,10 @@ class Deliveries:
         for one in unwanted:
             self._report(one, Unstarted())
         self.proceed()
+        for one in urgent:
+            if one.definition.process and one in self._ready:  # Its time limit must not run while no process is free.
+                self._ready.remove(one)
+                self._report(one, Unstarted())
         if self._ready and not self._wait_timer:
             self._wait_timer = self._loop.call_later(WAIT_MAX_S, self._release_waiting)
 
@@ -213,6 +278,7 @@ class Deliveries:
             self._wait_timer = self._loop.call_later(left, self._release_waiting)
             return
         self._prefetch.forget()
+        self._pool_prefetch.forget()
         while len(self._ready) > kept:
             self._report(self._ready.pop(), Unstarted())
 
@@ -242,7 +308,8 @@ class Deliveries:
         try:
             if delivery.lease_state.cancelled:
                 raise asyncio.CancelledError(delivery.lease_state.cancelled)
-            outcome = await attempt(delivery.definition, delivery.job, self._execute, rules.middleware, rules.on_error)
+            execute = delivery.member.run if delivery.member else self._execute
+            outcome = await attempt(delivery.definition, delivery.job, execute, rules.middleware, rules.on_error)
         except asyncio.CancelledError as error:
             outcome = Failed(error)
         except KeyboardInterrupt as error:  # it may be a Ctrl-C: the first one stops the worker, the second one ends it
@@ -257,18 +324,18 @@ class Deliveries:
                 limit_timer.cancel()
             if delivery.grace:
                 delivery.grace.cancel()
-            delivery.task = None
+            if delivery.member:
+                self._pool.put_back(delivery.member)
+            delivery.task = delivery.member = None
             if delivery.stuck:
                 self.stuck -= 1
             else:
                 self.running -= 1
-        self._prefetch.measured(time.monotonic() - started_at)
+        (self._pool_prefetch if delivery.definition.process else self._prefetch).measured(time.monotonic() - started_at)
         self._end(delivery, outcome)
         self.proceed()
 
     async def _execute(self, definition: JobDefinition[Any, Any], job: Job[Any, Any]) -> Any:
-        if definition.process:
-            return await self.threads.run(self._processes.run, definition, job.for_thread(), job._lease_state)
         if definition.is_async:
             return await call_handler(definition, job, self._handling.around)
         return await self.threads.run(lambda: run(call_handler(definition, job, self._handling.around)))
@@ -308,7 +375,7 @@ class Deliveries:
             item.limits.extend(encode_reports(delivery.job._limit_reports()))
         delivery.finished = True
         self._acknowledging[item.job_id, item.fence] = delivery
-        self.frames.acknowledge(item, has_limits)
+        (self._pool_frames if delivery.definition.process else self.frames).acknowledge(item, has_limits)
 
     def settled(self, ack: pb.AckBatchItem, outcome: pb.AckOutcome, error: CorvoError | None) -> None:
         """Takes the server's response to an acknowledgement."""
@@ -364,7 +431,8 @@ class Deliveries:
     def _cancel(self, delivery: _Delivery, reason: str) -> None:
         """Tells a handler to stop. Its slot is free when it has returned, or after the grace period."""
         delivery.lease_state.cancelled = reason
-        delivery.lease_state.on_cancel(reason)
+        if delivery.member:
+            delivery.member.cancel(reason)
         if delivery.task and delivery.definition.is_async and not delivery.definition.process:
             delivery.task.cancel(reason)
         if execution := delivery.job._context.execution:
@@ -415,7 +483,9 @@ class Deliveries:
             delivery.lease_state.is_stopping = True
         while self._ready:
             self._report(self._ready.pop(), Unstarted())
-        self.frames.stop_waiting()
+        self._pool.wind_down()
+        for frames in self._frame_loops:
+            frames.stop_waiting()
         self.proceed()
 
     async def finish(self) -> None:
@@ -426,7 +496,7 @@ class Deliveries:
         deadline = time.monotonic() + self._options.shutdown_timeout
         self.wind_down()
         # Otherwise it could fetch what is given back.
-        await until(self._changed, lambda: not self.frames.is_fetching, _LAST_REPORTS_S)
+        await until(self._changed, lambda: not any(one.is_fetching for one in self._frame_loops), _LAST_REPORTS_S)
         await until(self._changed, lambda: not self._held, deadline - time.monotonic())
         left = [one for one in self._held.values() if not one.finished]
         for delivery in left:
@@ -444,10 +514,11 @@ class Deliveries:
         """Cancels the requests that are still being retried."""
         for task in self._reports:
             task.cancel()
-        self.frames.end()
+        for frames in self._frame_loops:
+            frames.end()
         self._steps.close()
 
-    def close(self) -> None:
+    async def close(self) -> None:
         """Lets threads and processes of handlers end."""
         self.threads.close()
-        self._processes.close()
+        await self._pool.close()

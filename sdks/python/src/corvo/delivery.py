@@ -40,7 +40,6 @@ class LeaseState:
         charges: The limit and the cost of each call of `charge`.
         lose: Called when the server says that the lease is lost.
         on_cursor: Called from any thread with the cursor of the job's steps, if a heartbeat has one.
-        on_cancel: Called with the reason when the handler is cancelled.
     """
 
     cancelled: str | None = None
@@ -50,7 +49,6 @@ class LeaseState:
     charges: list[tuple[str, int]] = field(default_factory=list)
     lose: Callable[[], None] = lambda: None
     on_cursor: Callable[[str], None] = lambda _: None
-    on_cancel: Callable[[str], None] = lambda _: None
 
     @property
     def is_ours(self) -> bool:

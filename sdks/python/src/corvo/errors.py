@@ -153,6 +153,10 @@ class JobCancelledError(CorvoError):
         super().__init__(CANCELLATIONS[reason], reason=reason, code="aborted")
 
 
+class SoftTimeLimitError(Exception):
+    """A handler has reached its `soft_time_limit`. It still has its job, so it can catch this and return a result."""
+
+
 class StepFailed(CorvoError):
     """A step has failed for good. Unless you catch it, the job runs its undos and is dead.
 

@@ -54,6 +54,8 @@ def described(outcome: Outcome) -> tuple[str, str]:
     """Returns the error message and the traceback to report."""
     cause: BaseException | str | None = outcome.error if isinstance(outcome, Failed) else outcome.__cause__
     reason = text_of(getattr(outcome, "reason", "") or "")
+    if reason and hasattr(outcome, "backtrace"):  # A process of the pool has described the original exception.
+        return reason, outcome.backtrace
     if not isinstance(cause, BaseException):
         return _sent(cause or reason or str(outcome)), getattr(outcome, "backtrace", "")
     text = text_of(cause)

@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -48,10 +48,6 @@ _CANCEL_S = 2.0
 class Jobs(Protocol):
     """What the loop needs from the rest of the worker. All methods but `granted` are called on the event loop."""
 
-    def demand(self) -> tuple[int, int]:
-        """Returns how many jobs to fetch, and how many of them could start at once."""
-        ...
-
     def granted(self, jobs: Sequence[pb.FetchBatchJob]) -> None:
         """Takes fetched jobs, in the thread that has received them."""
         ...
@@ -86,8 +82,16 @@ class FrameLoop:
     """
 
     def __init__(
-        self, connection: Connection, servers: Servers, options: WorkerOptions, queues: QueueOrder, jobs: Jobs
+        self,
+        connection: Connection,
+        servers: Servers,
+        options: WorkerOptions,
+        queues: QueueOrder,
+        jobs: Jobs,
+        demand: Callable[[], tuple[int, int]],
     ) -> None:
+        """`demand` returns how many jobs to fetch, and how many of them could start at once."""
+        self._demand = demand
         self._connection = replace(connection, tries=1)
         self._servers = servers
         self._options = options
@@ -146,7 +150,7 @@ class FrameLoop:
         if self._acking or self._is_ended:
             return
         acks = self._next_acks()
-        count, free_slots = (0, 0) if self._fetch or self._acks else self._jobs.demand()
+        count, free_slots = (0, 0) if self._fetch or self._acks else self._demand()
         if self._frees_limits:
             # A fetch in the same frame would always get the freed units back, and starve the other queues.
             self._frees_limits = bool(self._acks)

@@ -88,6 +88,10 @@ class JobDefinition(Generic[In, Out]):
         self.on_error: OnError | None = None
         self.handler_timeout: float | None = None
         self.process = False
+        self.soft_time_limit: float | None = None
+        self._loader: Callable[[], JobDefinition[Any, Any]] | None = None
+        self._variant: Callable[[str], JobDefinition[Any, Any]] | None = None
+        """Chooses another definition by a job's payload, because Django's tasks share their queues."""
         self.schedules: Sequence[Cron] = ()
         self.weight: int | None = None
         self._check_options()
@@ -158,6 +162,7 @@ def job(
     handler_timeout: Duration | None = None,
     weight: int | None = None,
     process: bool = False,
+    soft_time_limit: Duration | None = None,
     schedule: Cron | Sequence[Cron] = (),
     **options: Unpack[JobOptions],
 ) -> Handles: ...
@@ -170,6 +175,7 @@ def job(
     handler_timeout: Duration | None = None,
     weight: int | None = None,
     process: bool = False,
+    soft_time_limit: Duration | None = None,
     schedule: Cron | Sequence[Cron] = (),
     **options: Unpack[JobOptions],
 ) -> HandlesItems: ...
@@ -181,6 +187,7 @@ def job(
     handler_timeout: Duration | None = None,
     weight: int | None = None,
     process: bool = False,
+    soft_time_limit: Duration | None = None,
     schedule: Cron | Sequence[Cron] = (),
     **options: Unpack[JobOptions],
 ) -> Handles | HandlesItems:
@@ -198,8 +205,10 @@ def job(
             and the attempt fails. Default: no limit.
         weight: The queue's share of a worker that has several busy queues, from 1 to 1,000. A queue with weight 3 gets
             three times as many starts as a queue with the default weight of 1. It does not work with `order="strict"`.
-        process: True runs the handler in a separate process, for CPU-bound code. The process is killed if the lease is
-            lost, and replaced after 1,000 jobs. `job.state` is None in that process.
+        process: True runs the handler in the worker's process pool. Use it for code that is CPU-bound, leaks memory or
+            has to be stopped by force.
+        soft_time_limit: Raises `SoftTimeLimitError` in a `def` handler with `process=True` after this time. Make it
+            shorter than `time_limit` and `handler_timeout`. Default: no limit.
         schedule: Runs the job on a recurring schedule. The worker needs the option `schedule_set` for that.
         **options: The default options for every job of this kind. See `JobOptions`.
 
@@ -225,6 +234,8 @@ def job(
         made.schedules = (schedule,) if isinstance(schedule, Cron) else tuple(schedule)
         if handler_timeout is not None:
             made.handler_timeout = seconds("handler_timeout", handler_timeout, 0.001)
+        hard_limits = (made.options.get("time_limit"), handler_timeout)
+        made.soft_time_limit = soft_limit(soft_time_limit, *hard_limits, process=process, is_async=made.is_async)
         if weight is not None:
             made.weight = whole("weight", weight, 1, 1_000)
         made.__doc__, made.__module__ = handler.__doc__, handler.__module__
@@ -262,6 +273,22 @@ def define_job(
         **options: The default options for every job of this kind. See `JobOptions`.
     """
     return JobDefinition(queue, list[payload] if collect else payload, result, options, collect)
+
+
+def soft_limit(limit: Duration | None, *hard: Duration | None, process: bool, is_async: bool = False) -> float | None:
+    """Returns a soft time limit in seconds. Raises `ValueError` if it could never take effect."""
+    if limit is None:
+        return None
+    soft = seconds("soft_time_limit", limit, 0.001)
+    if not process:
+        raise ValueError("soft_time_limit needs process=True, because Python cannot interrupt a thread")
+    if is_async:
+        raise ValueError("soft_time_limit needs a `def` handler; in an `async def` handler, use asyncio.timeout")
+    if sys.platform == "win32":
+        raise ValueError("soft_time_limit is not available on Windows; use time_limit")
+    if any(one and seconds("time_limit", one) <= soft for one in hard):
+        raise ValueError(f"soft_time_limit is {soft:g} s, but it must be shorter than time_limit and handler_timeout")
+    return soft
 
 
 def signature_of(handler: Callable[..., Any], local: dict[str, Any]) -> tuple[Any, Any, int]:

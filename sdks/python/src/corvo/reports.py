@@ -34,7 +34,7 @@ async def report(client: Client, job: Job[Any, Any], outcome: Outcome) -> Worker
     if isinstance(outcome, Suspend):
         return await _suspend(job, outcome)
     error = outcome.error if isinstance(outcome, Failed) else outcome.__cause__
-    cause = error if isinstance(error, BaseException) else outcome
+    cause = error if isinstance(error, BaseException) else outcome.__cause__ or outcome
     request_id = new_request_id()  # the same for each try, so that it counts once
     while True:
         try:
@@ -77,7 +77,7 @@ async def _report(
             delay=delay,
             reason=reason,
             unstarted=isinstance(outcome, Unstarted),
-            between_steps=bool(job._context.execution and job._context.execution.is_between_steps),
+            between_steps=job._context.is_between_steps,
             limits=limits,
             request_id=request_id,
         )

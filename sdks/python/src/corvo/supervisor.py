@@ -139,5 +139,6 @@ async def wait_for_exit(supervisor_pid: int) -> None:
 def resident_bytes() -> int:
     """Returns the memory that this process uses now on Linux, and the most that it has used on other systems."""
     if sys.platform == "linux":
-        return int(Path("/proc/self/statm").read_bytes().split()[1]) * mmap.PAGESIZE
+        with suppress(OSError):
+            return int(Path("/proc/self/statm").read_bytes().split()[1]) * mmap.PAGESIZE
     return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * (1 if sys.platform == "darwin" else 1024)

@@ -24,16 +24,19 @@ def active_traceparent() -> str:
     return f"00-{span.trace_id:032x}-{span.span_id:016x}-{span.trace_flags:02x}" if span.is_valid else ""
 
 
-def in_trace(job: FetchedJob[Any]) -> AbstractContextManager[Any]:
-    """Returns a span for a handler, which continues the trace of the job."""
+def in_trace(job: FetchedJob[Any], worker_span: str = "") -> AbstractContextManager[Any]:
+    """Returns a span for a handler, which continues the trace of the job. The pool's processes use the worker's."""
     api = _api()
     if api is None:
         return nullcontext()
     context = None
-    parts = (job.traceparent or "").split("-")
+    parts = (worker_span or job.traceparent or "").split("-")
     if len(parts) == 4:
         flags = api.TraceFlags(int(parts[3], 16))
         parent = api.SpanContext(int(parts[1], 16), int(parts[2], 16), is_remote=True, trace_flags=flags)
+        if worker_span:
+            continued: AbstractContextManager[Any] = api.use_span(api.NonRecordingSpan(parent))
+            return continued
         context = api.set_span_in_context(api.NonRecordingSpan(parent))
     attributes = {
         "messaging.system": "corvo",

@@ -15,6 +15,7 @@ from .deliveries import Deliveries, Handling
 from .health import Health
 from .heartbeats import Heartbeats
 from .job import JobDefinition, OnError
+from .pool.options import ProcessLifespan, pool_options
 from .process import by_queue
 from .queue_order import QueueOrder
 from .schedule_set import ScheduleSet
@@ -48,6 +49,12 @@ class Worker:
         health: str | None = None,
         schedule_set: str | None = None,
         lifespan: Callable[[], AbstractAsyncContextManager[Any]] | None = None,
+        processes: int | None = None,
+        process_max_jobs: int | None = None,
+        process_max_memory: str | None = None,
+        process_lifespan: ProcessLifespan | None = None,
+        setup_timeout: Duration = 120,
+        kill_grace: Duration = 5,
         around_job: AroundJob | None = None,
         on_error: OnError | None = None,
         on_event: Callable[[WorkerEvent], None] = log_event,
@@ -83,6 +90,16 @@ class Worker:
                 if a job has a schedule, and `""` declares nothing.
             lifespan: An async context manager that yields what handlers share, such as a connection pool. Handlers read
                 it from `job.state`.
+            processes: The size of the pool that runs handlers with `process=True`, at most `concurrency`. By default,
+                the pool starts with one process and grows whenever all of its processes are busy.
+            process_max_jobs: Replaces a process of the pool after this many jobs. Default: no limit.
+            process_max_memory: Replaces a process of the pool that uses more memory than this after a job, such as
+                `"512MiB"`. Default: no limit.
+            process_lifespan: A context manager, asynchronous or not, that each process of the pool enters before its
+                first job. It yields `job.state` for that process. Default: `lifespan`.
+            setup_timeout: How long a process may take to import your code, and to enter its lifespan.
+            kill_grace: How long a cancelled handler in the pool, or the end of a process's lifespan, may take before
+                the process is killed.
             around_job: Takes the job and returns a context manager, which the worker enters around each handler on the
                 handler's own thread or process. Use it for thread-local state, such as Django's database connections.
                 It gets a `SyncJob` for a `def` handler, and a `Job` for an `async def` handler, where it runs on the
@@ -102,7 +119,11 @@ class Worker:
         self._options = worker_options(
             concurrency, prefetch, lease, wait, order, shutdown_timeout, stuck_grace, worker_id, hostname, self._told
         )
-        self._definitions = by_queue(jobs, around_job, on_error)
+        in_process = process_lifespan or lifespan
+        self._pool = pool_options(
+            concurrency, processes, process_max_jobs, process_max_memory, in_process, setup_timeout, kill_grace
+        )
+        self._definitions = by_queue(jobs, around_job, on_error, in_process)
         self._queues = QueueOrder(order, self._definitions.values())
         self._around_job = around_job
         self._schedules = ScheduleSet(schedule_set)
@@ -134,12 +155,14 @@ class Worker:
 
         Call it before `run`, or on the event loop of `run`. It raises the same errors as the constructor.
         """
-        definitions = by_queue([*self._definitions.values(), job], self._around_job, self._on_error)
+        definitions = by_queue(
+            [*self._definitions.values(), job], self._around_job, self._on_error, self._pool.lifespan
+        )
         self._schedules.add(job)
         self._queues.add(job)
         self._definitions.update(definitions)
         if self._jobs:
-            self._jobs.frames.fetch_again()
+            self._jobs.add(job)
         return self
 
     async def __aenter__(self) -> Self:
@@ -177,6 +200,7 @@ class Worker:
 
         Raises:
             CorvoError: The server rejected the worker permanently, for example because of an invalid API key.
+            RuntimeError: The first process of the pool could not be set up.
             KeyboardInterrupt: An `async def` handler raised it. The other running jobs have finished.
         """
         if self._loop is not None:
@@ -196,7 +220,9 @@ class Worker:
         connection, servers = self._client._connection, self._client._connection.servers
         if servers is None:
             raise TypeError("a worker needs a client that talks to a server; create one with corvo.connect()")
-        handling = Handling(self._definitions, self._queues, self._middleware, self._on_error, state, self._around_job)
+        handling = Handling(
+            self._definitions, self._queues, self._middleware, self._on_error, state, self._around_job, self._pool
+        )
         self._jobs = jobs = Deliveries(self._client, connection, servers, self._options, handling, self._stopping.set)
         queues = self._definitions.keys()
         beats = Heartbeats(
@@ -219,9 +245,9 @@ class Worker:
             jobs.end()
             beats.end()
             await jobs.threads.run(beats.leave)
-            jobs.close()
             if self._health:
                 self._health.close()
+            await jobs.close()
         return jobs.error
 
     def _obey(self, order: str, jobs: Deliveries) -> None:

@@ -17,6 +17,8 @@ from .fetched_job import FetchedJob
 from .outcome import RolledBack
 
 log = logging.getLogger("corvo")
+IN_POOL = "it runs in the process pool"
+"""The detail of the event `started` for a handler with `process=True`."""
 
 
 @dataclass(frozen=True, slots=True)

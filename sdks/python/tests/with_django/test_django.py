@@ -49,7 +49,7 @@ def tasks(server: RealServer):
 def log(tasks, tmp_path_factory):
     """Runs a worker with a single thread, and gives the file with its output."""
     path = tmp_path_factory.mktemp("worker") / "log"
-    flags = ["--concurrency", "1", "--queues", "default,thread,loop,process", "--worker-id", "w1"]
+    flags = ["--concurrency", "1", "--queues", "default,other,thread,loop,process", "--worker-id", "w1"]
     with path.open("w") as file:
         worker = subprocess.Popen([sys.executable, "-u", SITE / "manage.py", "corvo_worker", *flags], stdout=file)
         yield path
@@ -196,7 +196,16 @@ def test_states(tasks) -> None:
     assert (result.status, result.errors[0].exception_class) == ("FAILED", corvo.JobFailedError)
 
 
-@pytest.mark.parametrize("kind", ["query", "query_async", "thread", "loop", "process"])
+def test_a_task_can_run_in_the_pool(tasks, finish) -> None:
+    assert finish(tasks.where.enqueue()).return_value == "worker"
+    assert finish(tasks.where.using(backend="pooled").enqueue()).return_value == "pool"
+    assert finish(tasks.where_in_pool.using(queue_name="other").enqueue()).return_value == ["pool", True]
+    (error,) = finish(tasks.overrun.enqueue()).errors
+    assert error.exception_class is corvo.SoftTimeLimitError
+    assert "in overrun" in error.traceback
+
+
+@pytest.mark.parametrize("kind", ["query", "query_async", "query_in_pool", "thread", "loop", "process"])
 def test_a_job_after_the_database_has_closed_its_connection(tasks, finish, kind: str) -> None:
     def run() -> int:
         if kind.startswith("query"):
@@ -221,6 +230,7 @@ def test_a_connection_that_breaks_in_a_task_fails_only_that_task(tasks, finish) 
     [
         ({"OPTIONS": {"max_atempts": 3}}, r"corvo.E001.*unknown option 'max_atempts'.*max_attempts"),
         ({"OPTIONS": {"max_attempts": "3"}}, r"corvo.E001.*'max_attempts'.*whole number"),
+        ({"OPTIONS": {"soft_time_limit": 5}}, r"corvo.E001.*needs process=True"),
         ({"OPTIONS": {"backoff_base": "5s"}}, r"corvo.E001.*'backoff_base'"),
         ({"OPTIONS": {"url": "redis://cache"}}, r"corvo.E001.*'url'"),
         ({"QUEUES": "default"}, r"corvo.E002.*list of names"),

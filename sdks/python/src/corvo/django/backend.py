@@ -21,7 +21,7 @@ from .. import outbox
 from ..conversions import queue_name
 from ..errors import InvalidRequestError, NotFoundError
 from ..finished import FINAL
-from ..job import define_job
+from ..job import define_job, soft_limit
 from ..job_options import JobOptions
 from ..sync_client import SyncClient, connect_sync
 from ..types_gen import JobError, JobInfo, Priority
@@ -35,6 +35,7 @@ Status = base.TaskResultStatus
 
 _CONNECTION_OPTIONS = tuple(inspect.signature(connect_sync).parameters)
 _JOB_OPTIONS = ("max_attempts", "backoff", "backoff_base", "backoff_max", "time_limit")
+_POOL_OPTIONS = ("process", "soft_time_limit")
 _STATUSES = {
     "active": Status.RUNNING,
     "completed": Status.SUCCESSFUL,
@@ -57,7 +58,8 @@ class Backend(BaseTaskBackend):
 
     `OPTIONS` takes the arguments of `corvo.connect`, such as `url` and `api_key`, and these options of a job:
     `max_attempts` (default 1), `backoff`, `backoff_base`, `backoff_max` and `time_limit`. To set the options of a
-    single task, such as its limits, use the decorator `job_options`.
+    single task, such as its limits, use the decorator `job_options`. `process` and `soft_time_limit` in `OPTIONS` are
+    the defaults for that decorator.
     """
 
     supports_defer = True
@@ -189,8 +191,13 @@ class Backend(BaseTaskBackend):
                     connect_sync(**{name: value}).close()
                 elif name in _JOB_OPTIONS:
                     define_job("check", **{name: value})
+                elif name == "soft_time_limit":
+                    soft_limit(value, self.options.get("time_limit"), process=bool(self.options.get("process")))
+                elif name == "process":
+                    if not isinstance(value, bool):
+                        yield f"OPTIONS['process'] must be True or False, not {value!r}."
                 else:
-                    known = ", ".join((*_CONNECTION_OPTIONS, *_JOB_OPTIONS))
+                    known = ", ".join((*_CONNECTION_OPTIONS, *_JOB_OPTIONS, *_POOL_OPTIONS))
                     yield f"OPTIONS has the unknown option {name!r}. Use one of: {known}."
             except (ValueError, TypeError, AttributeError) as error:
                 yield f"OPTIONS[{name!r}] is invalid: {error}"

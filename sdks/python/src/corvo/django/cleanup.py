@@ -80,4 +80,5 @@ def _close_all() -> None:
 def _in_new_process(pickled_inner: bytes) -> DatabaseCleanup:
     if not apps.ready:
         django.setup()
+        _close_all()  # An app may have run a query, and the pool does not fork a process that has a connection.
     return DatabaseCleanup(pickle.loads(pickled_inner))

@@ -2,32 +2,67 @@
 
 from __future__ import annotations
 
+import json
+import sys
 import traceback
+from collections.abc import Sequence
 from contextlib import suppress
+from functools import cache, partial
+from importlib import import_module
 from typing import Any
 
+from django.conf import settings
 from django.utils import timezone
 
+from ..conversions import Duration
 from ..delivery import SyncJob
-from ..errors import CorvoError
+from ..errors import CorvoError, JobCancelledError
 from ..failures import apply_on_error
 from ..job import JobDefinition, OnError, job
 from ..outcome import Cancel, Discard, Failed, Outcome, Release, Retry, Snooze, Suspend, text_of
-from .backend import Backend, InvalidTask, Status, add_history, base, signals, update
-from .task_options import running_job
+from . import framework
+from .backend import Backend, InvalidTask, Status, _find_task, add_history, base, signals, update
+from .cleanup import _close_all
+from .task_options import pool_options_of, running_job
 
 
 class TaskRunner:
     """The handler of a backend's queues. Asynchronous tasks run in a thread too, each with its own event loop."""
 
-    def __init__(self, backend: Backend, worker_id: str, on_error: OnError | None) -> None:
+    def __init__(self, backend: Backend, worker_id: str, on_error: OnError | None, modules: Sequence[str]) -> None:
+        """`modules` are the modules with tasks that the worker has imported."""
+        self._modules = modules
         self._backend = backend
         self._worker_id = worker_id
         self._on_error = on_error
 
     def job_for(self, queue: str) -> JobDefinition[Any, Any]:
         """Returns the definition that runs the tasks of a queue."""
-        return job(queue)(self._run)
+        variant = cache(partial(self._definition, queue))
+
+        def choose(payload_json: str) -> JobDefinition[Any, Any]:
+            task, alias = None, None
+            with suppress(Exception, SystemExit):  # `_run` reports a payload that names no task.
+                payload = json.loads(payload_json)
+                task, alias = _find_task(payload["task"]), str(payload.get("backend"))
+            return variant(*self._pool_options(task, alias))
+
+        # If this misses a task, the worker finds out that the queue needs the pool when the first such job arrives.
+        values = (value for name in self._modules for value in vars(sys.modules[name]).values())
+        tasks = [one for one in values if issubclass(type(one), base.Task) and one.queue_name == queue]
+        needs_pool = any(self._pool_options(task, getattr(task, "backend", None))[0] for task in (None, *tasks))
+        definition = self._definition(queue, needs_pool, None)
+        definition._variant = choose
+        return definition
+
+    def _pool_options(self, task: Any, alias: str | None) -> tuple[bool, Duration | None]:
+        backend = settings.TASKS.get(alias) or settings.TASKS[self._backend.alias]
+        return pool_options_of(task, backend.get("OPTIONS", {}))
+
+    def _definition(self, queue: str, process: bool, soft_time_limit: Duration | None) -> JobDefinition[Any, Any]:
+        definition = job(queue, process=process, soft_time_limit=soft_time_limit)(self._run)
+        definition._loader = partial(_load, self._backend.alias, self._worker_id, self._on_error, self._modules, queue)
+        return definition
 
     def _run(self, payload: Any, delivery: SyncJob[Any, Any]) -> Any:
         try:
@@ -62,6 +97,8 @@ class TaskRunner:
     def _outcome_of(self, error: BaseException, verdict: Outcome | None) -> Outcome:
         """A task can raise an outcome such as `Retry`, `Snooze` or `RateLimited`. Any other exception is a failure."""
         outcome = error = verdict or error  # What the task's steps have decided takes precedence.
+        if isinstance(error, JobCancelledError) and error.reason == "SHUTDOWN":
+            return Release()
         if isinstance(error, Exception) and not isinstance(error, Outcome):
             outcome = apply_on_error(error, [self._on_error])
         if isinstance(outcome, (Snooze, Release, Cancel, Suspend)):
@@ -74,6 +111,16 @@ class TaskRunner:
         )
         failure.reason, failure.__cause__ = _with_class(error), error
         return failure
+
+
+def _load(
+    alias: str, worker_id: str, on_error: OnError | None, modules: Sequence[str], queue: str
+) -> JobDefinition[Any, Any]:
+    """Creates a queue's definition in a process of the pool."""
+    for name in modules:
+        import_module(name)
+    _close_all()
+    return job(queue)(TaskRunner(framework.module().task_backends[alias], worker_id, on_error, modules)._run)
 
 
 def _record(result: Any, outcome: Outcome, *, is_last_attempt: bool) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 from collections.abc import Callable, Mapping, Sequence
 from contextvars import ContextVar
 from typing import Any, TypeVar
@@ -9,7 +10,7 @@ from typing import Any, TypeVar
 from ..conversions import Duration
 from ..delivery import SyncJob
 from ..flow import Flow
-from ..job import define_job
+from ..job import define_job, soft_limit
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 
@@ -22,6 +23,8 @@ def job_options(
     time_limit: Duration | None = None,
     delay: Duration | None = None,
     max_attempts: int | None = None,
+    process: bool | None = None,
+    soft_time_limit: Duration | None = None,
 ) -> Callable[[Function], Function]:
     """Sets the options of a task's jobs. Put this decorator below `@task`. Other backends ignore it.
 
@@ -36,6 +39,8 @@ def job_options(
         time_limit: The longest time that one attempt may run, up to a day.
         delay: How long the job waits before it can run, unless the task has `run_after`. Use it to debounce a task.
         max_attempts: How many times the task is tried. It takes precedence over the backend's `OPTIONS`.
+        process: Whether the task runs in the worker's process pool. Default: the backend's `OPTIONS`, or else False.
+        soft_time_limit: Raises `corvo.SoftTimeLimitError` in the task after this time. It implies `process=True`.
 
     Raises:
         ValueError, TypeError: An option is invalid.
@@ -48,6 +53,9 @@ def job_options(
         if not callable(function):
             raise TypeError("@job_options must decorate a function, so put it below @task")
         vars(function)["corvo_options"] = options
+        is_async = inspect.iscoroutinefunction(function)
+        soft = soft_limit(soft_time_limit, time_limit, process=process is not False, is_async=is_async)
+        vars(function)["corvo_pool"] = (True if soft else process, soft)
         return function
 
     return decorate
@@ -61,6 +69,14 @@ def options_of(task: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dic
     if task.run_after:
         options.pop("delay", None)
     return options
+
+
+def pool_options_of(task: Any, defaults: Mapping[str, Any]) -> tuple[bool, Duration | None]:
+    """Returns whether a task runs in the pool, and its soft time limit. `defaults` are the backend's `OPTIONS`."""
+    process, soft = getattr(getattr(task, "func", None), "corvo_pool", (None, None))
+    if defaults.get("process") if process is None else process:
+        return True, soft or defaults.get("soft_time_limit")
+    return False, None
 
 
 def current_job() -> SyncJob | None:

@@ -43,6 +43,9 @@ class StepContext:
         branches: The handler's tasks, if it takes the job as an argument.
         closures: The variables that the handler's undos read, if it has declared any.
         refusals: How many steps were called after the handler had been told to stop.
+        worker_span: In a process of the pool, the trace context of the span that the worker has opened for the job.
+        process_failure: The outcome that a process of the pool has chosen for the exception that is its cause.
+        was_between_steps: What a process of the pool has reported as its execution's `is_between_steps`.
     """
 
     execution: Execution | None = None
@@ -51,6 +54,9 @@ class StepContext:
     _cancelled_task: asyncio.Task[Any] | None = None
     _is_loaded = is_closed = False
     refusals = 0
+    worker_span = ""
+    process_failure: Outcome | None = None
+    was_between_steps: bool | None = None
     branches: Branches | None = None
     closures: Closures | None = None
 
@@ -113,6 +119,13 @@ class StepContext:
     def verdict(self) -> Outcome | None:
         """The attempt's outcome if the steps have decided it."""
         return self.execution.verdict if self.execution else None
+
+    @property
+    def is_between_steps(self) -> bool:
+        """Whether the attempt has ended without cutting a step's function short."""
+        if self.was_between_steps is not None:
+            return self.was_between_steps
+        return bool(self.execution and self.execution.is_between_steps)
 
     @property
     def interruption(self) -> str | None:

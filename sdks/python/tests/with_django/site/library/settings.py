@@ -16,6 +16,7 @@ DATABASES = {
     }
 }
 TASKS = {
-    "default": {"BACKEND": "corvo.django.Backend", "QUEUES": ["default", "idle"]},
+    "default": {"BACKEND": "corvo.django.Backend", "QUEUES": ["default", "idle", "other"]},
+    "pooled": {"BACKEND": "corvo.django.Backend", "OPTIONS": {"process": True}},
     "retrying": {"BACKEND": "corvo.django.Backend", "OPTIONS": {"max_attempts": 3, "backoff": "none"}},
 }

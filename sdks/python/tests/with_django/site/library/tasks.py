@@ -1,4 +1,6 @@
+import os
 import sys
+import time
 
 from asgiref.sync import sync_to_async
 from django.contrib.contenttypes.models import ContentType  # noqa: F401 - a model needs `django.setup`
@@ -75,6 +77,33 @@ def query(statement="SELECT 1"):
 @task
 async def query_async():
     return await sync_to_async(session)()
+
+
+@task
+@job_options(process=True)
+def query_in_pool():
+    return session()
+
+
+def place():
+    return "pool" if os.getsid(0) == os.getpid() else "worker"
+
+
+@task
+def where():
+    return place()
+
+
+@task(queue_name="idle", takes_context=True)
+@job_options(process=True)
+async def where_in_pool(context):
+    return [place(), context.task_result.id == current_job().id]
+
+
+@task
+@job_options(process=True, soft_time_limit=0.5)
+def overrun():
+    time.sleep(600)
 
 
 @corvo.job("thread")

@@ -77,7 +77,7 @@ def _load(options: Namespace) -> command.Application:
     listed = settings.TASKS[backend.alias].get("QUEUES", backend.queues)  # `backend.queues` has lost their order
     queues = list(dict.fromkeys(listed or [queue for queue in options.queues if queue not in of_jobs]))
     options.worker_id = options.worker_id or f"{socket.gethostname()}:{os.getpid()}"
-    runner = TaskRunner(backend, options.worker_id, command.import_hook(options.on_error))
+    runner = TaskRunner(backend, options.worker_id, command.import_hook(options.on_error), [*names, *options.modules])
     try:
         jobs = [*map(runner.job_for, queues), *jobs]
     except ValueError as error:

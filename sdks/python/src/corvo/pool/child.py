@@ -1,0 +1,296 @@
+"""A process of the pool. It enters the lifespan, and then runs one job after another on its main thread."""
+
+from __future__ import annotations
+
+import asyncio
+import atexit
+import contextvars
+import copy
+import faulthandler
+import io
+import os
+import pickle
+import signal
+import sys
+import threading
+import traceback
+from collections.abc import AsyncGenerator, Iterator
+from contextlib import AbstractAsyncContextManager, ExitStack, closing, contextmanager, nullcontext, suppress
+from functools import cache, partial
+from typing import Any, TypeVar
+
+from google.protobuf.message import Message
+
+from corvo.v1.worker_pb2 import FetchBatchJob
+
+from ..attempt import Next, attempt, call_handler
+from ..connection import Connection
+from ..delivery import Job, LeaseState
+from ..errors import CorvoError, JobCancelledError
+from ..exits import contain_exits
+from ..failures import described
+from ..features import Features
+from ..http1 import Metadata
+from ..job import JobDefinition
+from ..outcome import Continue, Discard, Done, Failed, Hold, Outcome, Release, Retry
+from ..payload import MISSING, optional_json, parsed
+from ..signals import accept_signals, handling
+from ..steps.context import StepContext
+from ..steps.host import StepHost
+from ..steps.records import RecordCache
+from ..supervisor import resident_bytes
+from ..threads import post, run, running_loop
+from ..wire import Wire
+from ..worker_options import log
+from .groups import kill_own_group, lead_group
+from .interrupts import Interrupts
+from .logs import copy_loggers
+from .messages import STOPPING, Assignment, Finished, Pipes, Ready, Request, Sender, Setup, SetupError
+
+Response = TypeVar("Response", bound=Message)
+
+
+def main(pipes: Pipes) -> None:
+    """Runs until the worker tells the process to exit."""
+    lead_group(pipes)
+    send = Sender(pipes.data)
+    with exiting(send):
+        faulthandler.enable(2)
+        if isinstance(sys.stdout, io.TextIOWrapper):  # A process that is killed loses what it has buffered.
+            sys.stdout.reconfigure(line_buffering=True)
+        _Child(pipes, send, pipes.data.recv()).serve()
+
+
+@contextmanager
+def exiting(send: Sender) -> Iterator[None]:
+    """Reports an exception to the worker, and exits without waiting for the threads that handlers have left behind."""
+    try:
+        yield
+    except BaseException:  # noqa: BLE001 - an import can also call `sys.exit`
+        send(SetupError(traceback.format_exc().rstrip()))
+    finally:
+        atexit._run_exitfuncs()
+        flush_streams()
+        os._exit(0)
+
+
+def flush_streams() -> None:
+    """Writes what has been printed."""
+    for stream in (sys.stdout, sys.stderr):
+        with suppress(AttributeError, OSError, ValueError):
+            stream.flush()
+
+
+def import_application(setup: Setup) -> Any:
+    """Imports the modules of all hooks and handlers, and returns the hooks."""
+    hooks = pickle.loads(setup.hooks)
+    for loader in setup.loaders:
+        _definition(loader)
+    return hooks
+
+
+@cache
+def _definition(loader: bytes) -> JobDefinition[Any, Any]:
+    definition: JobDefinition[Any, Any] = pickle.loads(loader)()
+    return definition
+
+
+class _Child:
+    def __init__(self, pipes: Pipes, send: Sender, setup: Setup) -> None:
+        self._pipes, self._send, self._setup = pipes, send, setup
+        self._lease = LeaseState()
+        self._cache, self._features = RecordCache(), Features()
+        self._runner = asyncio.Runner()
+        self._interrupts = Interrupts()
+        self._context: StepContext | None = None
+        self._task: asyncio.Task[Any] | None = None
+        self._raised: Exception | None = None
+        self._was_signalled = False
+
+    def serve(self) -> None:
+        threading.Thread(target=self._read_notices, name="corvo-notices", daemon=True).start()
+        # The worker decides when a job stops, even if a service manager sends a signal to all processes.
+        with handling(dict.fromkeys((signal.SIGTERM, signal.SIGINT), self._note_signal), {}), ExitStack() as stack:
+            accept_signals()
+            self._around, self._on_error, lifespan = import_application(self._setup)
+            copy_loggers(self._setup.loggers, self._send)
+            manager: Any = lifespan() if lifespan else nullcontext()
+            self._state = stack.enter_context(manager if hasattr(manager, "__enter__") else self._on_loop(manager))
+            self._send(Ready())
+            while assignment := self._pipes.data.recv():
+                self._run(assignment)
+            try:
+                stack.close()
+            except Exception:  # noqa: BLE001 - the process exits anyway
+                log.exception("The lifespan of process %d raised an exception at its end.", os.getpid())
+
+    @contextmanager
+    def _on_loop(self, manager: AbstractAsyncContextManager[Any]) -> Iterator[Any]:
+        """Enters and leaves a lifespan in the same task, on the event loop that `async def` handlers use."""
+        loop = self._runner.get_loop()
+        state, end = loop.create_future(), asyncio.Event()
+
+        async def hold() -> None:
+            async with manager as value:
+                state.set_result(value)
+                await end.wait()
+
+        task = loop.create_task(hold())
+        loop.run_until_complete(asyncio.wait([state, task], return_when=asyncio.FIRST_COMPLETED))
+        yield (state if state.done() else task).result()
+        end.set()
+        loop.run_until_complete(task)
+
+    def _note_signal(self, *_: object) -> None:
+        self._was_signalled = True
+
+    def _read_notices(self) -> None:
+        with suppress(EOFError, OSError):
+            while notice := self._pipes.notices.recv():
+                if notice == STOPPING:
+                    self._lease.is_stopping = True
+                elif notice == "SHUTDOWN":  # The handler chooses the moment for its last checkpoint.
+                    self._mark_cancelled(notice)
+                else:
+                    self._interrupts.cancel(notice, partial(self._mark_cancelled, notice))
+        kill_own_group()
+
+    def _mark_cancelled(self, reason: str) -> None:
+        self._lease.cancelled = reason
+        if task := self._task:
+            post(task.get_loop(), task.cancel, reason)
+        if (context := self._context) and context.execution:
+            post(context.execution.loop, context.execution.cancel, reason)
+
+    def _run(self, assignment: Assignment) -> None:
+        definition = copy.copy(_definition(assignment.loader))
+        self._lease.acknowledged, self._lease.charges, self._lease.lease_expires_at = False, [], None
+        self._was_signalled = False
+        wire = _Forwarding(self._pipes, self._send, self._interrupts)
+        work, variables = self._attempt(definition, assignment, wire), contextvars.copy_context()
+        if definition.is_async:
+            outcome = self._runner.run(work, context=variables)
+        else:  # Under a running event loop, a `def` handler could use neither `asyncio.run` nor Django's ORM.
+            assert definition.handler
+            definition.handler = partial(self._interrupts.call, definition.handler)
+            outcome = variables.run(run, work)
+        has_failed = isinstance(outcome, Failed) or (isinstance(outcome, Retry) and outcome.__cause__)
+        if self._was_signalled and has_failed:  # The signal may have ended a subprocess.
+            outcome = Release()
+        self._finish(definition, wire, outcome)
+        self._context = self._task = self._raised = None
+
+    async def _attempt(self, definition: JobDefinition[Any, Any], assignment: Assignment, wire: _Forwarding) -> Outcome:
+        def give_up() -> None:
+            if context.verdict and not context.is_closed:
+                self._finish(definition, wire, context.verdict, is_stuck=True)
+
+        if loop := running_loop():
+            self._task = asyncio.current_task()
+            contain_exits(loop)
+        connection = Connection(wire, tries=1, features=self._features)
+        host = StepHost(connection, loop, self._cache, stuck_grace=self._setup.stuck_grace, is_in_process=True)
+        host.on_interrupt = lambda _, grace: host.loop.call_later(grace, give_up)
+        self._context = context = StepContext(host, FetchBatchJob.FromString(assignment.job), self._lease)
+        context.worker_span = assignment.traceparent
+        job: Job[Any, Any] = Job(context, definition.payload.decode, host.connection, self._state)
+        execute = partial(call_handler, around=self._around)
+        with closing(host):
+            try:
+                return await attempt(definition, job, execute, [self._note_exception], self._on_error)
+            except (asyncio.CancelledError, KeyboardInterrupt) as error:
+                return Failed(error)
+
+    async def _note_exception(self, job: Job[Any, Any], call_next: Next) -> Any:
+        try:
+            job.raise_if_cancelled()  # A notice can overtake its job.
+            return await call_next()
+        except Exception as error:
+            self._raised = error
+            raise
+
+    def _finish(
+        self, definition: JobDefinition[Any, Any], wire: _Forwarding, outcome: Outcome, *, is_stuck: bool = False
+    ) -> None:
+        wire.end()
+        finished = _sendable(definition, outcome, self._raised)
+        execution = self._context and self._context.execution
+        finished.is_between_steps = bool(execution and execution.is_between_steps)
+        finished.charges, finished.is_stuck = self._lease.charges, is_stuck
+        finished.resident_bytes = resident_bytes() if self._setup.measures_memory else 0
+        self._send(finished)
+
+
+def _sendable(definition: JobDefinition[Any, Any], outcome: Outcome, raised: Exception | None) -> Finished:
+    """Describes an outcome in a form that the worker can unpickle."""
+    cause = outcome.error if isinstance(outcome, Failed) else outcome.__cause__
+    error = None
+    if isinstance(cause, BaseException):
+        (text, backtrace), error = described(outcome), _pickled(cause)
+        outcome = Failed(text) if isinstance(outcome, Failed) else copy.copy(outcome)
+        vars(outcome).update(reason=text, backtrace=backtrace)
+    if not _pickled(outcome):
+        try:  # JSON can hold some values that pickle cannot, such as a `defaultdict` with a lambda.
+            if isinstance(outcome, (Done, Continue, Hold)) and outcome.result is not MISSING:
+                outcome.result = definition.result.decode(definition.result.encode(outcome.result))
+            if checkpoint := optional_json(getattr(outcome, "checkpoint", MISSING), "checkpoint"):
+                vars(outcome).update(checkpoint=parsed(checkpoint))
+            pickle.loads(pickle.dumps(outcome))
+        except Exception as problem:  # noqa: BLE001 - another attempt would repeat the work, and fail in the same way
+            discard = Discard()
+            discard.__cause__ = problem
+            return _sendable(definition, discard, None)
+    return Finished(outcome, error, was_raised=raised is not None and cause is raised)
+
+
+def _pickled(value: object) -> bytes:
+    """Returns no bytes unless the value can also be unpickled, which many exceptions with arguments cannot."""
+    try:
+        pickle.loads(pickled := pickle.dumps(value))
+    except Exception:  # noqa: BLE001 - pickling runs the application's code
+        return b""
+    return pickled
+
+
+class _Forwarding:
+    """The transport of one job. Its threads take turns, because responses do not identify their request."""
+
+    def __init__(self, pipes: Pipes, send: Sender, interrupts: Interrupts) -> None:
+        self._pipe, self._send, self._interrupts = pipes.data, send, interrupts
+        self._turn = threading.Lock()
+        self._ended = False
+
+    def end(self) -> None:
+        """Rejects the calls of threads that outlive the handler. Returns when the pipe is free."""
+        self._ended = True
+        with self._turn:
+            pass
+
+    async def unary(
+        self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
+    ) -> Response:
+        self._interrupts.raise_pending()
+        with self._turn:
+            if self._ended:
+                raise JobCancelledError("LEASE_LOST")
+            self._send(Request(request, response, timeout))
+            answer: Response | CorvoError = self._pipe.recv()
+        if isinstance(answer, CorvoError):
+            raise answer
+        return answer
+
+    def stream(
+        self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
+    ) -> AsyncGenerator[Response, None]:
+        raise NotImplementedError("a handler with process=True cannot make streaming calls")
+
+    async def upload(
+        self, path: str, requests: Iterator[Message], response: type[Response], metadata: Metadata
+    ) -> Response:
+        raise NotImplementedError("a handler with process=True cannot make streaming calls")
+
+    async def sleep(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+
+    def blocking(self) -> Wire:
+        return self

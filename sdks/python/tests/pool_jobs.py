@@ -1,0 +1,136 @@
+"""The jobs of test_pool.py, which `corvo-worker` runs in a temporary folder."""
+
+import asyncio
+import ctypes
+import logging
+import os
+import re
+import resource
+import socket
+import subprocess
+import threading
+import time
+from collections import defaultdict
+from contextlib import asynccontextmanager, contextmanager, suppress
+from pathlib import Path
+
+import corvo
+
+QUEUE, IMPORTED_BY = os.environ["QUEUE"], os.getpid()
+kept: list[object] = []
+if os.environ.get("AT_IMPORT") == "thread":
+    threading.Thread(target=time.sleep, args=[600], daemon=True).start()
+if os.environ.get("AT_IMPORT") == "connection":
+    kept.append(socket.socketpair())
+if os.environ.get("AT_IMPORT") == "tracing":
+    from opentelemetry import trace
+    from opentelemetry.sdk.trace import TracerProvider
+
+    trace.set_tracer_provider(TracerProvider())
+
+
+def say(text):
+    os.write(1, f"{text}\n".encode())  # A single write cannot mix with the lines of other processes.
+
+
+def wait_for_go():
+    say(f"waiting in {os.getpid()}")
+    while not Path("go").exists():
+        time.sleep(0.01)
+
+
+@asynccontextmanager
+async def lifespan():
+    yield os.getpid(), asyncio.get_running_loop()
+    say(f"closed {os.getpid()}")
+
+
+@contextmanager
+def fragile():
+    if Path("fail").exists():
+        raise ConnectionError("the model is missing")
+    if Path("hang").exists():
+        time.sleep(600)
+    yield
+
+
+async def watch(job, call_next):
+    try:
+        return {"seen": await call_next(), "span": trace.get_current_span().get_span_context().span_id}
+    except Exception as error:
+        say(f"middleware saw {type(error).__name__}")
+        raise
+
+
+class Unpicklable(Exception):
+    def __init__(self, page, problem):
+        super().__init__(f"page {page} is {problem}")
+
+
+@corvo.job(QUEUE, process=True)
+def work(what, job):
+    match what:
+        case "leak":
+            kept.append(b"x" * (100 << 20))
+        case "wait":
+            wait_for_go()
+            job.raise_if_cancelled()
+        case "segfault":
+            resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+            ctypes.string_at(0)
+        case "raise":
+            logging.getLogger("ocr").info("reading %s", "a scan", extra={"lock": threading.Lock()})
+            raise LookupError("no such page")
+        case "unpicklable error":
+            raise Unpicklable(3, "blank")
+        case "unpicklable result":
+            return defaultdict(lambda: 0, words=2)
+        case "no JSON":
+            return threading.Lock()
+        case "span":
+            return trace.get_current_span().get_span_context().span_id
+        case "poll" | "sleep":
+            try:
+                while True:
+                    job.raise_if_cancelled()
+                    time.sleep(0 if what == "poll" else 600)
+            finally:
+                time.sleep(0.05)  # A second exception would arrive here.
+                say(f"cleaned up after {job.cancelled}")
+        case "ignore":
+            tool = subprocess.Popen(["sleep", "600"], start_new_session=True)
+            while True:
+                with suppress(corvo.JobCancelledError):
+                    say(f"tool {tool.pid}")
+                    time.sleep(600)
+    return {"pid": os.getpid(), "imported_by": IMPORTED_BY, "size": len(what), "releases": job.releases}
+
+
+@corvo.job(f"{QUEUE}-soft", process=True, soft_time_limit=0.5)
+def soft(what, job):
+    try:
+        while what == "progress":
+            job.progress({})
+        re.match("(a+)+b", "a" * 99)  # This holds the GIL.
+    except corvo.SoftTimeLimitError:
+        if what == "uncaught":
+            raise
+        job.checkpoint("saved")
+    return os.getpid()
+
+
+@corvo.job(f"{QUEUE}-async", process=True)
+async def on_loop(what, job):
+    if what == "sleep":
+        try:
+            await asyncio.sleep(600)
+        finally:
+            say(f"cleaned up after {job.cancelled}")
+    assert job.state == (os.getpid(), asyncio.get_running_loop())
+    return os.getpid()
+
+
+@corvo.job(f"{QUEUE}-thread")
+def in_thread(what):
+    if what == "wait":
+        wait_for_go()

@@ -1,0 +1,188 @@
+"""The process pool's limits, set-up and failures, through `corvo-worker`."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import select
+import signal
+from functools import partial
+from pathlib import Path
+
+import pytest
+from handlers import square
+from programs import python
+from real_server import RealServer
+
+import corvo
+
+
+@pytest.fixture
+def worker(tmp_path: Path, server: RealServer, queue: str):
+    def start(flags: str, **variables: str):
+        arguments = ("-m", "corvo", "pool_jobs", "--server", server.url, *flags.split())
+        return python(tmp_path, *arguments, QUEUE=queue, **variables)
+
+    return start
+
+
+@pytest.fixture
+def call(client: corvo.Client, queue: str):
+    return partial(client.call, queue, max_attempts=1)
+
+
+async def test_the_memory_limit_replaces_only_the_process_that_has_grown(worker, call) -> None:
+    async with worker("--processes 1 --max-memory 190MiB") as program:
+        pids = [(await call("leak"))["pid"] for _ in range(3)]
+    assert pids[0] == pids[1] != pids[2]
+    assert program.output.count("Starting a worker") == 1
+
+
+async def test_jobs_run_at_once_in_fresh_processes_that_share_one_import(worker, call, tmp_path: Path) -> None:
+    async with worker("--max-jobs 1 --concurrency 4") as program:
+        calls = asyncio.gather(*(call("wait") for _ in range(8)))
+        for _ in range(4):
+            await program.prints("waiting")
+        (tmp_path / "go").touch()
+        results = await calls
+        assert len({one["pid"] for one in results}) == 8
+        (template,) = {one["imported_by"] for one in results}
+        os.kill(template, signal.SIGKILL)
+        while (await call("a"))["imported_by"] == template:
+            pass
+        assert await program.terminate() == 0
+
+
+@pytest.mark.parametrize("left", ["thread", "connection"])
+async def test_no_process_inherits_what_the_imports_leave_behind(worker, call, left: str) -> None:
+    async with worker("--processes 1", AT_IMPORT=left) as program:
+        result = await call("a")
+        assert result["pid"] == result["imported_by"]
+        await program.prints(f"by itself, because .*{left}")
+
+
+async def test_a_full_pool_leaves_its_jobs_on_the_server_and_other_queues_go_on(
+    worker, client: corvo.Client, queue: str, tmp_path: Path
+) -> None:
+    added = [await client.enqueue(queue, "wait", time_limit=600) for _ in range(3)]
+    async with worker("--processes 1 --log-level debug") as program:
+        await program.prints("waiting in")
+        for _ in range(2):
+            await client.enqueue(f"{queue}-thread", "wait")
+            await program.prints("waiting in")
+        assert [(await client.job(one.id)).state for one in added] == ["active", "pending", "pending"]
+        (tmp_path / "go").touch()
+        await client.finished(added[2].id)
+    assert "released" not in program.output
+
+
+async def test_a_handler_cleans_up_at_its_time_limit(worker, client: corvo.Client, queue: str) -> None:
+    async with worker("--processes 3 --kill-grace 600") as program:
+        for name, what in ((queue, "poll"), (queue, "sleep"), (f"{queue}-async", "sleep")):
+            await client.enqueue(name, what, time_limit=2, max_attempts=1)
+        for _ in range(3):
+            await program.prints("cleaned up after (TIMEOUT|LEASE_LOST)")
+
+
+async def test_a_handler_that_does_not_stop_is_killed_with_its_tools(worker, call, client, queue: str) -> None:
+    async with worker("--processes 1 --kill-grace 0.1") as program:
+        added = await client.enqueue(queue, "ignore")
+        with os.fdopen(os.pidfd_open(int((await program.prints(r"tool (\d+)"))[1])), "rb", 0) as tool:
+            await client.cancel(added.id)
+            await call("a")
+            assert select.select([tool], [], [], 60)[0]
+
+
+async def test_a_soft_limit_interrupts_only_its_own_job(worker, client: corvo.Client, queue: str) -> None:
+    call = partial(client.call, f"{queue}-soft", max_attempts=1)
+    async with worker("--processes 1"):
+        assert await call("regex") != await call("progress")
+        with pytest.raises(corvo.JobFailedError, match="exceeded its soft time limit"):
+            await call("uncaught")
+
+
+async def test_each_process_has_its_own_lifespan(worker, client: corvo.Client, queue: str) -> None:
+    async with worker("--processes 1 --process-max-jobs 2 --lifespan pool_jobs:lifespan") as program:
+        pids = [await client.call(f"{queue}-async", "a", max_attempts=1) for _ in range(3)]
+        assert await program.terminate() == 0
+    assert pids[0] == pids[1] != pids[2]
+    assert all(f"closed {pid}" in program.output for pid in pids)
+
+
+@pytest.mark.parametrize(
+    ("fault", "timeout", "message"), [("fail", 60, "the model is missing"), ("hang", 2, "setup_timeout of 2 s")]
+)
+async def test_a_worker_whose_pool_cannot_start_takes_no_job(
+    worker, client: corvo.Client, queue: str, tmp_path: Path, fault: str, timeout: int, message: str
+) -> None:
+    (tmp_path / fault).touch()
+    added = await client.enqueue(queue, "a")
+    async with worker(f"--process-lifespan pool_jobs:fragile --setup-timeout {timeout}") as program:
+        assert await program.exit_code() == 1
+    job = await client.job(added.id)
+    assert (job.state, job.attempt, message in program.output) == ("pending", 0, True)
+
+
+async def test_a_later_set_up_is_retried(worker, call, tmp_path: Path) -> None:
+    async with worker("--processes 1 --process-max-jobs 2 --process-lifespan pool_jobs:fragile") as program:
+        await call("a")
+        (tmp_path / "fail").touch()
+        calls = asyncio.gather(call("b"), call("c"))
+        await program.prints("will try again")
+        (tmp_path / "fail").unlink()
+        await calls
+
+
+async def test_a_crash_fails_only_its_job_and_a_signal_to_all_processes_none(worker, call, tmp_path: Path) -> None:
+    async with worker("--processes 2") as program:
+        other = asyncio.ensure_future(call("wait"))
+        pid = int((await program.prints(r"waiting in (\d+)"))[1])
+        with pytest.raises(corvo.JobFailedError, match="killed by SIGSEGV"):
+            await call("segfault")
+        await program.prints(r"pool_jobs.py.* in work")
+        killed = asyncio.ensure_future(call("wait"))
+        os.kill(int((await program.prints(r"waiting in (\d+)"))[1]), signal.SIGKILL)
+        with pytest.raises(corvo.JobFailedError, match="out of memory"):
+            await killed
+        idle = await call("a")
+        for one in (pid, idle["pid"], idle["imported_by"], program.process.pid):
+            os.kill(one, signal.SIGTERM)
+        await program.prints("is stopping")
+        (tmp_path / "go").touch()
+        assert (await other)["releases"] == 0
+        assert await program.exit_code() == 0
+
+
+async def test_values_errors_logs_and_spans_reach_the_worker(worker, call, client: corvo.Client, queue: str) -> None:
+    async with worker("--processes 1 --middleware pool_jobs:watch", AT_IMPORT="tracing") as program:
+        assert (await call("x" * 250_000))["seen"]["size"] == 250_000
+        assert (await call("unpicklable result"))["seen"] == {"words": 2}
+        spans = await call("span")
+        assert spans["seen"] == spans["span"] != 0
+        for what, seen, text in (("raise", "LookupError", "no such page"), ("unpicklable error", "Runtime", "page 3")):
+            (error,) = (await client.finished((await client.enqueue(queue, what, max_attempts=1)).id)).errors
+            assert error.error.startswith(text) and ", in work" in error.backtrace
+            await program.prints(f"middleware saw {seen}")
+            await program.prints(", in work")
+        dead = await client.finished((await client.enqueue(queue, "no JSON", max_attempts=5)).id)
+        assert (dead.state, dead.attempt) == ("dead", 1)
+    assert program.output.count("INFO ocr: reading a scan") == 1
+
+
+async def test_options_that_cannot_work_are_rejected(client: corvo.Client) -> None:
+    async def on_loop() -> None: ...
+
+    for handler, options, message in (
+        (lambda: 1, {}, "needs process=True"),
+        (lambda: 1, {"process": True, "time_limit": 5}, "shorter than time_limit"),
+        (on_loop, {"process": True}, "asyncio.timeout"),
+    ):
+        with pytest.raises(ValueError, match=message):
+            corvo.job("q", soft_time_limit=5, **options)(handler)
+    for options, message in (
+        ({"processes": 11}, "raise the concurrency"),
+        ({"process_max_memory": 200_000}, "process_max_memory must be a size"),
+        ({"lifespan": lambda: None}, "lifespan must be a function at the top level"),
+    ):
+        with pytest.raises((ValueError, TypeError), match=message):
+            corvo.Worker(client, [square], **options)
