@@ -33,12 +33,8 @@ const programs = {
   "nats-go": () => goPeer("nats", "github.com/nats-io/nats.go@v1.56.0"),
 
   "corvo-python": (checkout) => pythonClient("corvo", join(checkout, "sdks/python/src"), checkout),
-  async "dramatiq-python"() {
-    const version = "dramatiq[redis]==2.2.1";
-    const pip = ["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--target"];
-    const folder = await installed(version, async (into) => run(await python(), [...pip, into, version]));
-    return { ...(await pythonClient("dramatiq", folder)), version };
-  },
+  "dramatiq-python": () => pythonPeer("dramatiq", "dramatiq[redis]==2.2.1"),
+  "celery-python": () => pythonPeer("celery", "celery[redis]==5.7.0"),
 
   async "slow-sync"() {
     const command = join(binaries, "slow-sync");
@@ -120,6 +116,12 @@ function go(cwd, args, variables = {}) {
   // The flags of the tests turn off inlining, so they apply only if a test has put them into the environment.
   const defaults = { CGO_ENABLED: "0", GOFLAGS: "-buildvcs=false -trimpath" };
   return run("go", args, { cwd, env: { ...defaults, ...process.env, GOWORK: "off", ...variables } });
+}
+
+async function pythonPeer(name, version) {
+  const pip = ["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--target"];
+  const folder = await installed(version, async (into) => run(await python(), [...pip, into, version]));
+  return { ...(await pythonClient(name, folder)), version };
 }
 
 async function pythonClient(name, library, checkout) {

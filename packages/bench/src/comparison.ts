@@ -111,6 +111,9 @@ export class Comparison {
     const [client] = await this.connect(product, shape);
     const loads = this.warmed.get(client) ?? new Set();
     const usesNode = products[product].client === "corvo" || shape.language === "TypeScript";
+    // A pool starts anew for each turn, so it cannot be warmed up.
+    if (load === "work" && shape.handlerMs > 0)
+      return Math.ceil((shape.concurrency * seconds * 1000) / shape.handlerMs);
     if (!loads.has(load)) {
       // A cycle runs the same code as a latency, but more often, and it cannot overload the server.
       const quick = { ...shape, batch: 1, payload: 200, ...(load === "latency" && { load: "cycle" as const }) };

@@ -35,9 +35,9 @@ export type Command =
   | { do: "enqueue"; concurrency: number; batch: number; jobs: number; ms: number }
   /**
    * Processes all jobs in the queue. The time runs from the first call of the handler until the server has no
-   * unfinished job.
+   * unfinished job. With `handlerMs`, Python runs handlers that compute for that long in a pool of processes.
    */
-  | { do: "work"; concurrency: number; jobs: number; keepRunning?: boolean }
+  | { do: "work"; concurrency: number; jobs: number; handlerMs?: number; keepRunning?: boolean }
   /** Adds jobs at a fixed rate while a worker is running. TypeScript only. */
   | { do: "latency"; concurrency: number; jobs: number; perSecond: number }
   /** Runs `concurrency` workflows at once, which have `jobs` steps together, until all of them have finished. */

@@ -10,6 +10,7 @@ export const products = {
   everysec: { name: "BullMQ (everysec)", client: "bullmq", server: "redis-everysec" },
   asynq: { name: "Asynq", client: "asynq", server: "redis" },
   dramatiq: { name: "Dramatiq", client: "dramatiq", server: "redis" },
+  celery: { name: "Celery", client: "celery", server: "redis" },
   nats: { name: "NATS", client: "nats", server: "nats" },
   graphile: { name: "graphile-worker", client: "graphile", server: "postgres" },
   dbos: { name: "DBOS", client: "dbos", server: "postgres" },
@@ -34,7 +35,7 @@ export interface Shape {
   nodes: number;
   /** The rate at which jobs arrive, for a latency. */
   perSecond: number;
-  /** How long a handler waits in a cycle. */
+  /** How long a handler waits in a cycle, or computes in a Python worker, which then uses a process pool. */
   handlerMs: number;
   /** The time that is added to each of the server's disk syncs. */
   syncDelayMs: number;
@@ -103,6 +104,7 @@ export const shapes: readonly Shape[] = [
   shape("worker", "work", "TypeScript", 10, { must: 2, aim: 4 }),
   shape("worker", "work", "Go", 10, { must: 2, aim: 4 }),
   shape("worker", "work", "Python", 10, { must: 2, aim: 4 }),
+  shape("CPU-bound jobs in a pool", "work", "Python", 2, { peers: ["celery"], handlerMs: 10, seconds: 3, must: 0.9 }),
   shape("enqueue to handler at 100 jobs/s", "latency", "TypeScript", 10, { perSecond: 100, seconds: 2 }),
   shape("enqueue to handler at 2,000 jobs/s", "latency", "TypeScript", 10, { perSecond: 2000, must: 1.5, aim: 2 }),
   shape("enqueue with 10 KB", "enqueue", "TypeScript", 10, { payload: "webhooks", seconds: 2, ...toBullMq(0.8, 1.2) }),

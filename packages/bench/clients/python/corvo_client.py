@@ -33,6 +33,9 @@ class Queue:
         thread.start()
         return lambda: (stop.set_result(None), thread.join())
 
+    def pool_command(self, processes):
+        return f"corvo corvo_pool --server {URLS} --processes {processes} --log-level error"
+
     def unfinished(self):
         info = client.queue(self.name)
         return info.pending + info.active + info.retrying + info.dead

@@ -3,7 +3,9 @@
 import itertools
 import json
 import os
+import subprocess
 import sys
+import tempfile
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -47,6 +49,8 @@ def enqueue(queue, command):
 
 
 def work(queue, command):
+    if command.get("handlerMs"):
+        return work_in_pool(queue, command)
     starts, handled = [], threading.Event()
 
     def handler(_):
@@ -62,6 +66,33 @@ def work(queue, command):
     if not command.get("keepRunning"):
         stop()
     return {"jobs": len(starts), "ms": ms}
+
+
+def work_in_pool(queue, command):
+    """Runs the product's own worker command, and times it from the first handler's start to the last one's end."""
+    with tempfile.NamedTemporaryFile("r") as file:
+        variables = {"BENCH_QUEUE": queue.name, "BENCH_TIMES": file.name, "BENCH_MS": str(command["handlerMs"])}
+        arguments = [sys.executable, "-m", *queue.pool_command(command["concurrency"]).split()]
+        with subprocess.Popen(arguments, cwd=sys.path[0], env=os.environ | variables, stdout=sys.stderr) as worker:
+            try:
+                text, deadline = "", time.monotonic() + command["ms"] / 1000 + 45
+                while (text := text + file.read()).count("\n") < command["jobs"] or queue.unfinished() > 0:
+                    if worker.poll() is not None or time.monotonic() > deadline:
+                        raise RuntimeError("the worker has not finished its jobs")
+                    time.sleep(0.1)
+            finally:
+                worker.terminate()
+    times = [float(word) for word in text.split()]
+    return {"jobs": len(times) // 2, "ms": (max(times) - min(times)) * 1000}
+
+
+def compute(payload):
+    """The handler of a pool. It uses a fixed amount of CPU time, and records when it has started and ended."""
+    start, until = time.monotonic(), time.thread_time() + float(os.environ["BENCH_MS"]) / 1000
+    while time.thread_time() < until:
+        sum(range(1000))
+    with open(os.environ["BENCH_TIMES"], "a") as file:
+        file.write(f"{start} {time.monotonic()}\n")
 
 
 def ms_since(start):
