@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
+import re
 import time
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
@@ -96,6 +97,13 @@ class Handling:
     pool: PoolOptions
 
 
+def _selects_any(name: str, queues: set[str]) -> bool:
+    """Whether a queue's name, or a pattern with `*`, could select one of these queues."""
+    if name in queues or "*" not in name:
+        return name in queues
+    return any(map(re.compile(".*".join(map(re.escape, name.split("*")))).fullmatch, queues))
+
+
 class Deliveries:
     """Fetches jobs, has their handlers called, and reports their ends.
 
@@ -135,8 +143,10 @@ class Deliveries:
         hooks = (handling.around, handling.on_error)
         self._pool = Pool(handling.pool, hooks, options.stuck_grace, self.proceed, self.fail)
         self._pool_prefetch = Prefetch(options.prefetch, handling.pool.size_min * _POOL_HORIZON)
-        self._pool_queues = QueueOrder(options.order, handling.definitions.values())
-        self._pool_frames = FrameLoop(connection, servers, options, self._pool_queues, self, self._pool_demand)
+        self._pooled: set[str] = set()
+        """The queues whose jobs may need a process."""
+        self._has_other_queues = True
+        self._pool_frames = FrameLoop(connection, servers, options, handling.queues, self, self._pool_demand)
         self._steps = StepHost(connection, self._loop, stuck_grace=options.stuck_grace)
         self._steps.on_interrupt = self._interrupted
         self.frames = FrameLoop(connection, servers, options, handling.queues, self, self._demand)
@@ -150,22 +160,25 @@ class Deliveries:
         self.quiet = False
         """An operator wants no more jobs to be fetched."""
         self.error: BaseException | None = None
-        for definition in handling.definitions.values():
-            if definition.process:
-                self._add_to_pool(definition)
+        self._add_to_pool({queue: one for queue, one in handling.definitions.items() if one.process})
 
     def add(self, definition: JobDefinition[Any, Any]) -> None:
         """Starts to fetch the jobs of another definition."""
-        self._pool_queues.add(definition)
-        if definition.process:
-            self._add_to_pool(definition)
+        self._add_to_pool({definition.queue: definition} if definition.process else {})
         for frames in self._frame_loops:
             frames.fetch_again()
 
-    def _add_to_pool(self, definition: JobDefinition[Any, Any]) -> None:
-        self._handling.queues.skipped.add(definition.queue)
+    def _add_to_pool(self, definitions: Mapping[str, JobDefinition[Any, Any]]) -> None:
+        """Leaves these queues to the pool's loop, together with the patterns that include them."""
+        self._pooled.update(definitions)
+        if not self._pooled:
+            return
+        for definition in definitions.values():
+            self._pool.add(definition)
+        others = [one for one in self._handling.definitions.values() if not _selects_any(one.queue, self._pooled)]
+        self._has_other_queues = bool(others)
+        self.frames.use_queues(QueueOrder(self._options.order, others))
         self._frame_loops = [self._pool_frames, self.frames]
-        self._pool.add(definition)
 
     @property
     def held(self) -> int:
@@ -203,10 +216,10 @@ class Deliveries:
         return self._options.concurrency - occupied
 
     def _demand(self) -> tuple[int, int]:
-        free_slots, skipped = self._free_slots(), self._handling.queues.skipped
-        if free_slots is None or len(skipped) == len(self._handling.definitions):
+        free_slots = self._free_slots()
+        if free_slots is None or not self._has_other_queues:
             return 0, 0
-        if skipped:
+        if self._pooled:
             waiting = sum(one.definition.process for one in self._ready)
             free_slots += max(0, waiting - self._pool.free) - self._pool_demand()[1]
         return max(0, free_slots + self._prefetch.count()), max(0, free_slots)
@@ -215,8 +228,7 @@ class Deliveries:
         if (free_slots := self._free_slots()) is None:
             return 0, 0
         # The jobs that are fetched ahead for threads would otherwise never leave a slot for the pool.
-        has_threads = len(self._handling.queues.skipped) < len(self._handling.definitions)
-        room = free_slots + (self._prefetch.count() if has_threads else 0)
+        room = free_slots + (self._prefetch.count() if self._has_other_queues else 0)
         free = min(room, self._pool.free - sum(one.definition.process for one in self._ready))
         return max(0, free + self._pool_prefetch.count()), max(0, free)
 
@@ -245,8 +257,8 @@ class Deliveries:
             if earlier := self._held.get(one.job.id):  # no heartbeat will ask for it any more
                 self._lost(earlier)
             self._held[one.job.id] = one
-            if one.definition.process and one.definition.queue not in self._handling.queues.skipped:
-                self._add_to_pool(one.definition)
+            if one.definition.process and one.job.queue not in self._pooled:
+                self._add_to_pool({one.job.queue: one.definition})
         urgent = [one for one in deliveries if one.job._message.start_now]
         if urgent:
             self._prefetch.pause()

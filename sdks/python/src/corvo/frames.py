@@ -69,6 +69,7 @@ class Jobs(Protocol):
 class _Exchange:
     """A frame that is in flight, with the jobs that it has fetched and the responses to its acknowledgements."""
 
+    queues: QueueOrder
     frame: pb.LifecycleStreamRequest
     wire: Cancellable
     jobs: Sequence[pb.FetchBatchJob] = ()
@@ -125,6 +126,10 @@ class FrameLoop:
         self._fetch = None
         self.wake()
 
+    def use_queues(self, queues: QueueOrder) -> None:
+        """Makes later fetches ask for other queues."""
+        self._queues = queues
+
     def wake(self) -> None:
         """Sends a frame if there is something to send, after the other work of this turn of the event loop."""
         if not self._is_woken:
@@ -163,7 +168,7 @@ class FrameLoop:
         """Sends one frame. Without acknowledgements, its fetch waits on the server."""
         options = self._options
         frame = pb.LifecycleStreamRequest(worker_id=options.worker_id, acks=acks, retry_id=new_request_id())
-        exchange = _Exchange(frame, Cancellable(self._servers))
+        exchange = _Exchange(self._queues, frame, Cancellable(self._servers))
         if acks:
             self._acking = exchange
         else:
@@ -188,7 +193,7 @@ class FrameLoop:
 
     def _delivered(self, exchange: _Exchange, _: None, error: BaseException | None) -> None:
         self._exchanges.discard(exchange)
-        self._queues.count(exchange.jobs)
+        exchange.queues.count(exchange.jobs)
         if self._fetch is exchange:
             self._fetch = None
         if self._acking is exchange:

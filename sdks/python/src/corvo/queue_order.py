@@ -21,8 +21,6 @@ class QueueOrder:
         """The weights that handlers have set. Without any, the queues simply take turns."""
         self._served: dict[str, float] = {}
         """For each queue, the jobs that it has supplied, divided by its weight."""
-        self.skipped: set[str] = set()
-        """The queues that `next` leaves out."""
         for job in jobs:
             self.add(job)
 
@@ -39,10 +37,6 @@ class QueueOrder:
 
     def next(self) -> list[str]:
         """Returns the queues for the next fetch."""
-        queues = self._ordered()
-        return [queue for queue in queues if queue not in self.skipped] if self.skipped else queues
-
-    def _ordered(self) -> list[str]:
         if self._weights:
             return sorted(self._served, key=self._served.__getitem__)
         queues = list(self._rotation)
