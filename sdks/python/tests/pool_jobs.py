@@ -75,6 +75,12 @@ def work(what, job):
         case "wait":
             wait_for_go()
             job.raise_if_cancelled()
+        case "save":
+            say("waiting")
+            while not job.cancelled:
+                time.sleep(0.01)
+            job.checkpoint("half")
+            job.raise_if_cancelled()
         case "segfault":
             resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
             ctypes.string_at(0)

@@ -6,6 +6,7 @@ import asyncio
 import os
 import select
 import signal
+from collections import Counter
 from functools import partial
 from pathlib import Path
 
@@ -74,6 +75,25 @@ async def test_a_full_pool_leaves_its_jobs_on_the_server_and_other_queues_go_on(
         (tmp_path / "go").touch()
         await client.finished(added[2].id)
     assert "released" not in program.output
+
+
+async def test_a_backlog_of_short_jobs_is_shared_with_threads(worker, client: corvo.Client, queue: str) -> None:
+    added = await client.enqueue_many([corvo.add(name, "a") for name in [queue, f"{queue}-thread"] * 150])
+    async with worker("--processes 2 --concurrency 3 --process-max-jobs 20 --log-level warning") as program:
+        jobs = [await client.finished(one.id) for one in added]
+        assert await program.terminate() == 0
+    assert {(job.state, job.attempt) for job in jobs} == {("completed", 1)}
+    assert max(Counter(job.result["pid"] for job in jobs[::2]).values()) == 20
+
+
+async def test_a_handler_saves_a_checkpoint_after_the_shutdown_timeout(worker, client, queue: str) -> None:
+    added = [await client.enqueue(queue, what) for what in ("save", "wait")]
+    async with worker("--processes 2 --shutdown-timeout 0") as program:
+        for _ in added:
+            await program.prints("waiting")
+        assert await program.terminate() == 0
+    jobs = [await client.job(one.id) for one in added]
+    assert [(job.state, job.errors, job.checkpoint) for job in jobs] == [("pending", [], "half"), ("pending", [], None)]
 
 
 async def test_a_handler_cleans_up_at_its_time_limit(worker, client: corvo.Client, queue: str) -> None:

@@ -1,9 +1,11 @@
 import os
+import warnings
 
 import redis
 from celery import Celery
 from loads import compute, serve
 
+warnings.filterwarnings("ignore", ".*superuser privileges")
 URL = f"redis://{os.environ['BENCH_SERVER']}"
 client = redis.Redis.from_url(URL)
 app = Celery(broker=URL)

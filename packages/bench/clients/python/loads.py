@@ -73,7 +73,8 @@ def work_in_pool(queue, command):
     with tempfile.NamedTemporaryFile("r") as file:
         variables = {"BENCH_QUEUE": queue.name, "BENCH_TIMES": file.name, "BENCH_MS": str(command["handlerMs"])}
         arguments = [sys.executable, "-m", *queue.pool_command(command["concurrency"]).split()]
-        with subprocess.Popen(arguments, cwd=sys.path[0], env=os.environ | variables, stdout=sys.stderr) as worker:
+        env = os.environ | variables
+        with subprocess.Popen(arguments, cwd=sys.path[0], env=env, stdout=subprocess.DEVNULL) as worker:
             try:
                 text, deadline = "", time.monotonic() + command["ms"] / 1000 + 45
                 while (text := text + file.read()).count("\n") < command["jobs"] or queue.unfinished() > 0:

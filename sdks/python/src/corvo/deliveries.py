@@ -45,7 +45,7 @@ _LAST_ACKS_S = 1.0
 """How long to wait for the server to confirm jobs that finished just before the shutdown timeout."""
 _EARLY_NOTICE_S = 0.25
 """The server starts to count a time limit earlier, so its notice can arrive this long before the worker's timer."""
-_POOL_HORIZON = 4
+_POOL_HORIZON = 8
 """The pool fetches this many times further ahead, because a process that waits for a job leaves a whole core idle."""
 _UNACKED_MAX = 2_000
 """The worker stops fetching while this many results, failures and releases are unconfirmed."""
@@ -220,8 +220,7 @@ class Deliveries:
         if free_slots is None or not self._has_other_queues:
             return 0, 0
         if self._pooled:
-            waiting = sum(one.definition.process for one in self._ready)
-            free_slots += max(0, waiting - self._pool.free) - self._pool_demand()[1]
+            free_slots += max(0, self._waiting_for_pool() - self._pool.free) - self._pool_demand()[1]
         return max(0, free_slots + self._prefetch.count()), max(0, free_slots)
 
     def _pool_demand(self) -> tuple[int, int]:
@@ -229,8 +228,11 @@ class Deliveries:
             return 0, 0
         # The jobs that are fetched ahead for threads would otherwise never leave a slot for the pool.
         room = free_slots + (self._prefetch.count() if self._has_other_queues else 0)
-        free = min(room, self._pool.free - sum(one.definition.process for one in self._ready))
+        free = min(room, self._pool.free - self._waiting_for_pool())
         return max(0, free + self._pool_prefetch.count()), max(0, free)
+
+    def _waiting_for_pool(self) -> int:
+        return sum(one.definition.process for one in self._ready)
 
     # Jobs come and go.
 
@@ -387,7 +389,11 @@ class Deliveries:
             item.limits.extend(encode_reports(delivery.job._limit_reports()))
         delivery.finished = True
         self._acknowledging[item.job_id, item.fence] = delivery
-        (self._pool_frames if delivery.definition.process else self.frames).acknowledge(item, has_limits)
+        if delivery.definition.process:
+            may_linger = self._waiting_for_pool() > self._handling.pool.size_min
+            self._pool_frames.acknowledge(item, has_limits, may_linger=may_linger)
+        else:
+            self.frames.acknowledge(item, has_limits)
 
     def settled(self, ack: pb.AckBatchItem, outcome: pb.AckOutcome, error: CorvoError | None) -> None:
         """Takes the server's response to an acknowledgement."""

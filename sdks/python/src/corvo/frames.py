@@ -39,6 +39,7 @@ back-off.
 """
 _STOPPING_BACKOFF_S = 0.25
 """The largest back-off during a shutdown. After a longer one, the worker might exit without another try."""
+_LINGER_S = 0.025
 _ANSWER_S = 30.0
 """The time limit for a response, beyond the time that the server may wait for jobs."""
 _CANCEL_S = 2.0
@@ -105,6 +106,7 @@ class FrameLoop:
         self._fetch: _Exchange | None = None
         self._acking: _Exchange | None = None
         self._frees_limits = False
+        self._linger: asyncio.TimerHandle | None = None
         self._is_woken = False
         self._is_ended = False
         self._longest_backoff = options.lease / _TRIES_PER_LEASE
@@ -115,10 +117,22 @@ class FrameLoop:
         """Whether jobs may still arrive."""
         return any(exchange.frame.fetch_count for exchange in self._exchanges)
 
-    def acknowledge(self, item: pb.AckBatchItem, frees_limits: bool) -> None:
-        """Sends an acknowledgement with the next frame. `frees_limits` says that the job uses limits."""
+    def acknowledge(self, item: pb.AckBatchItem, frees_limits: bool, *, may_linger: bool = False) -> None:
+        """Sends an acknowledgement with the next frame. `frees_limits` says that the job uses limits.
+
+        With `may_linger`, the frame waits a moment for more acknowledgements, because no handler needs its fetch yet.
+        """
         self._acks.append(item)
         self._frees_limits |= frees_limits
+        if may_linger and not frees_limits:
+            self._linger = self._linger or self._loop.call_later(_LINGER_S, self._flush)
+        else:
+            self._flush()
+
+    def _flush(self) -> None:
+        if self._linger:
+            self._linger.cancel()
+            self._linger = None
         self.wake()
 
     def fetch_again(self) -> None:
@@ -152,7 +166,7 @@ class FrameLoop:
 
     def _send(self) -> None:
         self._is_woken = False
-        if self._acking or self._is_ended:
+        if self._acking or self._linger or self._is_ended:
             return
         acks = self._next_acks()
         count, free_slots = (0, 0) if self._fetch or self._acks else self._demand()

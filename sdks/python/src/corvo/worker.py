@@ -68,7 +68,8 @@ class Worker:
             prefetch: How many jobs to fetch beyond the free slots, 0 to 10,000. By default, the worker fetches only as
                 many as it can start within 5 ms of measured handler time, at most 100, and releases those that have
                 waited for 250 ms. A number turns this off, and those jobs wait as long as it takes. Nothing is
-                fetched ahead for a minute after a job with limits, a group or a time limit.
+                fetched ahead for a minute after a job with limits, a group or a time limit. The process pool looks
+                40 ms ahead.
             lease: How long a job stays reserved for this worker without a heartbeat, 3 to 86,400 seconds. If the worker
                 crashes, its jobs are retried after this time. It does not limit how long a handler can run, because a
                 thread renews the leases, even while the event loop is blocked.
