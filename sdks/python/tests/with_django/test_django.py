@@ -205,6 +205,16 @@ def test_a_task_can_run_in_the_pool(tasks, finish) -> None:
     assert "in overrun" in error.traceback
 
 
+async def test_a_shutdown_costs_a_task_no_attempt(tasks, client: corvo.Client) -> None:
+    kinds = (tasks.run_until_shutdown, tasks.run_until_shutdown_in_pool)
+    results = [await task.aenqueue(own_error) for task in kinds for own_error in (False, True)]
+    async with python(SITE, "manage.py", "corvo_worker", "--queues", "stopping", "--shutdown-timeout", "0") as worker:
+        for _ in results:
+            await worker.prints("waiting for the shutdown")
+        assert await worker.terminate() == 0
+    assert [(await client.job(one.id)).state for one in results] == ["pending"] * 4
+
+
 @pytest.mark.parametrize("kind", ["query", "query_async", "query_in_pool", "thread", "loop", "process"])
 def test_a_job_after_the_database_has_closed_its_connection(tasks, finish, kind: str) -> None:
     def run() -> int:

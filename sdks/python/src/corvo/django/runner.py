@@ -77,7 +77,7 @@ class TaskRunner:
         try:
             value = base.normalize_json(task.call(*context, *result.args, **result.kwargs))
         except BaseException as error:  # noqa: BLE001 - even `sys.exit` fails only this task
-            outcome = self._outcome_of(error, delivery._context.verdict)
+            outcome = self._outcome_of(error, delivery)
             _record(result, outcome, is_last_attempt=not delivery.attempts_left)
             signals.task_finished.send_robust(sender, task_result=result)  # here, receivers can use `sys.exc_info`
             return outcome
@@ -94,13 +94,13 @@ class TaskRunner:
         update(result, status=Status.RUNNING, worker_ids=[*earlier, self._worker_id])
         update(result, started_at=result.started_at or now, last_attempted_at=now)
 
-    def _outcome_of(self, error: BaseException, verdict: Outcome | None) -> Outcome:
+    def _outcome_of(self, error: BaseException, delivery: SyncJob[Any, Any]) -> Outcome:
         """A task can raise an outcome such as `Retry`, `Snooze` or `RateLimited`. Any other exception is a failure."""
-        outcome = error = verdict or error  # What the task's steps have decided takes precedence.
-        if isinstance(error, JobCancelledError) and error.reason == "SHUTDOWN":
-            return Release()
-        if isinstance(error, Exception) and not isinstance(error, Outcome):
+        outcome = error = delivery._context.verdict or error  # What the task's steps have decided takes precedence.
+        if isinstance(error, Exception) and not isinstance(error, (Outcome, JobCancelledError)):
             outcome = apply_on_error(error, [self._on_error])
+        if delivery.cancelled == "SHUTDOWN" and (isinstance(outcome, Failed) or not isinstance(outcome, Outcome)):
+            return Release()
         if isinstance(outcome, (Snooze, Release, Cancel, Suspend)):
             return outcome
         if isinstance(outcome, Failed) and isinstance(outcome.error, BaseException):

@@ -106,6 +106,22 @@ def overrun():
     time.sleep(600)
 
 
+@task(queue_name="stopping")
+def run_until_shutdown(own_error):
+    os.write(1, b"waiting for the shutdown\n")
+    while not current_job().cancelled:
+        time.sleep(0.01)
+    if own_error:
+        raise RuntimeError("the export was aborted")
+    current_job().raise_if_cancelled()
+
+
+@task(queue_name="stopping")
+@job_options(process=True)
+def run_until_shutdown_in_pool(own_error):
+    run_until_shutdown.call(own_error)
+
+
 @corvo.job("thread")
 def in_thread() -> int:
     return session()
