@@ -54,6 +54,9 @@ def _obstacle(pipes: Pipes) -> str:
     """Names something that the imports have left behind and that a fork must not inherit, or returns an empty text."""
     if threads := [one.name for one in threading.enumerate() if one is not threading.main_thread()]:
         return f"importing your code starts the thread {threads[0]!r}"
+    with suppress(ChildProcessError):  # Forks that share the pipes to a tool would read each other's responses.
+        os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+        return "importing your code starts a subprocess"
     own = Path("/proc/self")
     if not own.exists():
         return "/proc is not available"
