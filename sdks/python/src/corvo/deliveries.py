@@ -485,7 +485,18 @@ class Deliveries:
         if delivery.lease_state.is_ours:
             self._cancel(delivery, "TIMEOUT")
             rules = (delivery.definition.on_error, self._handling.on_error)
-            self._conclude(delivery, apply_on_error(JobCancelledError("TIMEOUT"), rules))
+            outcome = apply_on_error(JobCancelledError("TIMEOUT"), rules)
+            if delivery.member and delivery.member.is_running:
+                delivery.finished = delivery.lease_state.is_cleaning_up = True
+                keep(self._reports, self._changed, self._conclude_after(delivery.member, delivery, outcome))
+            else:
+                self._conclude(delivery, outcome)
+
+    async def _conclude_after(self, member: Member, delivery: _Delivery, outcome: Outcome) -> None:
+        """Keeps the job until its process has ended, because the handler's clean-up could destroy a retry's work."""
+        await member.ended.wait()
+        if not delivery.lease_state.acknowledged:
+            self._conclude(delivery, outcome)
 
     # Shutdown.
 
@@ -524,6 +535,8 @@ class Deliveries:
             await until(self._changed, lambda: self.running == 0, _LAST_CHECKPOINT_S)
         for delivery in left:
             if not delivery.finished and self._held.get(delivery.job.id) is delivery:
+                if delivery.member:  # Another worker can start the job as soon as it is released.
+                    delivery.member.retire()
                 self._report(delivery, Release())
         await until(self._changed, lambda: not self._reports and not (left and self._held), _LAST_REPORTS_S)
         await until(self._changed, lambda: not self._held, _LAST_ACKS_S)

@@ -37,6 +37,7 @@ class LeaseState:
         acknowledged: A commit has finished the job, so the handler's return value is ignored.
         is_stopping: The worker has begun to shut down, so no step's function starts any more.
         lease_expires_at: When the lease expires, by the server's clock. It is None until the first heartbeat.
+        is_cleaning_up: The handler has timed out, but the lease is renewed until its process has ended.
         charges: The limit and the cost of each call of `charge`.
         lose: Called when the server says that the lease is lost.
         on_cursor: Called from any thread with the cursor of the job's steps, if a heartbeat has one.
@@ -45,6 +46,7 @@ class LeaseState:
     cancelled: str | None = None
     acknowledged: bool = False
     is_stopping: bool = False
+    is_cleaning_up: bool = False
     lease_expires_at: datetime | None = None
     charges: list[tuple[str, int]] = field(default_factory=list)
     lose: Callable[[], None] = lambda: None

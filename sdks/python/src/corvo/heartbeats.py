@@ -117,7 +117,8 @@ class Heartbeats:
 
     def _beat(self, interval: float) -> None:
         """Renews all leases in calls of 1,000 jobs, so that one call does not delay others on a busy server."""
-        held = [(job_id, *lease) for job_id, lease in self._held.copy().items() if lease[1].is_ours]
+        leases = self._held.copy().items()
+        held = [(job_id, fence, state) for job_id, (fence, state) in leases if state.is_ours or state.is_cleaning_up]
         if not self.alive:
             held = []
         for at in range(0, max(1, len(held)), HEARTBEATS_PER_CALL):

@@ -194,11 +194,13 @@ class Member:
     Attributes:
         is_spent: It gets no further job, because it has reached a limit, was interrupted or has ended.
         is_abandoned: Its attempt is over although its handler is still running.
+        ended: Is set when the process and its subprocesses have ended.
     """
 
     def __init__(self, process: Process, options: PoolOptions, threads: Threads) -> None:
         self.process, self._options, self._threads = process, options, threads
         self.jobs = 0
+        self.ended = asyncio.Event()
         self.is_spent = self.is_abandoned = self._is_retired = self._is_cancelled = False
         self._loop = asyncio.get_running_loop()
         self._run: _Run | None = None
@@ -295,6 +297,7 @@ class Member:
             self._finish(self._failure)
         elif not was_expected:
             log.warning("Process %d of the pool %s.", self.process.pid, ending)
+        self.ended.set()
 
     def _receive(self) -> None:
         while message := self.process.receive():
