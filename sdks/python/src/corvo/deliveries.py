@@ -390,7 +390,8 @@ class Deliveries:
         delivery.finished = True
         self._acknowledging[item.job_id, item.fence] = delivery
         if delivery.definition.process:
-            may_linger = self._waiting_for_pool() > self._handling.pool.size_min
+            # A job with `start_now` may be close to its time limit.
+            may_linger = not message.start_now and self._waiting_for_pool() > self._handling.pool.size_min
             self._pool_frames.acknowledge(item, has_limits, may_linger=may_linger)
         else:
             self.frames.acknowledge(item, has_limits)
