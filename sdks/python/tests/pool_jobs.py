@@ -22,6 +22,8 @@ if os.environ.get("AT_IMPORT") == "thread":
     threading.Thread(target=time.sleep, args=[600], daemon=True).start()
 if os.environ.get("AT_IMPORT") == "connection":
     kept.append(socket.socketpair())
+if os.environ.get("AT_IMPORT") == "subprocess":
+    kept.append(subprocess.Popen(["cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE))
 if os.environ.get("AT_IMPORT") == "tracing":
     from opentelemetry import trace
     from opentelemetry.sdk.trace import TracerProvider
@@ -140,3 +142,21 @@ async def on_loop(what, job):
 def in_thread(what):
     if what == "wait":
         wait_for_go()
+
+
+@corvo.job(f"{QUEUE}-timeout", process=True, handler_timeout=2)
+def overrun(_, job):
+    try:
+        time.sleep(600)
+    finally:
+        wait_for_go()
+
+
+@corvo.job(f"{QUEUE}-steps", process=True)
+def two_steps(_, job):
+    job.step("reserve", lambda: None)
+    job.checkpoint("reserved")
+    say("between the steps")
+    while not (job.releases or job._lease_state.is_stopping):
+        time.sleep(0.01)
+    job.step("charge", lambda: Path("charged").touch())

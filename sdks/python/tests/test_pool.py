@@ -54,7 +54,7 @@ async def test_jobs_run_at_once_in_fresh_processes_that_share_one_import(worker,
         assert await program.terminate() == 0
 
 
-@pytest.mark.parametrize("left", ["thread", "connection"])
+@pytest.mark.parametrize("left", ["thread", "connection", "subprocess"])
 async def test_no_process_inherits_what_the_imports_leave_behind(worker, call, left: str) -> None:
     async with worker("--processes 1", AT_IMPORT=left) as program:
         result = await call("a")
@@ -102,6 +102,33 @@ async def test_a_handler_cleans_up_at_its_time_limit(worker, client: corvo.Clien
             await client.enqueue(name, what, time_limit=2, max_attempts=1)
         for _ in range(3):
             await program.prints("cleaned up after (TIMEOUT|LEASE_LOST)")
+
+
+async def test_no_retry_starts_during_the_clean_up_after_a_handler_timeout(worker, client, queue, tmp_path) -> None:
+    added = await client.enqueue(f"{queue}-timeout", None, max_attempts=1)
+    async with worker("--processes 1 --kill-grace 600 --lease 6") as program:
+        await program.prints("waiting")
+        expiries = set()
+        while len(expiries) < 3:  # The first renewal may have been sent before the timeout.
+            job = await client.job(added.id)
+            assert job.state == "active"
+            expiries.add(job.lease_expires_at)
+            await asyncio.sleep(0.1)
+        (tmp_path / "go").touch()
+        (error,) = (await client.finished(added.id)).errors
+    assert "handler_timeout" in error.error
+
+
+async def test_no_step_starts_after_a_shutdown_or_a_later_cancellation(worker, client, queue, tmp_path) -> None:
+    added = await client.enqueue(f"{queue}-steps", None)
+    async with worker("--processes 1") as program:
+        await program.prints("between the steps")
+        assert await program.terminate() == 0
+    assert not (tmp_path / "charged").exists()
+    await client.cancel(added.id)
+    async with worker("--processes 1"):
+        assert (await client.finished(added.id)).state == "cancelled"
+    assert not (tmp_path / "charged").exists()
 
 
 async def test_a_handler_that_does_not_stop_is_killed_with_its_tools(worker, call, client, queue: str) -> None:
