@@ -12,6 +12,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, w
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { npmTool } from "./npm-tool.mjs";
 import { goTestEnvironment, rareGarbageCollection } from "./toolchain.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
@@ -124,6 +125,11 @@ function prepareGo() {
 /** Rebuilds the virtual environment if requirements.txt changed. */
 function preparePython() {
   if (!run("python3", ["--version"], true).ok) return "Python is not installed";
+  try {
+    npmTool("protoc", "25.9.0"); // See buf.gen.python.yaml.
+  } catch (error) {
+    return `protoc cannot be installed\n${error.message}`;
+  }
   const wanted = createHash("sha256")
     .update(readFileSync(join(root, "tools/protogen/requirements.txt")))
     .digest("hex");

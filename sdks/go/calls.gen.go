@@ -584,7 +584,7 @@ func (c *Client) Events(ctx context.Context, o ListEventsOptions) (EventPage, er
 	request.Limit = check.limit("limit", o.Limit, 1000)
 	request.Queues = o.Queues
 	request.JobIds = o.JobIDs
-	request.Types = checkedWords(check, "types", o.Types, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "gap", "*")
+	request.Types = checkedWords(check, "types", o.Types, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "gap")
 	response, err := checkedCall(ctx, c, check, c.rpc.event.ListEvents, request)
 	return decodeEventPage(response), err
 }

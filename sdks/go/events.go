@@ -4,7 +4,9 @@ package corvo
 
 import (
 	"context"
+	"fmt"
 	"iter"
+	"strings"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 )
@@ -31,6 +33,12 @@ type EventFilter struct {
 //	}
 func (c *Client) Subscribe(ctx context.Context, filter EventFilter) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
+		for _, name := range filter.Types {
+			if name != "gap" && corvov1.EventType_value["EVENT_TYPE_"+strings.ToUpper(name)] == 0 {
+				yield(Event{}, invalid("types", fmt.Sprintf("cannot contain %.64q; use the values of EventType", name)))
+				return
+			}
+		}
 		request := &corvov1.SubscribeRequest{
 			Queues: filter.Queues, JobIds: filter.JobIDs, Types: filter.Types, LastEventId: filter.After, FromNow: filter.FromNow,
 		}

@@ -139,7 +139,7 @@ func (d *Delivery) SetResult(result any) error {
 }
 
 // AddArtifact attaches a file to the job's result, which is stored when the handler returns nil. A job can have 100
-// artifacts, whose names and URLs can be up to 256 KiB in total. With more, the attempt fails.
+// artifacts, whose names and URLs can be up to 256 KiB in total. With more, the job is dead.
 func (d *Delivery) AddArtifact(name, url string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -313,7 +313,7 @@ func (d *Delivery) endedBy(reason Reason) bool {
 
 func leaseLost() *Error {
 	return &Error{Reason: LeaseLost, Code: "aborted",
-		Message: "this worker no longer holds the job's lease: the job was cancelled, or the lease expired"}
+		Message: "this worker no longer holds the job's lease: the job was cancelled, a budget stopped it, or the lease expired"}
 }
 
 // lossReason says why the worker has lost a job. The server starts to count a time limit a little earlier than the worker,

@@ -3,8 +3,12 @@ package corvo
 // This file defines the options of a job, except for those in flow.go. A new option needs only a new function here.
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"math"
+	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -103,7 +107,11 @@ const (
 func WithBackoff(b Backoff) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		job.RetryBackoff = string(b)
-		return nil
+		switch b {
+		case "", EqualJitter, FullJitter, Exponential, Linear, Fixed, NoBackoff:
+			return nil
+		}
+		return invalid("backoff", fmt.Sprintf("cannot be %.64q; use one of the constants of its type", b))
 	})
 }
 
@@ -295,7 +303,8 @@ func WithAgent(limits Agent) EnqueueOption {
 }
 
 // Chain lists the jobs that follow a job. The server enqueues each step when the previous step has completed. A step's
-// payload must be a JSON object, and the server adds the fields previous_job_id and previous_result to it.
+// payload must be a JSON object, and the server adds the fields previous_job_id and previous_result to it. To receive
+// them, declare them in your struct, and leave them at their zero values.
 type Chain struct {
 	// Then lists the 1 to 999 steps after the first.
 	Then []Payload
@@ -315,28 +324,74 @@ func WithChain(chain Chain) EnqueueOption {
 		}
 		wire := &corvov1.Chain{Steps: []*corvov1.ChainStep{{Queue: job.Queue}}}
 		for i, payload := range chain.Then {
-			step, err := chainStep(fmt.Sprintf("chain.then[%d]", i), payload)
+			step, err := chainStep(fmt.Sprintf("chain.then[%d]", i), payload, addedAfterSuccess)
 			if err != nil {
 				return err
 			}
 			wire.Steps = append(wire.Steps, step)
 		}
 		var err error
-		if wire.OnFailure, err = chainStep("chain.on_failure", chain.OnFailure); err != nil {
+		if wire.OnFailure, err = chainStep("chain.on_failure", chain.OnFailure, addedAfterFailure); err != nil {
 			return err
 		}
-		wire.OnExit, err = chainStep("chain.on_exit", chain.OnExit)
+		wire.OnExit, err = chainStep("chain.on_exit", chain.OnExit, addedAfterSuccess)
 		job.Chain = wire
 		return err
 	})
 }
 
-func chainStep(field string, payload Payload) (*corvov1.ChainStep, error) {
+// The server adds these fields to the payload of a chain step, unless the payload already has them.
+var (
+	addedAfterSuccess = []string{"previous_job_id", "previous_result"}
+	addedAfterFailure = []string{"failed_job_id", "failed_step", "error"}
+)
+
+func chainStep(field string, payload Payload, added []string) (*corvov1.ChainStep, error) {
 	if payload == nil {
 		return nil, nil
 	}
 	job, options, err := followUp(field, payload)
-	return &corvov1.ChainStep{Queue: job.GetQueue(), PayloadJson: job.GetPayloadJson(), Options: options}, err
+	if err != nil {
+		return nil, err
+	}
+	text := job.PayloadJson
+	if isObject(text) {
+		text, err = withoutZeroFields(text, payload, added)
+	} else if text != "" && text != "null" {
+		err = invalid(field+".payload", "must be a JSON object, because the server adds fields to it; use a struct or a map")
+	}
+	return &corvov1.ChainStep{Queue: job.Queue, PayloadJson: text, Options: options}, err
+}
+
+// withoutZeroFields removes the named fields from the JSON of a struct if they have their zero values. A struct declares
+// them to receive the server's values, which its zero values would hide.
+func withoutZeroFields(text string, payload any, names []string) (string, error) {
+	if a, ok := payload.(addressed); ok {
+		payload = a.value
+	}
+	value := reflect.Indirect(reflect.ValueOf(payload))
+	if value.Kind() != reflect.Struct {
+		return text, nil
+	}
+	var fields map[string]json.RawMessage
+	for _, field := range reflect.VisibleFields(value.Type()) {
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		name = cmp.Or(name, field.Name)
+		// encoding/json ignores the case of names when it decodes them.
+		if part, err := value.FieldByIndexErr(field.Index); err != nil || !part.IsZero() || !slices.Contains(names, strings.ToLower(name)) {
+			continue
+		}
+		if fields == nil {
+			if err := unmarshal(text, &fields); err != nil {
+				return "", err
+			}
+		}
+		delete(fields, name)
+	}
+	if fields == nil {
+		return text, nil
+	}
+	return jsonText("payload", fields)
 }
 
 // followUp converts a job that the server adds later, as a step of a chain or the callback of a batch. It has the default

@@ -22,7 +22,6 @@ func WithSchedule(name, cron string, payload Payload, schedule Schedule) Handler
 	if err != nil {
 		panic(fmt.Sprintf("corvo: WithSchedule %q: %v", name, err))
 	}
-	request.Job.DelayMs = 0 // a payload type may have a default delay, but the schedule says when its jobs run
 	return handlerOption(func(h *handler) { h.schedules = append(h.schedules, request) })
 }
 

@@ -46,7 +46,11 @@ func (s *Schedules) Put(
 }
 
 func scheduleRequest(name, cron string, payload Payload, schedule Schedule) (*corvov1.PutScheduleRequest, error) {
-	job, err := Add(payload, schedule.Job...).request()
+	// A payload type may have a default delay, but the schedule says when its jobs run.
+	job, err := Add(payload, WithDelay(0), WithOptions(schedule.Job...)).request()
+	if err == nil && job.DelayMs != 0 {
+		err = invalid("job.delay_ms", "cannot be set for a schedule; change its cron expression, or use Jitter")
+	}
 	if err != nil {
 		return nil, err
 	}

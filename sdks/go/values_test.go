@@ -202,3 +202,44 @@ func TestInvalidArgumentsAreRejectedByName(t *testing.T) {
 		}
 	}
 }
+
+func TestZeroValuesDoNotHideWhatAChainAdds(t *testing.T) {
+	type step struct {
+		ID       int64
+		Previous string `json:"previous_result"`
+	}
+	client, queue := connect(t)
+	received := make(chan step, 2)
+	worker := corvo.NewWorker(client, corvo.WithSignals(false))
+	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[step]) error {
+		received <- job.Payload
+		return job.SetResult("first")
+	})
+	start(t, worker)
+	chain := corvo.Chain{Then: []corvo.Payload{corvo.To(queue, step{ID: 1<<53 + 1})}}
+	_, err := client.Enqueue(within(t), corvo.To(queue, nil), corvo.WithChain(chain))
+	must(t, err)
+	<-received
+	if second := <-received; second != (step{1<<53 + 1, "first"}) {
+		t.Errorf("%+v", second)
+	}
+}
+
+func TestAResultThatTheServerRejectsIsNotRetried(t *testing.T) {
+	client, queue := connect(t)
+	worker := corvo.NewWorker(client, corvo.WithSignals(false))
+	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[any]) error {
+		for range 101 {
+			job.AddArtifact("report", "s3://reports/1")
+		}
+		return nil
+	})
+	start(t, worker)
+	added, err := client.Enqueue(within(t), corvo.To(queue, nil), corvo.WithBackoff(corvo.NoBackoff))
+	must(t, err)
+	job, err := client.Finished(within(t), added.ID)
+	must(t, err)
+	if job.State != "dead" || job.Attempt != 1 {
+		t.Errorf("%+v", job)
+	}
+}

@@ -216,7 +216,7 @@ func (w *Worker) sendAcks(f *frame, acks []pendingAck) {
 	case err == nil:
 		w.acknowledged(acks, response)
 	case err.rejectsContent():
-		w.task(func() { w.fail(acks[0].delivery, rejectedResult(err.Message)) })
+		w.task(func() { w.fail(acks[0].delivery, rejectedResult(err.Message, true)) })
 	case w.over.Err() == nil:
 		w.abort(err)
 		for _, ack := range acks {
@@ -330,7 +330,7 @@ func (w *Worker) acknowledged(acks []pendingAck, response *frameResponse) {
 			if outcome == corvov1.AckOutcome_ACK_OUTCOME_REFUSED && len(rejections) > 0 {
 				why, rejections = rejections[0].Message, rejections[1:]
 			}
-			w.task(func() { w.fail(d, rejectedResult(why)) })
+			w.task(func() { w.fail(d, rejectedResult(why, outcome == corvov1.AckOutcome_ACK_OUTCOME_REFUSED)) })
 		default:
 			w.forget(d)
 			w.emit(WorkerEvent{Type: EventAckRefused, Job: d, Err: ackReason(outcome)})
@@ -342,8 +342,14 @@ func (w *Worker) acknowledged(acks []pendingAck, response *frameResponse) {
 	}
 }
 
-func rejectedResult(why string) *outcome {
-	return outcomeOf(errors.New("the result was rejected: " + why))
+// rejectedResult fails an attempt. An invalid result ends the job, because another attempt would repeat the handler's
+// work and fail in the same way.
+func rejectedResult(why string, isInvalid bool) *outcome {
+	err := errors.New("the result was rejected: " + why)
+	if isInvalid {
+		err = Discard(err)
+	}
+	return outcomeOf(err)
 }
 
 func ackReason(outcome corvov1.AckOutcome) Reason {

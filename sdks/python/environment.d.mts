@@ -4,3 +4,4 @@ export const wheels: string;
 export function prepare(): Promise<string>;
 export function environment(): NodeJS.ProcessEnv;
 export const bytecodeCache: Record<string, string>;
+export function oldestDependencies(): [name: string, version: string][];

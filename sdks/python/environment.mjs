@@ -22,11 +22,17 @@ export const bytecodeCache = { PYTHONPYCACHEPREFIX: join(folder, "pycache"), PYT
 
 const python = join(folder, "bin", "python");
 const requirements = join(here, "requirements.txt");
-const dependencies = ["h2", "protobuf", "googleapis-common-protos", "typing-extensions"];
+const dependencies = oldestDependencies().map(([name]) => name);
 const pip = (...words) =>
   exec(python, ["-m", "pip", ...words, "-c", requirements, "--quiet", "--disable-pip-version-check"], {
     env: { ...process.env, ...bytecodeCache },
   });
+
+/** Returns the name and the lower bound of each dependency in pyproject.toml. */
+export function oldestDependencies() {
+  const [, needed] = /^dependencies = \[(.*?)^\]/ms.exec(readFileSync(join(here, "pyproject.toml"), "utf8"));
+  return [...needed.matchAll(/"([\w-]+)>=([\d.]+)/g)].map(([, name, oldest]) => [name, oldest]);
+}
 
 /** Runs `install`, unless it has already succeeded for the present content of requirements.txt. */
 async function once(name, install) {

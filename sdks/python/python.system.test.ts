@@ -2,12 +2,13 @@ import { type SpawnOptions, spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { startPostgres } from "../../conformance/outbox/postgres.js";
 import { serveInRealTime } from "../../server/test/harness.js";
 import { smallFilesEnv } from "../../server/test/small-files.js";
+import { npmTool } from "../../tools/npm-tool.mjs";
 import { scaled, shortProof } from "../../tools/scale.js";
-import { bytecodeCache, environment, folder, here, prepare, wheels } from "./environment.mjs";
+import { bytecodeCache, environment, folder, here, oldestDependencies, prepare, wheels } from "./environment.mjs";
 
 const DATABASE_URL = await startPostgres();
 let python: string;
@@ -36,6 +37,23 @@ test("types and style are right", async () => {
     run(python, ["-m", "ruff", "format", "--check", "--no-cache"]),
   ]);
 }, 600_000);
+
+test.each(["mypy", "pyright"])(
+  "%s reports every wrong payload, and nothing else",
+  (checker) => {
+    const file = "tests/typing/payloads.py";
+    const [program, ...args] =
+      checker === "mypy"
+        ? [python, "-m", "mypy", "--strict", "--cache-dir", join(folder, "mypy")]
+        : [npmTool("pyright", "1.1.414"), "--pythonpath", python];
+    const { stdout, stderr } = spawnSync(program, [...args, file], { cwd: here, env: environment(), encoding: "utf8" });
+    const reported = [...stdout.matchAll(/payloads\.py:(\d+):(?:\d+ -)? error/g)].map(([, line]) => Number(line));
+    const lines = readFileSync(join(here, file), "utf8").split("\n");
+    const wrong = lines.flatMap((line, i) => (line.endsWith("# wrong") ? [i + 1] : []));
+    expect([...new Set(reported)], stdout + stderr).toEqual(wrong);
+  },
+  600_000,
+);
 
 test("its own tests pass against real servers", async () => {
   const env = { ...environment(), ...smallFilesEnv, DATABASE_URL };
@@ -90,3 +108,31 @@ test("the built package runs the README's first program in an empty environment"
     await server.stop();
   }
 }, 600_000);
+
+// The other tests use the versions in requirements.txt, which has protobuf 6.
+test.each([
+  ["its oldest dependencies", oldestDependencies().map((one) => one.join("=="))],
+  ["protobuf 5 and OpenTelemetry", ["protobuf==5.29.6", "opentelemetry-proto==1.32.1"]],
+  ["its newest dependencies", []],
+])(
+  "the wheel runs jobs beside %s",
+  async (_, packages) => {
+    const place = mkdtempSync(join(tmpdir(), "corvo-wheel-"));
+    onTestFinished(() => rmSync(place, { recursive: true }));
+    await run(python, ["-m", "hatchling", "build", "--target", "wheel", "--directory", place]);
+    const wheel = join(place, readdirSync(place)[0]);
+    await run("python3", ["-m", "venv", "--without-pip", place]);
+    const own = join(place, "bin", "python");
+    const pytest = readFileSync(join(here, "requirements.txt"), "utf8").match(/^pytest.*/gm)!;
+    const env = { ...environment(), ...smallFilesEnv, PYTHONPATH: "" };
+    await run(
+      python,
+      ["-m", "pip", "--python", own, "install", "--quiet", "--no-compile", wheel, ...pytest, ...packages],
+      { env },
+    );
+    const files = ["payload", "client", "transport"].map((name) => `tests/test_${name}.py`);
+    // conftest.py loads the pytest plugin, so the wheel must not register it again.
+    await run(own, ["-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", "-p", "no:corvo", ...files], { env });
+  },
+  600_000,
+);

@@ -34,6 +34,20 @@ test.each<[path: string, body: object, warning: string | undefined]>([
   ],
   ["enqueue", { jobs: [{ queue: "q" }, { queue: "q", agent: { cost: 1 } }] }, 'unknown field "jobs[1].agent.cost"'],
   ["enqueue", { queue: "q", payload: "x".repeat(100_000), größe: 1 }, 'unknown field "gr\\u00f6\\u00dfe"'],
+  [
+    "enqueue",
+    {
+      queue: "q",
+      chain: {
+        steps: [
+          { queue: "q", payload: null },
+          { queue: "q", payload: {} },
+          { queue: "q", payload: "ada" },
+        ],
+      },
+    },
+    'the value of "chain.steps[2].payload" is ignored (use a JSON object)',
+  ],
   ["enqueue?delay=1h", { queue: "q" }, 'unknown query parameter "delay"'],
   ["webhooks/q?priority=low", {}, `unknown value "low" in "priority" ${priorities}`],
   [
@@ -87,4 +101,28 @@ test("a strict server rejects and counts such requests, and changes nothing", as
     'corvo_http_unknown_input_total{method="POST",route="/api/v1/enqueue"} 2\n',
   );
   await stop();
+});
+
+test("every way to read events warns about an unknown type", async () => {
+  await server.rest.post("enqueue", { queue: "q" });
+  const types = ["enqueued", "complete"];
+  const warnings: (string | null)[] = [];
+  const onHeader = (headers: Headers) => warnings.push(headers.get("corvo-warning"));
+  for (const path of ["events", "cluster/events"]) {
+    const response = await fetch(`${server.url}/api/v1/${path}?types=${types}`);
+    onHeader(response.headers);
+    await response.body?.cancel();
+  }
+  for await (const _ of server.rpc.worker.subscribe({ types }, { onHeader })) break;
+  expect(warnings).toEqual(Array(3).fill('unknown value "complete" in "types" matches no event'));
+});
+
+test("a chain keeps all digits of a step's payload and of the previous result", async () => {
+  const id = '{"id":9007199254740993}';
+  const { worker } = server.rpc;
+  await worker.enqueue({ queue: "one", chain: { steps: [{ queue: "one" }, { queue: "two", payloadJson: id }] } });
+  const { jobId } = await worker.fetch({ queues: ["one"], workerId: "w" });
+  await worker.ack({ jobId, resultJson: id });
+  const { payloadJson } = await worker.fetch({ queues: ["two"], workerId: "w" });
+  expect(payloadJson).toContain(`"previous_result":${id},${id.slice(1)}`);
 });

@@ -7,6 +7,7 @@ import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 import { executableFiles, platformName, platforms, supportedPlatform } from "./executable.mjs";
 import { componentsOf, licencesOf, placesOf } from "./npm-components.mjs";
+import { packedReadme } from "./readme.mjs";
 import { contentsOf, readJson, version } from "./sbom.mjs";
 import { listFiles, staged } from "./stage.mjs";
 
@@ -18,7 +19,7 @@ export function packSdk(folder, level) {
     write("LICENSES.txt", licencesOf(places)); // The bundles for Node contain parts of these libraries.
     write("sbom.cdx.json", contentsOf(manifest, componentsOf(places.slice(1))));
     copy("sdks/typescript/dist", "dist");
-    copy("sdks/typescript/README.md", "README.md");
+    write("README.md", packedReadme("sdks/typescript/README.md"));
     copy("gen/ts/dist", "node_modules/@corvo/gen/dist");
     copy("gen/ts/package.json", "node_modules/@corvo/gen/package.json");
     return { ...manifest, bundleDependencies: ["@corvo/gen"] };
@@ -30,7 +31,7 @@ export function packTesting(folder, level) {
   return pack(folder, level, ({ copy, write }) => {
     const { dependencies: _, ...manifest } = readJson("packages/testing/package.json");
     copy("packages/testing/dist", "dist");
-    copy("packages/testing/README.md", "README.md");
+    write("README.md", packedReadme("packages/testing/README.md"));
     write("sbom.cdx.json", contentsOf(manifest, []));
     return { ...manifest, peerDependencies: { "@corvo/cli": version, "@corvo/sdk": version } };
   });

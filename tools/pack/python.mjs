@@ -3,10 +3,11 @@ import { createHash } from "node:crypto";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { zipSync } from "fflate";
-import { prepare as preparePython } from "../../sdks/python/environment.mjs";
+import { oldestDependencies, prepare as preparePython } from "../../sdks/python/environment.mjs";
 import { root, run } from "../lib.mjs";
 import { requirePython } from "../toolchain.mjs";
 import { executableFiles, supportedPlatform } from "./executable.mjs";
+import { packedReadme } from "./readme.mjs";
 import { component, contentsOf, version } from "./sbom.mjs";
 import { staged } from "./stage.mjs";
 
@@ -15,6 +16,7 @@ export async function packPython(folder) {
   requirePython("packing the Python SDK");
   const python = await preparePython();
   const project = readFileSync(join(root, "sdks/python/pyproject.toml"), "utf8");
+  const dependencies = oldestDependencies().map(([name, oldest]) => component("pypi", name, oldest));
   await staged(async (stage) => {
     // Files that git ignores, such as logs or secrets, must not be published.
     stage.copy("sdks/python", ".", (path) =>
@@ -22,16 +24,12 @@ export async function packPython(folder) {
         ? !/\/(__pycache__|\.[^/]+)$/.test(path)
         : /(\.(pyi?|toml|md|txt|typed)|LICENSE)$/.test(path),
     );
-    stage.write("sbom.cdx.json", contentsOf({ name: "corvo-sdk", version }, oldestDependencies(project)));
+    stage.write("README.md", packedReadme("sdks/python/README.md"));
+    stage.write("sbom.cdx.json", contentsOf({ name: "corvo-sdk", version }, dependencies));
     const wheel = "[tool.hatch.build.targets.wheel]\n";
     stage.write("pyproject.toml", project.replace(wheel, `${wheel}sbom-files = ["sbom.cdx.json"]\n`));
     await run(python, ["-m", "hatchling", "build", "--directory", folder], { cwd: stage.folder, stdio: "ignore" });
   });
-}
-
-function oldestDependencies(project) {
-  const needed = /^dependencies = \[(.*?)^\]/ms.exec(project)[1];
-  return [...needed.matchAll(/"([\w-]+)>=([\d.]+)/g)].map(([, name, oldest]) => component("pypi", name, oldest));
 }
 
 /**

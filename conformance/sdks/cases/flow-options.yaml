@@ -53,7 +53,7 @@
 - name: a step of a chain has the flow and the time limit of its definition
   tags: [sdk]
   steps:
-    - make: { queue: =q, is: completed, options: { chain: { then: [{ queue: =next, payload: 2, defined: &both { timeLimitMs: 5000, flow: { group: a, sequence: { key: s } } } }] } } }
+    - make: { queue: =q, is: completed, options: { chain: { then: [{ queue: =next, payload: { n: 2 }, defined: &both { timeLimitMs: 5000, flow: { group: a, sequence: { key: s } } } }] } } }
     - &hasBoth
       fetch: { queues: [=next] }
       gives: { jobs: [*both] }

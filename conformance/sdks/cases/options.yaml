@@ -35,7 +35,7 @@
     - make:
         queue: =q
         is: completed
-        options: { chain: { then: [{ queue: =next, payload: 2, defined: &defined { maxAttempts: 9, priority: high, tags: { team: a } } }] } }
+        options: { chain: { then: [{ queue: =next, payload: { n: 2 }, defined: &defined { maxAttempts: 9, priority: high, tags: { team: a } } }] } }
     - &fetch
       fetch: { queues: [=next] }
       as: got
@@ -46,7 +46,7 @@
 - name: the failure handler of a chain has the options of its definition
   tags: [sdk]
   steps:
-    - make: { queue: =q, is: dead, options: { chain: { then: [{ queue: =never, payload: 2 }], onFailure: { queue: =next, payload: 3, defined: *defined } } } }
+    - make: { queue: =q, is: dead, options: { chain: { then: [{ queue: =never, payload: { n: 2 } }], onFailure: { queue: =next, payload: { n: 3 }, defined: *defined } } } }
     - *fetch
     - *hasOptions
 

@@ -39,6 +39,7 @@ export { errorText, restError } from "./rest/errors.js";
 export type { RestHandler } from "./rest/handler.js";
 export { createRestHandler } from "./rest/handler.js";
 export { logIndexHeader, serverTiming } from "./rest/headers.js";
+export { quotedAscii } from "./rest/ignored-input.js";
 export { restJson } from "./rest/message-json.js";
 export type { RestTable } from "./rest/routes.js";
 export { codeName } from "./rpc/errors.js";

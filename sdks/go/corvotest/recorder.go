@@ -1,6 +1,7 @@
 package corvotest
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -69,7 +70,9 @@ type Job struct {
 // Read decodes the job's payload into the value that payload points to. It fails the test if that is impossible.
 func (j Job) Read(t testing.TB, payload any) {
 	t.Helper()
-	if err := json.Unmarshal(j.Payload, payload); err != nil {
+	decoder := json.NewDecoder(bytes.NewReader(j.Payload))
+	decoder.UseNumber() // A worker also keeps all digits of a number.
+	if err := decoder.Decode(payload); err != nil {
 		t.Fatalf("corvotest: cannot decode the payload of %s: %v", j.ID, err)
 	}
 }

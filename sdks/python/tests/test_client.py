@@ -111,7 +111,7 @@ async def test_a_batch_adds_its_callback(client: corvo.Client, queue: str) -> No
 
 
 async def test_a_chain_passes_results_on(client: corvo.Client, queue: str) -> None:
-    chain = corvo.Chain([corvo.Step(f"{queue}-2", {"b": 2})], on_exit=corvo.Step(f"{queue}-3"))
+    chain = corvo.Chain([corvo.ChainStep(f"{queue}-2", {"b": 2})], on_exit=corvo.ChainStep(f"{queue}-3"))
     await client.enqueue(queue, {"a": 1}, chain=chain)
     (first,) = await client.fetch([queue])
     await client.ack(first.id, result={"r": 1})
@@ -125,7 +125,7 @@ async def test_a_chain_passes_results_on(client: corvo.Client, queue: str) -> No
 async def test_a_step_of_a_handler_ends_a_chain_or_an_iteration(client: corvo.Client, queue: str) -> None:
     committed: list[str] = []
 
-    @corvo.job(f"{queue}-chain", chain=corvo.Chain([corvo.Step(f"{queue}-never")]))
+    @corvo.job(f"{queue}-chain", chain=corvo.Chain([corvo.ChainStep(f"{queue}-never")]))
     async def exits(task: dict[str, int], job: corvo.Job[dict[str, int]]) -> None:
         committed.append((await job.commit(exit_chain=True)).state)
 

@@ -82,7 +82,7 @@ async def test_every_field_of_the_requests_for_jobs_can_be_set() -> None:
     wire: Any = Collecting()
     client = corvo.Client(Connection(wire))
     later, files = corvo.define_job("later", **LATER), [corvo.Artifact("a", "b")]
-    step = corvo.Step(later, {})
+    step = corvo.ChainStep(later, {})
     await client.enqueue(later, 1, chain=corvo.Chain([step], step, step), unique_key="k", unique_period=1, checkpoint=1)
     await client.enqueue("q", 1, scheduled_at=datetime.now(UTC), parent_id="p", batch_id="b", traceparent="t")
     await client.enqueue("q", 1, depends_on=["j"], ignore_missing_dependencies=True, idempotency_key="k")

@@ -82,9 +82,9 @@ def test_options_that_do_not_fit_together() -> None:
     for message, make in {
         "payload must be a list": lambda: corvo.add("q", {}, flow=Flow(sequence=Sequence("k", "collect", size=2))),
         "mode replace, which a chain step": lambda: corvo.add(
-            "q", 1, chain=corvo.Chain([corvo.Step(corvo.define_job("r", flow=REPLACE))])
+            "q", 1, chain=corvo.Chain([corvo.ChainStep(corvo.define_job("r", flow=REPLACE))])
         ),
-        "so give it a payload": lambda: corvo.add("q", 1, chain=corvo.Chain([corvo.Step(summarize)])),
+        "so give it a payload": lambda: corvo.add("q", 1, chain=corvo.Chain([corvo.ChainStep(summarize)])),
         "remove flow.sequence": lambda: corvo.define_job("q", collect=Collect("k", 2), flow=REPLACE),
         "from 2 to 1000, not 1": lambda: corvo.define_job("q", collect=Collect(str, 1)),
         "must take a list": lambda: corvo.job("q", collect=Collect("k", 2))(one),
@@ -152,7 +152,9 @@ async def test_no_call_sends_an_option_that_the_server_would_ignore() -> None:
             ("flow", lambda: sync.enqueue(summarize, doc)),
             (
                 "flow",
-                lambda: sync.enqueue("q", 1, chain=corvo.Chain([corvo.Step("r")], on_exit=corvo.Step(summarize, doc))),
+                lambda: sync.enqueue(
+                    "q", 1, chain=corvo.Chain([corvo.ChainStep("r")], on_exit=corvo.ChainStep(summarize, doc))
+                ),
             ),
             ("flow", lambda: sync.enqueue_batch([corvo.add("q", 1)], corvo.Callback(summarize, doc))),
             ("time_limit_ms", lambda: sync.enqueue_many([corvo.add("q", 1), corvo.add(limited, 1)])),

@@ -14,10 +14,10 @@ import corvo
 from corvo.v1 import worker_pb2 as pb
 
 
-def status(port: int, path: str) -> int:
+def status(port: int, path: str, host: str = "127.0.0.1") -> int:
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     try:
-        return opener.open(f"http://127.0.0.1:{port}{path}").status
+        return opener.open(f"http://{host}:{port}{path}").status
     except urllib.error.HTTPError as error:
         return error.code
 
@@ -90,3 +90,9 @@ async def test_heartbeats_keep_a_worker_ready_that_fetches_nothing(
 
     async with corvo.Worker(client, [long], health="127.0.0.1:0") as worker:
         await until(lambda: worker.health_port and status(worker.health_port, "/readyz") == 200)
+
+
+async def test_probes_listen_on_ipv6(client: corvo.Client, queue: str) -> None:
+    async with corvo.Worker(client, [corvo.job(queue)(lambda: None)], health="[::1]:0") as worker:
+        await until(lambda: worker.health_port)
+        assert await asyncio.to_thread(status, worker.health_port, "/livez", "[::1]") == 200

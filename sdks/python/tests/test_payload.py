@@ -1,13 +1,16 @@
 from __future__ import annotations
 
-import sys
+import asyncio
+import math
 from dataclasses import dataclass, field
-from datetime import date, datetime
-from typing import Any, Literal, NotRequired, TypedDict
+from datetime import UTC, date, datetime
+from decimal import Decimal
+from typing import Any, Literal, NotRequired
 from zoneinfo import ZoneInfo
 
 import pytest
 from pydantic import BaseModel, Field, SecretStr, field_serializer
+from typing_extensions import TypedDict
 
 import corvo
 from corvo.payload import Codec
@@ -47,7 +50,7 @@ class Options(TypedDict):
             Person("a", 1.5, "b", [], {"x": 1}),
             '{"name":"a","size":1.5,"kind":"b","addresses":[],"labels":{"x":1}}',
         ),
-        (date, date(2026, 12, 24), '"2026-12-24"'),  # pydantic
+        (date, date(2026, 12, 24), '"2026-12-24"'),
         (list[date], [date(2026, 12, 24)], '["2026-12-24"]'),
     ],
 )
@@ -60,14 +63,14 @@ def test_values_survive_json(declared: Any, value: Any, text: str) -> None:
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("[]", r"payload: \[\] is not an object"),
+        ("[]", r"payload: .* an object"),
         ('{"size": 1}', r"payload\.name is missing"),
-        ('{"name": 1, "size": 1}', r"payload\.name: 1 is not a string"),
-        ('{"name": "a", "size": true}', r"payload\.size: true is not a number"),
-        ('{"name": "a", "size": 1, "kind": "c"}', r"payload\.kind: \"c\" is not one of 'a', 'b'"),
+        ('{"name": 1, "size": 1}', r"payload\.name: .* valid string"),
+        ('{"name": "a", "size": true}', r"payload\.size: .* valid number"),
+        ('{"name": "a", "size": 1, "kind": "c"}', r"payload\.kind: .* 'a' or 'b'"),
         (
             '{"name": "a", "size": 1, "addresses": [{"city": "x", "floor": "1"}]}',
-            r"addresses\[0\]\.floor: \"1\" is",
+            r"addresses\[0\]\.floor: .* valid integer",
         ),
     ],
 )
@@ -80,31 +83,29 @@ def test_newer_producers_may_send_more() -> None:
     assert Codec(Address, "payload").decode('{"city": "x", "zip": "1"}') == Address("x")
 
 
-def test_types_without_json_are_refused_when_the_job_is_defined(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(sys.modules, "pydantic", None)
-    with pytest.raises(TypeError, match=r"payload: date cannot be serialized as JSON; .* corvo-sdk\[pydantic\]"):
-
-        @corvo.job("dates")
-        async def dates(task: date) -> None: ...
+def test_types_without_json_are_refused_when_the_job_is_defined() -> None:
+    with pytest.raises(TypeError, match=r"payload: .*Client.* cannot be serialized as JSON"):
+        corvo.define_job("q", corvo.Client)
 
 
-def test_values_without_json_are_refused() -> None:
-    with pytest.raises(TypeError, match="payload: a set cannot be serialized"):
-        corvo.add("q", {1})
-    with pytest.raises(ValueError, match="payload: Out of range float"):
-        corvo.add("q", float("nan"))
+@pytest.mark.parametrize("value", [{1}, b"a", Decimal(1), date.min, math.nan, math.inf, "\ud83d"], ids=ascii)
+@pytest.mark.parametrize("declared", [Any, dict[str, Any]])
+def test_values_without_json_are_refused(declared: Any, value: Any) -> None:
+    codec: Codec[Any] = Codec(declared, "value")
+    for encode in (codec.checked, codec.encode):
+        with pytest.raises((TypeError, ValueError), match=r"value\.a\[0\] "):
+            encode({"a": [value]})
 
 
 @pytest.mark.parametrize(
     ("declared", "payload", "message"),
     [
-        (Address, Address("x", "1"), r'payload\.floor: "1" is not a whole number'),  # type: ignore[arg-type]
-        (Address, Person("a", 1), r"payload\.city is missing"),
-        (Address, "x", 'payload: "x" is not an object'),
-        (dict[str, date], {"due": "soon"}, r"due\n.* valid date"),  # pydantic
+        (Address, Address("x", "1"), r"payload\.floor: .* valid integer"),  # type: ignore[arg-type]
+        (Address, Person("a", 1), r"payload.*city"),
+        (Address, "x", "payload: .* an object"),
+        (dict[str, date], {"due": "soon"}, r"due: .* valid date"),
     ],
 )
-@pytest.mark.filterwarnings("ignore:Pydantic serializer warnings")
 async def test_enqueue_refuses_what_the_worker_would_refuse(declared: Any, payload: Any, message: str) -> None:
     client = recorder()
     with pytest.raises(ValueError, match=message):
@@ -116,23 +117,23 @@ def test_steps_of_a_chain_may_lack_what_the_server_adds() -> None:
     class Next(TypedDict):
         previous_result: str
 
-    step = corvo.Step(corvo.define_job("next", Next), {})
+    step = corvo.ChainStep(corvo.define_job("next", Next), {})
     assert corvo.add("first", 1, chain=corvo.Chain([step]))._request.chain.steps[1].payload_json == "{}"
 
 
 def test_a_step_on_a_plain_queue_name_is_retried_with_jitter() -> None:
-    chain = corvo.add("first", 1, chain=corvo.Chain([corvo.Step("next")]))._request.chain
+    chain = corvo.add("first", 1, chain=corvo.Chain([corvo.ChainStep("next")]))._request.chain
     assert chain.steps[1].options.retry_backoff == "equal_jitter"
 
 
 def test_steps_and_callbacks_are_checked_against_their_definitions() -> None:
     typed, unique = corvo.define_job("typed", Address), corvo.define_job("unique", unique_key="k")
     with pytest.raises(ValueError, match=r"payload\.city is missing"):
-        corvo.add("first", 1, chain=corvo.Chain([corvo.Step(typed, {})]))
+        corvo.add("first", 1, chain=corvo.Chain([corvo.ChainStep(typed, {})]))
     with pytest.raises(ValueError, match=r"payload\.city is missing"):
         recorder().sync.enqueue_batch([], corvo.Callback(typed, {}))
     with pytest.raises(ValueError, match="'unique' has unique_key, which a chain step or a callback cannot have"):
-        corvo.add("first", 1, chain=corvo.Chain([corvo.Step(unique)]))
+        corvo.add("first", 1, chain=corvo.Chain([corvo.ChainStep(unique)]))
 
 
 @dataclass
@@ -183,8 +184,11 @@ class Wider(Loose):
         (Login, Login(password="x"), r"payload\.password is a secret"),
         (Any, {"logins": [Login(password="x")]}, r"Login\.password is a secret"),
         (Loose, Loose(anything=[date(2026, 1, 2)]), r"payload\.anything\[0\] is datetime\.date"),
-        (Loose, Loose(anything=float("nan")), "is nan, but the handler would receive None"),
+        (Loose, Loose(anything=float("nan")), r"payload\.anything is nan"),
         (Loose, Loose(hidden=1), r"payload\.hidden is 1, but the handler would receive 0"),
+        (float, 2**60 + 1, "but the handler would receive"),
+        (list[float | None], [math.inf], r"payload\[0\] is inf"),
+        (Address, {"city": "x", "flor": 1}, r"payload\.flor would be lost"),
         (Loose, Wider(), r"payload\.more would be lost"),
         (Options, {"fast": True, "levle": 1}, r"payload\.levle would be lost"),
         (Any, {"a": [{1: "x"}]}, r"payload\.a\[0\] has the key 1"),
@@ -200,7 +204,11 @@ def test_a_value_that_would_change_is_rejected(declared: Any, payload: Any, mess
     [
         (Revealed, Revealed(password="x")),
         (Loose, Loose(anything={"id": 1234567890123456789, "stars": "*" * 10})),
-        (float, 2**60 + 1),
+        (list[int], [2**70 + 1]),
+        (list[Decimal], [Decimal("0.10000000000000000001")]),
+        (None | dict[str, int], {}),
+        (dict[str, bytes | int | None], {"a": b"\xff", "b": 1, "c": None}),
+        (tuple[set[int], str], ({1}, "NaN")),
         (dict[int, date], {1: date(2026, 1, 2)}),
     ],
 )
@@ -212,3 +220,92 @@ def test_a_value_arrives_unchanged(declared: Any, payload: Any) -> None:
 def test_a_time_in_a_repeated_hour_is_accepted() -> None:
     at = datetime(2026, 10, 25, 2, 30, tzinfo=ZoneInfo("Europe/Madrid"), fold=1)
     assert "02:30:00+01:00" in Codec(Loose, "payload").checked(Loose(at=at))
+
+
+@dataclass
+class Upload:
+    data: bytes
+
+
+class UploadModel(BaseModel):
+    data: corvo.Bytes
+
+
+class TextModel(BaseModel):
+    data: bytes
+
+
+@pytest.mark.parametrize("kind", [Upload, UploadModel])
+def test_bytes_have_the_encoding_of_go(kind: Any) -> None:
+    codec: Codec[Any] = Codec(kind, "payload")
+    assert codec.checked(kind(data=b"%PDF\xe2\xe3\xfb\xff")) == '{"data":"JVBERuLj+/8="}'
+    assert codec.decode('{"data":null}') == kind(data=b"")
+    with pytest.raises(ValueError, match=r"payload\.data"):
+        codec.decode('{"data":"not base64!"}')
+    with pytest.raises(ValueError, match=r"payload\.data is binary data.* corvo\.Bytes"):
+        Codec(TextModel, "payload").checked(TextModel(data=b"\xff"))
+
+
+def test_a_result_keeps_what_its_type_lacks() -> None:
+    assert '"more":1' in Codec(Loose, "result").encode(Wider())
+    codec: Codec[Any] = Codec(dict[str, Any], "result", keeps_times=True)
+    assert codec.decode(codec.encode({"on": date.min})) == {"on": date.min}
+
+
+def test_the_second_parameter_must_be_the_job() -> None:
+    def typed(doc: int, force: bool) -> None: ...
+    def with_default(doc, force=None): ...
+    def plain(doc, job): ...
+    def optional(doc: int, job: corvo.SyncJob[int] | None = None) -> None: ...
+
+    for handler in (typed, with_default):
+        with pytest.raises(TypeError, match="force expects another value"):
+            corvo.job("q")(handler)
+    assert [corvo.job("q")(handler).takes for handler in (plain, optional)] == [2, 2]
+
+
+@pytest.mark.parametrize(
+    "options", [{"depends_on": "job_1"}, {"backoff_max": 0}, {"backoff_base": math.inf}, {"unique_key": "\ud83d"}]
+)
+def test_an_option_that_would_change_its_meaning_is_rejected(options: Any) -> None:
+    with pytest.raises((TypeError, ValueError), match=f"{next(iter(options))} must be"):
+        corvo.add("q", 1, **options)
+
+
+@dataclass
+class Publish:
+    previous_result: Upload | None = None
+
+
+async def test_handlers_receive_what_their_types_promise(client: corvo.Client, queue: str) -> None:
+    received: asyncio.Queue[Publish] = asyncio.Queue()
+
+    @corvo.job(queue)
+    async def echo(upload: Upload | None, job: corvo.Job) -> Upload | None:
+        await job.sleep_until("past", datetime(2020, 1, 1, tzinfo=UTC))
+        return upload
+
+    @corvo.job(corvo.define_job(f"{queue}.next"))
+    async def publish(task: Publish) -> None:
+        received.put_nowait(task)
+
+    @corvo.job(f"{queue}.empty")
+    async def empty(task: dict[str, int] | None) -> dict[str, int] | None:
+        return task
+
+    upload, chain = Upload(b"%PDF\xe2\xe3"), corvo.Chain([corvo.ChainStep(publish, Publish())])
+    async with corvo.Worker(client, [echo, publish, empty]):
+        assert await client.call(echo, upload, chain=chain, scheduled_at=datetime.now(UTC)) == upload
+        assert await received.get() == Publish(upload)
+        assert [await client.call(empty, one) for one in ({}, None)] == [{}, None]
+
+
+@pytest.mark.parametrize("result", [math.nan, corvo.Done(artifacts=[corvo.Artifact(name="a", url="s3://a")] * 101)])
+async def test_a_result_that_cannot_be_stored_is_not_retried(client: corvo.Client, queue: str, result: Any) -> None:
+    @corvo.job(queue, backoff="none")
+    async def charge() -> float | None:
+        return result
+
+    async with corvo.Worker(client, [charge]):
+        job = await client.finished((await client.enqueue(charge, None)).id)
+    assert (job.state, job.attempt) == ("dead", 1)

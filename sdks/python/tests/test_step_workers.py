@@ -9,6 +9,7 @@ from typing import Any
 
 import handlers
 import pytest
+from watching import until
 
 import corvo
 from corvo.errors import error_of, unavailable
@@ -286,3 +287,17 @@ async def test_every_kind_of_handler_rolls_back(
         entries = [(one.step, one.text or one.state) async for one in client.output(added.id)]
     assert entries == [("charge~undo", "refunded 5"), (None, "dead")]
     assert "ROLLED_BACK" not in caplog.text
+
+
+async def test_the_log_mentions_the_budget_that_holds_a_job(
+    client: corvo.Client, queue: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    @corvo.job(queue)
+    async def costly(_: None, job: corvo.Job) -> None:
+        await job.step("ask", lambda: None, reserve_usd=2)
+
+    await client.budgets.set(queue=queue, per_job_usd=1, on_exceed="hold")
+    async with corvo.Worker(client, [costly]):
+        added = await client.enqueue(costly, None)
+        await until(lambda: added.id in caplog.text)
+    assert "a budget stopped it" in caplog.text

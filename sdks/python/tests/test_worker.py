@@ -125,7 +125,7 @@ async def test_a_payload_of_another_type_fails_the_attempt(client: corvo.Client,
     async def resize(task: Resize) -> None: ...
 
     async with corvo.Worker(client, [resize]):
-        with pytest.raises(corvo.JobFailedError, match=r'payload\.width: "wide" is not a whole number'):
+        with pytest.raises(corvo.JobFailedError, match=r"payload\.width: .* valid integer"):
             await client.call(queue, {"image": "cat", "width": "wide"}, timeout=60, max_attempts=1)
 
 

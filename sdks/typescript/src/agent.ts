@@ -1,5 +1,6 @@
 // What a worker reports at the end of an attempt or of an agent job's iteration, including its token usage.
 import type { UsageReport } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { checkOptions, type OptionNames } from "./option-names.js";
 import type { Artifact } from "./types.gen.js";
 
 /** The tokens and cost of a model call or another paid operation. Budgets and usage reports are based on it. */
@@ -40,8 +41,19 @@ export interface AckFields {
 
 type UsageFields = Omit<UsageReport, "$typeName" | "$unknown">;
 
+export const usageNames: OptionNames<Usage> = {
+  inputTokens: true,
+  outputTokens: true,
+  cacheCreationTokens: true,
+  cacheReadTokens: true,
+  model: true,
+  provider: true,
+  costUsd: true,
+};
+
 export function usageReport(usage: Usage | undefined): UsageFields | undefined {
   if (!usage) return undefined;
+  checkOptions("usage", usage, usageNames);
   const whole = (value: number | undefined): bigint =>
     BigInt(Math.min(Math.max(0, Math.round(value ?? 0)), Number.MAX_SAFE_INTEGER));
   return {
@@ -58,15 +70,8 @@ export function usageReport(usage: Usage | undefined): UsageFields | undefined {
 
 /** Converts a usage report, and leaves out the fields that are zero or empty. */
 export function usageOf(message: { [Name in keyof Usage]?: Usage[Name] | bigint }): Usage {
-  const names = [
-    "inputTokens",
-    "outputTokens",
-    "cacheCreationTokens",
-    "cacheReadTokens",
-    "model",
-    "provider",
-    "costUsd",
-  ];
-  const given = names.map((name) => [name, message[name as keyof Usage]] as const).filter(([, value]) => value);
+  const given = Object.keys(usageNames)
+    .map((name) => [name, message[name as keyof Usage]] as const)
+    .filter(([, value]) => value);
   return Object.fromEntries(given.map(([name, value]) => [name, typeof value === "bigint" ? Number(value) : value]));
 }

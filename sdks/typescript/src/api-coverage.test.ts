@@ -54,7 +54,7 @@ const laterOptions: FollowUpOptions = {
   timeLimitMs: 5,
   agent: { maxIterations: 1, maxCostUsd: 1, iterationTimeoutMs: 1 },
 };
-const later = followUp(defineJob<number>("later", laterOptions), 1);
+const later = followUp(defineJob<object>("later", laterOptions), {});
 const then = [later];
 
 const responses: Record<string, Record<string, unknown>> = {
@@ -159,7 +159,7 @@ test("every field of the requests of producers and workers can be set", async ()
 test("a chain step keeps the options of its definition, and an option that it cannot have is an error", async () => {
   const client = recorder();
   await client.enqueue("q", 1, { chain: { then } });
-  expect(client.added[0].options.chain?.then).toEqual([{ job: "later", payload: 1, options: laterOptions }]);
+  expect(client.added[0].options.chain?.then).toEqual([{ job: "later", payload: {}, options: laterOptions }]);
   const unique = followUp(defineJob<number>("unique", { uniqueKey: "k" }), 1);
   await expect(client.batches.create(unique)).rejects.toThrow('Job "unique" has the option uniqueKey');
 });

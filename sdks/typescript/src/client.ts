@@ -1,11 +1,13 @@
 // The client that applications use. It inherits the calls of producers and workers from work-calls.ts and the generated
 // administrative calls from calls.gen.ts, and adds the calls that stream or that combine several requests.
+
+import { eventTypes } from "@corvo/gen/corvo/event-types.js";
 import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
 import { type StepRecord, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { Access, Batches, Budgets } from "./admin.js";
 import { ClientBase } from "./calls.gen.js";
 import type { CallOptions, ChangeOptions } from "./client-options.js";
-import { checkedInteger, checkedText, checkedType, notEmpty } from "./conversions.js";
+import { checkedInteger, checkedList, checkedText, checkedType, checkedWord, notEmpty } from "./conversions.js";
 import { decodeEvent, decodeJobInfo, decodeRestored } from "./converters.gen.js";
 import { CorvoError, reportDamaged, toCorvoError } from "./errors.js";
 import { JobWaiters, resultOf } from "./finished.js";
@@ -19,7 +21,7 @@ import { callOptionNames, changeOptionNames, checkOptions } from "./option-names
 import { checkedMs, jitteredMs, pause } from "./retry.js";
 import { Schedules } from "./schedules.js";
 import { Search } from "./search.js";
-import type { JobEvent, JobInfo, Restored } from "./types.gen.js";
+import type { EventType, JobEvent, JobInfo, Restored } from "./types.gen.js";
 import { validating } from "./validate-only.js";
 
 /** The options of `client.restore`. */
@@ -311,7 +313,7 @@ export class CorvoClient extends ClientBase {
     filter: {
       queues?: readonly string[];
       jobIds?: readonly string[];
-      types?: readonly string[];
+      types?: readonly EventType[];
       after?: number;
       fromNow?: boolean;
       signal?: AbortSignal;
@@ -327,9 +329,9 @@ export class CorvoClient extends ClientBase {
     });
     let lastEventId = BigInt(filter.after ?? 0);
     const request = {
-      queues: [...(filter.queues ?? [])],
-      jobIds: [...(filter.jobIds ?? [])],
-      types: [...(filter.types ?? [])],
+      queues: [...checkedList("queues", filter.queues ?? [])],
+      jobIds: [...checkedList("jobIds", filter.jobIds ?? [])],
+      types: checkedList("types", filter.types ?? []).map((type) => checkedWord("types", type, [...eventTypes, "gap"])),
       fromNow: filter.fromNow ?? false,
     };
     const open = (signal: AbortSignal) => this.rpc.worker.subscribe({ ...request, lastEventId }, { signal });

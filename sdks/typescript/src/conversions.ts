@@ -87,9 +87,13 @@ export function checkedLimit(name: string, limit: number, max: number, min = 1):
   return checkedInteger(name, limit, min, max);
 }
 
-/** Checks the type of a string, because the fast codec would silently leave out a value of another type. */
+/**
+ * Checks a string. The fast codec would silently leave out a value of another type, and replace half of a surrogate
+ * pair, so that two different keys could become equal.
+ */
 export function checkedText(value: string, name: string): string {
-  return checkedType(name, value, "string");
+  if (!/\p{Surrogate}/u.test(checkedType(name, value, "string"))) return value;
+  throw new RangeError(`Invalid ${name}: it contains half of a surrogate pair. Use valid Unicode.`);
 }
 
 /** The longest delay that the server accepts, which is 366 days. */
@@ -111,9 +115,11 @@ export function policyTags({ tagsJson, tagKey, tagValue }: ApprovalPolicy): Reco
   return { ...(parseJson(tagsJson, {}) as Record<string, string>), ...(tagKey && { [tagKey]: tagValue }) };
 }
 
+const priorities = ["critical", "high", "normal", ..."3456789"];
+
 /** Throws unless the value is the name of a priority. The server would take any other word for `normal`. */
 export function checkedPriority(priority: Priority): Priority {
-  return checkedWord("priority", priority, ["critical", "high", "normal", ..."3456789"]);
+  return checkedWord("priority", priority, priorities);
 }
 
 /** Converts the server's priority number to its name. */

@@ -381,4 +381,5 @@ function isPlainObject(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && !Array.isArray(value) && !("toJSON" in value);
 }
 
-const leaseLost = "This worker no longer holds the job's lease: the job was cancelled, or the lease expired.";
+const leaseLost =
+  "This worker no longer holds the job's lease: the job was cancelled, a budget stopped it, or the lease expired.";

@@ -3,10 +3,10 @@ import type { CorvoClient } from "./client.js";
 import { CorvoError, cancelled, toCorvoError } from "./errors.js";
 import { parseExactly } from "./json.js";
 import { pause } from "./retry.js";
-import type { JobEvent, JobInfo } from "./types.gen.js";
+import type { EventType, JobEvent, JobInfo } from "./types.gen.js";
 
 const endStates: ReadonlySet<string> = new Set(["completed", "dead", "cancelled"]);
-const types = [...endStates, "deleted", "queue_cleared", "queue_deleted"];
+const types = [...endStates, "deleted", "queue_cleared", "queue_deleted"] as EventType[];
 
 /**
  * How often an awaited job is polled: every `ms`, or less often if there are many. Even with events this is needed,

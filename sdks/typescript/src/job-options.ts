@@ -11,7 +11,19 @@ import {
   type JobOptions,
   JobOptionsSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { checkedDelayMs, checkedQueue, checkedText, defined, mapValues, parseJson, validDate } from "./conversions.js";
+import {
+  checkedDelayMs,
+  checkedList,
+  checkedPriority,
+  checkedQueue,
+  checkedText,
+  checkedType,
+  checkedWord,
+  defined,
+  mapValues,
+  parseJson,
+  validDate,
+} from "./conversions.js";
 import { emptyEnqueueRequest } from "./converters.gen.js";
 import { parseDurationMs } from "./duration.js";
 import { decodeFlowOptions, encodeFlow, type FlowOptions, mergedFlow, mergingMode } from "./flow.js";
@@ -124,7 +136,7 @@ export interface AgentLimits {
 
 /** The jobs that follow the first step of a chain. */
 export interface ChainOptions {
-  /** The steps after the first. The server adds `previous_job_id` and `previous_result` to their payloads. */
+  /** The steps after the first. Their payloads must be objects, to which the server adds `previous_job_id` and `previous_result`. */
   then: readonly FollowUp[];
   /** A job to enqueue if a step is dead. The server adds `failed_job_id`, `failed_step` and `error` to its payload. */
   onFailure?: FollowUp;
@@ -134,6 +146,7 @@ export interface ChainOptions {
 
 /** The server's own default has no jitter, because clients of Corvo 0.3 expect exact delays. */
 const defaultBackoff = "equal_jitter";
+const backoffs: JobBackoff[] = ["exponential", "linear", "fixed", "none", "full_jitter", "equal_jitter"];
 
 type Field = keyof EnqueueRequest;
 
@@ -156,7 +169,7 @@ function option<Name extends Field, Value>(
 
 const optionFields = {
   traceparent: option("traceparent", checkedText),
-  priority: option("priority", checkedText),
+  priority: option("priority", checkedPriority),
   uniqueKey: option("uniqueKey", checkedText),
   uniquePeriodSeconds: option("uniquePeriod", wholeNumber),
   idempotencyKey: option("idempotencyKey", checkedText),
@@ -166,12 +179,14 @@ const optionFields = {
     defined({ state, result: parseJson(resultJson), error: error || undefined, attempts: attempts || undefined }),
   ),
   maxAttempts: option("maxRetries", attemptCount, (count) => count),
-  backoff: option("retryBackoff", checkedText, (word) => (word === defaultBackoff ? undefined : word || undefined)),
+  backoff: option(
+    "retryBackoff",
+    (word: JobBackoff, name) => checkedWord(name, word, backoffs),
+    (word) => (word === defaultBackoff ? undefined : word || undefined),
+  ),
   backoffBaseMs: option("retryBaseDelay", durationText, parseDurationMs),
-  backoffMaxMs: option(
-    "retryMaxDelay",
-    (ms: number, name) => (ms === Number.POSITIVE_INFINITY ? "0s" : durationText(ms, name)),
-    (duration) => (duration === "0s" ? Number.POSITIVE_INFINITY : parseDurationMs(duration)),
+  backoffMaxMs: option("retryMaxDelay", backoffMax, (duration) =>
+    duration === "0s" ? Number.POSITIVE_INFINITY : parseDurationMs(duration),
   ),
   delayMs: option("delayMs", (ms: number, name) => BigInt(checkedDelayMs(name, ms))),
   scheduledAt: option("scheduledAt", (date: Date, name) => timestampFromDate(validDate(name, date)), timestampDate),
@@ -191,10 +206,12 @@ const optionFields = {
   chain: option("chain", encodeChain, decodeChain),
   dependsOn: option(
     "dependsOn",
-    (ids: readonly string[]) => [...ids],
+    (ids: readonly string[], name) => checkedList(name, ids).map((id) => checkedText(id, name)),
     (ids) => (ids.length > 0 ? ids : undefined),
   ),
-  ignoreMissingDependencies: option("ignoreMissingDependencies", (isSet: boolean) => isSet),
+  ignoreMissingDependencies: option("ignoreMissingDependencies", (value: boolean, name) =>
+    checkedType(name, value, "boolean"),
+  ),
   batchId: option("batchId", checkedText),
 } satisfies {
   [Name in keyof EnqueueOptions]-?: { encode(value: NonNullable<EnqueueOptions[Name]>, name: string): unknown };
@@ -324,10 +341,16 @@ function encodeChain(chain: ChainOptions): Chain {
   const { then, onFailure, onExit } = chain;
   if (then.length === 0) throw new RangeError("Invalid chain: `then` must have at least one step.");
   return create(ChainSchema, {
-    steps: [{}, ...then.map(encodeFollowUp)], // The first step stands for the job itself.
-    onFailure: onFailure && encodeFollowUp(onFailure),
-    onExit: onExit && encodeFollowUp(onExit),
+    steps: [{}, ...then.map((step, i) => encodeChainStep(`then[${i}]`, step))], // The first step stands for the job itself.
+    onFailure: onFailure && encodeChainStep("onFailure", onFailure),
+    onExit: onExit && encodeChainStep("onExit", onExit),
   });
+}
+
+function encodeChainStep(name: string, followUp: FollowUp) {
+  const step = encodeFollowUp(followUp);
+  if (["", "null"].includes(step.payloadJson) || step.payloadJson.startsWith("{")) return step;
+  throw new TypeError(`Invalid chain.${name}.payload: use an object, because the server adds fields to it.`);
 }
 
 function decodeChain({ steps, onFailure, onExit }: Chain): ChainOptions {
@@ -353,6 +376,13 @@ function encodeAgent(limits: AgentLimits) {
 function encodeEnding(ending: NonNullable<EnqueueOptions["ending"]>) {
   checkOptions("ending", ending, { state: true, result: true, error: true, attempts: true });
   return create(JobEndingSchema, { ...ending, resultJson: jsonText(ending.result, "result") });
+}
+
+/** The server reads 0 as no limit, which is the opposite of what a caller would mean by it. */
+function backoffMax(ms: number, name: string): string {
+  if (ms === 0)
+    throw new RangeError(`Invalid ${name} 0: use the backoff "none" to retry at once, or Infinity for no limit.`);
+  return ms === Number.POSITIVE_INFINITY ? "0s" : durationText(ms, name);
 }
 
 function timeLimit(ms: number): bigint {

@@ -101,12 +101,12 @@ export function followUp<Payload>(
  * Throws a `RangeError` for an invalid queue name, and a `TypeError` for an unknown option.
  */
 export function defineJob<Schema extends StandardSchema, Result = unknown>(
-  queue: string,
+  queue: KeptByJson<unknown, Result>,
   options: DefinitionOptions<SchemaInput<Schema>> & { schema: Schema; collect?: undefined },
 ): JobDefinition<SchemaInput<Schema>, Result, SchemaOutput<Schema>>;
 /** Defines a kind of job that collects items, each of which is validated by the schema. The handler gets a list. */
 export function defineJob<Schema extends StandardSchema, Result = unknown>(
-  queue: string,
+  queue: KeptByJson<unknown, Result>,
   options: DefinitionOptions<SchemaInput<Schema>> & { schema: Schema; collect: CollectOptions<SchemaInput<Schema>> },
 ): CollectingJobDefinition<SchemaInput<Schema>, Result, SchemaOutput<Schema>>;
 /**
@@ -115,7 +115,7 @@ export function defineJob<Schema extends StandardSchema, Result = unknown>(
  * @example const digest = defineJob<Note>("digest", { collect: { key: (note) => note.to, size: 50 }, delayMs: 60_000 });
  */
 export function defineJob<Item, Result = void>(
-  queue: KeptByJson<Item>,
+  queue: KeptByJson<Item, Result>,
   options: DefinitionOptions<Item> & { schema?: undefined; collect: CollectOptions<Item> },
 ): CollectingJobDefinition<Item, Result>;
 /**
@@ -127,7 +127,7 @@ export function defineJob<Item, Result = void>(
  * @example const resize = defineJob<{ image: string }, string>("resize", { maxAttempts: 5 });
  */
 export function defineJob<Payload, Result = void>(
-  queue: KeptByJson<Payload>,
+  queue: KeptByJson<Payload, Result>,
   options?: DefinitionOptions<Payload> & { schema?: undefined; collect?: undefined },
 ): JobDefinition<Payload, Result>;
 export function defineJob(
@@ -187,10 +187,12 @@ const jobScheduleNames: OptionNames<JobSchedule<unknown>> = {
   name: true,
 };
 
-type KeptByJson<Payload> =
+type KeptByJson<Payload, Result> =
   true extends Loses<Payload>
     ? "JSON cannot represent the Date, Map, Set or bigint in this payload. Pass a schema that restores it."
-    : string;
+    : true extends Loses<Result>
+      ? "JSON cannot represent the Date, Map, Set or bigint in this result. Use a string or an array."
+      : string;
 
 type Lost = Date | ReadonlyMap<unknown, unknown> | ReadonlySet<unknown> | bigint | symbol | ArrayBufferView;
 

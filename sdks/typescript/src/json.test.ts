@@ -5,13 +5,32 @@ import { recorder } from "./without-server.js";
 test.each([
   [{ price: Number.NaN }, 'payload field "price" is NaN'],
   [[Number.POSITIVE_INFINITY], "is Infinity"],
-  [{ a: { users: new Map([[1, 2]]) } }, 'field "users" is of type Map'],
+  [{ a: { users: new Map([[1, 2]]) } }, 'field "a.users" is of type Map'],
   [new Set([1]), "payload is of type Set"],
   [{ cause: new Error("no") }, "is of type Error"],
   [{ due: new Date(Number.NaN) }, "an invalid Date"],
+  [{ files: [Buffer.from("a")] }, 'field "files.0" is binary data'],
+  [{ file: new Uint8Array(1) }, 'field "file" is binary data'],
+  [{ id: 1n }, 'field "id" is a bigint'],
+  [{ id: () => 1 }, 'field "id" is a function'],
+  [{ id: Symbol() }, 'field "id" is a symbol'],
+  [{ cause: Object.assign(new Error("no"), { code: 1 }) }, "is of type Error"],
   [[1, undefined], "is undefined"],
 ])("a payload that JSON would change is rejected: %o", async (payload, message) => {
   await expect(recorder().enqueue("q", payload)).rejects.toThrow(message);
+});
+
+test.each<object>([
+  { uniqueKey: "a\ud83d" },
+  { dependsOn: "job_1" },
+  { ignoreMissingDependencies: "false" },
+  { backoffMaxMs: 0 },
+])("an option that would change its meaning is rejected: %j", async (options) => {
+  await expect(recorder().enqueue("q", 1, options)).rejects.toThrow(`Invalid ${Object.keys(options)[0]}`);
+});
+
+test("a misspelled cost is rejected", async () => {
+  await expect(recorder().reportUsage("job_1", { costUSD: 1 } as object)).rejects.toThrow('Did you mean "costUsd"?');
 });
 
 test("null, empty objects, absent fields and valid dates pass", () => {

@@ -4,41 +4,78 @@ import { CorvoError } from "./errors.js";
 
 /**
  * Serializes a value, or returns an empty string for undefined. Throws a `TypeError` if the value cannot be serialized, or
- * if JSON would turn a part of it into `null` or `{}`, such as NaN or a Map.
+ * if JSON would lose or change a part of it, such as NaN, a Map or a Buffer.
  */
 export function jsonText(value: unknown, what: string): string {
   if (value === undefined) return "";
-  const text = JSON.stringify(value) as string | undefined;
+  let text: string | undefined;
+  try {
+    text = JSON.stringify(value);
+  } catch (cause) {
+    if (!(cause instanceof TypeError)) throw cause;
+    if (cause.message.includes("BigInt")) rejectLoss(value, what);
+    throw new TypeError(`Invalid ${what}: ${cause.message}`, { cause });
+  }
   if (text === undefined) throw new TypeError(`Invalid ${what}: a ${typeof value} cannot be serialized as JSON.`);
-  if (text.includes("null") || text.includes("{}")) rejectLost(value, "", false, what);
+  rejectLoss(value, what);
   return text;
 }
 
-/** Walks through a value. A replacer would be simpler, but it makes `JSON.stringify` several times slower. */
-function rejectLost(original: unknown, key: string | number, isInList: boolean, what: string): void {
-  if (typeof original === "string" || original === null) return;
-  // `Promise.all` over functions without a result gives a list of undefined, which a result stores as null.
-  if (original === undefined && what === "result") return;
-  const convertible = original as { toJSON?(key: string): unknown } | undefined;
-  const part = typeof convertible?.toJSON === "function" ? convertible.toJSON(String(key)) : original;
-  const lost = describeLost(original, part, isInList);
-  if (lost !== undefined) {
-    const place = key === "" ? what : `${what} field "${key}"`;
-    throw new TypeError(`The ${place} is ${lost}, which JSON cannot represent. Convert it to a plain value first.`);
-  }
-  if (Array.isArray(part)) for (let i = 0; i < part.length; i++) rejectLost(part[i], i, true, what);
-  else if (typeof part === "object" && part !== null)
-    for (const name of Object.keys(part)) rejectLost((part as Record<string, unknown>)[name], name, false, what);
+/** A part of a value that JSON cannot represent. */
+interface Loss {
+  readonly description: string;
+  readonly path: (string | number)[];
 }
 
-/** Describes a value that JSON would lose, or returns undefined. `part` is `original` after its `toJSON` method. */
-function describeLost(original: unknown, part: unknown, isInList: boolean): string | undefined {
-  if (typeof part === "number") return Number.isFinite(part) ? undefined : String(part);
-  if (part === null) return original instanceof Date ? "an invalid Date" : undefined;
-  if (typeof part !== "object") return isInList && JSON.stringify(part) === undefined ? typeof part : undefined;
-  if (part.constructor === Object || Array.isArray(part)) return undefined;
-  const kind = Object.prototype.toString.call(part).slice("[object ".length, -1);
-  return kind !== "Object" && JSON.stringify(part) === "{}" ? `of type ${kind}` : undefined;
+function rejectLoss(value: unknown, what: string): void {
+  const loss = findLoss(value, "", what === "result");
+  if (!loss) return;
+  const place = loss.path.length === 0 ? what : `${what} field "${loss.path.join(".")}"`;
+  const remedy = loss.description === binary ? "Encode it as base64 first." : "Convert it to a plain value first.";
+  throw new TypeError(`The ${place} is ${loss.description}, which JSON cannot represent. ${remedy}`);
+}
+
+const binary = "binary data";
+const lost = (description: string): Loss => ({ description, path: [] });
+
+/** Walks through a value. A replacer would be simpler, but it makes `JSON.stringify` several times slower. */
+function findLoss(original: unknown, key: string | number, isResult: boolean): Loss | undefined {
+  if (typeof original === "number") return Number.isFinite(original) ? undefined : lost(String(original));
+  if (typeof original === "string" || typeof original === "boolean" || original === null) return undefined;
+  // A field that is undefined is left out, and reads the same afterwards. In a list it becomes null, which only a result
+  // may do, because `Promise.all` over functions without a result gives such a list.
+  if (original === undefined) return typeof key === "string" || isResult ? undefined : lost("undefined");
+  if (ArrayBuffer.isView(original)) return lost(binary);
+  let part = original as Record<string, unknown>;
+  if (typeof part.toJSON === "function") {
+    part = part.toJSON(String(key));
+    if (part === null) return original instanceof Date ? lost("an invalid Date") : undefined;
+    if (typeof part !== "object") return findLoss(part, key, isResult);
+  }
+  // Handlers often return a library's response, whose methods are not a part of its data.
+  if (typeof part === "function" && isResult && typeof key === "string") return undefined;
+  if (typeof part !== "object") return lost(`a ${typeof part}`);
+  if (Array.isArray(part)) {
+    for (let i = 0; i < part.length; i++) {
+      const loss = findLoss(part[i], i, isResult);
+      if (loss) return { ...loss, path: [i, ...loss.path] };
+    }
+    return undefined;
+  }
+  const isPlain = part.constructor === Object;
+  if (!isPlain) {
+    const kind = Object.prototype.toString.call(part).slice("[object ".length, -1);
+    // These types hide their content from JSON even if they also have ordinary fields.
+    const isOpaque = kind === "Error" || kind === "Map" || kind === "Set";
+    if (isOpaque || (kind !== "Object" && JSON.stringify(part) === "{}")) return lost(`of type ${kind}`);
+  }
+  for (const name in part) {
+    const field = part[name];
+    if (typeof field === "string" || !(isPlain || Object.hasOwn(part, name))) continue;
+    const loss = findLoss(field, name, isResult);
+    if (loss) return { ...loss, path: [name, ...loss.path] };
+  }
+  return undefined;
 }
 
 /** Like `jsonText`, but throws unless the value is a JSON object. */

@@ -52,7 +52,7 @@ test("what no server could take is refused here, by name", () => {
   expect(() => enqueueRequest("q", 1, { scheduledAt: new Date("x") })).toThrow("Invalid scheduledAt");
   expect(() => enqueueRequest("", 1, {})).toThrow("it has 0 bytes, and must have 1 to 255");
   expect(() => defineJob("ü".repeat(128))).toThrow("has 256");
-  expect(() => jsonText(1n, "result")).toThrow(/BigInt/);
+  expect(() => jsonText(1n, "result")).toThrow("The result is a bigint");
   expect(jsonText(undefined, "result")).toBe("");
 });
 

@@ -108,7 +108,7 @@ export async function waitFor(call: Call, options: WaitForOptions = {}): Promise
 
 export async function approval(call: Call, question: string, options: WaitOptions = {}): Promise<Approval> {
   checkOptions("approval", options, { timeoutMs: true });
-  if (checkedText(question, "question") === "")
+  if (checkedType("question", question, "string") === "")
     throw new RangeError("The question is empty. Say what is to be approved.");
   const asked = Buffer.from(question).toString(); // This replaces lone surrogates, as sending the question does.
   const { approved, trigger, actor, note } = await wait(call, { question: asked }, () => timeoutOf(options));

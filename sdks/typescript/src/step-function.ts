@@ -2,7 +2,7 @@
 // server decides whether a failure is final.
 import { clearTimeout, setTimeout } from "node:timers";
 import { StepAction, type StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
-import { type Usage, usageReport } from "./agent.js";
+import { type Usage, usageNames, usageReport } from "./agent.js";
 import { verdictOnError } from "./attempt.js";
 import { parseJson } from "./conversions.js";
 import { CorvoError } from "./errors.js";
@@ -19,7 +19,6 @@ import type { Call, Execution } from "./step-execution.js";
 import type { StepWrite } from "./step-journal.js";
 
 const amounts = ["inputTokens", "outputTokens", "cacheCreationTokens", "cacheReadTokens", "costUsd"] as const;
-const usageNames = Object.fromEntries([...amounts, "model", "provider"].map((name) => [name, true] as const));
 
 export class RunningStep extends OutputWriter implements StepRun {
   readonly key: string;

@@ -8,7 +8,7 @@ import { AckOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { AckFields } from "./agent.js";
 import { Deliveries, type WorkerParts } from "./deliveries.js";
 import type { Delivery } from "./delivery.js";
-import { type CorvoError, cancelled, toCorvoError } from "./errors.js";
+import { type CorvoError, cancelled, isAboutContent, toCorvoError } from "./errors.js";
 import { errorOf, Frame, type FrameResponse } from "./frames.js";
 import { InFlight } from "./in-flight.js";
 import { watchLeases } from "./lease-watch.js";
@@ -272,7 +272,9 @@ export class WorkLoop {
       return this.send(acks, false);
     }
     if (acks.length === 1)
-      return void this.deliveries.fail(acks[0].delivery, `the result was rejected: ${error.message}`);
+      return void this.deliveries.fail(acks[0].delivery, `the result was rejected: ${error.message}`, {
+        final: isAboutContent(error),
+      });
     await this.send(acks.slice(0, acks.length >> 1), false);
     await this.send(acks.slice(acks.length >> 1), false);
   }
@@ -285,7 +287,10 @@ export class WorkLoop {
       if (outcome === AckOutcome.ACKED || outcome === AckOutcome.CONTINUED || outcome === AckOutcome.HELD)
         this.deliveries.forget(delivery, { type: "acked", job: delivery.job });
       else if (outcome === AckOutcome.REFUSED)
-        void this.deliveries.fail(delivery, `the result was rejected: ${ackErrors[rejected++]?.message}`);
+        // Another attempt would repeat the handler's work, and fail in the same way.
+        void this.deliveries.fail(delivery, `the result was rejected: ${ackErrors[rejected++]?.message}`, {
+          final: true,
+        });
       else if (outcome === AckOutcome.BUDGET_EXCEEDED)
         void this.deliveries.fail(delivery, "the result was rejected: its usage would exceed a budget");
       else this.deliveries.forget(delivery, { type: "ack_refused", job: delivery.job, outcome: AckOutcome[outcome] });

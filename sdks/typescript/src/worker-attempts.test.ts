@@ -7,11 +7,17 @@ import { during, gate } from "./testing/events.js";
 import { fakeClient, never } from "./testing/fake-server.js";
 import { leased, make, serving } from "./testing/fake-worker.js";
 
-test("each rejected result fails its attempt with its own error", async () => {
+test("each rejected result ends its job with its own error", async () => {
   const { ACKED, REFUSED } = AckOutcome;
   const response = { outcomes: [REFUSED, ACKED, REFUSED], ackErrors: [{ message: "first" }, { message: "third" }] };
   const server = serving([leased(1), leased(2), leased(3)], () => response);
-  server.worker = { fail: () => ({ status: "retrying" }) };
+  const finals: boolean[] = [];
+  server.worker = {
+    fail: ({ final }) => {
+      finals.push(final);
+      return { status: "dead" };
+    },
+  };
   const { worker, events } = make(server);
   worker.handle("q", () => {});
   await during(worker, () => Promise.all([events.until("acked"), events.until("failed", 2)]));
@@ -19,6 +25,7 @@ test("each rejected result fails its attempt with its own error", async () => {
     "job_1: the result was rejected: first",
     "job_3: the result was rejected: third",
   ]);
+  expect(finals).toEqual([true, true]);
 });
 
 test("a job that comes again ends its earlier attempt, and an old heartbeat's answer does not end the new one", async () => {
@@ -80,7 +87,7 @@ test("a failure is told however long the server is away; an outcome that cannot 
   const { worker, events } = make(server);
   worker.handle("q", () => outcome.release({ checkpoint: 1n }));
   await during(worker, () => events.until("failed"));
-  expect(tries[0]).toMatch(/BigInt/);
+  expect(tries[0]).toMatch(/checkpoint is a bigint/);
   expect(tries).toEqual(Array(15).fill(tries[0]));
 });
 

@@ -127,7 +127,7 @@ test("a handler that throws fails the attempt with its words; the next one finds
   expect(job.errors.map(({ error }) => error)).toEqual([
     "cannot do [1]",
     "{ status: 503 }",
-    "Do not know how to serialize a BigInt",
+    expect.stringContaining("is a bigint"),
   ]);
   expect(job.errors[0].backtrace).toContain("worker.system.test.ts");
   expect(events.of("failed").map(({ status }) => status)).toEqual(["retrying", "retrying", "dead"]);

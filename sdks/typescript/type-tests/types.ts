@@ -110,3 +110,6 @@ export async function workers(): Promise<void> {
   // @ts-expect-error: not its payload
   worker.handle(resize, ({ height }) => ({ file: `${height}` }));
 }
+
+// @ts-expect-error The caller would get the result's Date as a string.
+defineJob<string, { at: Date }>("dated");

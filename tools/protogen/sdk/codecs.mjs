@@ -21,7 +21,7 @@ const scalars = {
 const timestamp = {
   ts: ["Date", "timestampDate($)", "timestampFromDate(convert.validDate(NAME, $))"],
   go: ["time.Time", "timeOf($)", "timestampOf($)"],
-  py: ["datetime", "$.ToDatetime(UTC)", "convert.moment(NAME, $)"],
+  py: ["datetime", "$.ToDatetime(UTC)", "convert.timestamp(NAME, $)"],
 };
 
 /** The codecs that a field selects with `sdk_field.conversion`. */

@@ -88,7 +88,7 @@ export function buildModel(schema) {
   /** Returns the words of a field with a named type or with event types. The server checks other lists of words. */
   function allowedWords(field) {
     if (eventTypeFields.test(`${field.parent.typeName}.${field.name}`))
-      return [...wordsOfType("EventType"), "gap", "*"];
+      return [...wordsOfType("EventType"), "gap", ...(field.name === "types" ? [] : ["*"])]; // Only webhooks know "*".
     if (field.scalar !== ScalarType.STRING) return undefined;
     const { type, extraWords } = option(field, "sdk_field");
     return type ? [...wordsOfType(type), ...extraWords] : undefined;

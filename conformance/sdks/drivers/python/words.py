@@ -74,8 +74,8 @@ def definition(words: dict[str, Any]) -> Any:
     return corvo.define_job(words["queue"], collect=collect, **options(words.get("defined")))
 
 
-def step(words: dict[str, Any]) -> corvo.Step:
-    return corvo.Step(definition(words), **{name: words[name] for name in ("payload",) if name in words})
+def step(words: dict[str, Any]) -> corvo.ChainStep:
+    return corvo.ChainStep(definition(words), **{name: words[name] for name in ("payload",) if name in words})
 
 
 def callback(words: dict[str, Any] | None) -> corvo.Callback | None:

@@ -409,7 +409,8 @@ type ChainStep struct {
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The payload of the step's job, as a JSON object. Corvo adds `previous_job_id` and `previous_result` to it, or
 	// `failed_job_id`, `failed_step` and `error` for an `on_failure` job. Your own fields take precedence over the added
-	// fields. A value that is not an object is ignored.
+	// fields. A value that is not an object is ignored, which REST reports in the header `Corvo-Warning`. The SDKs
+	// reject such a value.
 	PayloadJson string `protobuf:"bytes,2,opt,name=payload_json,json=payloadJson,proto3" json:"payload_json,omitempty"`
 	// Options for the step's job, such as its priority and retry policy. You cannot set them on the first step, which
 	// takes its options from the enqueue request.
@@ -5586,10 +5587,11 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"on_failure\x18\x02 \x01(\v2\x13.corvo.v1.ChainStepR\tonFailure\x12,\n" +
 	"\aon_exit\x18\x03 \x01(\v2\x13.corvo.v1.ChainStepR\x06onExit\x12\x18\n" +
 	"\x03raw\x18\n" +
-	" \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x03raw:\x06\x9a\xb5\x18\x02\b\x01\"\x96\x01\n" +
+	" \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x03raw:\x06\x9a\xb5\x18\x02\b\x01\"\x99\x01\n" +
 	"\tChainStep\x12!\n" +
-	"\x05queue\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x05queue\x12.\n" +
-	"\fpayload_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\vpayloadJson\x12.\n" +
+	"\x05queue\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x05queue\x121\n" +
+	"\fpayload_json\x18\x02 \x01(\tB\x0e\x8a\xb5\x18\n" +
+	"\b\x018\x01\xc8\x01\x01\xe8\x02\x01R\vpayloadJson\x12.\n" +
 	"\aoptions\x18d \x01(\v2\x14.corvo.v1.JobOptionsR\aoptions:\x06\x9a\xb5\x18\x02\b\x01\"\xe5\x06\n" +
 	"\n" +
 	"JobOptions\x12+\n" +

@@ -57,6 +57,7 @@ export interface RestFieldRules {
   freeText: boolean;
   restAlias: string;
   knownWords: string;
+  expectsObject: boolean;
 }
 
 /** One HTTP method and path under which an RPC method is served. */
@@ -124,6 +125,7 @@ const noFieldRules: RestFieldRules = {
   freeText: false,
   restAlias: "",
   knownWords: "",
+  expectsObject: false,
 };
 
 /** Returns the REST routes of a method: one per HTTP rule. Throws if a rule is not supported. */

@@ -297,6 +297,15 @@ export class JsonToProto extends JsonValues {
     });
   }
 
+  /** Records the value at `pos` as ignored, unless it is an object or null. */
+  private expectObject(): void {
+    if (this.buf[this.pos] === 0x7b || this.buf[this.pos] === 0x6e) return;
+    this.ignore("value", () => {
+      const field = this.path();
+      return { field, text: `the value of ${quotedAscii(field)} is ignored (use a JSON object)` };
+    });
+  }
+
   protected colon(): void {
     this.space();
     if (this.buf[this.pos] !== 0x3a) this.syntax();
@@ -431,6 +440,7 @@ export class JsonToProto extends JsonValues {
         if (field.knownWords !== undefined) return this.knownWord(field.knownWords, tag, zero);
         return field.freeText ? this.freeText(tag, zero) : this.string(tag, zero);
       case Kind.json:
+        if (field.expectsObject && !field.asText) this.expectObject();
         return this.json(field, tag);
       case Kind.message: {
         if (this.buf[this.pos] !== 0x7b) this.mistyped("must be an object");

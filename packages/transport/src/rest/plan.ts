@@ -80,6 +80,8 @@ export interface FieldPlan {
   readonly hidden: boolean;
   readonly keepNull: boolean;
   readonly objectOnly: boolean;
+  /** Whether JSON other than an object or null is reported as ignored. */
+  readonly expectsObject: boolean;
   /** Whether this is a JSON field under its RPC name, such as `payload_json`, whose value is a string as in RPC. */
   readonly asText: boolean;
   /**
@@ -232,6 +234,7 @@ function fieldPlan(desc: DescField, index: number, { name, rules }: RestField): 
     hidden: rules.hidden,
     keepNull: rules.keepNull,
     objectOnly: rules.jsonObject,
+    expectsObject: rules.expectsObject,
     asText: false,
     listKey: rules.listKey === "" ? undefined : foldName(rules.listKey),
     knownOnly: rules.knownOnly,
@@ -280,6 +283,7 @@ function entryPart(
       hidden: false,
       keepNull: false,
       objectOnly: false,
+      expectsObject: false,
       asText: false,
       listKey: undefined,
       knownOnly: false,

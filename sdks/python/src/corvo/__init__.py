@@ -50,9 +50,9 @@ from .job import (
 from .job_options import (
     Agent as Agent,
     Chain as Chain,
+    ChainStep as ChainStep,
     Ending as Ending,
     EnqueueOptions as EnqueueOptions,
-    Step as Step,
 )
 from .jsonable import jsonable as jsonable
 from .outcome import (
@@ -68,6 +68,7 @@ from .outcome import (
     Snooze as Snooze,
     Usage as Usage,
 )
+from .payload import Bytes as Bytes
 from .servers import Tls as Tls
 from .step_calls import (
     JobSteps as JobSteps,

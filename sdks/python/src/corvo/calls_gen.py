@@ -813,8 +813,8 @@ class SearchBase(Calls):
         """
         request = stats_pb2.GetStatsRequest(
             queue=queue,
-            **convert.keyword("from", None if since is None else convert.moment("since", since)),
-            to=None if until is None else convert.moment("until", until),
+            **convert.keyword("from", None if since is None else convert.timestamp("since", since)),
+            to=None if until is None else convert.timestamp("until", until),
         )
         response = await self._connection.call(request, stats_pb2.GetStatsResponse)
         result: Stats = decode_stats(response)
@@ -2076,7 +2076,7 @@ class ClientBase(Calls):
             limit=None if limit is None else convert.whole("limit", limit, 1, 1000),
             queues=None if queues is None else [item for item in convert.items("queues", queues)],
             job_ids=None if job_ids is None else [item for item in convert.items("job_ids", job_ids)],
-            types=None if types is None else [convert.one_of("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "gap", "*"]) for item in convert.items("types", types)],
+            types=None if types is None else [convert.one_of("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "gap"]) for item in convert.items("types", types)],
         )
         response = await self._connection.call(request, event_pb2.ListEventsResponse)
         result: EventPage = decode_event_page(response)

@@ -11,6 +11,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any, TypeVar
 
+from google.protobuf.timestamp_pb2 import Timestamp
+
 from .payload import (  # The generated code uses these functions.
     object_json as object_json,  # noqa: PLC0414
     optional_json as optional_json,  # noqa: PLC0414
@@ -56,7 +58,10 @@ def one_of(name: str, value: str, words: Iterable[str]) -> str:
 
 def short(name: str, value: str, most: int = 255, least: int = 0) -> str:
     """Checks the length of a string in bytes."""
-    size = len(value.encode())
+    try:
+        size = len(value.encode())
+    except (AttributeError, UnicodeError):
+        raise ValueError(f"{name} must be a string of valid Unicode, not {value!r:.40}") from None
     if least <= size <= most:
         return value
     raise ValueError(f"{name} must have {least} to {most} bytes, not {size}")
@@ -74,6 +79,13 @@ def moment(name: str, value: datetime) -> datetime:
     if value.tzinfo is None:
         raise ValueError(f"{name} needs a time zone; use datetime.now(timezone.utc), or call astimezone() on it")
     return value.astimezone(UTC)
+
+
+def timestamp(name: str, value: datetime) -> Timestamp:
+    """Converts a time to a message, because older versions of protobuf do not accept a `datetime` in its place."""
+    message = Timestamp()
+    message.FromDatetime(moment(name, value))
+    return message
 
 
 def duration_in(name: str, value: Duration, per_second: float) -> int:

@@ -314,7 +314,9 @@ class Deliveries:
         """Takes the server's response to an acknowledgement."""
         delivery = self._acknowledging.pop((ack.job_id, ack.fence))
         if outcome in _INVALID:
-            self._report(delivery, Failed(f"the result was rejected: {error or 'it would exceed a budget'}"))
+            # After an invalid result, another attempt would repeat the handler's work, and fail in the same way.
+            kind = Discard if error and (error.code == "invalid_argument" or error.reason == "TOO_LARGE") else Failed
+            self._report(delivery, kind(f"the result was rejected: {error or 'it would exceed a budget'}"))
             return
         if outcome in _ACKED:
             self._options.tell(WorkerEvent("acked", job=delivery.job))

@@ -27,12 +27,17 @@ def add(job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[Enqueu
     return NewJob(enqueue_request(job, payload, options))
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, init=False)
 class Callback:
-    """The job to enqueue when all jobs of a batch have finished. It gets its definition's options, like a `Step`."""
+    """The job to enqueue when all jobs of a batch have finished. It gets its definition's options."""
 
     job: JobDefinition[Any, Any] | str
-    payload: Any = MISSING
+    payload: Any
+
+    # If the class were generic, type checkers would infer `Any` from the call that takes it.
+    def __init__(self, job: JobDefinition[In, Any] | str, payload: In = MISSING) -> None:
+        object.__setattr__(self, "job", job)
+        object.__setattr__(self, "payload", payload)
 
 
 @dataclass(frozen=True, slots=True)

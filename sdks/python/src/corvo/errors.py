@@ -199,7 +199,9 @@ class Interrupted(asyncio.CancelledError):
 
 
 CANCELLATIONS = {
-    "LEASE_LOST": "this worker no longer holds the job's lease: the job was cancelled, or the lease expired",
+    "LEASE_LOST": (
+        "this worker no longer holds the job's lease: the job was cancelled, a budget stopped it, or the lease expired"
+    ),
     "SHUTDOWN": "the worker is shutting down",
     "TIMEOUT": "the handler took longer than its handler_timeout",
 }

@@ -18,14 +18,14 @@ from .errors import CorvoError, error_of, is_temporary
 from .job_calls import JobCalls
 from .servers import Servers
 from .threads import iterate, post, run
-from .types_gen import Event, JobInfo
+from .types_gen import Event, EventType, JobInfo
 from .wire import Cancellable
 
 FINAL = frozenset({"completed", "dead", "cancelled"})
 """The states of a job that has finished."""
 
-_OF_JOBS = ("completed", "dead", "cancelled", "deleted")
-_OF_QUEUES = ("queue_cleared", "queue_deleted")
+_OF_JOBS: tuple[EventType, ...] = ("completed", "dead", "cancelled", "deleted")
+_OF_QUEUES: tuple[EventType, ...] = ("queue_cleared", "queue_deleted")
 _LOOK_AGAIN_S = 5.0
 """A job is also read this often without an event, because a restore can replace it silently."""
 _POLL_S = 0.1

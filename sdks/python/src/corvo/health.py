@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import socket
 import threading
 from collections import Counter
 from collections.abc import Callable
@@ -50,7 +51,10 @@ class Health:
             def log_message(self, *_: object) -> None:
                 """Probes are not worth a line."""
 
-        self._server = ThreadingHTTPServer((host, int(port)), Handler)
+        class Server(ThreadingHTTPServer):
+            address_family = socket.AF_INET6 if ":" in host else socket.AF_INET
+
+        self._server = Server((host.strip("[]"), int(port)), Handler)
         self._server.daemon_threads = True
         self.port = self._server.server_address[1]
         threading.Thread(target=self._server.serve_forever, name="corvo-health", daemon=True).start()

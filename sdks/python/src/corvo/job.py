@@ -25,7 +25,6 @@ if TYPE_CHECKING:
 
 In = TypeVar("In")
 Out = TypeVar("Out")
-State = TypeVar("State")
 OnError = Callable[[Exception], Outcome | None]
 """Turns a handler's exception into an outcome, or returns None to fail the attempt as usual."""
 
@@ -102,12 +101,12 @@ class JobDefinition(Generic[In, Out]):
             fixed.collect = replace(self.collect, key="any")
         enqueue_request(self.queue, MISSING, {**self.options, "flow": flow_of(fixed, None, None)})
 
-    def __call__(self, *arguments: Any) -> Any:
+    def __call__(self, payload: In | list[In] = MISSING, job: Any = MISSING, /) -> Any:
         if self.handler is None:
             raise TypeError(
                 f"job {self.queue!r} has no handler to call; define it with @corvo.job instead of define_job"
             )
-        return self.handler(*arguments)
+        return self.handler(*(one for one in (payload, job) if one is not MISSING))
 
     def __repr__(self) -> str:
         return f"<corvo job {self.queue!r}>"
@@ -118,14 +117,15 @@ class Handles(Protocol):
     job.
     """
 
+    # With `Job[In, ...]`, a handler that takes a plain `Job` would turn the payload's type into `Any`.
     @overload
     def __call__(self, f: Callable[[In], Awaitable[Out | Outcome]], /) -> JobDefinition[In, Out]: ...
     @overload
-    def __call__(self, f: Callable[[In, Job[In, State]], Awaitable[Out | Outcome]], /) -> JobDefinition[In, Out]: ...
+    def __call__(self, f: Callable[[In, Job[Any, Any]], Awaitable[Out | Outcome]], /) -> JobDefinition[In, Out]: ...
     @overload
     def __call__(self, f: Callable[[In], Out | Outcome], /) -> JobDefinition[In, Out]: ...
     @overload
-    def __call__(self, f: Callable[[In, SyncJob[In, State]], Out | Outcome], /) -> JobDefinition[In, Out]: ...
+    def __call__(self, f: Callable[[In, SyncJob[Any, Any]], Out | Outcome], /) -> JobDefinition[In, Out]: ...
     @overload
     def __call__(self, f: Callable[[], Awaitable[Out | Outcome]], /) -> JobDefinition[None, Out]: ...
     @overload
@@ -139,14 +139,12 @@ class HandlesItems(Protocol):
     def __call__(self, f: Callable[[list[In]], Awaitable[Out | Outcome]], /) -> JobDefinition[In, Out]: ...
     @overload
     def __call__(
-        self, f: Callable[[list[In], Job[list[In], State]], Awaitable[Out | Outcome]], /
+        self, f: Callable[[list[In], Job[Any, Any]], Awaitable[Out | Outcome]], /
     ) -> JobDefinition[In, Out]: ...
     @overload
     def __call__(self, f: Callable[[list[In]], Out | Outcome], /) -> JobDefinition[In, Out]: ...
     @overload
-    def __call__(
-        self, f: Callable[[list[In], SyncJob[list[In], State]], Out | Outcome], /
-    ) -> JobDefinition[In, Out]: ...
+    def __call__(self, f: Callable[[list[In], SyncJob[Any, Any]], Out | Outcome], /) -> JobDefinition[In, Out]: ...
 
 
 @overload
@@ -204,7 +202,7 @@ def job(
         **options: The default options for every job of this kind. See `JobOptions`.
 
     Raises:
-        TypeError: A type in the handler's signature cannot be serialized as JSON.
+        TypeError: A type in the handler's signature has no JSON form, or its second parameter is not the job.
         ValueError: An option is out of range.
     """
 
@@ -217,8 +215,10 @@ def job(
         else:
             if collect and not queue.collect:
                 raise TypeError(f"job {queue.queue!r} has collect, so its producers need it too; pass it to define_job")
-            made = JobDefinition(queue.queue, None, None, {**queue.options, **options}, collect or queue.collect)
-            made.payload, made.result = queue.payload, queue.result
+            made = JobDefinition(queue.queue, Any, Any, {**queue.options, **options}, collect or queue.collect)
+            made.payload, made.result = _codec_for_handler(queue.payload, payload), queue.result
+            if queue.result.declared is Any:
+                made.result = Codec(result, "result")
         made.handler, made.takes = handler, takes
         made.is_async = inspect.iscoroutinefunction(handler)
         made.on_error, made.process = on_error, process
@@ -264,10 +264,20 @@ def define_job(
     return JobDefinition(queue, list[payload] if collect else payload, result, options, collect)
 
 
+def _codec_for_handler(shared: Codec[Any], hint: Any) -> Codec[Any]:
+    """Returns a definition's codec if it gives the handler the type that it expects, and otherwise one that does."""
+    declared = shared.declared
+    if typing.get_origin(declared) is typing.Annotated:
+        declared = typing.get_args(declared)[0]
+    fitting = (Any, declared, *getattr(typing.get_origin(declared) or declared, "__mro__", ()))
+    return shared if hint in fitting else Codec(hint, shared.what)
+
+
 def signature_of(handler: Callable[..., Any], local: dict[str, Any]) -> tuple[Any, Any, int]:
     """Returns a handler's payload type, result type and number of arguments. `local` resolves its annotations."""
     kinds = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
-    names = [name for name, p in inspect.signature(handler).parameters.items() if p.kind in kinds]
+    parameters = inspect.signature(handler).parameters
+    names = [name for name, p in parameters.items() if p.kind in kinds]
     if len(names) > 2:
         raise TypeError(
             f"{handler.__name__} takes {len(names)} arguments, but a handler gets only the payload and the job"
@@ -277,8 +287,25 @@ def signature_of(handler: Callable[..., Any], local: dict[str, Any]) -> tuple[An
     except NameError as error:
         remedy = "the types in a handler's signature must be available at run time"
         raise TypeError(f"{handler.__name__}: {error}; {remedy}") from None
+    if len(names) == 2 and not _takes_job(parameters[names[1]], hints.get(names[1], Any)):
+        problem = f"the second parameter of a handler receives the job, but {names[1]} expects another value"
+        remedy = "Move that value into the payload, or annotate the parameter with corvo.Job or corvo.SyncJob."
+        raise TypeError(f"{handler.__name__}: {problem}. {remedy}")
     payload = hints.get(names[0], Any) if names else Any
     return payload, without_outcomes(hints.get("return", Any)), len(names)
+
+
+def _takes_job(parameter: inspect.Parameter, hint: Any) -> bool:
+    from .delivery import Job, SyncJob  # noqa: PLC0415 - that module imports this one
+
+    if hint in (Any, object):
+        return parameter.default is parameter.empty
+    origin = typing.get_origin(hint) or hint
+    if _is_union(hint) or origin is typing.Annotated:
+        return any(_takes_job(parameter, one) for one in typing.get_args(hint))
+    if hasattr(origin, "__value__"):  # It is an alias from a `type` statement.
+        return _takes_job(parameter, origin.__value__)
+    return origin in Job.__mro__ or origin in SyncJob.__mro__ or Protocol in getattr(origin, "__bases__", ())
 
 
 def without_outcomes(declared: Any) -> Any:

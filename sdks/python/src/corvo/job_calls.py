@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
 from functools import partial
-from typing import IO, Any
+from typing import IO, Any, get_args
 
 from corvo.v1 import admin_pb2 as admin, job_pb2 as jobs, worker_pb2 as pb
 
 from .calls_gen import ClientBase
-from .conversions import not_empty
+from .conversions import items, not_empty, one_of
 from .errors import CorvoError, error_of, is_temporary, report_damaged
 from .payload import MISSING, optional_json
-from .types_gen import Event, JobInfo, Restored, decode_event, decode_job_info, decode_restored
+from .types_gen import Event, EventType, JobInfo, Restored, decode_event, decode_job_info, decode_restored
 
 _JOBS_PER_CALL = 100
 """Each job can take 768 KiB with its payload, result and checkpoint."""
@@ -86,7 +86,7 @@ class JobCalls(ClientBase):
         *,
         queues: Sequence[str] = (),
         job_ids: Sequence[str] = (),
-        types: Sequence[str] = (),
+        types: Sequence[EventType] = (),
         after: int = 0,
         from_now: bool = False,
     ) -> AsyncIterator[Event]:
@@ -97,6 +97,9 @@ class JobCalls(ClientBase):
             after: The last `seq` that you have seen. By default, the stream starts at the oldest stored event.
             from_now: True skips the events that have already happened.
         """
+        queues, job_ids = items("queues", queues), items("job_ids", job_ids)
+        for name in items("types", types):
+            one_of("types", name, (*get_args(EventType), "gap"))
         failures = 0
         while True:
             request = pb.SubscribeRequest(

@@ -17,9 +17,9 @@ from typing_extensions import TypeVar
 
 from corvo.v1 import worker_pb2 as pb
 
-from .conversions import Duration, millis, moment, one_of, queue_name, seconds, short, whole
+from .conversions import Duration, items, millis, one_of, queue_name, seconds, short, timestamp, whole
 from .flow import DAY, Flow, encode_flow, merged, merging_mode
-from .payload import MISSING, Codec, object_json, optional_json
+from .payload import MISSING, Codec, object_json, optional_json, parsed
 from .trace import active_traceparent
 from .types_gen import Backoff, Priority
 
@@ -29,7 +29,8 @@ if TYPE_CHECKING:
 In = TypeVar("In", default=Any)
 
 _LATER_FIELDS = pb.JobOptions.DESCRIPTOR.fields_by_name
-_ADDED_TO_STEPS = ("previous_job_id", "previous_result", "failed_job_id", "failed_step", "error")
+_AFTER_SUCCESS = ("previous_job_id", "previous_result")
+_AFTER_FAILURE = ("failed_job_id", "failed_step", "error")
 _NOT_MERGEABLE = (
     "unique_key",
     "depends_on",
@@ -153,18 +154,24 @@ class Agent:
     iteration_timeout: Duration | None = None
 
 
-@dataclass(frozen=True, slots=True)
-class Step:
+@dataclass(frozen=True, slots=True, init=False)
+class ChainStep:
     """One job of a chain.
 
-    `payload` must be an object; the server adds `previous_job_id` and `previous_result` to it.
+    `payload` must be an object; the server adds `previous_job_id` and `previous_result` to it. To receive them
+    in a dataclass or a model, declare them as fields with an empty default, such as None.
 
     The job gets the options of its definition. Options that tie a job to others or to a point in time, such as
     `unique_key`, `depends_on` and `scheduled_at`, cannot apply to it, and raise `ValueError`.
     """
 
     job: JobDefinition[Any, Any] | str
-    payload: Any = MISSING
+    payload: Any
+
+    # If the class were generic, type checkers would infer `Any` from the call that takes it.
+    def __init__(self, job: JobDefinition[In, Any] | str, payload: In = MISSING) -> None:
+        object.__setattr__(self, "job", job)
+        object.__setattr__(self, "payload", payload)
 
 
 @dataclass(frozen=True, slots=True)
@@ -178,9 +185,9 @@ class Chain:
         on_exit: A job to enqueue after the last step has completed, or after a step has left the chain early.
     """
 
-    then: Sequence[Step]
-    on_failure: Step | None = None
-    on_exit: Step | None = None
+    then: Sequence[ChainStep]
+    on_failure: ChainStep | None = None
+    on_exit: ChainStep | None = None
 
 
 def queue_of(job: JobDefinition[Any, Any] | str) -> str:
@@ -277,8 +284,15 @@ def _check_merging(request: pb.EnqueueRequest, options: Mapping[str, Any]) -> No
 
 
 def _duration(name: str, value: Duration) -> str:
-    """Formats a duration as text, because the server treats 0 in the numeric fields as unset. `inf` is no limit."""
-    return "0s" if value == math.inf else f"{millis(name, value)}ms"
+    """Formats a duration as text, because the server treats 0 in the numeric fields as unset."""
+    return f"{millis(name, value)}ms"
+
+
+def _backoff_max(name: str, value: Duration) -> str:
+    """The server reads 0 as no limit, which is the opposite of what a caller would mean by it."""
+    if not value:
+        raise ValueError(f'{name} must be more than 0; use backoff="none" to retry at once, or math.inf for no limit')
+    return "0s" if value == math.inf else _duration(name, value)
 
 
 def _chain(chain: Chain) -> pb.Chain:
@@ -286,17 +300,27 @@ def _chain(chain: Chain) -> pb.Chain:
     if not chain.then:
         raise ValueError("a chain must have at least one step in `then`")
 
-    def step(one: Step) -> pb.ChainStep:
-        # A payload that needs fields from the server is incomplete, so only the worker can check its type.
-        is_partial = not isinstance(one.job, str) and one.job.payload.has_field(_ADDED_TO_STEPS)
-        text = payload_text(queue_of(one.job) if is_partial and isinstance(one.payload, dict) else one.job, one.payload)
-        return pb.ChainStep(queue=queue_of(one.job), payload_json=text, options=later_options(one.job, one.payload))
-
     return pb.Chain(
-        steps=[pb.ChainStep(), *map(step, chain.then)],
-        on_failure=step(chain.on_failure) if chain.on_failure else None,
-        on_exit=step(chain.on_exit) if chain.on_exit else None,
+        steps=[pb.ChainStep(), *(_chain_step(f"then[{i}]", one, _AFTER_SUCCESS) for i, one in enumerate(chain.then))],
+        on_failure=_chain_step("on_failure", chain.on_failure, _AFTER_FAILURE) if chain.on_failure else None,
+        on_exit=_chain_step("on_exit", chain.on_exit, _AFTER_SUCCESS) if chain.on_exit else None,
     )
+
+
+def _chain_step(name: str, step: ChainStep, added: Sequence[str]) -> pb.ChainStep:
+    """Converts one step. `added` lists the fields that the server adds to its payload, unless it already has them."""
+    job, payload = step.job, step.payload
+    # A payload that needs fields from the server is incomplete, so only the worker can check its type.
+    is_partial = isinstance(payload, dict) and not isinstance(job, str) and job.payload.has_field(added)
+    text = payload_text(queue_of(job) if is_partial else job, payload)
+    options = later_options(job, payload)
+    if text not in ("", "null") and not text.startswith("{"):
+        problem = f"chain.{name}.payload must be a JSON object, because the server adds fields to it"
+        raise ValueError(f"{problem}; put the value into a dataclass or a dictionary")
+    # An instance of a class cannot leave a field out, and its placeholder would hide the server's value.
+    if empty := [field for field in added if not getattr(payload, field, True)]:
+        text = object_json({key: value for key, value in parsed(text).items() if key not in empty}, "payload")
+    return pb.ChainStep(queue=queue_of(job), payload_json=text, options=options)
 
 
 def _agent(agent: Agent) -> pb.AgentConfig:
@@ -322,9 +346,9 @@ OPTION_FIELDS: dict[str, tuple[str, Callable[[str, Any], Any]]] = {
     "max_attempts": ("max_retries", partial(whole, least=0, most=1_000_000)),
     "backoff": ("retry_backoff", partial(one_of, words=get_args(Backoff))),
     "backoff_base": ("retry_base_delay", _duration),
-    "backoff_max": ("retry_max_delay", _duration),
+    "backoff_max": ("retry_max_delay", _backoff_max),
     "delay": ("delay_ms", millis),
-    "scheduled_at": ("scheduled_at", moment),
+    "scheduled_at": ("scheduled_at", timestamp),
     "unique_key": ("unique_key", short),
     "unique_period": ("unique_period", lambda name, value: math.ceil(seconds(name, value))),
     "expire_after": ("expire_after_ms", millis),
@@ -334,7 +358,7 @@ OPTION_FIELDS: dict[str, tuple[str, Callable[[str, Any], Any]]] = {
     "checkpoint": ("checkpoint_json", lambda name, value: optional_json(value, name)),
     "parent_id": ("parent_id", _unchanged),
     "batch_id": ("batch_id", _unchanged),
-    "depends_on": ("depends_on", _unchanged),
+    "depends_on": ("depends_on", items),
     "ignore_missing_dependencies": ("ignore_missing_dependencies", _unchanged),
     "chain": ("chain", lambda _, value: _chain(value)),
     "agent": ("agent", lambda _, value: _agent(value)),

@@ -1,8 +1,7 @@
 """Converts payloads and results to JSON and back, according to the types that a handler declares.
 
-This module validates JSON types, dataclasses, `Literal` and `TypedDict`. Other types, such as dates, enums and models,
-need pydantic; without it, they are rejected when the job is defined. A payload that would not reach its handler
-unchanged is rejected before it is sent.
+pydantic validates declared types (see typed_json.py). This module adds the rule that nothing changes unnoticed: a
+payload that would not reach its handler unchanged is rejected before it is sent.
 """
 
 from __future__ import annotations
@@ -11,23 +10,24 @@ import dataclasses
 import json
 import math
 import re
-import types
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from datetime import date, datetime, timedelta
-from functools import partial
-from typing import Any, Generic, Literal, TypeVar, Union, get_args, get_origin, get_type_hints, is_typeddict
+from functools import cached_property, partial
+from typing import TYPE_CHECKING, Annotated, Any, Generic, TypeVar, cast
 
 from .errors import error_of
 
+if TYPE_CHECKING:
+    from .typed_json import TypedJson
+
 T = TypeVar("T")
-_Check = Callable[[Any, str], Any]
-_Known = dict[Any, _Check]
-"""The checks of the classes that were already met, so that a class can contain itself."""
 _MASK = "**********"
 """What pydantic writes in place of a secret."""
 _SCALARS = frozenset({str, int, bool, type(None)})
 _CONVERTED_KEY = re.compile(r'"(?:[-\d][-+.e\d]*|true|false|null)":')
 """Matches the keys that may have been numbers, booleans or None."""
+_SURROGATE = re.compile(r"[\ud800-\udfff]")
 _TIME_TAGS: dict[str, type[date]] = {"$corvo.datetime": datetime, "$corvo.date": date}
 
 
@@ -44,8 +44,17 @@ class _Missing:
 MISSING: Any = _Missing()
 
 
-class _Unsupported(Exception):
-    """The type is neither a JSON type nor made of JSON types."""
+class _Base64:
+    """Gives a field of a pydantic model the encoding that bytes have in all other types."""
+
+    def __get_pydantic_core_schema__(self, source: Any, handler: Callable[[Any], Any]) -> Any:
+        from .typed_json import base64_schema  # noqa: PLC0415
+
+        return base64_schema(handler(source))
+
+
+Bytes = Annotated[bytes, _Base64()]
+"""Binary data in a pydantic model, which would treat plain `bytes` as UTF-8 text. It is sent as base64."""
 
 
 def json_text(value: object, what: str, encoder: json.JSONEncoder | None = None) -> str:
@@ -58,6 +67,7 @@ def json_text(value: object, what: str, encoder: json.JSONEncoder | None = None)
             text.encode()  # raises for half of a surrogate pair
     except (TypeError, ValueError) as error:
         kind = ValueError if isinstance(error, ValueError) else TypeError
+        _reject_parts(value, what, _value_problem if kind is ValueError else partial(_type_problem, error), kind)
         raise kind(f"{what}: {error}") from None
     if "{" in text and _CONVERTED_KEY.search(text):
         _reject_other_keys(value, what)
@@ -87,22 +97,68 @@ class Codec(Generic[T]):
     def __init__(self, declared: Any, what: str, *, keeps_times: bool = False) -> None:
         """With `keeps_times`, times are tagged, so that Python gets them back without a declared type."""
         self.what = what
-        self._parse = _TIME_DECODER.decode if keeps_times else json.loads
+        self.declared = declared
+        self._keeps_times = keeps_times
         self._takes_all = declared in (Any, object)
-        self._declared = declared
-        self.encode: Callable[[T], str] = partial(json_text, what=what, encoder=_TIME_ENCODER if keeps_times else None)
-        self.decode: Callable[[str], T] = self._decode
-        try:
-            is_time = keeps_times and declared in (datetime, date)
-            self._check: _Check = partial(_exactly, declared) if is_time else _checker(declared, {})
-        except _Unsupported as unsupported:
-            self._use_pydantic(declared, unsupported)
+        # Jobs that only pass IDs around never have to import pydantic.
+        self._is_scalar = isinstance(declared, type) and declared in _SCALARS
+        if not (self._takes_all or self._is_scalar):
+            _ = self._typed  # A type without a JSON form fails where the job is defined.
+
+    @cached_property
+    def _typed(self) -> TypedJson:
+        from .typed_json import TypedJson  # noqa: PLC0415
+
+        return TypedJson(self.declared, self.what)
 
     def checked(self, value: T) -> str:
-        """JSON of a value. Raises `ValueError`, with the field, if `decode` would reject it or return another value."""
-        text = self.encode(value)
+        """Serializes a payload. Raises `ValueError`, with the field, unless `decode` would return the same value."""
+        if self._takes_all or (self._is_scalar and type(value) is self.declared):
+            return json_text(value, self.what)
+        try:
+            text = self._typed.encode(value)
+        except ValueError as error:
+            _reject_parts(value, self.what, _binary_problem if "utf-8" in str(error) else _value_problem)
+            raise ValueError(f"{self.what}: {error}") from None
+        if _MASK in text:
+            _reject_parts(value, self.what, _secret_problem)
+        if "NaN" in text or "Infinity" in text:
+            json_text(json.loads(text), self.what)
         self.verify(value, text)
         return text
+
+    def encode(self, value: T) -> str:
+        """Serializes a result. If it does not fit its type, it is kept as plain JSON, because the work is done."""
+        encoder = _TIME_ENCODER if self._keeps_times else None
+        if self._takes_all or value is None or (encoder and isinstance(value, date)):
+            return json_text(value, self.what, encoder)
+        try:
+            return self.checked(value)
+        except ValueError:
+            _reject_parts(value, self.what, _value_problem)  # A model would write NaN as null.
+            with suppress(TypeError):
+                return json_text(value, self.what, encoder)
+            raise
+
+    def decode(self, text: str) -> T:
+        """Parses JSON. Raises `ValueError`, with the field, if it does not fit the type."""
+        value: T
+        if self._keeps_times and '{"$corvo.date' in text:
+            value = _TIME_DECODER.decode(text)
+            return value if self._takes_all else cast(T, self._typed.convert(value))
+        if self._takes_all or self._is_scalar:
+            value = json.loads(text)
+            if self._takes_all or type(value) is self.declared:
+                return value
+        try:
+            value = self._typed.decode(text)
+        except ValueError:
+            if text == "{}":  # The server stores a missing value as {}.
+                with suppress(ValueError):
+                    if self._typed.decode("null") is None:
+                        return cast(T, None)
+            raise
+        return value
 
     def verify(self, value: T, text: str) -> None:
         """Raises `ValueError` unless `text`, the JSON of a value, is decoded as that value."""
@@ -112,32 +168,16 @@ class Codec(Generic[T]):
     @property
     def type_name(self) -> str:
         """The declared type, for error messages."""
-        return self._declared.__name__ if isinstance(self._declared, type) else str(self._declared)
+        return self.declared.__name__ if isinstance(self.declared, type) else str(self.declared)
 
     def has_field(self, names: Iterable[str]) -> bool:
         """Whether the type is a class with one of these fields."""
-        classes = getattr(self._declared, "__mro__", ())
+        classes = getattr(self.declared, "__mro__", ())
         return any(name in getattr(one, "__annotations__", ()) for one in classes for name in names)
 
-    def _decode(self, text: str) -> T:
-        value: T = self._check(self._parse(text), self.what)
-        return value
 
-    def _use_pydantic(self, declared: Any, unsupported: _Unsupported) -> None:
-        try:
-            from pydantic import TypeAdapter  # noqa: PLC0415
-        except ImportError:
-            hint = "use JSON types and dataclasses of them, or install corvo-sdk[pydantic]"
-            raise TypeError(f"{self.what}: {unsupported} cannot be serialized as JSON; {hint}") from None
-        adapter: TypeAdapter[T] = TypeAdapter(declared)
-
-        def encode(value: T) -> str:
-            text = adapter.dump_json(value, by_alias=True).decode()
-            if _MASK in text:
-                _reject_secrets(value, self.what)
-            return text
-
-        self.encode, self.decode = encode, adapter.validate_json
+class _Unserializable(TypeError):
+    """Its argument is the part of a value that has no JSON form."""
 
 
 def _fields(value: object) -> dict[str, Any]:
@@ -148,9 +188,9 @@ def _fields(value: object) -> dict[str, Any]:
     if callable(dump):
         fields = dict(dump(mode="json", by_alias=True))
         if _MASK in repr(fields):
-            _reject_secrets(value, type(value).__name__)
+            _reject_parts(value, type(value).__name__, _secret_problem)
         return fields
-    raise TypeError(f"a {type(value).__name__} cannot be serialized as JSON")
+    raise _Unserializable(value)
 
 
 _ENCODER = json.JSONEncoder(default=_fields, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
@@ -179,6 +219,8 @@ def _parts(value: Any) -> Mapping[Any, Any] | None:
         return value
     if isinstance(value, (list, tuple)):
         return dict(enumerate(value))
+    if isinstance(value, type):
+        return None
     if dataclasses.is_dataclass(value):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     return dict(value) if hasattr(value, "model_dump") else None
@@ -188,14 +230,41 @@ def _inside(where: str, key: object) -> str:
     return f"{where}.{key}" if isinstance(key, str) else f"{where}[{key!r}]"
 
 
-def _reject_secrets(value: Any, where: str) -> None:
-    if hasattr(value, "get_secret_value") and value.get_secret_value() != _MASK:
-        remedy = (
-            "Payloads are stored as plain text, so send the secret's ID, or add a field serializer that reveals it."
-        )
-        raise ValueError(f"{where} is a secret, so the handler would receive it as {_MASK}. {remedy}")
+def _reject_parts(
+    value: Any, where: str, problem_of: Callable[[Any], str], kind: type[Exception] = ValueError, *outer: int
+) -> None:
+    """Raises an error with the path of the first part that has a problem. `outer` has the IDs of its containers."""
+    if problem := ("contains itself" if id(value) in outer else problem_of(value)):
+        raise kind(f"{where} {problem}") from None
     for key, part in (_parts(list(value) if isinstance(value, (set, frozenset)) else value) or {}).items():
-        _reject_secrets(part, _inside(where, key))
+        _reject_parts(part, _inside(where, key), problem_of, kind, *outer, id(value))
+
+
+def _secret_problem(value: Any) -> str:
+    if not hasattr(value, "get_secret_value") or value.get_secret_value() == _MASK:
+        return ""
+    remedy = "Payloads are stored as plain text, so send the secret's ID, or add a field serializer that reveals it."
+    return f"is a secret, so the handler would receive it as {_MASK}. {remedy}"
+
+
+def _value_problem(value: object) -> str:
+    if isinstance(value, float) and not math.isfinite(value):
+        return f"is {value}, which JSON cannot represent. Use None or a string."
+    if isinstance(value, str) and _SURROGATE.search(value):
+        return "is not valid Unicode. Use bytes for binary data."
+    return ""
+
+
+def _type_problem(error: Exception, value: object) -> str:
+    if not isinstance(error, _Unserializable) or value is not error.args[0]:
+        return ""
+    return f"has the type {type(value).__name__}, which JSON lacks. Convert it, or declare its type in the job."
+
+
+def _binary_problem(value: object) -> str:
+    if isinstance(value, bytes) and value.decode(errors="replace").encode() != value:
+        return "is binary data. Declare it as bytes, or as corvo.Bytes in a pydantic model."
+    return _value_problem(value)
 
 
 def _reject_other_keys(value: Any, where: str) -> None:
@@ -215,16 +284,33 @@ def _reject_changes(sent: Any, received: Any, where: str) -> None:
     if _is_same(sent, received):
         return
     if isinstance(sent, Mapping) and not isinstance(received, Mapping):
-        return  # the caller gave the JSON form of a class, which is meant to be converted
+        _reject_unknown_fields(sent, received, where)
+        return
     parts, arrived = _parts(sent), _parts(received)
     if parts is not None and arrived is not None:
         for key, part in parts.items():
             if key not in arrived:
-                raise ValueError(f"{_inside(where, key)} would be lost, because the declared type does not include it")
+                raise _lost(where, key)
             _reject_changes(part, arrived[key], _inside(where, key))
     elif type(sent) is not type(received) or _has_equality(type(sent)):
         remedy = "Declare its exact type, and check its validators and serializers."
         raise ValueError(f"{where} is {sent!r:.40}, but the handler would receive {received!r:.40}. {remedy}")
+
+
+def _reject_unknown_fields(sent: Any, received: Any, where: str) -> None:
+    """Checks the JSON form of a class, whose values are meant to be converted. A model has its own rule for this."""
+    parts, arrived = _parts(sent), _parts(received)
+    if parts is None or arrived is None or hasattr(received, "__pydantic_validator__"):
+        return
+    for key, part in parts.items():
+        if key in arrived:
+            _reject_unknown_fields(part, arrived[key], _inside(where, key))
+        elif dataclasses.is_dataclass(received):
+            raise _lost(where, key)
+
+
+def _lost(where: str, key: object) -> ValueError:
+    return ValueError(f"{_inside(where, key)} would be lost, because the declared type does not include it")
 
 
 def _has_equality(kind: Any) -> bool:
@@ -240,137 +326,3 @@ def _is_same(sent: Any, received: Any) -> bool:
         return bool(sent == received)
     except (TypeError, ValueError):  # arrays compare element by element
         return type(sent) is type(received)
-
-
-def _checker(declared: Any, known: _Known) -> _Check:
-    """A function that checks a parsed value, and makes dataclasses of objects."""
-    if declared in (Any, object):
-        return lambda value, _: value
-    if declared is None or declared is type(None):
-        return _null
-    if declared in (str, bool, int):
-        return partial(_exactly, declared)
-    if declared is float:
-        return _number
-    if declared in (list, dict):
-        return partial(_exactly, declared)
-    origin, arguments = get_origin(declared), get_args(declared)
-    if origin is list:
-        return partial(_list, _checker(arguments[0], known))
-    if origin in (dict, Mapping) and arguments[0] is str:
-        return partial(_dict, _checker(arguments[1], known))
-    if origin is Literal:
-        return partial(_literal, arguments)
-    if origin in (Union, types.UnionType):
-        return _union(arguments, known)
-    if not isinstance(declared, type):
-        raise _Unsupported(str(declared))
-    if declared not in known:
-        known[declared] = lambda value, where: known[declared](value, where)  # for its own fields, until it is complete
-        known[declared] = _object(declared, known)
-    return known[declared]
-
-
-def _object(declared: Any, known: _Known) -> _Check:
-    """A dataclass or a `TypedDict`."""
-    is_data = dataclasses.is_dataclass(declared)
-    if hasattr(declared, "__pydantic_validator__") or not (is_data or is_typeddict(declared)):
-        raise _Unsupported(declared.__name__)
-    try:
-        hints = get_type_hints(declared, localns={one.__name__: one for one in known}, include_extras=True)
-    except NameError as error:
-        remedy = "its field types must be available at run time in the module that defines it"
-        raise TypeError(f"{declared.__name__}: {error}; {remedy}") from None
-    if is_typeddict(declared):
-        # `__required_keys__` is wrong where annotations are texts (`from __future__ import annotations`).
-        said = {name: getattr(get_origin(hint), "_name", "") for name, hint in hints.items()}
-        required = frozenset(
-            name
-            for name, word in said.items()
-            if word == "Required" or (name in declared.__required_keys__ and word != "NotRequired")
-        )
-        return partial(_members, dict, {name: _checker(_bare(hint), known) for name, hint in hints.items()}, required)
-    fields = [field for field in dataclasses.fields(declared) if field.init]
-    missing = dataclasses.MISSING
-    needed = frozenset(f.name for f in fields if f.default is missing and f.default_factory is missing)
-    return partial(_members, declared, {field.name: _checker(hints[field.name], known) for field in fields}, needed)
-
-
-def _bare(hint: Any) -> Any:
-    """Without `Required` and `NotRequired`."""
-    return get_args(hint)[0] if getattr(get_origin(hint), "_name", "") in ("Required", "NotRequired") else hint
-
-
-def _union(members: tuple[Any, ...], known: _Known) -> _Check:
-    """Several types of which at most one is an object, so that it is clear which one is meant."""
-    checks = [_checker(member, known) for member in members]
-    if sum(isinstance(member, type) and member not in _PLAIN for member in members) > 1:
-        raise _Unsupported(" | ".join(getattr(member, "__name__", str(member)) for member in members))
-
-    def check(value: Any, where: str) -> Any:
-        errors = []
-        for one in checks:
-            try:
-                return one(value, where)
-            except ValueError as error:
-                errors.append(str(error))
-        raise ValueError("; ".join(errors))
-
-    return check
-
-
-_PLAIN = (str, int, float, bool, type(None), list, dict)
-_NAMES = {str: "a string", int: "a whole number", bool: "true or false", list: "a list", dict: "an object"}
-
-
-def _wrong(where: str, wanted: str, value: Any) -> ValueError:
-    shown = json.dumps(value, ensure_ascii=False, default=str)
-    return ValueError(f"{where}: {shown if len(shown) <= 40 else shown[:40] + '...'} is not {wanted}")
-
-
-def _null(value: Any, where: str) -> Any:
-    if value is None or value == {}:  # the server stores a missing result as {}
-        return None
-    raise _wrong(where, "null", value)
-
-
-def _exactly(kind: type, value: Any, where: str) -> Any:
-    if type(value) is kind:
-        return value
-    raise _wrong(where, _NAMES.get(kind) or f"a {kind.__name__}", value)
-
-
-def _number(value: Any, where: str) -> Any:
-    if type(value) is int and abs(value) > 2**53:
-        return value  # a float would lose digits
-    if type(value) in (int, float):
-        return float(value)
-    raise _wrong(where, "a number", value)
-
-
-def _literal(allowed: tuple[Any, ...], value: Any, where: str) -> Any:
-    if any(value == one and type(value) is type(one) for one in allowed):
-        return value
-    raise _wrong(where, f"one of {', '.join(map(repr, allowed))}", value)
-
-
-def _list(item: _Check, value: Any, where: str) -> Any:
-    if not isinstance(value, list):
-        raise _wrong(where, _NAMES[list], value)
-    return [item(one, f"{where}[{i}]") for i, one in enumerate(value)]
-
-
-def _dict(item: _Check, value: Any, where: str) -> Any:
-    if not isinstance(value, dict):
-        raise _wrong(where, _NAMES[dict], value)
-    return {name: item(one, f"{where}.{name}") for name, one in value.items()}
-
-
-def _members(make: Any, checks: dict[str, _Check], required: frozenset[str], value: Any, where: str) -> Any:
-    """Builds an object, and ignores unknown fields because a producer may be newer than its workers."""
-    if not isinstance(value, dict):
-        raise _wrong(where, _NAMES[dict], value)
-    for name in required:
-        if name not in value:
-            raise ValueError(f"{where}.{name} is missing")
-    return make(**{name: check(value[name], f"{where}.{name}") for name, check in checks.items() if name in value})

@@ -74,6 +74,8 @@ class Schedules(SchedulesBase):
 def schedule_request(cron: Cron, job: JobDefinition[Any, Any] | str, options: JobOptions) -> pb.PutScheduleRequest:
     """Builds one schedule as the server takes it. Without a name, it is named after the job's queue."""
     request = enqueue_request(job, cron.payload, options)
+    if "delay" not in options:  # The schedule's time replaces the delay of the job's definition.
+        request.ClearField("delay_ms")
     return pb.PutScheduleRequest(
         name=cron.name or request.queue,
         cron=cron.expression,

@@ -9,7 +9,13 @@ import type { Call } from "@corvo/transport";
 import { principalOf } from "../../auth/principal.js";
 import { revealsOthers } from "../../features/events/budget-data.js";
 import { gapType } from "../../features/events/encode.js";
-import { EventFilter, type EventView, eventViewOf, splitQuery } from "../../features/events/filter.js";
+import {
+  EventFilter,
+  type EventView,
+  eventViewOf,
+  splitQuery,
+  unknownTypeWarning,
+} from "../../features/events/filter.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
 import type { ServiceDeps } from "./deps.js";
@@ -34,6 +40,8 @@ function listEvents(
   const principal = principalOf(call);
   const view = eventViewOf(principal);
   const query = splitQuery(request, view);
+  const warning = unknownTypeWarning(query);
+  if (warning) call.addHeader("corvo-warning", warning);
   const filter = new EventFilter(query, view);
   const reader = JSON.stringify([principal?.namespace, principal?.identity.keyHash, query]);
   const log = replica.engine.events;

@@ -1,6 +1,6 @@
 import { eventTypes } from "@corvo/engine";
 import { parseJobId } from "@corvo/protocol";
-import { rejected } from "@corvo/transport";
+import { quotedAscii, rejected } from "@corvo/transport";
 import { fullName, mayKnowQueue, ownName } from "../../auth/names.js";
 import type { Principal } from "../../auth/principal.js";
 
@@ -30,6 +30,14 @@ export function splitQuery({ queues, jobIds, types }: EventQuery, view: EventVie
   const names = (parts: readonly string[]): string[] => parts.map((text) => text.trim()).filter((text) => text !== "");
   const parts = checkQuery({ queues: split(queues), jobIds: split(jobIds), types: split(types) }, view);
   return { queues: names(parts.queues), jobIds: names(parts.jobIds), types: names(parts.types) };
+}
+
+const knownTypes = new Set<string>([...eventTypes, "gap"]);
+
+/** Returns the header `Corvo-Warning` for a filter with an unknown type, which Corvo v0.3 accepted. */
+export function unknownTypeWarning({ types }: EventQuery): string | undefined {
+  const unknown = types.find((type) => !knownTypes.has(type.trim().toLowerCase()));
+  return unknown === undefined ? undefined : `unknown value ${quotedAscii(unknown)} in "types" matches no event`;
 }
 
 /**

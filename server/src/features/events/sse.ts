@@ -2,7 +2,7 @@ import type { ServerResponse } from "node:http";
 import { logIndexHeader, type NodeRequest, type NodeResponse, serverTiming } from "@corvo/transport";
 import { withoutChunks } from "./block.js";
 import type { EventHub, EventSink, Subscription } from "./event-hub.js";
-import { EventFilter, type EventView, splitQuery } from "./filter.js";
+import { EventFilter, type EventView, splitQuery, unknownTypeWarning } from "./filter.js";
 
 const keepaliveText = ":keepalive\n\n";
 const keepaliveChunk = Buffer.from(`${keepaliveText.length.toString(16)}\r\n${keepaliveText}\r\n`);
@@ -24,7 +24,9 @@ export function serveEvents(
   const mark = url.indexOf("?");
   const query = new URLSearchParams(mark < 0 ? "" : url.slice(mark + 1));
   const given = { queues: query.getAll("queues"), jobIds: query.getAll("job_ids"), types: query.getAll("types") };
-  const filter = new EventFilter(splitQuery(given, view), view);
+  const selection = splitQuery(given, view);
+  const filter = new EventFilter(selection, view);
+  const warning = unknownTypeWarning(selection);
   const header = req.headers["last-event-id"];
   // A reconnecting browser sends its last position in this header. The query contains only the initial one.
   const after =
@@ -36,6 +38,7 @@ export function serveEvents(
   outgoing.writeHead(200, [
     ...["Server-Timing", serverTiming(hub.clock.monotonicMs() - startMs), logIndexHeader, String(seen)],
     ...["Content-Type", "text/event-stream", "Cache-Control", "no-cache", "X-Accel-Buffering", "no"],
+    ...(warning ? ["Corvo-Warning", warning] : []),
     ...(http1 ? ["Connection", "keep-alive"] : []),
   ]);
   outgoing.flushHeaders();

@@ -514,6 +514,9 @@ type FieldRules struct {
 	// The texts that have a meaning, separated by spaces. Unlike with `words`, any other text is accepted and means the
 	// default, because clients of Corvo v0.3 rely on that. REST reports it in the header `Corvo-Warning`.
 	KnownWords string `protobuf:"bytes,38,opt,name=known_words,json=knownWords,proto3" json:"known_words,omitempty"`
+	// With `json_text`: only an object or `null` has a meaning. Any other value is accepted and dropped, as in Corvo v0.3.
+	// REST reports it in the header `Corvo-Warning`.
+	ExpectsObject bool `protobuf:"varint,45,opt,name=expects_object,json=expectsObject,proto3" json:"expects_object,omitempty"`
 	// The maximum size in bytes of a JSON text, or of all entries of a list together. The server checks the syntax of a
 	// `json_text` field only if the field has this option or `payload`.
 	MaxBytes uint32 `protobuf:"varint,24,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
@@ -742,6 +745,13 @@ func (x *FieldRules) GetKnownWords() string {
 		return x.KnownWords
 	}
 	return ""
+}
+
+func (x *FieldRules) GetExpectsObject() bool {
+	if x != nil {
+		return x.ExpectsObject
+	}
+	return false
 }
 
 func (x *FieldRules) GetMaxBytes() uint32 {
@@ -1827,7 +1837,7 @@ var File_corvo_options_v1_options_proto protoreflect.FileDescriptor
 
 const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\n" +
-	"\x1ecorvo/options/v1/options.proto\x12\x10corvo.options.v1\x1a google/protobuf/descriptor.proto\"\x9b\b\n" +
+	"\x1ecorvo/options/v1/options.proto\x12\x10corvo.options.v1\x1a google/protobuf/descriptor.proto\"\xc2\b\n" +
 	"\n" +
 	"FieldRules\x12\x1b\n" +
 	"\tjson_text\x18\x01 \x01(\bR\bjsonText\x12\x1b\n" +
@@ -1860,7 +1870,8 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\n" +
 	"rest_alias\x18% \x01(\tR\trestAlias\x12\x1f\n" +
 	"\vknown_words\x18& \x01(\tR\n" +
-	"knownWords\x12\x1b\n" +
+	"knownWords\x12%\n" +
+	"\x0eexpects_object\x18- \x01(\bR\rexpectsObject\x12\x1b\n" +
 	"\tmax_bytes\x18\x18 \x01(\rR\bmaxBytes\x12\x18\n" +
 	"\apayload\x18\x19 \x01(\bR\apayload\x12%\n" +
 	"\x0etruncate_bytes\x18\x1a \x01(\rR\rtruncateBytes\x12\x1f\n" +

@@ -17,7 +17,7 @@ from typing_extensions import TypeVar
 from corvo.v1 import step_pb2 as pb
 
 from ..connection import fill
-from ..conversions import Duration, items, millis, moment, seconds, short, whole
+from ..conversions import Duration, items, millis, seconds, short, timestamp, whole
 from ..errors import Interrupted, JobCancelled, StepFailed
 from ..failures import apply_on_error, described
 from ..job import JobDefinition
@@ -182,7 +182,7 @@ class Steps:
     async def sleep_until(self, name: str, time: datetime) -> None:
         """Waits until a time, which must have a time zone. A time in the past does not wait."""
         with _naming(name):
-            deadline = moment("time", time)
+            deadline = timestamp("time", time)
         await self._wait(name, None, deadline=deadline)
 
     @overload

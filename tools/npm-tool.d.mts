@@ -1,0 +1,1 @@
+export function npmTool(name: string, version: string): string;

@@ -1,0 +1,1 @@
+export function packedReadme(path: string, repositoryUrl?: string): string;
