@@ -4,6 +4,7 @@ import { CorvoError, cancelled, toCorvoError } from "./errors.js";
 import { parseExactly } from "./json.js";
 import { pause } from "./retry.js";
 import type { JobEvent, JobInfo } from "./types.gen.js";
+import { isWorkerd } from "./workerd.js";
 
 const endStates: ReadonlySet<string> = new Set(["completed", "dead", "cancelled"]);
 const types = [...endStates, "deleted", "queue_cleared", "queue_deleted"];
@@ -66,14 +67,23 @@ export class JobWaiters {
     /** Fires when the client is closed. */
     private readonly closed: AbortSignal,
   ) {
-    closed.addEventListener("abort", () => {
-      this.stop();
-      this.wakeAll();
-    });
+    closed.addEventListener("abort", this.close);
   }
 
+  private readonly close = (): void => {
+    this.closed.removeEventListener("abort", this.close);
+    this.stop();
+    this.wakeAll();
+  };
+
   /** See `CorvoClient.finished`. */
-  async finished(id: string, signal: AbortSignal | undefined): Promise<JobInfo> {
+  finished(id: string, signal: AbortSignal | undefined): Promise<JobInfo> {
+    if (!isWorkerd) return this.wait(id, signal);
+    const unshared = new JobWaiters(this.client, this.closed);
+    return unshared.wait(id, signal).finally(unshared.close);
+  }
+
+  private async wait(id: string, signal: AbortSignal | undefined): Promise<JobInfo> {
     // Register before the first read, so that no event is missed in between.
     const waiter = this.add(id);
     signal?.addEventListener("abort", waiter.wake);

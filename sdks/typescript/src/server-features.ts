@@ -3,6 +3,7 @@
 import type { Chain, JobOptions } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { CallOptions } from "./client-options.js";
 import { CorvoError } from "./errors.js";
+import { isWorkerd } from "./workerd.js";
 
 /** The fields of a job, a chain step or a batch callback that can need a feature. */
 export type FeatureFields = Pick<JobOptions, "flow" | "timeLimitMs"> & { chain?: Chain };
@@ -43,7 +44,7 @@ export class ServerFeatures {
 
   /** Concurrent calls share one request, unless they have their own signal or time limit. */
   private ask({ signal, timeoutMs }: CallOptions): Promise<readonly string[]> {
-    if (signal || timeoutMs !== undefined) return this.read({ signal, timeoutMs });
+    if (signal || timeoutMs !== undefined || isWorkerd) return this.read({ signal, timeoutMs });
     return (this.sharedRequest ??= this.read({}).finally(() => (this.sharedRequest = undefined)));
   }
 

@@ -1,8 +1,11 @@
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
-import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
 import { connectWeb } from "./web.js";
 
@@ -100,4 +103,14 @@ test("a fetch that does not wait gets its job from a server that needs half a se
   const id = await server.rest.add("slow");
   expect(await client.fetch(["slow"], { waitMs: 0 })).toMatchObject([{ id, attempt: 1 }]);
   client.close();
+});
+
+test("does not follow a redirect, which would pass the API key on", async () => {
+  const proxy = createServer((request, response) =>
+    response.writeHead(307, { location: server.url + request.url }).end(),
+  );
+  onTestFinished(() => void proxy.close());
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  const client = connectWeb({ url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`, tries: 1 });
+  await expect(client.enqueue("redirected", 1)).rejects.toThrow("responded with a redirect");
 });

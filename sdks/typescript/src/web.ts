@@ -32,10 +32,23 @@ export function connectWeb(options: ConnectWebOptions): CorvoClient {
   const identity = new Identity(options);
   const transport = createConnectTransport({
     baseUrl: baseUrlOf(options.url),
-    fetch: options.fetch,
+    fetch: withoutRedirects(options.fetch),
     useBinaryFormat: true, // in JSON a message may be twice as large, and has a smaller limit
     interceptors: [identify(identity)],
   });
   const { timeoutMs, tries, backoff } = options;
   return new CorvoClient({ timeoutMs, tries, backoff, transport, onClose: identity.cancel });
+}
+
+/**
+ * Following a redirect could send the API key to another host. Connect prevents that with `redirect: "error"`, which
+ * Cloudflare's workerd does not support.
+ */
+function withoutRedirects(send: typeof fetch | undefined): typeof fetch {
+  return async (url, init) => {
+    const response = await (send ?? fetch)(url, { ...init, redirect: "manual" });
+    if (response.type !== "opaqueredirect" && (response.status < 300 || response.status > 399)) return response;
+    await response.body?.cancel();
+    throw new TypeError("The server responded with a redirect. Set the option url to the server's final address.");
+  };
 }
