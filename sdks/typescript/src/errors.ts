@@ -2,6 +2,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { ErrorDetailSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { Enqueued } from "./client-options.js";
+import { recognizeInAllCopies } from "./copies.js";
 
 /** The details of a failed call, in addition to its message. */
 export interface ErrorFacts {
@@ -14,16 +15,16 @@ export interface ErrorFacts {
    */
   reason: string;
   /** The invalid field as the request names it, such as `jobs[3].queue`. */
-  field?: string;
+  field?: string | undefined;
   /** How long the server asks you to wait before you retry, in ms. */
-  retryAfterMs?: number;
+  retryAfterMs?: number | undefined;
   /**
    * The jobs that were enqueued before the failure, if `enqueueMany` or `enqueueBatch` split a long list into several
    * requests.
    */
   enqueued?: readonly Enqueued[];
   /** The ID of the job that `call` waited for, if the reason is `JOB_FAILED`. */
-  job?: string;
+  job?: string | undefined;
   /** True if the server rejected the last try, but an earlier try may have taken effect. */
   afterUnknown?: boolean;
   cause?: unknown;
@@ -31,6 +32,10 @@ export interface ErrorFacts {
 
 /** The error of a failed request. Test `reason` in your code, and show `message` to people. */
 export class CorvoError extends Error implements ErrorFacts {
+  static {
+    recognizeInAllCopies(CorvoError, "CorvoError");
+  }
+
   readonly code: string;
   readonly reason: string;
   readonly field: string | undefined;

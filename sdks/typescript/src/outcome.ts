@@ -1,6 +1,7 @@
 // Outcomes, which a handler returns or throws to choose what happens to its job.
 import { type AckFields, type IterationOptions, usageReport } from "./agent.js";
 import { checkedDelayMs } from "./conversions.js";
+import { recognizeInAllCopies } from "./copies.js";
 import type { FetchedJob } from "./fetched-job.js";
 import { jsonText } from "./json.js";
 import { checkedPauseMs, unusedLimitError } from "./limit-reports.js";
@@ -31,6 +32,10 @@ export interface CompleteOptions extends IterationOptions {
  * Tells the worker what to do with a job. Create it with `outcome` or `agent`, and return or throw it from a handler.
  */
 export class Outcome extends Error {
+  static {
+    recognizeInAllCopies(Outcome, "Outcome");
+  }
+
   /** @internal */
   constructor(readonly ending: Ending) {
     super(`The handler chose the outcome "${ending.kind}".`, { cause: "cause" in ending ? ending.cause : undefined });

@@ -1,5 +1,6 @@
 // The calls with which a handler uses durable steps and writes output, as applications see them.
 import type { Usage } from "./agent.js";
+import { recognizeInAllCopies } from "./copies.js";
 import { CorvoError } from "./errors.js";
 import type { JobDefinition, JobId } from "./job.js";
 import type { EnqueueOptions } from "./job-options.js";
@@ -251,6 +252,10 @@ export type AfterJson<T> = T extends Json
  * `BUDGET_EXCEEDED`. For a child, `job` is its ID.
  */
 export class StepFailed extends CorvoError {
+  static {
+    recognizeInAllCopies(StepFailed, "StepFailed");
+  }
+
   /** The name of the step. */
   readonly step: string;
   /** The message of the original error. The error object itself is not stored. */
@@ -279,6 +284,10 @@ export class StepFailed extends CorvoError {
  * It is not a `StepFailed`, so a fallback for a failed step does not keep a cancelled job going.
  */
 export class JobCancelled extends CorvoError {
+  static {
+    recognizeInAllCopies(JobCancelled, "JobCancelled");
+  }
+
   /** The name of the step that was cancelled. */
   readonly step: string;
   /** That step's idempotency key. Use it to void its action if its function may have been running. */
@@ -301,6 +310,10 @@ export class JobCancelled extends CorvoError {
  * `reason` is `SUSPENDED` if the job has to wait, and otherwise `INTERRUPTED`. `cause` is the error that ended the run, if any.
  */
 export class Interrupted extends CorvoError {
+  static {
+    recognizeInAllCopies(Interrupted, "Interrupted");
+  }
+
   /** @internal */
   constructor(isSuspended: boolean, cause?: unknown) {
     const what = isSuspended ? "The job has left this worker to wait for a step" : "This run of the handler is over";
