@@ -127,7 +127,7 @@ const calls: Record<string, (client: CorvoClient, options: Pick<EnqueueOptions, 
   "schedules.put": (client, job) => client.schedules.put("n", "@daily", "q", 1, { job }),
   "a declared schedule": (client, options) =>
     new Worker(client, { scheduleSet: "app", signals: false })
-      .handle(defineJob<number>("q", { ...options, schedule: { cron: "@daily" } }), () => {})
+      .handle(defineJob<number>("q", { ...options, schedule: { cron: "@daily", payload: 1 } }), () => {})
       .run(),
 };
 test.each(Object.keys(calls))("%s does not let an older server ignore an option", async (name) => {

@@ -41,8 +41,12 @@ export interface DefinitionOptions<Payload> extends Omit<EnqueueOptions, "flow">
    * Runs this job on a recurring schedule. A worker that handles the job registers the schedule, and needs the option
    * `scheduleSet` for that.
    */
-  schedule?: JobSchedule<NoInfer<Payload>> | readonly JobSchedule<NoInfer<Payload>>[];
+  schedule?: ScheduleOf<Payload> | readonly ScheduleOf<Payload>[];
 }
+
+/** A schedule needs a payload, unless the job takes none or accepts the default, which is an empty object. */
+type ScheduleOf<Payload> = JobSchedule<NoInfer<Payload>> &
+  (undefined extends Payload ? unknown : Record<string, never> extends Payload ? unknown : { payload: unknown });
 
 /**
  * Collects the items that you enqueue into jobs. A job runs when it is full, or `delayMs` after its first item, and it

@@ -97,7 +97,10 @@ export class WorkCalls extends Connection {
    * A list of more than 10,000 jobs or 15 MiB is split into several atomic requests. If one of them fails, the error's
    * `enqueued` lists the jobs that were stored, and calling again with the same `requestId` enqueues the rest.
    */
-  async enqueueMany<Payload>(jobs: readonly JobToAdd<Payload>[], options: ChangeOptions = {}): Promise<Enqueued[]> {
+  async enqueueMany<Payload, Payloads extends Tuple = never>(
+    jobs: JobList<Payload, Payloads>,
+    options: ChangeOptions = {},
+  ): Promise<Enqueued[]> {
     checkOptions("enqueueMany", options, changeOptionNames);
     const messages = await this.messagesOf(traced(await checkedRequests(jobs)), options);
     return this.addAll(messages, { ...options, requestId: options.requestId ?? newRequestId() });
@@ -107,8 +110,8 @@ export class WorkCalls extends Connection {
    * Enqueues a list of jobs as a sealed batch. When all of them have finished, the server enqueues `callback`. Long
    * lists are split as in `enqueueMany`.
    */
-  async enqueueBatch<Payload>(
-    jobs: readonly JobToAdd<Payload>[],
+  async enqueueBatch<Payload, Payloads extends Tuple = never>(
+    jobs: JobList<Payload, Payloads>,
     callback?: FollowUp,
     options: ChangeOptions = {},
   ): Promise<{ batchId: string; jobs: Enqueued[] }> {
@@ -412,6 +415,13 @@ export interface Heartbeat {
   progress?: Record<string, unknown>;
   checkpoint?: Record<string, unknown>;
 }
+
+type Tuple = readonly [unknown, ...unknown[]];
+
+/** A list of jobs of one kind, or an array literal in which each payload matches its own job. */
+type JobList<Payload, Payloads extends Tuple> =
+  | readonly JobToAdd<Payload>[]
+  | { readonly [I in keyof Payloads]: JobToAdd<Payloads[I]> };
 
 /** One job in a list for `enqueueMany`, `enqueueBatch` or `commit`. */
 export interface JobToAdd<Payload> {

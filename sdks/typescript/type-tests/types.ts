@@ -36,7 +36,7 @@ export async function producers(client: CorvoClient): Promise<void> {
   // @ts-expect-error: a request id belongs to one call, not to a kind of job
   defineJob("resize", { requestId: "x" });
   const [job] = await client.fetch<{ width: number }>(["resize"]);
-  job.payload.width.toFixed();
+  job?.payload.width.toFixed();
   (await client.call(resize, { width: 64 })).file.toUpperCase();
   const { id } = await client.enqueue(resize, { width: 64 });
   (await client.finished(id)).result?.file.toUpperCase();
@@ -85,7 +85,7 @@ export async function flowControl(client: CorvoClient, worker: Worker): Promise<
   // @ts-expect-error: an option of another mode
   await client.enqueue("q", 1, { flow: { sequence: { key: "k", mode: "cancel", size: 2 } } });
   worker.handle(digest, (notes) => notes.filter(({ to }) => to !== "").length, { weight: 3 });
-  worker.handle(reminders, (all) => all[0].due.getTime());
+  worker.handle(reminders, (all) => all[0]?.due.getTime());
   worker.handle(summarize, ({ tokens }, { charge, job }) =>
     job.flow?.group ? charge("tokens", tokens) : outcome.rateLimited({ limit: "tokens", pauseMs: 1 }),
   );
