@@ -2,7 +2,7 @@
 version: 2
 updates:
   - package-ecosystem: npm
-    directories: [/, /docs, /examples/express, /examples/nextjs]
+    directories: [/, /docs, /examples/express, /examples/nestjs, /examples/nextjs]
     schedule: { interval: weekly }
     cooldown: { default-days: 7 }
     groups: { npm: { patterns: ["*"] } }

@@ -19,7 +19,7 @@ const { installPackages } = await import(`${root}tools/lib.mjs`);
 const guide = (name: string): string => `docs/frameworks/${name}.md`;
 const example = (name: string): string => `${root}examples/${name}`;
 
-test.each(["express", "nextjs", "fastapi", "django", "go-net-http"])(
+test.each(["express", "nestjs", "nextjs", "fastapi", "django", "go-net-http"])(
   "the guide for %s shows its example's files",
   (name) => {
     const files = readPage(guide(name)).blocks.filter(({ mode }) => mode === "file");
@@ -95,6 +95,18 @@ test("the Express application works as its guide says, and all TypeScript exampl
   const terminal = await openTerminal(guide("express"), example("express"));
   await terminal.run("tsc -p ..");
   await terminal.followPage();
+  await terminal.expectOtherJobsHidden("/invoices");
+});
+
+test("the NestJS application builds with the packed SDK, and works as its guide says", async () => {
+  const folder = temporaryDirectory();
+  cpSync(example("nestjs"), folder, { recursive: true });
+  const { packSdk } = await import(`${root}tools/pack/npm.mjs`);
+  await packSdk(folder, 0);
+  const terminal = await openTerminal(guide("nestjs"), folder);
+  await terminal.run("npm install --ignore-scripts --prefer-offline ./*.tgz");
+  await terminal.followPage();
+  await terminal.run("corvo schedule list", "NAME...\ninvoices.count...");
   await terminal.expectOtherJobsHidden("/invoices");
 });
 

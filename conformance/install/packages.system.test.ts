@@ -16,9 +16,11 @@ import { prepareNode20 } from "../../sdks/typescript/node20.mjs";
 import { smallFilesEnv } from "../../server/test/small-files.js";
 import { longProof, proving, scaled } from "../../tools/scale.js";
 import { available } from "../../tools/testing/available.js";
+import { goOfVersion } from "../deploy/programs.js";
 import { readPage, root } from "../docs/pages.js";
 import { Terminal } from "../docs/terminal.js";
 import { healthCheck, imageCommand } from "./image.js";
+import { npmTool } from "./npm-tools.js";
 
 const top = fs.mkdtempSync(join(tmpdir(), "corvo-install-"));
 const packages = resolve(root, process.env.CORVO_TEST_PACKAGES ?? join(top, "packages"));
@@ -81,6 +83,17 @@ describe.runIf(process.platform === "linux" && process.arch === "x64")("the pack
       expect.arrayContaining(["node", "better-sqlite3", "classic-level", "pg", "yaml", "@opentelemetry/api", "react"]),
     );
   });
+
+  test.each(["sdk", "testing", "cli", "cli-linux-x64"])(
+    "pass publint and Are The Types Wrong: @corvo/%s",
+    async (name) => {
+      const archive = join(packages, `corvo-${name}-${version}.tgz`);
+      await succeed([process.execPath, await npmTool("publint", "0.3.25", "src/cli.js"), "--strict", archive]);
+      const attw = await npmTool("@arethetypeswrong/cli", "0.18.5", "dist/index.js");
+      const report = await succeed([process.execPath, attw, "--no-definitely-typed", archive]);
+      expect(report).toContain(name.startsWith("cli") ? "does not contain types" : "No problems found");
+    },
+  );
 
   test("need no newer glibc than the wheel's tag promises", () => {
     // The executable contains the native addons uncompressed, so this also finds the versions that they need.
@@ -348,4 +361,13 @@ describe.runIf(process.platform === "linux" && process.arch === "x64")("the pack
       await follow("install", machine, "npm init -y; go mod init app; python3 -m venv .venv; . .venv/bin/activate");
     });
   });
+});
+
+// Their dependencies need no such test, because Go always builds with the oldest versions that go.mod allows.
+test.runIf(longProof)("the Go modules compile with the version in their go lines", async (context) => {
+  const version = /^go (\d+\.\d+)/m.exec(fs.readFileSync(`${root}sdks/go/go.mod`, "utf8"))![1];
+  const go = await goOfVersion(context, version);
+  const env = { ...process.env, GOROOT: "", GOTOOLCHAIN: "local", CGO_ENABLED: "0" };
+  expect(await succeed([go, "version"], env)).toContain(` go${version}.`);
+  for (const module of ["sdks/go", "sdks/go/corvootel"]) await succeed([go, "build", "./..."], env, root + module);
 });

@@ -42,6 +42,19 @@ await build({
 for (const name of entries)
   writeFileSync(`${dist}/${name}.cjs`, `module.exports = require("./entries.cjs")["${name}"];\n`);
 
+// The module for NestJS has its own bundles, so that no other entry needs Nest. They load the rest from the main entry.
+for (const [format, extension] of Object.entries({ esm: ".mjs", cjs: ".cjs" })) {
+  const mainEntry = () => ({ path: `./index${extension}`, external: true });
+  await build({
+    ...options,
+    format,
+    outExtension: { ".js": extension },
+    entryPoints: [`${dist}/nestjs.js`],
+    packages: "external",
+    plugins: [{ name: "main entry", setup: ({ onResolve }) => onResolve({ filter: /^\.\/index\.js$/ }, mainEntry) }],
+  });
+}
+
 // The entry for browsers. Generated code embeds its descriptors as base64, which gzip compresses badly. Embedding the same
 // bytes as plain strings makes a page's download about 13 KB smaller.
 const withPlainDescriptor = ({ path }) => ({
@@ -54,7 +67,7 @@ await build({
   ...options,
   platform: "browser",
   target: "es2022",
-  entryPoints: { browser: `${dist}/web.js` },
+  entryPoints: { browser: `${dist}/web.js`, "where-browser": `${dist}/where.js` },
   external: ["@opentelemetry/api", "@bufbuild/*", "@connectrpc/*"],
   plugins: [{ name: "plain descriptors", setup: ({ onLoad }) => onLoad({ filter: /_pb\.js$/ }, withPlainDescriptor) }],
 });

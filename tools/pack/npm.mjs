@@ -5,34 +5,55 @@ import { createWriteStream } from "node:fs";
 import { dirname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
+import { buildSync } from "esbuild";
+import { root } from "../lib.mjs";
 import { executableFiles, platformName, platforms, supportedPlatform } from "./executable.mjs";
 import { componentsOf, licencesOf, placesOf } from "./npm-components.mjs";
+import { copyDeclarations, entryPointFields, generatedFolder } from "./npm-entry-points.mjs";
 import { contentsOf, readJson, version } from "./sbom.mjs";
 import { listFiles, staged } from "./stage.mjs";
 
-/** `@corvo/sdk`. It carries the generated code, which is not published separately. */
+/** Only `@corvo/sdk/nestjs` needs these. The checkout does not install them, so its package.json leaves them out. */
+const nestPeers = ["@nestjs/common", "@nestjs/core"];
+
+/** `@corvo/sdk`. Its bundles and declarations contain the generated code, which is not published separately. */
 export function packSdk(folder, level) {
-  return pack(folder, level, ({ copy, write }) => {
+  return pack(folder, level, (stage) => {
+    const { copy, write } = stage;
     const places = placesOf(["@corvo/sdk"]);
     const manifest = readJson("sdks/typescript/package.json");
     write("LICENSES.txt", licencesOf(places)); // The bundles for Node contain parts of these libraries.
     write("sbom.cdx.json", contentsOf(manifest, componentsOf(places.slice(1))));
-    copy("sdks/typescript/dist", "dist");
+    copy("sdks/typescript/dist", "dist", (path) => /(dist|\.[cm]js)$/.test(path));
     copy("sdks/typescript/README.md", "README.md");
-    copy("gen/ts/dist", "node_modules/@corvo/gen/dist");
-    copy("gen/ts/package.json", "node_modules/@corvo/gen/package.json");
-    return { ...manifest, bundleDependencies: ["@corvo/gen"] };
+    copyDeclarations(stage, "sdks/typescript/dist", "dist");
+    copyDeclarations(stage, "gen/ts/dist", generatedFolder);
+    delete manifest.dependencies["@corvo/gen"];
+    for (const name of nestPeers) {
+      manifest.peerDependencies[name] = "^10.0.0 || ^11.0.0 || ^12.0.1";
+      manifest.peerDependenciesMeta[name] = { optional: true };
+    }
+    return { ...manifest, ...entryPointFields(stage, manifest.exports) };
   });
 }
 
 /** `@corvo/testing`. It uses the application's own copies of the SDK and the server. */
 export function packTesting(folder, level) {
-  return pack(folder, level, ({ copy, write }) => {
-    const { dependencies: _, ...manifest } = readJson("packages/testing/package.json");
-    copy("packages/testing/dist", "dist");
-    copy("packages/testing/README.md", "README.md");
-    write("sbom.cdx.json", contentsOf(manifest, []));
-    return { ...manifest, peerDependencies: { "@corvo/cli": version, "@corvo/sdk": version } };
+  return pack(folder, level, (stage) => {
+    const { dependencies: _, exports, ...manifest } = readJson("packages/testing/package.json");
+    const entryPoints = [join(root, "packages/testing/dist/index.js")];
+    const options = { entryPoints, bundle: true, platform: "node", packages: "external", absWorkingDir: root };
+    const node = { require: "./dist/index.cjs", default: "./dist/index.mjs" };
+    buildSync({ ...options, format: "cjs", outfile: join(stage.folder, node.require) });
+    buildSync({ ...options, format: "esm", outfile: join(stage.folder, node.default) });
+    copyDeclarations(stage, "packages/testing/dist", "dist");
+    stage.copy("packages/testing/README.md", "README.md");
+    stage.write("sbom.cdx.json", contentsOf(manifest, []));
+    return {
+      ...manifest,
+      ...entryPointFields(stage, { ".": { types: exports["."].types, node, default: node.default } }),
+      peerDependencies: { "@corvo/cli": version, "@corvo/sdk": version },
+    };
   });
 }
 

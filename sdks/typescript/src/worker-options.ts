@@ -191,7 +191,9 @@ function defaultWorkerId(): string {
 }
 
 /** Returns the default `onEvent`, which emits problems as process warnings. It reports an outage once a minute. */
-function warnings(): (event: WorkerEvent) => void {
+export function warnings(
+  warn = (text: string) => process.emitWarning(text, "CorvoWarning"),
+): (event: WorkerEvent) => void {
   let outageMs = -Infinity;
   return (event) => {
     if (event.type === "connection_lost") {
@@ -199,7 +201,7 @@ function warnings(): (event: WorkerEvent) => void {
       outageMs = performance.now();
     }
     const text = warningOf(event);
-    if (text !== undefined) process.emitWarning(text, "CorvoWarning");
+    if (text !== undefined) warn(text);
   };
 }
 

@@ -20,6 +20,7 @@ import {
   resolveWorkerOptions,
   type WorkerEvent,
   type WorkerOptions,
+  warnings,
 } from "./worker-options.js";
 
 export type { Handler, OnError } from "./attempt.js";
@@ -60,6 +61,8 @@ export class Worker {
   readonly handlings = new Map<string, Handling>();
   /** @internal */
   readonly middleware: Middleware[] = [];
+  /** @internal Creates the default `onEvent` for another logger. */
+  static readonly warnings = warnings;
   private ran = false;
   /** The latest command from an operator. */
   private order: WorkerOrder = "";
