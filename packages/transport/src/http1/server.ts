@@ -44,6 +44,15 @@ interface Connection {
  */
 const waitingRequestsMax = 4096;
 
+/** If a request's target is an absolute URL, its host replaces the `Host` header (RFC 9112, section 3.2.2). */
+function useOriginForm(req: IncomingMessage): void {
+  const absolute = /^https?:\/\/([\w.:[\]-]+)(\/[^?]*)?(\?.*)?$/i.exec(req.url ?? "");
+  if (absolute === null) return;
+  const [, host, path = "/", query = ""] = absolute;
+  req.headers.host = host;
+  req.url = path + query;
+}
+
 /** Serves HTTP/1.1 connections with Node's parser. */
 export class Http1Server {
   private readonly server;
@@ -186,6 +195,7 @@ export class Http1Server {
     if (closing) res.shouldKeepAlive = false;
     const id = requestIdOf(req.headers);
     const verb = req.method ?? "";
+    useOriginForm(req);
     req.url = this.cors.takeToken(req.url ?? "", req.headers);
     res.setHeader(requestIdHeader, id);
     for (const [name, value] of Object.entries(this.cors.headers(req.headers, verb, req.url) ?? {}))
