@@ -74,6 +74,9 @@ test("dev: a server with made-up contents, of which nothing is left", async () =
     await corvo(action, id);
     expect((await corvo("wait", id)).out).toContain("completed");
   }
+  const order = (await corvo("list", "--queue", "orders.fulfil", "-o", "name")).out.trim();
+  expect(await corvo("signal", order, "delivered")).toMatchObject({ code: 0 });
+  expect((await corvo("wait", order)).out).toContain("completed");
   await corvo("keys", "create", "root", "--role", "admin");
   await expect.poll(printed).toContain("the server now needs a key, so the sample workers stop");
   stop();
@@ -110,6 +113,27 @@ test("dev --seed -o json prints its URL when the sample data and an hour of hist
   const id = (await corvo("enqueue", "late", "{}", "-o", "name")).out.trim();
   const job = JSON.parse((await corvo("inspect", id, "-o", "json")).out);
   expect(Date.parse(job.created_at)).toBeGreaterThan(beforeMs - 1000);
+});
+
+test("dev --seed is not ready, and does not print its address, while its clock is in the past", async () => {
+  const args = [launcher, "dev", "--seed", "--log-level", "info", "--bind", "127.0.0.1:0"];
+  const child = spawn(process.execPath, args, { env });
+  onTestFinished(() => void child.kill("SIGTERM"));
+  let out = "";
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", (bytes) => (out += bytes));
+  const address = /127\.0\.0\.1:[1-9]\d+/;
+  await expect.poll(() => out).toMatch(address);
+  const url = `http://${address.exec(out)![0]}`;
+  const isHealthy = async () => (await (await fetch(`${url}/healthz`)).text()).includes('"ok"');
+  await expect
+    .poll(async () => out.includes("Server:") || (await fetch(`${url}/readyz`)).ok || (await isHealthy()))
+    .toBe(true);
+  const corvo = (...words: string[]) => runCli(words, { env: { CORVO_SERVER: url } });
+  const beforeMs = Date.now();
+  const id = (await corvo("enqueue", "early", "{}", "-o", "name")).out.trim();
+  expect(Date.parse(JSON.parse((await corvo("inspect", id, "-o", "json")).out).created_at)).toBeGreaterThan(
+    beforeMs - 1000,
+  );
 });
 
 test("dev --data-dir keeps what is in it", async () => {

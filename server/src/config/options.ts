@@ -114,7 +114,7 @@ export interface ServerOptions {
   /** If set, jobs, keys and budgets follow this time instead of `clock`. `corvo dev --virtual-clock` sets it. */
   virtualClock?: VirtualClock;
   /** Replaces the clock that stamps log entries. `corvo dev --seed` sets it to create a history. */
-  logClock?: LogClock;
+  logClock?: LogClock & { readonly isInPast?: boolean };
   /** Lets tests pretend to be a later version with other engine levels. There is no flag for it. */
   levels?: Levels;
   /** Tests that move the clock in long steps set it to infinity, so that a step is not taken for a pause of the server. */

@@ -27,9 +27,12 @@ export function nodeStatus({ replica, membership }: Pick<HealthDeps, "replica" |
   return isWhole ? "healthy" : "degraded";
 }
 
+const addingSamples = "the server is adding sample data";
+
 /** Whether clients should use this node. Undefined: yes. */
 export function whyNotReady(deps: HealthDeps): string | undefined {
   if (deps.replica.frozen && !deps.options.inspect) return deps.replica.frozen.message;
+  if (deps.options.logClock?.isInPast) return addingSamples;
   switch (nodeStatus(deps)) {
     case "starting":
       return "the server is starting or stopping";
@@ -62,6 +65,7 @@ export async function health(deps: HealthDeps): Promise<Record<string, unknown>>
     leader,
     reason,
   });
+  if (deps.options.logClock?.isInPast) return report("starting", addingSamples);
   if (node !== "healthy" && node !== "degraded") return report(node, noRoom(deps) ?? replica.rejectsNewWork()?.message);
   try {
     const freeBytes = await freeBytesOf(dataDir);

@@ -154,10 +154,13 @@ async function welcome(
   past?: PastClock,
 ): Promise<void> {
   const row = (label: string, text: string): void => there.line(`${label.padEnd(12)}${text}`);
+  // The server's clock is in the past until the samples are there, so nobody should learn its address earlier.
+  if (seed) there.line("Adding sample data...");
+  const samples = seed ? await seedAll(there, past) : 0;
   row("Server:", url);
   row("Dashboard:", `${url}/ui`);
   row("Data:", `${folder}${kept ? "" : " (deleted on exit; pass --data-dir to keep it)"}`);
-  if (seed) row("Samples:", `${await seedAll(there, past)} jobs. See them with corvo status or corvo top.`);
+  if (seed) row("Samples:", `${samples} jobs. See them with corvo status or corvo top.`);
   there.line("\nTo run your first job, open another terminal:");
   if (url !== "http://127.0.0.1:8080") there.line(`  export CORVO_SERVER=${url}`);
   there.line("  corvo run -q hello -- cat &");

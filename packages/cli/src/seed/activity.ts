@@ -63,7 +63,7 @@ const works: readonly Work[] = [
 const otherQueues = [
   ...["agents.outreach", "agents.research", "agents.seed", "tools.fetch", "health.check", "maintenance"],
   ...["pipeline.transform", "pipeline.load", "pipeline.cleanup", "thumbnails", "thumbnails.done", "webhooks.out"],
-  ...["orders.process", "documents.reindex", ...workflowQueues],
+  ...["orders.process", "orders.fulfil", "orders.pack", "documents.reindex", ...workflowQueues],
 ];
 
 /** The server's clock while it is still in the past. */
