@@ -1,4 +1,5 @@
 // `corvo outbox` with a real server, a real PostgreSQL and real SQLite files. The rows are written with plain SQL.
+
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -7,6 +8,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { runCli } from "../../packages/cli/test/support/run-cli.js";
 import { serve } from "../../server/test/harness.js";
 import { withoutSearch } from "../../server/test/small-files.js";
+import { FaultyProxy } from "../sdks/proxy.js";
 import { startPostgres } from "./postgres.js";
 import { connectPostgres, createOutbox, type Database, relayOnce, takePayloads } from "./testbed.js";
 
@@ -353,4 +355,25 @@ test("a wrong database ends the command with an error that does not show the pas
     expect(outcome).toMatchObject({ code, err: expect.stringContaining(error) });
     expect(outcome.err).not.toContain("secret");
   }
+});
+
+test("a relay replaces its connections to PostgreSQL and Corvo when they go silent", async () => {
+  const db = await createOutbox("postgres", postgresUrl);
+  const proxies = await Promise.all(
+    [db.url, server.url].map((url) => FaultyProxy.listen(() => Number(new URL(url).port))),
+  );
+  for (const one of proxies) onTestFinished(() => one.close());
+  const url = Object.assign(new URL(db.url), { port: proxies[0].port }).href;
+  const relay = startRelay({ ...db, url }, proxies[1].url);
+  await db.insert({ queue: "silent", payload: 1 });
+  await expect.poll(() => left(db)).toEqual([]);
+  // The relay is idle once it has sent its next poll.
+  const { requestBytes } = proxies[0];
+  await expect.poll(() => proxies[0].requestBytes).toBeGreaterThan(requestBytes);
+  for (const one of proxies) one.set({ forgetsConnections: true });
+  await db.insert({ queue: "silent", payload: 2 });
+  // An ordinary statement would time out only after a minute.
+  await expect.poll(() => left(db), { timeout: 55_000 }).toEqual([]);
+  expect(relay.log()).toContain("within 12s");
+  expect(await payloads("silent")).toEqual([1, 2]);
 });

@@ -58,6 +58,11 @@ export interface ClientOptions {
 export interface CallOptions {
   /** How long the server may deliberately wait before it responds. This time is added to the timeout. */
   serverWaitMs?: number;
+  /**
+   * A shorter timeout for a connection that was used before, and may have gone silent since. It is only for callers that can
+   * safely retry.
+   */
+  reusedTimeoutMs?: number;
   /** Sends no credentials, except any that are in `headers`. */
   anonymous?: boolean;
   /** Headers to send in addition to the default ones. */
@@ -284,7 +289,7 @@ export class Client {
     const transport = await this.transport();
     const { base, agent } = transport;
     const { verb: method, path, signal } = options;
-    const timeoutMs = this.options.timeoutMs + (options.serverWaitMs ?? 0);
+    let timeoutMs = this.options.timeoutMs + (options.serverWaitMs ?? 0);
     const headers = await this.headers(options);
     return await new Promise((resolve, reject) => {
       let sent = false;
@@ -306,6 +311,7 @@ export class Client {
           resolve(response);
         },
       );
+      if (request.reusedSocket) timeoutMs = Math.min(timeoutMs, options.reusedTimeoutMs ?? timeoutMs);
       const timer = setTimeout(() => {
         reject(
           new Failure(exitCodes.unreachable, `no response from ${this.server} within ${shortDuration(timeoutMs)}`, {

@@ -12,6 +12,12 @@ const begin = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transacti
 
 /** How long the command waits for an unresponsive database before it exits. */
 const closeMs = 2_000;
+const queryMs = 60_000;
+/**
+ * An idle relay replaces its connection if a poll takes this long, because the connection may have gone silent. The first
+ * poll on the new connection gets `queryMs`, in case the database is only slow.
+ */
+const idleQueryMs = 10_000;
 
 export class PostgresTable implements OutboxTable {
   private client: Client | undefined;
@@ -26,7 +32,8 @@ export class PostgresTable implements OutboxTable {
   }
 
   async waitingIds(): Promise<IdRange | undefined> {
-    const [{ first, last }] = await this.query(statements.waitingIds);
+    const timeoutMs = this.client === undefined ? queryMs : idleQueryMs;
+    const [{ first, last }] = await this.query(statements.waitingIds, undefined, timeoutMs);
     return first === null ? undefined : { first: BigInt(first), last: BigInt(last) };
   }
 
@@ -59,19 +66,19 @@ export class PostgresTable implements OutboxTable {
   }
 
   /** Runs a statement. After a failure, the next statement gets a new connection. */
-  private async query(sql: string, values?: unknown[]) {
+  private async query(sql: string, values?: unknown[], timeoutMs = queryMs) {
     try {
       if (this.client === undefined) {
         this.client = new this.pg.Client({
           connectionString: this.url,
           fallback_application_name: "corvo outbox",
           connectionTimeoutMillis: 10_000,
-          query_timeout: 60_000,
         });
         this.client.on("error", () => {}); // The next statement reports a connection that broke while it was idle.
         await this.client.connect();
       }
-      return (await this.client.query(sql, values)).rows;
+      const statement = { text: sql, values, query_timeout: timeoutMs };
+      return (await this.client.query(statement)).rows;
     } catch (error) {
       await this.close();
       throw error;

@@ -19,6 +19,8 @@ import { type Changes, type OutboxTable, type Row, rowBytesMax } from "./table.j
 const roundRowsMax = 500;
 const pollIntervalMs = 100;
 const skippedRowsWaitMs = 1000;
+/** This is longer than a node waits for a leader. */
+const reusedTimeoutMs = 12_000;
 const retryWaitMsMax = 5000;
 
 /** The field of a job that gets the row's key. Corvo remembers the first for 24 hours, and the second for one hour. */
@@ -179,7 +181,8 @@ export class Relay {
     const { client } = this.session;
     try {
       await client.requireFeatures(jobs.flatMap(({ features }) => features));
-      const { status, text } = await client.call("enqueueBatch", { jobs: jobs.map(({ json }) => new RawJson(json)) });
+      const request = { jobs: jobs.map(({ json }) => new RawJson(json)) };
+      const { status, text } = await client.call("enqueueBatch", request, { reusedTimeoutMs });
       // A redirect or a proxy's login page must never make the relay delete rows.
       if (jobIdsIn(text) === jobs.length) return undefined;
       throw new Failure(exitCodes.failed, `${client.server} responded with status ${status}, but without job IDs`);
