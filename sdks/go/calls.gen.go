@@ -298,6 +298,9 @@ type ClearQueueOptions struct {
 	// Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded
 	// steps.
 	IncludeWorkflows bool
+
+	// KeepDelayed keeps the jobs that are delayed until a later time, so that only the backlog is deleted.
+	KeepDelayed bool
 }
 
 // ClearQueue deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that
@@ -308,6 +311,7 @@ func (c *Client) ClearQueue(ctx context.Context, queue string, o ClearQueueOptio
 	check, request := new(argumentCheck), new(corvov1.ClearQueueRequest)
 	request.Name = queue
 	request.IncludeWorkflows = o.IncludeWorkflows
+	request.KeepDelayed = o.KeepDelayed
 	response, err := checkedCall(ctx, c, check, c.rpc.queue.ClearQueue, request, options...)
 	return decodeClearResult(response), err
 }
@@ -2449,8 +2453,8 @@ func decodeWaitingStep(message *corvov1.WaitingStep) (value WaitingStep) {
 
 // ClearResult is the result of `ClearQueue`.
 type ClearResult struct {
-	// Kept is the number of pending and scheduled jobs that were kept because they belong to workflows that have
-	// started.
+	// Kept is the number of pending and scheduled jobs that were kept, either because they belong to workflows that
+	// have started or because of `keep_delayed`.
 	Kept int
 }
 
@@ -5485,6 +5489,13 @@ type ScheduleInfo struct {
 	// Set is the name of the schedule set that this schedule belongs to, if any. You can pause, resume or run such
 	// a schedule, but only `DeclareSchedules` can change or delete it.
 	Set string
+
+	// LastRunAt is when the schedule last created a job, including manual runs.
+	LastRunAt time.Time
+
+	// RecentOutcomes is how the schedule's last five finished jobs ended, newest first: `completed`, `dead` or
+	// `cancelled`. A job that you have retried appears once for each time that it finished.
+	RecentOutcomes []string
 }
 
 func decodeScheduleInfo(message *corvov1.Schedule) (value ScheduleInfo) {
@@ -5513,6 +5524,8 @@ func decodeScheduleInfo(message *corvov1.Schedule) (value ScheduleInfo) {
 	value.BufferedSlotAt = timeOf(message.GetBufferedSlotAt())
 	value.Principal = message.GetPrincipal()
 	value.Set = message.GetSet()
+	value.LastRunAt = timeOf(message.GetLastRunAt())
+	value.RecentOutcomes = message.GetRecentOutcomes()
 	return value
 }
 

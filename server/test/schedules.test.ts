@@ -175,3 +175,19 @@ describe("next runs follow the clocks of the zone", () => {
     expect((await rest.get("schedules/nobody/next")).status).toBe(404);
   });
 });
+
+it("a schedule shows when it last ran and how its last five jobs ended, and a new one of that name does not", async () => {
+  const put = () =>
+    rest.post("schedules", { name: "outcomes", cron: "@yearly", job: { queue: "outcomes", max_attempts: 1 } });
+  await put();
+  for (const end of ["fail/ID", "ack/ID", "ack/ID", "ack/ID", "jobs/ID/cancel", "fail/ID"]) {
+    await rest.post("schedules/outcomes/run", {});
+    await rest.post(end.replace("ID", (await rest.take("outcomes")).job_id), {});
+  }
+  const { last_run_at, recent_outcomes } = await schedule("outcomes");
+  expect(recent_outcomes).toEqual(["dead", "cancelled", "completed", "completed", "completed"]);
+  expect(Date.parse(last_run_at)).toBe(server.clock.nowMs());
+  await rest.delete("schedules/outcomes");
+  await put();
+  expect((await schedule("outcomes")).recent_outcomes).toBeUndefined();
+});

@@ -209,3 +209,34 @@ test("a refused batch adds nothing", async () => {
   const queues = (await server.rest.get("queues")).json as { name: string }[];
   expect(queues.map(({ name }) => name)).not.toContain("untouched");
 });
+
+test("a job dies when its dependency is deleted, cleared or purged, and waits while that can be retried", async () => {
+  const { rest, clock } = await serve({ "read-view": "false" });
+  const [purged, deleted, cleared, cancelled] = [
+    await rest.add("a"),
+    await rest.add("a"),
+    await rest.add("b"),
+    await rest.add("a"),
+  ];
+  const after = (id: string) => rest.add("after", { depends_on: [id] });
+  // The newest dependency is checked first, so the others' results come after its own.
+  const doomed = new Map<string, string>();
+  for (const id of [purged, deleted, cleared]) doomed.set(id, await after(id));
+  const [waiting, held] = [await after(cancelled), await after(deleted)];
+  await rest.post(`jobs/${held}/hold`, {});
+  await rest.post(`jobs/${purged}/cancel`, {});
+  await rest.post("admin/purge", { older_than: "0s" });
+  await rest.delete(`jobs/${deleted}`);
+  await rest.post("queues/b/clear", {});
+  await rest.post(`jobs/${cancelled}/cancel`, {});
+  await clock.advance(10_000);
+  const job = async (id: string) => (await rest.get(`jobs/${id}`)).json;
+  for (const [dependency, id] of doomed)
+    await expect
+      .poll(() => job(id))
+      .toMatchObject({
+        state: "dead",
+        errors: [{ error: expect.stringContaining(`${dependency}, which was deleted or purged`) }],
+      });
+  expect([(await job(waiting)).state, (await job(held)).state]).toEqual(["pending", "held"]);
+});

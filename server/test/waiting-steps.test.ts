@@ -117,6 +117,17 @@ describe.each(layouts)("$name", (layout) => {
     expect(await rows("shelf")).toEqual([]);
   });
 
+  it("keeps delayed jobs on request when a queue is cleared, and does not take a sleeping workflow for one", async () => {
+    const workflow = await suspend("backlog", sleep("rest"));
+    const delayed = await rest.add("backlog", { scheduled_at: "2099-01-01T00:00:00Z" });
+    await rest.add("backlog");
+    expect((await rest.post("queues/backlog/clear", { keep_delayed: true })).json.kept).toBe(2);
+    expect((await search({ queue: "backlog" })).sort()).toEqual([workflow, delayed]);
+    await rest.post("queues/backlog/clear", { keep_delayed: true, include_workflows: true });
+    expect(await search({ queue: "backlog" })).toEqual([delayed]);
+    expect((await rest.get("queues/backlog")).json).toMatchObject({ pending: 0, scheduled: 1 });
+  });
+
   it("shows a key only the queues of its namespace and scope", async () => {
     await suspend("secret", sleep("plan"));
     await suspend("open", sleep("rest"));

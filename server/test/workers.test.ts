@@ -258,3 +258,30 @@ test("the table forgets after an hour, and the longest silent one above its limi
   hear("d");
   expect([names()[0], names().length]).toEqual(["c0", 10_000]);
 });
+
+test("a worker that has run jobs leaves the list when it exits, unless it holds a job or is beyond the key's scope", async () => {
+  const { rest } = await serve({ "read-view": "false", "admin-password": "secret" });
+  const admin = { "x-api-key": "secret", "x-corvo-namespace": "acme" };
+  await rest.post("namespaces", { name: "acme" }, { "x-api-key": "secret" });
+  const keyFor = async (queue_scope: string) => ({
+    "x-api-key": (
+      await rest.post("auth/keys", { name: queue_scope, role: "worker", namespace: "acme", queue_scope }, admin)
+    ).json.api_key,
+  });
+  const [own, other] = [await keyFor("mail"), await keyFor("sms")];
+  const worker = { worker_id: "wörker", hostname: "h" };
+  const listedAfterLeaving = async (key: Record<string, string>) => {
+    expect((await rest.post("heartbeat", { worker: { ...worker, leaving: true } }, key)).status).toBe(200);
+    return (await rest.get("workers", admin)).json.length;
+  };
+  const fetch = async () => {
+    await rest.post("enqueue", { queue: "mail" }, admin);
+    return (await rest.post("fetch", { ...worker, queues: ["mail"] }, own)).json.job_id;
+  };
+  await rest.post(`fail/${await fetch()}`, { error: "later" }, own);
+  const id = await fetch();
+  expect(await listedAfterLeaving(own)).toBe(1);
+  await rest.post(`release/${id}`, {}, own);
+  expect(await listedAfterLeaving(other)).toBe(1);
+  expect(await listedAfterLeaving(own)).toBe(0);
+});

@@ -267,7 +267,15 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
         },
       };
     case "clear":
-      return { do: "command", command: { verb: "clearQueue", name: queue, includeWorkflows: queue === queues[0] } };
+      return {
+        do: "command",
+        command: {
+          verb: "clearQueue",
+          name: queue,
+          includeWorkflows: queue === queues[0],
+          keepDelayed: queue === queues[1],
+        },
+      };
     case "destroy":
       return { do: "command", command: { verb: "destroyQueue", name: queue } };
     case "limit":

@@ -276,7 +276,17 @@ export class Subject {
     return this.#engine
       .schedules(0, Number.POSITIVE_INFINITY)
       .found.map(
-        ({ serial: _, namespace: _namespace, content: _content, nextMs, lastSlotMs, bufferedMs, ...rest }) => ({
+        ({
+          serial: _,
+          namespace: _namespace,
+          content: _content,
+          lastRunMs: _lastRunMs,
+          recentOutcomes: _outcomes,
+          nextMs,
+          lastSlotMs,
+          bufferedMs,
+          ...rest
+        }) => ({
           ...{ ...rest, nextMs: given(nextMs), lastSlotMs: given(lastSlotMs), bufferedMs: given(bufferedMs) },
         }),
       );

@@ -1405,10 +1405,11 @@ export class ClientBase extends WorkCalls {
    * @param queue The name of the queue.
    */
   async clearQueue(queue: string, options: ClearQueueOptions = {}): Promise<ClearResult> {
-    checkOptions("clearQueue", options, { ...changeOptionNames, includeWorkflows: true });
+    checkOptions("clearQueue", options, { ...changeOptionNames, includeWorkflows: true, keepDelayed: true });
     const request = {
       name: convert.checkedType("queue", queue, "string"),
       includeWorkflows: options.includeWorkflows === undefined ? undefined : convert.checkedType("includeWorkflows", options.includeWorkflows, "boolean"),
+      keepDelayed: options.keepDelayed === undefined ? undefined : convert.checkedType("keepDelayed", options.keepDelayed, "boolean"),
     };
     const response = await this.caller.change(options, (call, requestId) => this.caller.stub(queuePb.QueueService).clearQueue({ ...request, requestId }, call));
     return decodeClearResult(response);

@@ -1065,6 +1065,8 @@ export function decodeScheduleInfo(message: schedulePb.Schedule): ScheduleInfo {
     bufferedSlotAt: message.bufferedSlotAt === undefined ? undefined : timestampDate(message.bufferedSlotAt),
     principal: message.principal,
     set: message.set,
+    lastRunAt: message.lastRunAt === undefined ? undefined : timestampDate(message.lastRunAt),
+    recentOutcomes: message.recentOutcomes.map((item) => item),
   };
 }
 

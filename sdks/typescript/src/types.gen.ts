@@ -309,7 +309,10 @@ export interface WaitingStep {
 
 /** The result of `clearQueue`. */
 export interface ClearResult {
-  /** The number of pending and scheduled jobs that were kept because they belong to workflows that have started. */
+  /**
+   * The number of pending and scheduled jobs that were kept, either because they belong to workflows that have
+   * started or because of `keep_delayed`.
+   */
   kept: number;
 }
 
@@ -2095,6 +2098,13 @@ export interface ScheduleInfo {
    * schedule, but only `DeclareSchedules` can change or delete it.
    */
   set: string;
+  /** When the schedule last created a job, including manual runs. */
+  lastRunAt: Date | undefined;
+  /**
+   * How the schedule's last five finished jobs ended, newest first: `completed`, `dead` or `cancelled`. A job
+   * that you have retried appears once for each time that it finished.
+   */
+  recentOutcomes: string[];
 }
 
 /** The job that a manual run of a schedule enqueued. */
@@ -2500,6 +2510,8 @@ export interface ClearQueueOptions extends ChangeOptions {
    * steps.
    */
   includeWorkflows?: boolean;
+  /** Keeps the jobs that are delayed until a later time, so that only the backlog is deleted. */
+  keepDelayed?: boolean;
 }
 
 /** The options of `client.setThrottle`. */

@@ -26,6 +26,7 @@ import { startArtifactSweeps } from "../codeq/artifact-sweeps.js";
 import { type GivenFlags, OptionError, resolveServerOptions, type ServerOptions } from "../config/options.js";
 import { optionsOfShard, shardOfFailure, withShard } from "../config/shard-directories.js";
 import { RewoundClock } from "../features/dev/rewound-clock.js";
+import { watchMissingDependencies } from "../features/retention/missing-dependencies.js";
 import { startReclaiming } from "../features/retention/reclaimer.js";
 import { watchConditions } from "../monitoring/conditions/watch.js";
 import { forecastDisk } from "../monitoring/disk-forecast.js";
@@ -217,6 +218,7 @@ export async function startServer(
     closers.add(startTimers(wiring));
     closers.add(await forecastDisk(wiring.node));
     const { reclaimer } = closers.add(startReclaiming(services));
+    for (const deps of services) closers.add(watchMissingDependencies(deps));
     closers.add(startArtifactSweeps(wiring.ofShards.map(({ codeq }) => codeq)));
     void early?.close();
     const listening = closers.add(await listen(wiring, observers, restart, port));

@@ -67,8 +67,8 @@ type BulkRequest struct {
 	// get the original counts or task, and no job is changed twice. If the action was interrupted, it continues with the
 	// rest of the jobs that it had selected.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// Checks the request without executing it. You get the error that the real request would return, or an empty response
-	// if it would succeed.
+	// Checks the request without executing it. You get the error that the real request would return. If it would succeed,
+	// `affected` and `skipped` count the jobs that it would change and skip, judging by their states and holds.
 	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1306,8 +1306,10 @@ type ClearQueueRequest struct {
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps.
 	IncludeWorkflows bool `protobuf:"varint,120,opt,name=include_workflows,json=includeWorkflows,proto3" json:"include_workflows,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// Keeps the jobs that are delayed until a later time, so that only the backlog is deleted.
+	KeepDelayed   bool `protobuf:"varint,125,opt,name=keep_delayed,json=keepDelayed,proto3" json:"keep_delayed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClearQueueRequest) Reset() {
@@ -1368,12 +1370,20 @@ func (x *ClearQueueRequest) GetIncludeWorkflows() bool {
 	return false
 }
 
+func (x *ClearQueueRequest) GetKeepDelayed() bool {
+	if x != nil {
+		return x.KeepDelayed
+	}
+	return false
+}
+
 // The result of `ClearQueue`.
 type ClearQueueResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// This field is always `cleared`.
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
-	// The number of pending and scheduled jobs that were kept because they belong to workflows that have started.
+	// The number of pending and scheduled jobs that were kept, either because they belong to workflows that have started
+	// or because of `keep_delayed`.
 	Kept          int32 `protobuf:"varint,100,opt,name=kept,proto3" json:"kept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2122,13 +2132,14 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"4\n" +
 	"\x12DrainQueueResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xaf\x01\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xd2\x01\n" +
 	"\x11ClearQueueRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12+\n" +
-	"\x11include_workflows\x18x \x01(\bR\x10includeWorkflows\"H\n" +
+	"\x11include_workflows\x18x \x01(\bR\x10includeWorkflows\x12!\n" +
+	"\fkeep_delayed\x18} \x01(\bR\vkeepDelayed\"H\n" +
 	"\x12ClearQueueResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x12\n" +
 	"\x04kept\x18d \x01(\x05R\x04kept\"\x84\x01\n" +

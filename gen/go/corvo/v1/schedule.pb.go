@@ -750,9 +750,14 @@ type Schedule struct {
 	Principal string `protobuf:"bytes,20,opt,name=principal,proto3" json:"principal,omitempty"`
 	// The name of the schedule set that this schedule belongs to, if any. You can pause, resume or run such a schedule,
 	// but only `DeclareSchedules` can change or delete it.
-	Set           string `protobuf:"bytes,21,opt,name=set,proto3" json:"set,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Set string `protobuf:"bytes,21,opt,name=set,proto3" json:"set,omitempty"`
+	// When the schedule last created a job, including manual runs.
+	LastRunAt *timestamppb.Timestamp `protobuf:"bytes,22,opt,name=last_run_at,json=lastRunAt,proto3" json:"last_run_at,omitempty"`
+	// How the schedule's last five finished jobs ended, newest first: `completed`, `dead` or `cancelled`. A job that you
+	// have retried appears once for each time that it finished.
+	RecentOutcomes []string `protobuf:"bytes,23,rep,name=recent_outcomes,json=recentOutcomes,proto3" json:"recent_outcomes,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Schedule) Reset() {
@@ -930,6 +935,20 @@ func (x *Schedule) GetSet() string {
 		return x.Set
 	}
 	return ""
+}
+
+func (x *Schedule) GetLastRunAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.LastRunAt
+	}
+	return nil
+}
+
+func (x *Schedule) GetRecentOutcomes() []string {
+	if x != nil {
+		return x.RecentOutcomes
+	}
+	return nil
 }
 
 // The parameters of `ListSchedules`.
@@ -1812,7 +1831,7 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"=\n" +
 	"\x19DeleteScheduleSetResponse\x12 \n" +
-	"\adeleted\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\adeleted\"\xfb\x06\n" +
+	"\adeleted\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\adeleted\"\xe0\a\n" +
 	"\bSchedule\x12\x1c\n" +
 	"\x04name\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x04name\x12\x18\n" +
 	"\x02id\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x01R\x02id\x12\x1a\n" +
@@ -1838,11 +1857,13 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"\x06missed\x18\x12 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x06missed\x12D\n" +
 	"\x10buffered_slot_at\x18\x13 \x01(\v2\x1a.google.protobuf.TimestampR\x0ebufferedSlotAt\x12\x1c\n" +
 	"\tprincipal\x18\x14 \x01(\tR\tprincipal\x12\x18\n" +
-	"\x03set\x18\x15 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x03set\"\xe6\x01\n" +
+	"\x03set\x18\x15 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x03set\x12:\n" +
+	"\vlast_run_at\x18\x16 \x01(\v2\x1a.google.protobuf.TimestampR\tlastRunAt\x12'\n" +
+	"\x0frecent_outcomes\x18\x17 \x03(\tR\x0erecentOutcomes\"\xe3\x01\n" +
 	"\x14ListSchedulesRequest\x12\x14\n" +
-	"\x05limit\x18\x01 \x01(\x05R\x05limit\x12\x99\x01\n" +
+	"\x05limit\x18\x01 \x01(\x05R\x05limit\x12\x96\x01\n" +
 	"\n" +
-	"page_token\x18\x02 \x01(\tBz\x8a\xb5\x18v\x92\x01\x0e[0-9a-z]{1,10}\xaa\x01bInvalid page_token %: pass the value from the previous response, or omit it to get the first page.R\tpageToken\x12\x1c\n" +
+	"page_token\x18\x02 \x01(\tBw\x8a\xb5\x18s\x92\x01\v[0-9]{1,15}\xaa\x01bInvalid page_token %: pass the value from the previous response, or omit it to get the first page.R\tpageToken\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x9f\x01\n" +
 	"\x15ListSchedulesResponse\x128\n" +
 	"\tschedules\x18\x01 \x03(\v2\x12.corvo.v1.ScheduleB\x06\x8a\xb5\x18\x02\x18\x01R\tschedules\x12&\n" +
@@ -1978,34 +1999,35 @@ var file_corvo_v1_schedule_proto_depIdxs = []int32{
 	24, // 9: corvo.v1.Schedule.next_run_at:type_name -> google.protobuf.Timestamp
 	24, // 10: corvo.v1.Schedule.last_slot_at:type_name -> google.protobuf.Timestamp
 	24, // 11: corvo.v1.Schedule.buffered_slot_at:type_name -> google.protobuf.Timestamp
-	8,  // 12: corvo.v1.ListSchedulesResponse.schedules:type_name -> corvo.v1.Schedule
-	8,  // 13: corvo.v1.GetScheduleResponse.schedule:type_name -> corvo.v1.Schedule
-	24, // 14: corvo.v1.NextRunsResponse.runs:type_name -> google.protobuf.Timestamp
-	2,  // 15: corvo.v1.ScheduleService.PutSchedule:input_type -> corvo.v1.PutScheduleRequest
-	4,  // 16: corvo.v1.ScheduleService.DeclareSchedules:input_type -> corvo.v1.DeclareSchedulesRequest
-	6,  // 17: corvo.v1.ScheduleService.DeleteScheduleSet:input_type -> corvo.v1.DeleteScheduleSetRequest
-	9,  // 18: corvo.v1.ScheduleService.ListSchedules:input_type -> corvo.v1.ListSchedulesRequest
-	11, // 19: corvo.v1.ScheduleService.GetSchedule:input_type -> corvo.v1.GetScheduleRequest
-	13, // 20: corvo.v1.ScheduleService.DeleteSchedule:input_type -> corvo.v1.DeleteScheduleRequest
-	15, // 21: corvo.v1.ScheduleService.PauseSchedule:input_type -> corvo.v1.PauseScheduleRequest
-	17, // 22: corvo.v1.ScheduleService.ResumeSchedule:input_type -> corvo.v1.ResumeScheduleRequest
-	19, // 23: corvo.v1.ScheduleService.RunSchedule:input_type -> corvo.v1.RunScheduleRequest
-	21, // 24: corvo.v1.ScheduleService.NextRuns:input_type -> corvo.v1.NextRunsRequest
-	3,  // 25: corvo.v1.ScheduleService.PutSchedule:output_type -> corvo.v1.PutScheduleResponse
-	5,  // 26: corvo.v1.ScheduleService.DeclareSchedules:output_type -> corvo.v1.DeclareSchedulesResponse
-	7,  // 27: corvo.v1.ScheduleService.DeleteScheduleSet:output_type -> corvo.v1.DeleteScheduleSetResponse
-	10, // 28: corvo.v1.ScheduleService.ListSchedules:output_type -> corvo.v1.ListSchedulesResponse
-	12, // 29: corvo.v1.ScheduleService.GetSchedule:output_type -> corvo.v1.GetScheduleResponse
-	14, // 30: corvo.v1.ScheduleService.DeleteSchedule:output_type -> corvo.v1.DeleteScheduleResponse
-	16, // 31: corvo.v1.ScheduleService.PauseSchedule:output_type -> corvo.v1.PauseScheduleResponse
-	18, // 32: corvo.v1.ScheduleService.ResumeSchedule:output_type -> corvo.v1.ResumeScheduleResponse
-	20, // 33: corvo.v1.ScheduleService.RunSchedule:output_type -> corvo.v1.RunScheduleResponse
-	22, // 34: corvo.v1.ScheduleService.NextRuns:output_type -> corvo.v1.NextRunsResponse
-	25, // [25:35] is the sub-list for method output_type
-	15, // [15:25] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	24, // 12: corvo.v1.Schedule.last_run_at:type_name -> google.protobuf.Timestamp
+	8,  // 13: corvo.v1.ListSchedulesResponse.schedules:type_name -> corvo.v1.Schedule
+	8,  // 14: corvo.v1.GetScheduleResponse.schedule:type_name -> corvo.v1.Schedule
+	24, // 15: corvo.v1.NextRunsResponse.runs:type_name -> google.protobuf.Timestamp
+	2,  // 16: corvo.v1.ScheduleService.PutSchedule:input_type -> corvo.v1.PutScheduleRequest
+	4,  // 17: corvo.v1.ScheduleService.DeclareSchedules:input_type -> corvo.v1.DeclareSchedulesRequest
+	6,  // 18: corvo.v1.ScheduleService.DeleteScheduleSet:input_type -> corvo.v1.DeleteScheduleSetRequest
+	9,  // 19: corvo.v1.ScheduleService.ListSchedules:input_type -> corvo.v1.ListSchedulesRequest
+	11, // 20: corvo.v1.ScheduleService.GetSchedule:input_type -> corvo.v1.GetScheduleRequest
+	13, // 21: corvo.v1.ScheduleService.DeleteSchedule:input_type -> corvo.v1.DeleteScheduleRequest
+	15, // 22: corvo.v1.ScheduleService.PauseSchedule:input_type -> corvo.v1.PauseScheduleRequest
+	17, // 23: corvo.v1.ScheduleService.ResumeSchedule:input_type -> corvo.v1.ResumeScheduleRequest
+	19, // 24: corvo.v1.ScheduleService.RunSchedule:input_type -> corvo.v1.RunScheduleRequest
+	21, // 25: corvo.v1.ScheduleService.NextRuns:input_type -> corvo.v1.NextRunsRequest
+	3,  // 26: corvo.v1.ScheduleService.PutSchedule:output_type -> corvo.v1.PutScheduleResponse
+	5,  // 27: corvo.v1.ScheduleService.DeclareSchedules:output_type -> corvo.v1.DeclareSchedulesResponse
+	7,  // 28: corvo.v1.ScheduleService.DeleteScheduleSet:output_type -> corvo.v1.DeleteScheduleSetResponse
+	10, // 29: corvo.v1.ScheduleService.ListSchedules:output_type -> corvo.v1.ListSchedulesResponse
+	12, // 30: corvo.v1.ScheduleService.GetSchedule:output_type -> corvo.v1.GetScheduleResponse
+	14, // 31: corvo.v1.ScheduleService.DeleteSchedule:output_type -> corvo.v1.DeleteScheduleResponse
+	16, // 32: corvo.v1.ScheduleService.PauseSchedule:output_type -> corvo.v1.PauseScheduleResponse
+	18, // 33: corvo.v1.ScheduleService.ResumeSchedule:output_type -> corvo.v1.ResumeScheduleResponse
+	20, // 34: corvo.v1.ScheduleService.RunSchedule:output_type -> corvo.v1.RunScheduleResponse
+	22, // 35: corvo.v1.ScheduleService.NextRuns:output_type -> corvo.v1.NextRunsResponse
+	26, // [26:36] is the sub-list for method output_type
+	16, // [16:26] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_schedule_proto_init() }

@@ -791,10 +791,10 @@ const file_corvo_v1_subscription_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12&\n" +
 	"\n" +
 	"credential\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\n" +
-	"credential\"f\n" +
+	"credential\"\xfc\x01\n" +
 	"\x18ListSubscriptionsRequest\x12\x14\n" +
-	"\x05limit\x18\x01 \x01(\x05R\x05limit\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1c\n" +
+	"\x05limit\x18\x01 \x01(\x05R\x05limit\x12\xab\x01\n" +
+	"\x06cursor\x18\x02 \x01(\tB\x92\x01\x8a\xb5\x18\x8d\x01\x92\x01)[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\xaa\x01^Invalid cursor %: pass the value from the previous response, or omit it to get the first page.R\x06cursor\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x9f\x01\n" +
 	"\x19ListSubscriptionsResponse\x12D\n" +
 	"\rsubscriptions\x18\x01 \x03(\v2\x16.corvo.v1.SubscriptionB\x06\x8a\xb5\x18\x02\x18\x01R\rsubscriptions\x12\x16\n" +

@@ -234,11 +234,13 @@ class ClearQueueRequest(_message.Message):
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     INCLUDE_WORKFLOWS_FIELD_NUMBER: _ClassVar[int]
+    KEEP_DELAYED_FIELD_NUMBER: _ClassVar[int]
     name: str
     request_id: str
     validate_only: bool
     include_workflows: bool
-    def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., include_workflows: _Optional[bool] = ...) -> None: ...
+    keep_delayed: bool
+    def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., include_workflows: _Optional[bool] = ..., keep_delayed: _Optional[bool] = ...) -> None: ...
 
 class ClearQueueResponse(_message.Message):
     __slots__ = ()

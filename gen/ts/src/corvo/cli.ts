@@ -181,6 +181,7 @@ export const methods = {
   clearQueue: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/clear","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
     {"name":"include_workflows","kind":"bool","help":["Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps."]},
+    {"name":"keep_delayed","kind":"bool","help":["Keeps the jobs that are delayed until a later time, so that only the backlog is deleted."]},
   ]},
   destroyQueue: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/{name}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},

@@ -654,7 +654,7 @@ export const DeleteScheduleSetRequestRules = /*@__PURE__*/ (() => ({
 }))();
 
 export const ListSchedulesRequestRules = /*@__PURE__*/ (() => ({
-  pageToken: { ...noRules, pattern: "[0-9a-z]{1,10}", refusal: "Invalid page_token %: pass the value from the previous response, or omit it to get the first page." },
+  pageToken: { ...noRules, pattern: "[0-9]{1,15}", refusal: "Invalid page_token %: pass the value from the previous response, or omit it to get the first page." },
 }))();
 
 export const GetScheduleRequestRules = /*@__PURE__*/ (() => ({
@@ -734,6 +734,10 @@ export const RemoveRetentionRequestRules = /*@__PURE__*/ (() => ({
 export const SetTextIndexRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
   requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const ListSubscriptionsRequestRules = /*@__PURE__*/ (() => ({
+  cursor: { ...noRules, pattern: "[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", refusal: "Invalid cursor %: pass the value from the previous response, or omit it to get the first page." },
 }))();
 
 export const CreateSubscriptionRequestRules = /*@__PURE__*/ (() => ({

@@ -1076,6 +1076,8 @@ export interface Schedule {
   buffered_slot_at?: string;
   principal?: string;
   set?: string;
+  last_run_at?: string;
+  recent_outcomes?: string[];
 }
 
 export interface DeleteScheduleResponse {

@@ -133,19 +133,28 @@ async function untilIdle(session: Session, name: string, endMs: number): Promise
 export const clear = rpcCommand("clearQueue", {
   command: "clear <queue=name>",
   summary: "delete the pending and scheduled jobs of a queue",
-  examples: ["corvo clear emails.send", "corvo clear emails.send --include-workflows"],
+  examples: [
+    "corvo clear emails.send",
+    "corvo clear emails.send --keep-delayed",
+    "corvo clear emails.send --include-workflows",
+  ],
   notes: [
     "Jobs in other states are kept. Without --include-workflows, so are the jobs that have recorded a step, and the child jobs of steps.",
     "On a terminal, you are asked to confirm unless you pass --yes.",
   ],
-  async confirm({ session, request: { name, include_workflows } }) {
+  async confirm({ session, request: { name, include_workflows, keep_delayed } }) {
     const queue = session.canAsk ? (await listQueues(session)).find((each) => each.name === name) : undefined;
     const jobs = queue ? `${queue.pending} pending and ${queue.scheduled} scheduled` : "pending and scheduled";
+    const delayed = keep_delayed ? " Delayed jobs are kept." : "";
     const workflows = `${include_workflows ? "including" : "except for"} started workflows`;
-    return await session.confirm(`Delete the ${jobs} jobs of queue ${name}, ${workflows}?`, { inScripts: true });
+    return await session.confirm(`Delete the ${jobs} jobs of queue ${name}, ${workflows}?${delayed}`, {
+      inScripts: true,
+    });
   },
   success: ({ kept }, { request }) =>
-    `Queue ${request.name} cleared${kept ? `. Kept ${plural(kept, "job")} of started workflows, which --include-workflows would delete.` : ""}`,
+    request.keep_delayed
+      ? `Queue ${request.name} cleared. Kept ${plural(kept ?? 0, "job")}.`
+      : `Queue ${request.name} cleared${kept ? `. Kept ${plural(kept, "job")} of started workflows, which --include-workflows would delete.` : ""}`,
 });
 
 export const destroy: CommandSpec = {

@@ -1,5 +1,5 @@
-// Clears a queue. Its lists are unlinked as a whole, and `sweepGarbage` frees the rows later. The jobs of started
-// workflows are taken out of the lists first and put back afterwards, so the cost depends on them and not on the backlog.
+// Clears a queue. Its lists are unlinked as a whole, and `sweepGarbage` frees the rows later. The jobs that it
+// keeps are taken out of the lists first and put back afterwards, so the cost depends on them and not on the backlog.
 
 import { jobFlag, perEngine } from "../core/feature.js";
 import { always } from "../core/hooks.js";
@@ -37,8 +37,13 @@ export function restoreMarkedRows(s: State): void {
 }
 
 /** Deletes a queue's pending and scheduled jobs, and returns how many of them it has kept. */
-export function clear(s: State, queue: Queue, includeWorkflows: boolean): number {
+export function clear(s: State, queue: Queue, includeWorkflows: boolean, keepDelayed: boolean): number {
   const byList = includeWorkflows ? [] : workflowJobsByList(s, queue);
+  if (keepDelayed) {
+    const delayed = [...rowsInList(s, queue, List.scheduled)].filter((row) => s.jobs.dueMs(row) !== 0);
+    const suspended = byList[List.scheduled]?.filter((row) => s.jobs.dueMs(row) === 0) ?? [];
+    byList[List.scheduled] = delayed.concat(suspended);
+  }
   const kept: number[] = [];
   for (const list of clearedLists) {
     const rankOf = orderOf(s, queue, list);

@@ -29,9 +29,11 @@ export const queueCommands = [
   ),
   command(method.drainQueue, (s, { name }) => pause(s, name, "", EventType.queueDrained) ?? { status: "draining" }),
   command(method.resumeQueue, (s, { name }) => changeIfExists(s, name, resume) ?? { status: "resumed" }),
-  command(method.clearQueue, (s, { name, includeWorkflows }) => {
+  command(method.clearQueue, (s, { name, includeWorkflows, keepDelayed }) => {
     const queue = existingQueue(s, name);
-    return isRefusal(queue) ? queue : { status: "cleared", kept: queue && clear(s, queue, includeWorkflows) };
+    return isRefusal(queue)
+      ? queue
+      : { status: "cleared", kept: queue && clear(s, queue, includeWorkflows, keepDelayed) };
   }),
   command(method.destroyQueue, (s, { name }) => changeIfExists(s, name, destroy) ?? { status: "deleted" }),
 ];

@@ -90,16 +90,23 @@ function expire(s: State, row: number): void {
   const { jobs } = s;
   jobs.keep(row);
   if (!isVisible(s, row)) return s.expiries.remove(row);
-  const change = edit.clear(expiredText);
+  failWaitingJob(s, row, expiredText, EventType.expired);
+}
+
+/** Makes a job dead while it is not running. If there is a `causeEvent`, it comes before the event `dead`. */
+export function failWaitingJob(s: State, row: number, error: Uint8Array, causeEvent?: number): void {
+  const { jobs } = s;
+  jobs.keep(row);
+  const change = edit.clear(error);
   change.failure = true;
   change.attempt = jobs.attempt(row);
   change.atMs = s.logTimeMs;
-  change.error = s.hooks.extendFinalError.first(jobs.flags(row), s, row, expiredText) ?? expiredText;
+  change.error = s.hooks.extendFinalError.first(jobs.flags(row), s, row, error) ?? error;
   const seq = jobs.seq(row);
   const createdMs = jobs.createdMs(row);
   jobs.setFailedMs(row, s.logTimeMs);
   const queue = finish(s, row, JobState.dead, change);
-  s.events.add(EventType.expired, seq, createdMs, queue, s.logTimeMs);
+  if (causeEvent !== undefined) s.events.add(causeEvent, seq, createdMs, queue, s.logTimeMs);
   s.events.add(EventType.dead, seq, createdMs, queue, s.logTimeMs);
 }
 

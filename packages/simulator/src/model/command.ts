@@ -322,7 +322,7 @@ type HandWrittenCommand =
   /** Starts a background task. `blocks` has the selected jobs in the order of their creation. */
   | { verb: "bulkStart"; action: BulkCommand["action"]; queue: string; priority: string; blocks: string[][] }
   | { verb: QueueVerb; name: string }
-  | { verb: "clearQueue"; name: string; includeWorkflows?: boolean }
+  | { verb: "clearQueue"; name: string; includeWorkflows?: boolean; keepDelayed?: boolean }
   | {
       verb: "putSchedule";
       name: string;

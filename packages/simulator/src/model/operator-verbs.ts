@@ -254,10 +254,11 @@ const queueSteps: Record<QueueVerb, (state: State, name: string) => string> = {
   },
 };
 
-function clearQueue(state: State, { name, includeWorkflows }: CommandOf<"clearQueue">): Outcome {
+function clearQueue(state: State, { name, includeWorkflows, keepDelayed }: CommandOf<"clearQueue">): Outcome {
   let kept = 0;
   for (const job of state.jobsOf(name, "pending", "scheduled"))
     if (job.inStartedWorkflow && !includeWorkflows) kept++;
+    else if (keepDelayed && job.state === "scheduled" && job.suspension === undefined) kept++;
     else state.remove(job, true);
   return { kind: "done", status: "cleared", fields: { kept } };
 }

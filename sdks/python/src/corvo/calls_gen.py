@@ -1693,7 +1693,7 @@ class ClientBase(Calls):
         )
         await self._change(request, queue_pb2.DrainQueueResponse, request_id)
 
-    async def clear_queue(self, queue: str, *, include_workflows: bool | None = None, request_id: str | None = None) -> ClearResult:
+    async def clear_queue(self, queue: str, *, include_workflows: bool | None = None, keep_delayed: bool | None = None, request_id: str | None = None) -> ClearResult:
         """Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have
         started: those that have recorded a step, and the child jobs that a step has enqueued.
 
@@ -1701,12 +1701,15 @@ class ClientBase(Calls):
             queue: The name of the queue.
             include_workflows: Also deletes the pending and scheduled jobs of workflows that have started,
                 together with their recorded steps.
+            keep_delayed: Keeps the jobs that are delayed until a later time, so that only the backlog is
+                deleted.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = queue_pb2.ClearQueueRequest(
             name=queue,
             include_workflows=include_workflows,
+            keep_delayed=keep_delayed,
         )
         response = await self._change(request, queue_pb2.ClearQueueResponse, request_id)
         result: ClearResult = decode_clear_result(response)
@@ -3315,7 +3318,7 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.drain_queue(queue, request_id=request_id))
 
-    def clear_queue(self, queue: str, *, include_workflows: bool | None = None, request_id: str | None = None) -> ClearResult:
+    def clear_queue(self, queue: str, *, include_workflows: bool | None = None, keep_delayed: bool | None = None, request_id: str | None = None) -> ClearResult:
         """Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have
         started: those that have recorded a step, and the child jobs that a step has enqueued.
 
@@ -3323,10 +3326,12 @@ class SyncClientBase(SyncCalls):
             queue: The name of the queue.
             include_workflows: Also deletes the pending and scheduled jobs of workflows that have started,
                 together with their recorded steps.
+            keep_delayed: Keeps the jobs that are delayed until a later time, so that only the backlog is
+                deleted.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
-        return run(self._calls.clear_queue(queue, include_workflows=include_workflows, request_id=request_id))
+        return run(self._calls.clear_queue(queue, include_workflows=include_workflows, keep_delayed=keep_delayed, request_id=request_id))
 
     def destroy_queue(self, queue: str, *, request_id: str | None = None) -> None:
         """Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the

@@ -595,8 +595,8 @@ class ClearResult:
     """The result of `clear_queue`.
 
     Attributes:
-        kept: The number of pending and scheduled jobs that were kept because they belong to workflows that
-            have started.
+        kept: The number of pending and scheduled jobs that were kept, either because they belong to
+            workflows that have started or because of `keep_delayed`.
     """
 
     kept: int
@@ -3330,6 +3330,9 @@ class ScheduleInfo:
             events of the schedule's jobs show the same name.
         set: The name of the schedule set that this schedule belongs to, if any. You can pause, resume or run
             such a schedule, but only `DeclareSchedules` can change or delete it.
+        last_run_at: When the schedule last created a job, including manual runs.
+        recent_outcomes: How the schedule's last five finished jobs ended, newest first: `completed`, `dead`
+            or `cancelled`. A job that you have retried appears once for each time that it finished.
     """
 
     name: str
@@ -3354,6 +3357,8 @@ class ScheduleInfo:
     buffered_slot_at: datetime | None
     principal: str | None
     set: str | None
+    last_run_at: datetime | None
+    recent_outcomes: list[str]
 
     @property
     def payload(self) -> Any:
@@ -3388,6 +3393,8 @@ def decode_schedule_info(message: schedule_pb2.Schedule) -> ScheduleInfo:
         buffered_slot_at=message.buffered_slot_at.ToDatetime(UTC) if message.HasField("buffered_slot_at") else None,
         principal=message.principal or None,
         set=message.set or None,
+        last_run_at=message.last_run_at.ToDatetime(UTC) if message.HasField("last_run_at") else None,
+        recent_outcomes=[item for item in message.recent_outcomes],
     )
 
 

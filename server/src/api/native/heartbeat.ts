@@ -1,11 +1,14 @@
 // Handles Heartbeat. Renewing the leases is a command in the log. What the worker reports about itself stays in this
 // node's memory, and the response carries any command that an operator has for the worker.
+
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { ForgetWorkerCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { ResumeWorkerRequestSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { HeartbeatRequestReader, HeartbeatResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { type WorkerFacts, WorkerFactsSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandRule, isRefusal, Verb } from "@corvo/protocol";
+import { internalCommand } from "@corvo/replica";
 import type { Call, UnaryHandler } from "@corvo/transport";
 import { fullName } from "../../auth/names.js";
 import { principalOf } from "../../auth/principal.js";
@@ -59,29 +62,30 @@ function withCommand(response: Uint8Array, command: string): Uint8Array {
 }
 
 /**
- * The last heartbeat of a worker removes its order, because the next worker with this name may fetch. An order names
- * only an ID, which any key can report, so a key with a queue scope removes none. The worker then stays listed, so that
- * operators see the order.
+ * The last heartbeat of a worker removes it from the list. It also removes its order, because the next worker with this
+ * name may fetch. An order names only an ID, which any key can report, so a key with a queue scope removes none.
+ * The worker then stays listed, so that operators see the order.
  */
 async function leave(deps: NativeDeps, table: WorkerRegistry, call: Call, facts: WorkerFacts): Promise<void> {
-  const { workerId: id, queues } = facts;
+  const { workerId: id, hostname, queues } = facts;
   const namespace = namespaceName(call);
   const hasCommand = deps.workerCommands.of(namespace, queues, id) !== "";
-  if (hasCommand && principalOf(call)?.identity.inScope !== undefined) return;
+  const inScope = principalOf(call)?.identity.inScope;
+  if (hasCommand && inScope !== undefined) return;
   table.forget(namespace, facts);
-  if (!hasCommand) return;
   const owner = namespace || namespaceOf(queues);
-  const body = toBinary(ResumeWorkerRequestSchema, create(ResumeWorkerRequestSchema, { id }));
-  const reply = await deps.replica.call({
-    verb: Verb.RESUME_WORKER,
-    flags: 0,
-    namespace: owner,
-    principal: "",
-    requestHash: undefined,
-    body,
-  });
-  if (isRefusal(reply)) throw toRpcError(reply);
-  deps.workerCommands.changed(owner, id);
+  const submit = async (verb: Verb, body: Uint8Array): Promise<void> => {
+    const reply = await deps.replica.call({ ...internalCommand(verb, body), namespace: owner });
+    if (isRefusal(reply)) throw toRpcError(reply);
+  };
+  if (hasCommand) {
+    await submit(Verb.RESUME_WORKER, toBinary(ResumeWorkerRequestSchema, create(ResumeWorkerRequestSchema, { id })));
+    deps.workerCommands.changed(owner, id);
+  }
+  const fetchedFrom = deps.replica.engine.queuesOfIdleWorker(owner, id, hostname);
+  if (!fetchedFrom?.every((queue) => inScope?.(queue) ?? true)) return;
+  const worker = create(ForgetWorkerCommandSchema, { workerId: id, hostname });
+  await submit(Verb.FORGET_WORKER, toBinary(ForgetWorkerCommandSchema, worker));
 }
 
 function reportsFacts(request: Uint8Array): boolean {

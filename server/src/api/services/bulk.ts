@@ -46,6 +46,7 @@ import {
 } from "../../features/bulk/choose.js";
 import { type BulkWork, Outcome, runChunk } from "../../features/bulk/chunks.js";
 import { describeAction } from "../../features/bulk/describe.js";
+import { actionsOnHolds, countDryRun } from "../../features/bulk/dry-run.js";
 import { Previews, previewMs } from "../../features/bulk/previews.js";
 import { progressOf, taskMessage } from "../../features/bulk/progress.js";
 import { decisions, submitStep } from "../../rpc/changes.js";
@@ -137,7 +138,11 @@ async function bulk(deps: BulkContext, call: Call, request: pb.BulkRequest): Pro
     );
   if (request.validateOnly) {
     call.addHeader("corvo-validate-only", "true");
-    return {};
+    const { archive, engine } = deps.replica;
+    const leave = deps.open.bulkActions.enter(call);
+    const counts = await countDryRun(call, readsOf(deps, call), archive, request.action, chosen).finally(leave);
+    deps.guard.checkUnchanged(call);
+    return { ...counts, damagedJobIds: chosen.damagedJobIds, logIndex: BigInt(engine.appliedIndex) };
   }
   // An action that fails halfway is recorded too.
   decisions.set(call, describeAction(request, total, chosen.filter));
@@ -262,7 +267,7 @@ async function preview(
   if (!Object.hasOwn(bulkActions, action)) throw unknownAction(action);
   const { lastFence } = deps.replica.engine;
   const selection = await select(deps, call, filter ?? create(SearchFilterSchema), Number(minIndex));
-  const dependsOnHolds = ["cancel", "hold", "approve", "reject"].includes(action);
+  const dependsOnHolds = actionsOnHolds.includes(action);
   let eligible = dependsOnHolds ? await countEligibleHeldJobs(deps, call, selection, action) : 0;
   for (const [, state, count] of selection.groups)
     if (bulkFits[action].includes(state) && !(dependsOnHolds && state === JobState.held)) eligible += count;

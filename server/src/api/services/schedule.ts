@@ -119,11 +119,10 @@ function listSchedules(
   { limit, pageToken }: pb.ListSchedulesRequest,
 ): MessageInitShape<typeof pb.ListSchedulesResponseSchema> {
   const count = Math.min(Math.max(limit || 100, 1), 1000);
-  const after = pageToken === "" ? 0 : Number.parseInt(pageToken, 36);
-  const { found, next } = reads.schedules(after, count);
+  const { found, next } = reads.schedules(Number(pageToken), count);
   return {
     schedules: found.map((one) => scheduleMessage(reads, one)),
-    nextPageToken: next === 0 ? "" : next.toString(36),
+    nextPageToken: next === 0 ? "" : String(next),
   };
 }
 

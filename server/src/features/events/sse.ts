@@ -33,7 +33,12 @@ export function serveEvents(
     (query.get("from") === "now" ? undefined : 0);
   const http1 = req.httpVersionMajor === 1;
   const outgoing = res as ServerResponse;
+  // Corvo 0.3 ignores an invalid position, so it cannot be an error.
+  const isIgnored = [header, query.get("last_event_id")].some((text) => text && position(String(text)) === undefined);
   outgoing.writeHead(200, [
+    ...(isIgnored
+      ? ["Corvo-Warning", "ignored an invalid last event ID: pass the ID of the last event that you received"]
+      : []),
     ...["Server-Timing", serverTiming(hub.clock.monotonicMs() - startMs), logIndexHeader, String(seen)],
     ...["Content-Type", "text/event-stream", "Cache-Control", "no-cache", "X-Accel-Buffering", "no"],
     ...(http1 ? ["Connection", "keep-alive"] : []),

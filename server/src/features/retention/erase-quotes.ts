@@ -35,7 +35,7 @@ export async function eraseQuotes(own: ShardDeps, all: readonly ShardDeps[]): Pr
 }
 
 /** A job whose record cannot be read counts as existing. */
-async function isGone(shards: readonly RpcDeps[], jobId: string): Promise<boolean> {
+export async function isGone(shards: readonly RpcDeps[], jobId: string): Promise<boolean> {
   await setImmediate(); // Requests take turns with the lookups.
   for (const deps of shards)
     if (await findJobOf(deps, () => callerFrom(undefined), jobId).catch(() => true)) return false;

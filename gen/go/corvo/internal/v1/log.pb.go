@@ -68,6 +68,10 @@ const (
 	InternalVerb_INTERNAL_VERB_SERVER_SETTINGS InternalVerb = 89
 	// The body is a PutDocumentCommand.
 	InternalVerb_INTERNAL_VERB_PUT_DOCUMENT InternalVerb = 90
+	// The body is a ForgetWorkerCommand.
+	InternalVerb_INTERNAL_VERB_FORGET_WORKER InternalVerb = 97
+	// The body is a FailDependentsCommand.
+	InternalVerb_INTERNAL_VERB_FAIL_DEPENDENTS InternalVerb = 98
 	// The body is an EraseQuotesCommand.
 	InternalVerb_INTERNAL_VERB_ERASE_QUOTES InternalVerb = 118
 	// The body is a ContinueCallCommand.
@@ -96,6 +100,8 @@ var (
 		86:  "INTERNAL_VERB_PLACE_NAMESPACE",
 		89:  "INTERNAL_VERB_SERVER_SETTINGS",
 		90:  "INTERNAL_VERB_PUT_DOCUMENT",
+		97:  "INTERNAL_VERB_FORGET_WORKER",
+		98:  "INTERNAL_VERB_FAIL_DEPENDENTS",
 		118: "INTERNAL_VERB_ERASE_QUOTES",
 		119: "INTERNAL_VERB_CONTINUE_CALL",
 	}
@@ -119,6 +125,8 @@ var (
 		"INTERNAL_VERB_PLACE_NAMESPACE":   86,
 		"INTERNAL_VERB_SERVER_SETTINGS":   89,
 		"INTERNAL_VERB_PUT_DOCUMENT":      90,
+		"INTERNAL_VERB_FORGET_WORKER":     97,
+		"INTERNAL_VERB_FAIL_DEPENDENTS":   98,
 		"INTERNAL_VERB_ERASE_QUOTES":      118,
 		"INTERNAL_VERB_CONTINUE_CALL":     119,
 	}
@@ -605,6 +613,107 @@ func (x *ContinueCallCommand) GetStep() string {
 	return ""
 }
 
+// Removes a worker that has reported that it is exiting, unless it still holds a job.
+type ForgetWorkerCommand struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The worker's ID.
+	WorkerId string `protobuf:"bytes,1,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
+	// The name of the worker's machine.
+	Hostname      string `protobuf:"bytes,2,opt,name=hostname,proto3" json:"hostname,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetWorkerCommand) Reset() {
+	*x = ForgetWorkerCommand{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetWorkerCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetWorkerCommand) ProtoMessage() {}
+
+func (x *ForgetWorkerCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetWorkerCommand.ProtoReflect.Descriptor instead.
+func (*ForgetWorkerCommand) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ForgetWorkerCommand) GetWorkerId() string {
+	if x != nil {
+		return x.WorkerId
+	}
+	return ""
+}
+
+func (x *ForgetWorkerCommand) GetHostname() string {
+	if x != nil {
+		return x.Hostname
+	}
+	return ""
+}
+
+// Fails the jobs that wait for a dependency that the leader has found neither in memory nor in the archive.
+type FailDependentsCommand struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The serial of the engine's row for that dependency.
+	Serial        uint64 `protobuf:"varint,1,opt,name=serial,proto3" json:"serial,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FailDependentsCommand) Reset() {
+	*x = FailDependentsCommand{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FailDependentsCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FailDependentsCommand) ProtoMessage() {}
+
+func (x *FailDependentsCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FailDependentsCommand.ProtoReflect.Descriptor instead.
+func (*FailDependentsCommand) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *FailDependentsCommand) GetSerial() uint64 {
+	if x != nil {
+		return x.Serial
+	}
+	return 0
+}
+
 // State hash of the leader. A replica with another hash stops.
 type StateHashCommand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -620,7 +729,7 @@ type StateHashCommand struct {
 
 func (x *StateHashCommand) Reset() {
 	*x = StateHashCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -632,7 +741,7 @@ func (x *StateHashCommand) String() string {
 func (*StateHashCommand) ProtoMessage() {}
 
 func (x *StateHashCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -645,7 +754,7 @@ func (x *StateHashCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashCommand.ProtoReflect.Descriptor instead.
 func (*StateHashCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{6}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *StateHashCommand) GetIndex() uint64 {
@@ -689,7 +798,7 @@ type PurgeCommand struct {
 
 func (x *PurgeCommand) Reset() {
 	*x = PurgeCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -701,7 +810,7 @@ func (x *PurgeCommand) String() string {
 func (*PurgeCommand) ProtoMessage() {}
 
 func (x *PurgeCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -714,7 +823,7 @@ func (x *PurgeCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeCommand.ProtoReflect.Descriptor instead.
 func (*PurgeCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{7}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PurgeCommand) GetEndedBeforeMs() uint64 {
@@ -767,7 +876,7 @@ type EraseQuotesCommand struct {
 
 func (x *EraseQuotesCommand) Reset() {
 	*x = EraseQuotesCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -779,7 +888,7 @@ func (x *EraseQuotesCommand) String() string {
 func (*EraseQuotesCommand) ProtoMessage() {}
 
 func (x *EraseQuotesCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -792,7 +901,7 @@ func (x *EraseQuotesCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseQuotesCommand.ProtoReflect.Descriptor instead.
 func (*EraseQuotesCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{8}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *EraseQuotesCommand) GetJobSeqs() []uint64 {
@@ -837,7 +946,7 @@ type ServerRetention struct {
 
 func (x *ServerRetention) Reset() {
 	*x = ServerRetention{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -849,7 +958,7 @@ func (x *ServerRetention) String() string {
 func (*ServerRetention) ProtoMessage() {}
 
 func (x *ServerRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -862,7 +971,7 @@ func (x *ServerRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerRetention.ProtoReflect.Descriptor instead.
 func (*ServerRetention) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{9}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ServerRetention) GetCompletedMs() uint64 {
@@ -922,7 +1031,7 @@ type PurgeResult struct {
 
 func (x *PurgeResult) Reset() {
 	*x = PurgeResult{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -934,7 +1043,7 @@ func (x *PurgeResult) String() string {
 func (*PurgeResult) ProtoMessage() {}
 
 func (x *PurgeResult) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -947,7 +1056,7 @@ func (x *PurgeResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeResult.ProtoReflect.Descriptor instead.
 func (*PurgeResult) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{10}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *PurgeResult) GetCompleted() uint64 {
@@ -982,7 +1091,7 @@ type ScheduleSlotsCommand struct {
 
 func (x *ScheduleSlotsCommand) Reset() {
 	*x = ScheduleSlotsCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -994,7 +1103,7 @@ func (x *ScheduleSlotsCommand) String() string {
 func (*ScheduleSlotsCommand) ProtoMessage() {}
 
 func (x *ScheduleSlotsCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1007,7 +1116,7 @@ func (x *ScheduleSlotsCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlotsCommand.ProtoReflect.Descriptor instead.
 func (*ScheduleSlotsCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{11}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ScheduleSlotsCommand) GetSlots() []*ScheduleSlots {
@@ -1028,7 +1137,7 @@ type ScheduleSlot struct {
 
 func (x *ScheduleSlot) Reset() {
 	*x = ScheduleSlot{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1040,7 +1149,7 @@ func (x *ScheduleSlot) String() string {
 func (*ScheduleSlot) ProtoMessage() {}
 
 func (x *ScheduleSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1053,7 +1162,7 @@ func (x *ScheduleSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlot.ProtoReflect.Descriptor instead.
 func (*ScheduleSlot) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{12}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ScheduleSlot) GetAtMs() uint64 {
@@ -1086,7 +1195,7 @@ type ScheduleSlots struct {
 
 func (x *ScheduleSlots) Reset() {
 	*x = ScheduleSlots{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1098,7 +1207,7 @@ func (x *ScheduleSlots) String() string {
 func (*ScheduleSlots) ProtoMessage() {}
 
 func (x *ScheduleSlots) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1111,7 +1220,7 @@ func (x *ScheduleSlots) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlots.ProtoReflect.Descriptor instead.
 func (*ScheduleSlots) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{13}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ScheduleSlots) GetSerial() uint64 {
@@ -1190,7 +1299,7 @@ type FinishedJobCommand struct {
 
 func (x *FinishedJobCommand) Reset() {
 	*x = FinishedJobCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1202,7 +1311,7 @@ func (x *FinishedJobCommand) String() string {
 func (*FinishedJobCommand) ProtoMessage() {}
 
 func (x *FinishedJobCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1215,7 +1324,7 @@ func (x *FinishedJobCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobCommand.ProtoReflect.Descriptor instead.
 func (*FinishedJobCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{14}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *FinishedJobCommand) GetRequest() []byte {
@@ -1287,7 +1396,7 @@ type AttachedValue struct {
 
 func (x *AttachedValue) Reset() {
 	*x = AttachedValue{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1299,7 +1408,7 @@ func (x *AttachedValue) String() string {
 func (*AttachedValue) ProtoMessage() {}
 
 func (x *AttachedValue) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1312,7 +1421,7 @@ func (x *AttachedValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedValue.ProtoReflect.Descriptor instead.
 func (*AttachedValue) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{15}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *AttachedValue) GetReference() []byte {
@@ -1350,7 +1459,7 @@ type FinishedJobFact struct {
 
 func (x *FinishedJobFact) Reset() {
 	*x = FinishedJobFact{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1362,7 +1471,7 @@ func (x *FinishedJobFact) String() string {
 func (*FinishedJobFact) ProtoMessage() {}
 
 func (x *FinishedJobFact) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1375,7 +1484,7 @@ func (x *FinishedJobFact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobFact.ProtoReflect.Descriptor instead.
 func (*FinishedJobFact) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{16}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *FinishedJobFact) GetSeq() uint64 {
@@ -1458,7 +1567,12 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x13ContinueCallCommand\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x1b\n" +
 	"\tparent_id\x18\x02 \x01(\tR\bparentId\x12\x12\n" +
-	"\x04step\x18\x03 \x01(\tR\x04step:\x06\x9a\xb5\x18\x02\b\x01\"h\n" +
+	"\x04step\x18\x03 \x01(\tR\x04step:\x06\x9a\xb5\x18\x02\b\x01\"N\n" +
+	"\x13ForgetWorkerCommand\x12\x1b\n" +
+	"\tworker_id\x18\x01 \x01(\tR\bworkerId\x12\x1a\n" +
+	"\bhostname\x18\x02 \x01(\tR\bhostname\"/\n" +
+	"\x15FailDependentsCommand\x12\x16\n" +
+	"\x06serial\x18\x01 \x01(\x04R\x06serial\"h\n" +
 	"\x10StateHashCommand\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x19\n" +
 	"\bhash_low\x18\x02 \x01(\rR\ahashLow\x12\x1b\n" +
@@ -1518,7 +1632,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"created_ms\x18\x03 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs\x12\x14\n" +
 	"\x05queue\x18\x04 \x01(\fR\x05queue\x12\x18\n" +
 	"\asegment\x18\x05 \x01(\rR\asegment\x12\x16\n" +
-	"\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\b\x01*\x96\x05\n" +
+	"\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\b\x01*\xda\x05\n" +
 	"\fInternalVerb\x12\x1d\n" +
 	"\x19INTERNAL_VERB_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18INTERNAL_VERB_BULK_START\x10*\x12\x1d\n" +
@@ -1538,7 +1652,9 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x1bINTERNAL_VERB_REMOVE_MEMBER\x10U\x12!\n" +
 	"\x1dINTERNAL_VERB_PLACE_NAMESPACE\x10V\x12!\n" +
 	"\x1dINTERNAL_VERB_SERVER_SETTINGS\x10Y\x12\x1e\n" +
-	"\x1aINTERNAL_VERB_PUT_DOCUMENT\x10Z\x12\x1e\n" +
+	"\x1aINTERNAL_VERB_PUT_DOCUMENT\x10Z\x12\x1f\n" +
+	"\x1bINTERNAL_VERB_FORGET_WORKER\x10a\x12!\n" +
+	"\x1dINTERNAL_VERB_FAIL_DEPENDENTS\x10b\x12\x1e\n" +
 	"\x1aINTERNAL_VERB_ERASE_QUOTES\x10v\x12\x1f\n" +
 	"\x1bINTERNAL_VERB_CONTINUE_CALL\x10wB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
@@ -1555,7 +1671,7 @@ func file_corvo_internal_v1_log_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_internal_v1_log_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_corvo_internal_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_corvo_internal_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_corvo_internal_v1_log_proto_goTypes = []any{
 	(InternalVerb)(0),             // 0: corvo.internal.v1.InternalVerb
 	(*LogEntry)(nil),              // 1: corvo.internal.v1.LogEntry
@@ -1564,26 +1680,28 @@ var file_corvo_internal_v1_log_proto_goTypes = []any{
 	(*ServerSetting)(nil),         // 4: corvo.internal.v1.ServerSetting
 	(*LeadershipCommand)(nil),     // 5: corvo.internal.v1.LeadershipCommand
 	(*ContinueCallCommand)(nil),   // 6: corvo.internal.v1.ContinueCallCommand
-	(*StateHashCommand)(nil),      // 7: corvo.internal.v1.StateHashCommand
-	(*PurgeCommand)(nil),          // 8: corvo.internal.v1.PurgeCommand
-	(*EraseQuotesCommand)(nil),    // 9: corvo.internal.v1.EraseQuotesCommand
-	(*ServerRetention)(nil),       // 10: corvo.internal.v1.ServerRetention
-	(*PurgeResult)(nil),           // 11: corvo.internal.v1.PurgeResult
-	(*ScheduleSlotsCommand)(nil),  // 12: corvo.internal.v1.ScheduleSlotsCommand
-	(*ScheduleSlot)(nil),          // 13: corvo.internal.v1.ScheduleSlot
-	(*ScheduleSlots)(nil),         // 14: corvo.internal.v1.ScheduleSlots
-	(*FinishedJobCommand)(nil),    // 15: corvo.internal.v1.FinishedJobCommand
-	(*AttachedValue)(nil),         // 16: corvo.internal.v1.AttachedValue
-	(*FinishedJobFact)(nil),       // 17: corvo.internal.v1.FinishedJobFact
+	(*ForgetWorkerCommand)(nil),   // 7: corvo.internal.v1.ForgetWorkerCommand
+	(*FailDependentsCommand)(nil), // 8: corvo.internal.v1.FailDependentsCommand
+	(*StateHashCommand)(nil),      // 9: corvo.internal.v1.StateHashCommand
+	(*PurgeCommand)(nil),          // 10: corvo.internal.v1.PurgeCommand
+	(*EraseQuotesCommand)(nil),    // 11: corvo.internal.v1.EraseQuotesCommand
+	(*ServerRetention)(nil),       // 12: corvo.internal.v1.ServerRetention
+	(*PurgeResult)(nil),           // 13: corvo.internal.v1.PurgeResult
+	(*ScheduleSlotsCommand)(nil),  // 14: corvo.internal.v1.ScheduleSlotsCommand
+	(*ScheduleSlot)(nil),          // 15: corvo.internal.v1.ScheduleSlot
+	(*ScheduleSlots)(nil),         // 16: corvo.internal.v1.ScheduleSlots
+	(*FinishedJobCommand)(nil),    // 17: corvo.internal.v1.FinishedJobCommand
+	(*AttachedValue)(nil),         // 18: corvo.internal.v1.AttachedValue
+	(*FinishedJobFact)(nil),       // 19: corvo.internal.v1.FinishedJobFact
 }
 var file_corvo_internal_v1_log_proto_depIdxs = []int32{
 	2,  // 0: corvo.internal.v1.LogEntry.commands:type_name -> corvo.internal.v1.Command
 	4,  // 1: corvo.internal.v1.ServerSettingsCommand.settings:type_name -> corvo.internal.v1.ServerSetting
-	10, // 2: corvo.internal.v1.PurgeCommand.retention:type_name -> corvo.internal.v1.ServerRetention
-	14, // 3: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
-	13, // 4: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
-	17, // 5: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
-	16, // 6: corvo.internal.v1.FinishedJobCommand.values:type_name -> corvo.internal.v1.AttachedValue
+	12, // 2: corvo.internal.v1.PurgeCommand.retention:type_name -> corvo.internal.v1.ServerRetention
+	16, // 3: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
+	15, // 4: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
+	19, // 5: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
+	18, // 6: corvo.internal.v1.FinishedJobCommand.values:type_name -> corvo.internal.v1.AttachedValue
 	7,  // [7:7] is the sub-list for method output_type
 	7,  // [7:7] is the sub-list for method input_type
 	7,  // [7:7] is the sub-list for extension type_name
@@ -1597,14 +1715,14 @@ func file_corvo_internal_v1_log_proto_init() {
 		return
 	}
 	file_corvo_internal_v1_log_proto_msgTypes[0].OneofWrappers = []any{}
-	file_corvo_internal_v1_log_proto_msgTypes[7].OneofWrappers = []any{}
+	file_corvo_internal_v1_log_proto_msgTypes[9].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_log_proto_rawDesc), len(file_corvo_internal_v1_log_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   17,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

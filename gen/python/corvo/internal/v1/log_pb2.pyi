@@ -29,6 +29,8 @@ class InternalVerb(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     INTERNAL_VERB_PLACE_NAMESPACE: _ClassVar[InternalVerb]
     INTERNAL_VERB_SERVER_SETTINGS: _ClassVar[InternalVerb]
     INTERNAL_VERB_PUT_DOCUMENT: _ClassVar[InternalVerb]
+    INTERNAL_VERB_FORGET_WORKER: _ClassVar[InternalVerb]
+    INTERNAL_VERB_FAIL_DEPENDENTS: _ClassVar[InternalVerb]
     INTERNAL_VERB_ERASE_QUOTES: _ClassVar[InternalVerb]
     INTERNAL_VERB_CONTINUE_CALL: _ClassVar[InternalVerb]
 INTERNAL_VERB_UNSPECIFIED: InternalVerb
@@ -50,6 +52,8 @@ INTERNAL_VERB_REMOVE_MEMBER: InternalVerb
 INTERNAL_VERB_PLACE_NAMESPACE: InternalVerb
 INTERNAL_VERB_SERVER_SETTINGS: InternalVerb
 INTERNAL_VERB_PUT_DOCUMENT: InternalVerb
+INTERNAL_VERB_FORGET_WORKER: InternalVerb
+INTERNAL_VERB_FAIL_DEPENDENTS: InternalVerb
 INTERNAL_VERB_ERASE_QUOTES: InternalVerb
 INTERNAL_VERB_CONTINUE_CALL: InternalVerb
 
@@ -126,6 +130,20 @@ class ContinueCallCommand(_message.Message):
     parent_id: str
     step: str
     def __init__(self, job_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., step: _Optional[str] = ...) -> None: ...
+
+class ForgetWorkerCommand(_message.Message):
+    __slots__ = ()
+    WORKER_ID_FIELD_NUMBER: _ClassVar[int]
+    HOSTNAME_FIELD_NUMBER: _ClassVar[int]
+    worker_id: str
+    hostname: str
+    def __init__(self, worker_id: _Optional[str] = ..., hostname: _Optional[str] = ...) -> None: ...
+
+class FailDependentsCommand(_message.Message):
+    __slots__ = ()
+    SERIAL_FIELD_NUMBER: _ClassVar[int]
+    serial: int
+    def __init__(self, serial: _Optional[int] = ...) -> None: ...
 
 class StateHashCommand(_message.Message):
     __slots__ = ()

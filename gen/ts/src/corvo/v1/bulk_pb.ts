@@ -130,8 +130,8 @@ export type BulkRequest = Message<"corvo.v1.BulkRequest"> & {
   requestId: string;
 
   /**
-   * Checks the request without executing it. You get the error that the real request would return, or an empty response
-   * if it would succeed.
+   * Checks the request without executing it. You get the error that the real request would return. If it would succeed,
+   * `affected` and `skipped` count the jobs that it would change and skip, judging by their states and holds.
    *
    * @generated from field: bool validate_only = 190;
    */

@@ -14,7 +14,7 @@ export const unmetDependencies = parkingCounter(0, 14);
 export const targets = defineTable({ kind: 2, owner: "namespace", numbers: ["first", "last", "count"] });
 /** The key is the dependent job's sequence number and the target's serial. A target's edges form a linked list. */
 export const edges = defineTable({ kind: 22, owner: "namespace", numbers: ["seq", "target", "prev", "next"] });
-type Target = RowIn<typeof targets>;
+export type Target = RowIn<typeof targets>;
 type Edge = RowIn<typeof edges>;
 
 export function findEdge(s: State, seq: number, target: Target | undefined): Edge | undefined {

@@ -2,11 +2,12 @@
 // which rules out cycles of dependencies alone. A dependency that has already finished is only in the archive: see
 // `lookups.ts`.
 
+import { FailDependentsCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { commandFlags, limits, quoted, type Refusal, refuse } from "@corvo/protocol";
+import { commandFlags, limits, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { defer, staleLookup } from "../../core/command.js";
-import { defineFeature, jobFlag } from "../../core/feature.js";
+import { defineFeature, internalCommand, jobFlag } from "../../core/feature.js";
 import { park, timesParked, unpark } from "../../core/lists.js";
 import { linkNotFound } from "../../core/placement.js";
 import { tooMany } from "../../core/quotas.js";
@@ -28,6 +29,7 @@ import {
   jobsToLookUpForRetry,
   parentRefusal,
 } from "./lookups.js";
+import { endedDependencies, failDependents } from "./missing.js";
 
 declare module "../../core/state.js" {
   interface EngineOptions {
@@ -48,7 +50,9 @@ export const dependencies = defineFeature({
   jobFlags: [isWaiting, isAwaited],
   parkingCounters: [unmetDependencies],
   linksJobs: true,
+  commands: [internalCommand(Verb.FAIL_DEPENDENTS, FailDependentsCommandSchema, failDependents)],
   queries: {
+    endedDependencies,
     lookupsOfEnqueue: jobsToLookUp,
     dependenciesOfRecord: jobsToLookUpForRetry,
     /** Reports whether a live job still waits for the job with the ID `other`. */

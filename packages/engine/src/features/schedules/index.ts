@@ -12,6 +12,7 @@ import { foreignNameRefusal } from "../../core/placement.js";
 import { canAccessRow, findNamed, findVisible } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { ensure } from "../../core/tables/invariant.js";
+import { jobStateNames } from "../../core/tables/job-table.js";
 import { type Tenant, writtenNameFor } from "../../core/tenant.js";
 import { EnqueueOutcome } from "../../lifecycle/enqueue.js";
 import { declaredRefusal, putSchedule, removeSchedule } from "./put.js";
@@ -21,7 +22,9 @@ import {
   awaitingSlots,
   clockSetBack,
   dropSlots,
+  outcomeTable,
   parseContent,
+  recordOutcome,
   runSlot,
   type ScheduleRow,
   scheduleDue,
@@ -65,6 +68,9 @@ export interface ScheduleRecord {
   lastSlotMs: number;
   /** The ID of the schedule's latest job, which is empty before the first run. */
   lastJobId: string;
+  lastRunMs: number;
+  /** The final states of the latest finished jobs, newest first. */
+  recentOutcomes: string[];
   runs: number;
   skipped: number;
   missed: number;
@@ -78,7 +84,7 @@ export interface SchedulePage {
 }
 
 export const schedules = defineFeature({
-  tables: [scheduleTable, setTable],
+  tables: [scheduleTable, setTable, outcomeTable],
   jobOptions: [EnqueueRequestSchema.field.scheduleId],
   jobFlags: [addedBySchedule],
   commands: [
@@ -136,6 +142,7 @@ export const schedules = defineFeature({
   hooks: {
     created: markScheduled,
     revived: markScheduled,
+    jobEnded: recordOutcome,
     jobRemoved: wakeBufferedSlot,
     moved(s, row, from) {
       if (from !== s.queueOfJob(row)) wakeBufferedSlot(s, row);
@@ -229,6 +236,11 @@ function readSchedule(s: State, tenant: Tenant, schedule: ScheduleRow): Schedule
     name: writtenNameFor(s, tenant, namespace, schedule.key),
     content: schedule.bytes,
     nextMs: schedule.nextMs === 0 ? 0 : schedule.dueMs,
+    lastRunMs: schedule.lastCreatedMs,
+    recentOutcomes: Array.from(
+      outcomeTable.find(s, namespace, schedule.key)?.bytes ?? [],
+      (state) => jobStateNames[state],
+    ),
     lastJobId: schedule.lastSeq === 0 ? "" : formatJobId(schedule.lastCreatedMs, schedule.lastSeq),
   };
 }

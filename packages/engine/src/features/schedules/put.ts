@@ -15,6 +15,7 @@ import { jobRefusal } from "../../lifecycle/enqueue.js";
 import { chainRefusal } from "../chains/admission.js";
 import {
   dropSlots,
+  outcomeTable,
   parseContent,
   planNextRun,
   type ScheduleContent,
@@ -143,6 +144,7 @@ export function replaceSchedule(s: State, schedule: ScheduleRow, request: PutSch
 }
 
 export function removeSchedule(s: State, schedule: ScheduleRow): void {
+  outcomeTable.find(s, schedule.namespace, schedule.key)?.remove();
   dropSlots(s, schedule);
   schedule.remove();
 }

@@ -47,6 +47,10 @@ export const scheduleTable = defineTable({
 });
 export type ScheduleRow = RowIn<typeof scheduleTable>;
 
+/** The key is the schedule's name. The value has the final state of each of its latest jobs in one byte, newest first. */
+export const outcomeTable = defineTable({ kind: 43, owner: "namespace" });
+const outcomesMax = 5;
+
 /** The serials of the schedules with `needsSlots`, the longest waiting first. */
 export const awaitingSlots = perEngine(() => new Set<number>());
 /** The serials of the schedules with a buffered slot, by the sequence number of the job that they wait for. */
@@ -274,10 +278,22 @@ export function clockSetBack(s: State, schedule: ScheduleRow): void {
 
 /** Reports whether a job belongs to a schedule that forbids overlaps, and that has added a later job. */
 export function isSupersededRun(s: State, row: number): boolean {
+  const schedule = scheduleOfJob(s, row);
+  if (schedule === undefined || schedule.lastSeq === s.jobs.seq(row)) return false;
+  return parseContent(schedule.bytes).overlap !== OverlapPolicy.ALLOW;
+}
+
+export function recordOutcome(s: State, row: number, state: number): void {
+  const schedule = state === 0 ? undefined : scheduleOfJob(s, row);
+  if (schedule === undefined) return;
+  const outcomes = outcomeTable.findOrAdd(s, schedule.namespace, schedule.key);
+  outcomes.bytes = Uint8Array.of(state, ...outcomes.bytes.subarray(0, outcomesMax - 1));
+}
+
+function scheduleOfJob(s: State, row: number): ScheduleRow | undefined {
   const { buf, scheduleIdStart, scheduleIdEnd } = s.readRequest(row, new EnqueueRequestReader());
   const id = textOf(buf, scheduleIdStart, scheduleIdEnd);
   // A schedule's ID ends with its serial.
   const schedule = id === "" ? undefined : scheduleTable.bySerial(s, Number.parseInt(id.slice(-10), 16) || 0);
-  if (schedule === undefined || scheduleId(schedule) !== id || schedule.lastSeq === s.jobs.seq(row)) return false;
-  return parseContent(schedule.bytes).overlap !== OverlapPolicy.ALLOW;
+  return schedule !== undefined && scheduleId(schedule) === id ? schedule : undefined;
 }

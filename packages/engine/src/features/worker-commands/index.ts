@@ -1,9 +1,10 @@
 // An operator can tell a worker to be quiet or to stop. The engine only stores the command. The leader passes it on to
-// the worker, and gives that worker no more jobs.
+// the worker, and gives that worker no more jobs. A worker that exits cleanly is forgotten.
 
+import { ForgetWorkerCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
-import { type Refusal, refuse } from "@corvo/protocol";
-import { command, defineFeature } from "../../core/feature.js";
+import { type Refusal, refuse, Verb } from "@corvo/protocol";
+import { command, defineFeature, internalCommand } from "../../core/feature.js";
 import { shareExceeded } from "../../core/quotas.js";
 import type { State } from "../../core/state.js";
 import { defineTable } from "../../core/table.js";
@@ -25,8 +26,16 @@ export const workerCommands = defineFeature({
     command(method.quietWorker, (s, { id }) => setOrder(s, id, "quiet") ?? { status: "quiet" }),
     command(method.stopWorker, (s, { id }) => setOrder(s, id, "stop") ?? { status: "stopping" }),
     command(method.resumeWorker, (s, { id }) => setOrder(s, id, "") ?? { status: "resumed" }),
+    internalCommand(Verb.FORGET_WORKER, ForgetWorkerCommandSchema, (s, { workerId, hostname }) => {
+      const worker = findIdleWorker(s, s.tenant.namespace, workerId, hostname);
+      if (worker !== undefined) s.workers.remove(worker);
+    }),
   ],
   queries: {
+    /** Returns the queues of a worker that has fetched jobs and holds none now. An empty namespace means `default`. */
+    queuesOfIdleWorker(s, _tenant, namespace: string, id: string, hostname: string): readonly string[] | undefined {
+      return findIdleWorker(s, findNamespace(s, encodeUtf8(namespace)), id, hostname)?.queues;
+    },
     /** An empty namespace means `default`. */
     workerOrder(s, _tenant, namespace: string, id: string): WorkerOrder {
       const row = orders.count(s) === 0 ? undefined : orders.find(s, findNamespace(s, encodeUtf8(namespace)), id);
@@ -34,6 +43,13 @@ export const workerCommands = defineFeature({
     },
   },
 });
+
+function findIdleWorker(s: State, namespace: number, id: string, hostname: string) {
+  const name = encodeUtf8(id + hostname);
+  const idEnd = encodeUtf8(id).length;
+  const worker = s.workers.find(namespace, name, 0, idEnd, idEnd, name.length);
+  return worker?.jobs === 0 ? worker : undefined;
+}
 
 function setOrder(s: State, id: string, order: WorkerOrder): Refusal | undefined {
   if (id === "") return refuse("REQUIRED", "id is required", { field: "id" });

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/log.proto.
  */
 export const file_corvo_internal_v1_log: GenFile = /*@__PURE__*/
-  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9sb2cucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIt0BCghMb2dFbnRyeRIPCgd2ZXJzaW9uGAEgASgNEhQKDGVuZ2luZV9sZXZlbBgCIAEoDRIdCgtsb2dfdGltZV9tcxgDIAEoBEIIirUYBDICbXMSLAoIY29tbWFuZHMYBCADKAsyGi5jb3J2by5pbnRlcm5hbC52MS5Db21tYW5kEh8KDWNsb2NrX3N0ZXBfbXMYBSABKANCCIq1GAQyAm1zEh4KEWZyZWVfbWVtb3J5X2J5dGVzGAYgASgDSACIAQE6Bpq1GAIIAUIUChJfZnJlZV9tZW1vcnlfYnl0ZXMijQEKB0NvbW1hbmQSDAoEdmVyYhgBIAEoBRINCgVmbGFncxgCIAEoDRIRCgluYW1lc3BhY2UYAyABKAkSEQoJcHJpbmNpcGFsGAQgASgJEhQKDHJlcXVlc3RfaGFzaBgFIAEoDBIMCgRib2R5GAYgASgMEhMKC3F1ZXVlX3Njb3BlGAcgASgJOgaatRgCCAEiXAoVU2VydmVyU2V0dGluZ3NDb21tYW5kEjIKCHNldHRpbmdzGAEgAygLMiAuY29ydm8uaW50ZXJuYWwudjEuU2VydmVyU2V0dGluZxIPCgd2ZXJzaW9uGAIgASgEInkKDVNlcnZlclNldHRpbmcSDAoEa2luZBgBIAEoDRIOCgZzZXJpYWwYAiABKAQSCgoCaWQYAyABKAkSDwoHY29udGVudBgEIAEoDBIPCgdlbmFibGVkGAUgASgIEhwKCmNyZWF0ZWRfbXMYBiABKARCCIq1GAQyAm1zIjcKEUxlYWRlcnNoaXBDb21tYW5kEhoKCHBhdXNlX21zGAEgASgEQgiKtRgEMgJtczoGmrUYAggBIk4KE0NvbnRpbnVlQ2FsbENvbW1hbmQSDgoGam9iX2lkGAEgASgJEhEKCXBhcmVudF9pZBgCIAEoCRIMCgRzdGVwGAMgASgJOgaatRgCCAEiTgoQU3RhdGVIYXNoQ29tbWFuZBINCgVpbmRleBgBIAEoBBIQCghoYXNoX2xvdxgCIAEoDRIRCgloYXNoX2hpZ2gYAyABKA06Bpq1GAIIASLZAQoMUHVyZ2VDb21tYW5kEiEKD2VuZGVkX2JlZm9yZV9tcxgBIAEoBEIIirUYBDICbXMSNQoJcmV0ZW50aW9uGAIgASgLMiIuY29ydm8uaW50ZXJuYWwudjEuU2VydmVyUmV0ZW50aW9uEiIKEGZvcmdldF9iZWZvcmVfbXMYAyABKARCCIq1GAQyAm1zEg0KBWVyYXNlGAQgASgIEh4KEWNoZWNrZWRfZGVsZXRpb25zGAUgASgESACIAQE6Bpq1GAIIAUIUChJfY2hlY2tlZF9kZWxldGlvbnMiVgoSRXJhc2VRdW90ZXNDb21tYW5kEhAKCGpvYl9zZXFzGAEgAygEEhcKD2ZpcnN0X2V2ZW50X3NlcRgCIAEoBBIVCg1hdWRpdF9zZXJpYWxzGAMgAygEIr4BCg9TZXJ2ZXJSZXRlbnRpb24SHgoMY29tcGxldGVkX21zGAEgASgEQgiKtRgEMgJtcxIZCgdkZWFkX21zGAIgASgEQgiKtRgEMgJtcxIeCgxjYW5jZWxsZWRfbXMYAyABKARCCIq1GAQyAm1zEhEKCW1heF9ieXRlcxgEIAEoBBIXCg9zaGFyZF9tYXhfYnl0ZXMYBSABKAQSHAoKZ2VuZXJhbF9tcxgGIAEoBEIIirUYBDICbXM6Bpq1GAIIASJBCgtQdXJnZVJlc3VsdBIRCgljb21wbGV0ZWQYASABKAQSDAoEZGVhZBgCIAEoBBIRCgljYW5jZWxsZWQYAyABKAQiTwoUU2NoZWR1bGVTbG90c0NvbW1hbmQSLwoFc2xvdHMYASADKAsyIC5jb3J2by5pbnRlcm5hbC52MS5TY2hlZHVsZVNsb3RzOgaatRgCCAEiJwoMU2NoZWR1bGVTbG90EhcKBWF0X21zGAEgASgEQgiKtRgEMgJtcyLHAQoNU2NoZWR1bGVTbG90cxIOCgZzZXJpYWwYASABKAQSEAoIcmV2aXNpb24YAiABKA0SGgoIYWZ0ZXJfbXMYAyABKARCCIq1GAQyAm1zEi0KBHBhc3QYBCADKAsyHy5jb3J2by5pbnRlcm5hbC52MS5TY2hlZHVsZVNsb3QSEgoKcGFzdF90b3RhbBgFIAEoDRIaCgh1bnRpbF9tcxgGIAEoBEIIirUYBDICbXMSGQoHbmV4dF9tcxgHIAEoBEIIirUYBDICbXMi6QEKEkZpbmlzaGVkSm9iQ29tbWFuZBIPCgdyZXF1ZXN0GAEgASgMEhQKDGFyY2hpdmVkX2pvYhgCIAEoDBIPCgdzZWdtZW50GAMgASgNEg4KBm9mZnNldBgEIAEoDRIyCgZvdGhlcnMYBSADKAsyIi5jb3J2by5pbnRlcm5hbC52MS5GaW5pc2hlZEpvYkZhY3QSMAoGdmFsdWVzGAYgAygLMiAuY29ydm8uaW50ZXJuYWwudjEuQXR0YWNoZWRWYWx1ZRIPCgdkYW1hZ2VkGAcgASgIEgwKBGxvc3QYCCABKAg6Bpq1GAIIASI7Cg1BdHRhY2hlZFZhbHVlEhEKCXJlZmVyZW5jZRgBIAEoDBIPCgdjb250ZW50GAIgASgMOgaatRgCCAEigwEKD0ZpbmlzaGVkSm9iRmFjdBILCgNzZXEYASABKAQSDQoFc3RhdGUYAiABKA0SHAoKY3JlYXRlZF9tcxgDIAEoBEIIirUYBDICbXMSDQoFcXVldWUYBCABKAwSDwoHc2VnbWVudBgFIAEoDRIOCgZvZmZzZXQYBiABKA06Bpq1GAIIASqWBQoMSW50ZXJuYWxWZXJiEh0KGUlOVEVSTkFMX1ZFUkJfVU5TUEVDSUZJRUQQABIcChhJTlRFUk5BTF9WRVJCX0JVTEtfU1RBUlQQKhIdChlJTlRFUk5BTF9WRVJCX1NFVF9BUElfS0VZEDMSFgoSSU5URVJOQUxfVkVSQl9USUNLEEASHAoYSU5URVJOQUxfVkVSQl9MRUFERVJTSElQEEESHAoYSU5URVJOQUxfVkVSQl9TVEFURV9IQVNIEEISFwoTSU5URVJOQUxfVkVSQl9QVVJHRRBDEiAKHElOVEVSTkFMX1ZFUkJfU0NIRURVTEVfU0xPVFMQRBIcChhJTlRFUk5BTF9WRVJCX0JVTEtfQ0hVTksQSBIjCh9JTlRFUk5BTF9WRVJCX1dFQkhPT0tfREVMSVZFUkVEEEwSFwoTSU5URVJOQUxfVkVSQl9BVURJVBBQEhsKF0lOVEVSTkFMX1ZFUkJfS0VZU19VU0VEEFESHQoZSU5URVJOQUxfVkVSQl9BVVRIX1NFQ1JFVBBSEh0KGUlOVEVSTkFMX1ZFUkJfRU5EX1NFU1NJT04QUxIcChhJTlRFUk5BTF9WRVJCX1NFVF9NRU1CRVIQVBIfChtJTlRFUk5BTF9WRVJCX1JFTU9WRV9NRU1CRVIQVRIhCh1JTlRFUk5BTF9WRVJCX1BMQUNFX05BTUVTUEFDRRBWEiEKHUlOVEVSTkFMX1ZFUkJfU0VSVkVSX1NFVFRJTkdTEFkSHgoaSU5URVJOQUxfVkVSQl9QVVRfRE9DVU1FTlQQWhIeChpJTlRFUk5BTF9WRVJCX0VSQVNFX1FVT1RFUxB2Eh8KG0lOVEVSTkFMX1ZFUkJfQ09OVElOVUVfQ0FMTBB3QjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
+  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9sb2cucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIt0BCghMb2dFbnRyeRIPCgd2ZXJzaW9uGAEgASgNEhQKDGVuZ2luZV9sZXZlbBgCIAEoDRIdCgtsb2dfdGltZV9tcxgDIAEoBEIIirUYBDICbXMSLAoIY29tbWFuZHMYBCADKAsyGi5jb3J2by5pbnRlcm5hbC52MS5Db21tYW5kEh8KDWNsb2NrX3N0ZXBfbXMYBSABKANCCIq1GAQyAm1zEh4KEWZyZWVfbWVtb3J5X2J5dGVzGAYgASgDSACIAQE6Bpq1GAIIAUIUChJfZnJlZV9tZW1vcnlfYnl0ZXMijQEKB0NvbW1hbmQSDAoEdmVyYhgBIAEoBRINCgVmbGFncxgCIAEoDRIRCgluYW1lc3BhY2UYAyABKAkSEQoJcHJpbmNpcGFsGAQgASgJEhQKDHJlcXVlc3RfaGFzaBgFIAEoDBIMCgRib2R5GAYgASgMEhMKC3F1ZXVlX3Njb3BlGAcgASgJOgaatRgCCAEiXAoVU2VydmVyU2V0dGluZ3NDb21tYW5kEjIKCHNldHRpbmdzGAEgAygLMiAuY29ydm8uaW50ZXJuYWwudjEuU2VydmVyU2V0dGluZxIPCgd2ZXJzaW9uGAIgASgEInkKDVNlcnZlclNldHRpbmcSDAoEa2luZBgBIAEoDRIOCgZzZXJpYWwYAiABKAQSCgoCaWQYAyABKAkSDwoHY29udGVudBgEIAEoDBIPCgdlbmFibGVkGAUgASgIEhwKCmNyZWF0ZWRfbXMYBiABKARCCIq1GAQyAm1zIjcKEUxlYWRlcnNoaXBDb21tYW5kEhoKCHBhdXNlX21zGAEgASgEQgiKtRgEMgJtczoGmrUYAggBIk4KE0NvbnRpbnVlQ2FsbENvbW1hbmQSDgoGam9iX2lkGAEgASgJEhEKCXBhcmVudF9pZBgCIAEoCRIMCgRzdGVwGAMgASgJOgaatRgCCAEiOgoTRm9yZ2V0V29ya2VyQ29tbWFuZBIRCgl3b3JrZXJfaWQYASABKAkSEAoIaG9zdG5hbWUYAiABKAkiJwoVRmFpbERlcGVuZGVudHNDb21tYW5kEg4KBnNlcmlhbBgBIAEoBCJOChBTdGF0ZUhhc2hDb21tYW5kEg0KBWluZGV4GAEgASgEEhAKCGhhc2hfbG93GAIgASgNEhEKCWhhc2hfaGlnaBgDIAEoDToGmrUYAggBItkBCgxQdXJnZUNvbW1hbmQSIQoPZW5kZWRfYmVmb3JlX21zGAEgASgEQgiKtRgEMgJtcxI1CglyZXRlbnRpb24YAiABKAsyIi5jb3J2by5pbnRlcm5hbC52MS5TZXJ2ZXJSZXRlbnRpb24SIgoQZm9yZ2V0X2JlZm9yZV9tcxgDIAEoBEIIirUYBDICbXMSDQoFZXJhc2UYBCABKAgSHgoRY2hlY2tlZF9kZWxldGlvbnMYBSABKARIAIgBAToGmrUYAggBQhQKEl9jaGVja2VkX2RlbGV0aW9ucyJWChJFcmFzZVF1b3Rlc0NvbW1hbmQSEAoIam9iX3NlcXMYASADKAQSFwoPZmlyc3RfZXZlbnRfc2VxGAIgASgEEhUKDWF1ZGl0X3NlcmlhbHMYAyADKAQivgEKD1NlcnZlclJldGVudGlvbhIeCgxjb21wbGV0ZWRfbXMYASABKARCCIq1GAQyAm1zEhkKB2RlYWRfbXMYAiABKARCCIq1GAQyAm1zEh4KDGNhbmNlbGxlZF9tcxgDIAEoBEIIirUYBDICbXMSEQoJbWF4X2J5dGVzGAQgASgEEhcKD3NoYXJkX21heF9ieXRlcxgFIAEoBBIcCgpnZW5lcmFsX21zGAYgASgEQgiKtRgEMgJtczoGmrUYAggBIkEKC1B1cmdlUmVzdWx0EhEKCWNvbXBsZXRlZBgBIAEoBBIMCgRkZWFkGAIgASgEEhEKCWNhbmNlbGxlZBgDIAEoBCJPChRTY2hlZHVsZVNsb3RzQ29tbWFuZBIvCgVzbG90cxgBIAMoCzIgLmNvcnZvLmludGVybmFsLnYxLlNjaGVkdWxlU2xvdHM6Bpq1GAIIASInCgxTY2hlZHVsZVNsb3QSFwoFYXRfbXMYASABKARCCIq1GAQyAm1zIscBCg1TY2hlZHVsZVNsb3RzEg4KBnNlcmlhbBgBIAEoBBIQCghyZXZpc2lvbhgCIAEoDRIaCghhZnRlcl9tcxgDIAEoBEIIirUYBDICbXMSLQoEcGFzdBgEIAMoCzIfLmNvcnZvLmludGVybmFsLnYxLlNjaGVkdWxlU2xvdBISCgpwYXN0X3RvdGFsGAUgASgNEhoKCHVudGlsX21zGAYgASgEQgiKtRgEMgJtcxIZCgduZXh0X21zGAcgASgEQgiKtRgEMgJtcyLpAQoSRmluaXNoZWRKb2JDb21tYW5kEg8KB3JlcXVlc3QYASABKAwSFAoMYXJjaGl2ZWRfam9iGAIgASgMEg8KB3NlZ21lbnQYAyABKA0SDgoGb2Zmc2V0GAQgASgNEjIKBm90aGVycxgFIAMoCzIiLmNvcnZvLmludGVybmFsLnYxLkZpbmlzaGVkSm9iRmFjdBIwCgZ2YWx1ZXMYBiADKAsyIC5jb3J2by5pbnRlcm5hbC52MS5BdHRhY2hlZFZhbHVlEg8KB2RhbWFnZWQYByABKAgSDAoEbG9zdBgIIAEoCDoGmrUYAggBIjsKDUF0dGFjaGVkVmFsdWUSEQoJcmVmZXJlbmNlGAEgASgMEg8KB2NvbnRlbnQYAiABKAw6Bpq1GAIIASKDAQoPRmluaXNoZWRKb2JGYWN0EgsKA3NlcRgBIAEoBBINCgVzdGF0ZRgCIAEoDRIcCgpjcmVhdGVkX21zGAMgASgEQgiKtRgEMgJtcxINCgVxdWV1ZRgEIAEoDBIPCgdzZWdtZW50GAUgASgNEg4KBm9mZnNldBgGIAEoDToGmrUYAggBKtoFCgxJbnRlcm5hbFZlcmISHQoZSU5URVJOQUxfVkVSQl9VTlNQRUNJRklFRBAAEhwKGElOVEVSTkFMX1ZFUkJfQlVMS19TVEFSVBAqEh0KGUlOVEVSTkFMX1ZFUkJfU0VUX0FQSV9LRVkQMxIWChJJTlRFUk5BTF9WRVJCX1RJQ0sQQBIcChhJTlRFUk5BTF9WRVJCX0xFQURFUlNISVAQQRIcChhJTlRFUk5BTF9WRVJCX1NUQVRFX0hBU0gQQhIXChNJTlRFUk5BTF9WRVJCX1BVUkdFEEMSIAocSU5URVJOQUxfVkVSQl9TQ0hFRFVMRV9TTE9UUxBEEhwKGElOVEVSTkFMX1ZFUkJfQlVMS19DSFVOSxBIEiMKH0lOVEVSTkFMX1ZFUkJfV0VCSE9PS19ERUxJVkVSRUQQTBIXChNJTlRFUk5BTF9WRVJCX0FVRElUEFASGwoXSU5URVJOQUxfVkVSQl9LRVlTX1VTRUQQURIdChlJTlRFUk5BTF9WRVJCX0FVVEhfU0VDUkVUEFISHQoZSU5URVJOQUxfVkVSQl9FTkRfU0VTU0lPThBTEhwKGElOVEVSTkFMX1ZFUkJfU0VUX01FTUJFUhBUEh8KG0lOVEVSTkFMX1ZFUkJfUkVNT1ZFX01FTUJFUhBVEiEKHUlOVEVSTkFMX1ZFUkJfUExBQ0VfTkFNRVNQQUNFEFYSIQodSU5URVJOQUxfVkVSQl9TRVJWRVJfU0VUVElOR1MQWRIeChpJTlRFUk5BTF9WRVJCX1BVVF9ET0NVTUVOVBBaEh8KG0lOVEVSTkFMX1ZFUkJfRk9SR0VUX1dPUktFUhBhEiEKHUlOVEVSTkFMX1ZFUkJfRkFJTF9ERVBFTkRFTlRTEGISHgoaSU5URVJOQUxfVkVSQl9FUkFTRV9RVU9URVMQdhIfChtJTlRFUk5BTF9WRVJCX0NPTlRJTlVFX0NBTEwQd0I1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options]);
 
 /**
  * Payload of one Raft entry: all commands that the leader proposed in one turn of the event loop.
@@ -283,6 +283,55 @@ export const ContinueCallCommandSchema: GenMessage<ContinueCallCommand> = /*@__P
   messageDesc(file_corvo_internal_v1_log, 5);
 
 /**
+ * Removes a worker that has reported that it is exiting, unless it still holds a job.
+ *
+ * @generated from message corvo.internal.v1.ForgetWorkerCommand
+ */
+export type ForgetWorkerCommand = Message<"corvo.internal.v1.ForgetWorkerCommand"> & {
+  /**
+   * The worker's ID.
+   *
+   * @generated from field: string worker_id = 1;
+   */
+  workerId: string;
+
+  /**
+   * The name of the worker's machine.
+   *
+   * @generated from field: string hostname = 2;
+   */
+  hostname: string;
+};
+
+/**
+ * Describes the message corvo.internal.v1.ForgetWorkerCommand.
+ * Use `create(ForgetWorkerCommandSchema)` to create a new message.
+ */
+export const ForgetWorkerCommandSchema: GenMessage<ForgetWorkerCommand> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_log, 6);
+
+/**
+ * Fails the jobs that wait for a dependency that the leader has found neither in memory nor in the archive.
+ *
+ * @generated from message corvo.internal.v1.FailDependentsCommand
+ */
+export type FailDependentsCommand = Message<"corvo.internal.v1.FailDependentsCommand"> & {
+  /**
+   * The serial of the engine's row for that dependency.
+   *
+   * @generated from field: uint64 serial = 1;
+   */
+  serial: bigint;
+};
+
+/**
+ * Describes the message corvo.internal.v1.FailDependentsCommand.
+ * Use `create(FailDependentsCommandSchema)` to create a new message.
+ */
+export const FailDependentsCommandSchema: GenMessage<FailDependentsCommand> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_log, 7);
+
+/**
  * State hash of the leader. A replica with another hash stops.
  *
  * @generated from message corvo.internal.v1.StateHashCommand
@@ -315,7 +364,7 @@ export type StateHashCommand = Message<"corvo.internal.v1.StateHashCommand"> & {
  * Use `create(StateHashCommandSchema)` to create a new message.
  */
 export const StateHashCommandSchema: GenMessage<StateHashCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 6);
+  messageDesc(file_corvo_internal_v1_log, 8);
 
 /**
  * Deletes finished jobs. It deletes whole cohorts, so a job stays until the newest job of its cohort is old enough.
@@ -365,7 +414,7 @@ export type PurgeCommand = Message<"corvo.internal.v1.PurgeCommand"> & {
  * Use `create(PurgeCommandSchema)` to create a new message.
  */
 export const PurgeCommandSchema: GenMessage<PurgeCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 7);
+  messageDesc(file_corvo_internal_v1_log, 9);
 
 /**
  * Removes the texts that events, webhook deliveries and audit records quote from jobs that no longer exist.
@@ -400,7 +449,7 @@ export type EraseQuotesCommand = Message<"corvo.internal.v1.EraseQuotesCommand">
  * Use `create(EraseQuotesCommandSchema)` to create a new message.
  */
 export const EraseQuotesCommandSchema: GenMessage<EraseQuotesCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 8);
+  messageDesc(file_corvo_internal_v1_log, 10);
 
 /**
  * The leader's retention flags.
@@ -456,7 +505,7 @@ export type ServerRetention = Message<"corvo.internal.v1.ServerRetention"> & {
  * Use `create(ServerRetentionSchema)` to create a new message.
  */
 export const ServerRetentionSchema: GenMessage<ServerRetention> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 9);
+  messageDesc(file_corvo_internal_v1_log, 11);
 
 /**
  * The finished jobs that a PurgeCommand has deleted.
@@ -491,7 +540,7 @@ export type PurgeResult = Message<"corvo.internal.v1.PurgeResult"> & {
  * Use `create(PurgeResultSchema)` to create a new message.
  */
 export const PurgeResultSchema: GenMessage<PurgeResult> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 10);
+  messageDesc(file_corvo_internal_v1_log, 12);
 
 /**
  * Slots of schedules, computed with the leader's time zone data.
@@ -512,7 +561,7 @@ export type ScheduleSlotsCommand = Message<"corvo.internal.v1.ScheduleSlotsComma
  * Use `create(ScheduleSlotsCommandSchema)` to create a new message.
  */
 export const ScheduleSlotsCommandSchema: GenMessage<ScheduleSlotsCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 11);
+  messageDesc(file_corvo_internal_v1_log, 13);
 
 /**
  * One slot.
@@ -533,7 +582,7 @@ export type ScheduleSlot = Message<"corvo.internal.v1.ScheduleSlot"> & {
  * Use `create(ScheduleSlotSchema)` to create a new message.
  */
 export const ScheduleSlotSchema: GenMessage<ScheduleSlot> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 12);
+  messageDesc(file_corvo_internal_v1_log, 14);
 
 /**
  * Slots of one schedule. Ignored if the schedule was deleted or changed in the meantime, or has these slots already.
@@ -596,7 +645,7 @@ export type ScheduleSlots = Message<"corvo.internal.v1.ScheduleSlots"> & {
  * Use `create(ScheduleSlotsSchema)` to create a new message.
  */
 export const ScheduleSlotsSchema: GenMessage<ScheduleSlots> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 13);
+  messageDesc(file_corvo_internal_v1_log, 15);
 
 /**
  * A public request on a finished job, or on jobs that depend on finished jobs. The leader adds what it found in the
@@ -668,7 +717,7 @@ export type FinishedJobCommand = Message<"corvo.internal.v1.FinishedJobCommand">
  * Use `create(FinishedJobCommandSchema)` to create a new message.
  */
 export const FinishedJobCommandSchema: GenMessage<FinishedJobCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 14);
+  messageDesc(file_corvo_internal_v1_log, 16);
 
 /**
  * A large payload or checkpoint that the leader has read from the archive.
@@ -696,7 +745,7 @@ export type AttachedValue = Message<"corvo.internal.v1.AttachedValue"> & {
  * Use `create(AttachedValueSchema)` to create a new message.
  */
 export const AttachedValueSchema: GenMessage<AttachedValue> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 15);
+  messageDesc(file_corvo_internal_v1_log, 17);
 
 /**
  * What the archive contains about a job.
@@ -752,7 +801,7 @@ export type FinishedJobFact = Message<"corvo.internal.v1.FinishedJobFact"> & {
  * Use `create(FinishedJobFactSchema)` to create a new message.
  */
 export const FinishedJobFactSchema: GenMessage<FinishedJobFact> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 16);
+  messageDesc(file_corvo_internal_v1_log, 18);
 
 /**
  * The commands that the server creates itself. All other commands are public requests, and their verbs are declared by
@@ -893,6 +942,20 @@ export enum InternalVerb {
    * @generated from enum value: INTERNAL_VERB_PUT_DOCUMENT = 90;
    */
   PUT_DOCUMENT = 90,
+
+  /**
+   * The body is a ForgetWorkerCommand.
+   *
+   * @generated from enum value: INTERNAL_VERB_FORGET_WORKER = 97;
+   */
+  FORGET_WORKER = 97,
+
+  /**
+   * The body is a FailDependentsCommand.
+   *
+   * @generated from enum value: INTERNAL_VERB_FAIL_DEPENDENTS = 98;
+   */
+  FAIL_DEPENDENTS = 98,
 
   /**
    * The body is an EraseQuotesCommand.

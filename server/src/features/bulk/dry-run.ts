@@ -1,0 +1,53 @@
+// Counts what a bulk action would do. Like a preview, it judges each job by its state and its holds.
+
+import { JobState, type Reads } from "@corvo/engine";
+import { bulkBlockJobs, bulkFits, formatJobId, parseJobId } from "@corvo/protocol";
+import type { FinishedJobs } from "@corvo/replica";
+import { type Call, Turn } from "@corvo/transport";
+import { principalOf } from "../../auth/principal.js";
+import type { Chosen } from "./by-ids.js";
+
+/** Whether these actions apply to a held job depends on the kinds of its holds. */
+export const actionsOnHolds: readonly string[] = ["cancel", "hold", "approve", "reject"];
+
+export async function countDryRun(
+  call: Call,
+  reads: Reads,
+  archive: FinishedJobs,
+  action: string,
+  { seqs, times, states, unknown }: Chosen,
+) {
+  let found = 0;
+  let affected = 0;
+  const count = (i: number, state: number): void => {
+    const dependsOnHolds = state === JobState.held && actionsOnHolds.includes(action);
+    const fits = dependsOnHolds ? reads.holdsAllow(seqs[i], action) : bulkFits[action].includes(state);
+    found++;
+    if (fits && (states === undefined || states[i] === state)) affected++;
+  };
+  const turn = new Turn(principalOf(call));
+  for (let from = 0; from < seqs.length && !call.aborted; from += bulkBlockJobs) {
+    const indexBySeq = new Map<number, number>();
+    for (let i = from; i < Math.min(from + bulkBlockJobs, seqs.length); i++) {
+      const id = parseJobId(formatJobId(times[i], seqs[i]))!;
+      const live = reads.findLive(id);
+      if (live !== undefined) count(i, live.state);
+      else if (reads.finishedSeq(id) !== undefined) indexBySeq.set(seqs[i], i);
+      await turn.end();
+    }
+    await archive.findEach(
+      [...indexBySeq.keys()],
+      ({ seq, bytes, place }) => {
+        const i = indexBySeq.get(seq)!;
+        const job = reads.readArchived(bytes, place);
+        if (job?.id === formatJobId(times[i], seq)) count(i, job.state);
+      },
+      () => {}, // A damaged job counts as not found.
+    );
+  }
+  const skipped = Object.entries({ not_found: unknown + seqs.length - found, wrong_state: found - affected });
+  return {
+    affected: BigInt(affected),
+    skipped: Object.fromEntries(skipped.filter(([, jobs]) => jobs > 0).map(([reason, jobs]) => [reason, BigInt(jobs)])),
+  };
+}

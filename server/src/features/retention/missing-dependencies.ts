@@ -1,0 +1,36 @@
+// A shard's leader regularly looks for dependencies that were deleted or purged, and lets the engine fail the jobs that
+// would otherwise wait for them for ever.
+
+import { create, toBinary } from "@bufbuild/protobuf";
+import { FailDependentsCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
+import { repeat, Verb } from "@corvo/protocol";
+import { internalCommand } from "@corvo/replica";
+import type { RpcDeps } from "../../rpc/deps.js";
+import { isGone } from "./erase-quotes.js";
+
+const checkIntervalMs = 10_000;
+
+/** Checks one page of the dependencies at each interval, which limits the reads from the archive. */
+export function watchMissingDependencies(deps: RpcDeps): { close(): void } {
+  const { replica, clock } = deps;
+  let after = "";
+  let isChecking = false;
+  const checkPage = async (): Promise<void> => {
+    const { found, next } = replica.engine.endedDependencies(after);
+    after = next;
+    for (const { serial, jobId } of found) {
+      if (!replica.serving || !(await isGone([deps], jobId))) continue;
+      const command = create(FailDependentsCommandSchema, { serial: BigInt(serial) });
+      // If the command is rejected, the dependency is listed again in the next round.
+      await replica.call(internalCommand(Verb.FAIL_DEPENDENTS, toBinary(FailDependentsCommandSchema, command)));
+    }
+  };
+  const stop = repeat(clock, checkIntervalMs, () => {
+    if (isChecking || !replica.serving) return;
+    isChecking = true;
+    void checkPage().finally(() => {
+      isChecking = false;
+    });
+  });
+  return { close: stop };
+}
