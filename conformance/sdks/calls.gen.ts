@@ -33,7 +33,7 @@ export const generatedCalls = {
   "pauseQueue": { method: queue.QueueService.method.pauseQueue, ...{"args":["queue"],"fields":{"queue":"name","note":"note"}} },
   "resumeQueue": { method: queue.QueueService.method.resumeQueue, ...{"args":["queue"],"fields":{"queue":"name"}} },
   "drainQueue": { method: queue.QueueService.method.drainQueue, ...{"args":["queue"],"fields":{"queue":"name"}} },
-  "clearQueue": { method: queue.QueueService.method.clearQueue, ...{"args":["queue"],"fields":{"queue":"name","includeWorkflows":"include_workflows"}} },
+  "clearQueue": { method: queue.QueueService.method.clearQueue, ...{"args":["queue"],"fields":{"queue":"name","includeWorkflows":"include_workflows","keepDelayed":"keep_delayed"}} },
   "destroyQueue": { method: queue.QueueService.method.destroyQueue, ...{"args":["queue"],"fields":{"queue":"name"}} },
   "setConcurrency": { method: queue.QueueService.method.setConcurrency, ...{"args":["queue","max"],"fields":{"queue":"name","max":"max"}} },
   "setDepthLimit": { method: queue.QueueService.method.setDepthLimit, ...{"args":["queue","max"],"fields":{"queue":"name","max":"max"}} },

@@ -234,3 +234,17 @@ func TestA404OfAProxyIsAnOutage(t *testing.T) {
 		t.Error("the worker has not come back")
 	}
 }
+
+func TestACallIsTriedThirtyTimesByDefault(t *testing.T) {
+	var tries atomic.Int32
+	unavailable := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/GetServerInfo") {
+			tries.Add(1)
+		}
+		w.WriteHeader(http.StatusServiceUnavailable)
+	})
+	client := connectToHandler(t, unavailable, corvo.WithRetryWait(time.Millisecond, time.Millisecond))
+	if _, err := client.ServerInfo(t.Context()); err == nil || tries.Load() != 30 {
+		t.Fatalf("%d tries ended with %v", tries.Load(), err)
+	}
+}

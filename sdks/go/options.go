@@ -55,7 +55,7 @@ func defaultClientOptions() *clientOptions {
 		timeout:       30 * time.Second,
 		tries:         30,
 		backoff:       defaultBackoff,
-		pingAfter:     10 * time.Second, pingTimeout: 5 * time.Second,
+		pingAfter:     6 * time.Second, pingTimeout: 5 * time.Second,
 		answerTime: 30 * time.Second,
 	}
 }

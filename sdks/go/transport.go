@@ -95,7 +95,7 @@ func (c *connector) newTransport(config *tls.Config) *http.Transport {
 // dial opens a connection that is closed with the client, even if it is in use.
 func (c *connector) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	// HTTP/1.1 has no PING, so TCP has to notice a host that has gone silent.
-	keepAlive := net.KeepAliveConfig{Enable: true, Idle: 10 * time.Second, Interval: 2 * time.Second, Count: 3}
+	keepAlive := net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: 2 * time.Second, Count: 3}
 	dialer := net.Dialer{Timeout: 5 * time.Second, KeepAliveConfig: keepAlive}
 	conn, err := dialer.DialContext(ctx, network, address)
 	if err != nil {

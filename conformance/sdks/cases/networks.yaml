@@ -121,3 +121,16 @@
     - queue: { queue: =q }
       gives: { completed: 2, pending: 0, active: 0 }
       eventually: true
+
+- name: an idle worker is back at work within 15 s after its connections have gone silent
+  tags: [slow]
+  steps:
+    - process:
+    - connect:
+    - *work
+    - *call
+    - net: { forgetsConnections: true }
+    - rest: { path: enqueue, body: { queue: =q, payload: { n: 2 } } }
+      as: job
+    - event: { event: started, worker: =w, job: { id: $job.json.job_id, attempt: 1 } }
+      withinMs: 15000

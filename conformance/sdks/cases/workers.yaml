@@ -415,3 +415,20 @@
     - rest: { path: "jobs/${job.json.job_id}" }
       gives: { text: '/"result":\s*\{"meta":\s*\{"id":\s*1234567890123456789\}|"error":"[^"]*(1234567890123456789|number|integer)/' }
       eventually: true
+
+- name: a worker that has run a job and stopped is no longer listed
+  tags: [sdk]
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q, echo: true }] }
+    - enqueue: { queue: =q, payload: { n: 1 } }
+      as: job
+    - job: { id: $job.id }
+      as: known
+      gives: { state: completed }
+      eventually: true
+    - rest: { path: "queues/${known.queue}" }
+      gives: { json: { workers: 1 } }
+    - stop: { worker: =w }
+    - event: { event: stopped, worker: =w }
+    - rest: { path: "queues/${known.queue}" }
+      gives: { text: '/^(?!.*"workers":1).*"name"/' }

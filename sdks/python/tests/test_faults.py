@@ -22,6 +22,7 @@ async def test_a_silent_connection_loses_no_acknowledgement(
 ) -> None:
     """The connection dies while a job is in hand. It is noticed, and everything goes on over another one."""
     monkeypatch.setattr("corvo.wire._IDLE_TIMEOUT_S", 1)
+    monkeypatch.setattr("corvo.wire._LONG_POLL_GRACE_S", 1)
     events = Events()
     finish = asyncio.Event()
 
@@ -348,3 +349,21 @@ async def test_a_worker_that_shuts_down_retries_its_results_soon(monkeypatch: py
             worker = corvo.Worker(client, [last], concurrency=1, lease=3600, shutdown_timeout=5, on_event=events)
             await worker.run()
     assert "acked" in events.types()
+
+
+async def test_a_call_is_tried_thirty_times_by_default(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Backoff, "wait", lambda *_: 0)
+    methods: list[str] = []
+
+    def answer(method: str, _: object) -> Code:
+        methods.append(method)
+        return Code.UNAVAILABLE
+
+    with FakeServer(answer) as url:
+        async with corvo.connect(url) as client:
+            with pytest.raises(corvo.CorvoError):
+                await client.enqueue("q", 1)
+        assert methods == ["Enqueue"] * 30
+        with corvo.connect_sync(url) as blocking, pytest.raises(corvo.CorvoError):
+            await asyncio.to_thread(blocking.enqueue, "q", 1)
+        assert methods == ["Enqueue"] * 60

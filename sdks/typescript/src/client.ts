@@ -62,8 +62,8 @@ export class CorvoClient extends ClientBase {
 
   /**
    * Returns a client for dry runs. Its calls reject with the same errors as real ones, but they change nothing and
-   * resolve with empty values. For example, `search.bulk` always reports 0 affected jobs, so use `search.preview` to
-   * count the jobs. Reads work as usual.
+   * resolve with empty values. The exception is `search.bulk`, which counts the jobs that it would change.
+   * Reads work as usual.
    */
   validateOnly(): CorvoClient {
     return new CorvoClient({

@@ -11,8 +11,8 @@ import type { Socket } from "node:net";
 import type { ConnectError } from "@connectrpc/connect";
 import { unavailable } from "./sockets.js";
 
-/** A silent connection is closed after 15 s, well within the default lease. */
-const pingAfterSeconds = 10;
+/** A silent connection is closed after 11 s, so that a worker is back at work within 15 s. */
+const pingAfterSeconds = 6;
 const pingTimeoutSeconds = 5;
 /** Load balancers and firewalls drop idle connections after about a minute, often without telling either end. */
 const idleMs = 45_000;

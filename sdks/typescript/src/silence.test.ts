@@ -21,7 +21,7 @@ async function node(name: string, methods: FakeServer["worker"] = {}, frame?: Fa
 const added = (id: string) => ({ enqueuedJobIds: [id], enqueueOutcomes: [EnqueueOutcome.PENDING] });
 
 function clientOf(...nodes: CuttingProxy[]) {
-  // A PING would notice the silence only after 15 s.
+  // A PING would notice the silence only after 11 s.
   const client = connect({ url: nodes.map(({ url }) => url), timeoutMs: 14_000 });
   onTestFinished(client.close);
   return client;

@@ -63,8 +63,6 @@ export class Worker {
   private ran = false;
   /** The latest command from an operator. */
   private order: WorkerOrder = "";
-  /** True once the server has responded to a heartbeat, and therefore lists this worker. */
-  private heard = false;
   private readonly counters = new WorkerCounters();
   private readonly keeper: LeaseKeeper;
   private readonly schedules: ScheduleSet;
@@ -189,7 +187,6 @@ export class Worker {
 
   /** Follows an operator's command. After `quiet`, nothing is fetched until the operator resumes the worker. */
   private obey(order: WorkerOrder): void {
-    this.heard = true;
     if (order === this.order || this.loop.isStopping) return;
     this.order = order;
     this.emit({ type: "ordered", order });
@@ -200,7 +197,7 @@ export class Worker {
 
   /** Tells the server that this worker is exiting. A failure is ignored. */
   private async leave(): Promise<void> {
-    const facts = this.heard ? this.facts() : undefined;
+    const facts = this.counters.get("answeredAtMs") > 0 ? this.facts() : undefined;
     if (facts)
       await this.client.beat(new Map(), { worker: { ...facts, leaving: true }, timeoutMs: leaveMs }).catch(() => {});
   }

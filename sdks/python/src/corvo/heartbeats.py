@@ -93,8 +93,6 @@ class Heartbeats:
 
     def leave(self) -> None:
         """Tells the server that this worker is exiting. A failure is ignored."""
-        if not self.answered_at:
-            return
         blocking = replace(self._connection, wire=self._connection.wire.blocking(), tries=1)
         with suppress(CorvoError):
             run(WorkCalls(blocking).beat({}, self._facts(leaving=True), _LEAVE_S))

@@ -256,8 +256,8 @@ class SyncClient(SyncClientBase):
     def validate_only(self) -> Self:
         """Returns a client for dry runs.
 
-        Its calls raise the same errors as real ones, but they change nothing and return empty values. For example,
-        `search.bulk` always reports 0 affected jobs, so use `search.preview` to count the jobs.
+        Its calls raise the same errors as real ones, but they change nothing and return empty values. The exception is
+        `search.bulk`, which counts the jobs that it would change.
         """
         return type(self)(self._calls.validate_only())
 

@@ -30,11 +30,13 @@ from .threads import PerLoop
 
 Response = TypeVar("Response", bound=Message)
 _WORKER_SERVICE = "/corvo.v1.WorkerService/"
-_IDLE_TIMEOUT_S = 15.0
+_IDLE_TIMEOUT_S = 12.0
 """Calls of producers and workers are quick, so after this time without a response they go again on a new connection.
 
 It is longer than a node waits for a leader, and well within the default lease.
 """
+_LONG_POLL_GRACE_S = 7.0
+"""A long poll goes again on a new connection if its response is this late. HTTP/1.1 has no PING to notice silence."""
 _EVENTS_IDLE_TIMEOUT_S = 45.0
 """The server sends a keep-alive on a stream of events or output every 15 s."""
 _IN_FLIGHT_MAX = 32
@@ -90,9 +92,9 @@ class _HttpWire:
         if len(body) > MESSAGE_BYTES_MAX:
             message = f"the request has {len(body)} bytes, and the limit is {MESSAGE_BYTES_MAX}"
             raise error_of(message, reason="TOO_LARGE", code="invalid_argument")
-        idle_timeout = (
-            _IDLE_TIMEOUT_S + wait if path.startswith(_WORKER_SERVICE) or path in _LEASE_METHODS else math.inf
-        )
+        idle_timeout = _IDLE_TIMEOUT_S if path.startswith(_WORKER_SERVICE) or path in _LEASE_METHODS else math.inf
+        if wait:
+            idle_timeout = max(idle_timeout, wait + _LONG_POLL_GRACE_S)
         policy = WaitPolicy(self._waiter, time.monotonic() + timeout, idle_timeout)
         endpoint, timed_out = servers.current(), False
         if watch := None if wait else servers.watch(endpoint.url):

@@ -38,7 +38,7 @@ class Worker:
         concurrency: int = 10,
         prefetch: int | None = None,
         lease: Duration = 60,
-        wait: Duration = 20,
+        wait: Duration = 5,
         order: Literal["fair", "strict"] = "fair",
         shutdown_timeout: Duration = 25,
         stuck_grace: Duration = 30,
@@ -65,7 +65,8 @@ class Worker:
             lease: How long a job stays reserved for this worker without a heartbeat, 3 to 86,400 seconds. If the worker
                 crashes, its jobs are retried after this time. It does not limit how long a handler can run, because a
                 thread renews the leases, even while the event loop is blocked.
-            wait: How long each fetch request waits for a job when the queues are empty, up to 60 seconds.
+            wait: How long each fetch request waits for a job when the queues are empty, up to 60 seconds. With a longer
+                wait, the worker takes longer to notice a connection that has gone silent.
             order: With `fair`, the queues take turns, or share the worker by their jobs' option `weight`. With
                 `strict`, a queue is served only when all queues before it in `jobs` are empty.
             shutdown_timeout: How long running jobs may take to finish during a shutdown. After that, their handlers are
@@ -218,7 +219,8 @@ class Worker:
         finally:
             jobs.end()
             beats.end()
-            await jobs.threads.run(beats.leave)
+            if jobs.frames.answered_at or beats.answered_at:
+                await jobs.threads.run(beats.leave)
             jobs.close()
             if self._health:
                 self._health.close()

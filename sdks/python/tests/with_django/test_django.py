@@ -75,6 +75,22 @@ def signals_of(log: Path, result) -> list[str]:
     return [line.removeprefix(prefix) for line in log.read_text().splitlines() if line.startswith(prefix)]
 
 
+@pytest.mark.parametrize(("options", "limit"), [({}, 10), ({"timeout": 60}, 60)])
+def test_an_enqueue_gives_up_after_ten_seconds_by_default(tasks, monkeypatch, options, limit) -> None:
+    limits = []
+
+    async def never_answered(_wire, _path, _request, _response, timeout, _metadata):
+        limits.append(timeout)
+        raise InterruptedError
+
+    monkeypatch.setattr("corvo.wire._HttpWire.unary", never_answered)
+    backend = import_module("corvo.django.backend").Backend("other", {"OPTIONS": options})
+    with pytest.raises(InterruptedError):
+        backend.client.enqueue("q", 1)
+    assert len(limits) == 1
+    assert limit / 3 < limits[0] <= limit
+
+
 def test_the_expected_framework_is_used() -> None:
     assert os.environ.get("TASKS_FRAMEWORK", "django_tasks") == framework.PACKAGE
 
