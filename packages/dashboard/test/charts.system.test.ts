@@ -68,3 +68,15 @@ it("does not draw numbers that could not be read as a quiet hour", async () => {
   await page.getByRole("region", { name: "Last hour" }).waitFor({ state: "detached" });
   expect(await page.getByRole("img", { name: /^Jobs per second/ }).count()).toBe(0);
 });
+
+it.each(["", "queues/drawn"])("draws no chart at /%s while its numbers are loading", async (path) => {
+  const { page } = await open(`${server.url}/ui/workers`);
+  const { promise: released, resolve: release } = Promise.withResolvers<void>();
+  await page.route(/GetStats/, (route) => released.then(() => route.continue()));
+  await page.goto(`${server.url}/ui/${path}`);
+  const figure = page.getByRole("figure").first();
+  expect(await figure.innerText()).toContain("Loading");
+  expect(await page.locator("svg.chart").count()).toBe(0);
+  release();
+  await figure.locator("svg.chart").waitFor();
+});

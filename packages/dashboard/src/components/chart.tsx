@@ -36,6 +36,8 @@ export interface ChartProps {
   wide?: boolean;
   /** The range of the page, if the chart shows it. It can then be zoomed. */
   range?: Range;
+  /** True until the data has arrived. The chart then draws nothing, because a line at zero would look like no activity. */
+  isLoading?: boolean;
 }
 
 export const chartWidth = 400;
@@ -43,7 +45,7 @@ export const chartHeight = 120;
 const [width, height] = [chartWidth, chartHeight];
 
 /** A line or bar chart over time. Its accessible name includes the latest values. */
-export function Chart({ title, lines, bars, endMs, stepMs, format, note, wide, range }: ChartProps) {
+export function Chart({ title, lines, bars, endMs, stepMs, format, note, wide, range, isLoading }: ChartProps) {
   const all = lines.flatMap(({ values }) => values.filter((value) => value !== undefined));
   const top = roundUp(Math.max(0, ...all));
   const summary = lines.map(({ name, values }) => `${name} ${formatLast(values, format)}`).join(", ");
@@ -53,6 +55,7 @@ export function Chart({ title, lines, bars, endMs, stepMs, format, note, wide, r
       wide={wide}
       range={range}
       cells={bars}
+      isLoading={isLoading}
       summary={`${range?.toMs === undefined ? "now" : "at the end"} ${summary}`}
       note={
         note ?? (
@@ -87,6 +90,7 @@ interface FrameProps extends Intervals {
   range?: Range;
   /** True if each interval has a width, like a bar. */
   cells?: boolean;
+  isLoading?: boolean;
   /** A summary for screen readers. */
   summary: string;
   /** Content that appears next to the title. */
@@ -119,7 +123,15 @@ export function ChartFrame(props: FrameProps) {
           />
         </span>
       </figcaption>
-      {isTable ? <ChartTable {...props} /> : <Plot {...props} />}
+      {props.isLoading ? (
+        <p className="chart-loading muted" aria-busy>
+          Loading…
+        </p>
+      ) : isTable ? (
+        <ChartTable {...props} />
+      ) : (
+        <Plot {...props} />
+      )}
     </figure>
   );
 }

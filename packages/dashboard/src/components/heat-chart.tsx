@@ -15,10 +15,11 @@ export interface HeatProps {
   endMs: number;
   stepMs: number;
   range: Range;
+  isLoading: boolean;
 }
 
 /** A heat map of durations over time, with one row per histogram bucket. */
-export function HeatChart({ title, histograms, boundsMs, summary, endMs, stepMs, range }: HeatProps) {
+export function HeatChart({ title, histograms, boundsMs, summary, endMs, stepMs, range, isLoading }: HeatProps) {
   const { cells, rows, edges } = heatOf(histograms, boundsMs);
   const [stepX, stepY] = [chartWidth / Math.max(1, histograms.length), chartHeight / rows];
   const below = (share: number) => (step: number) => {
@@ -28,6 +29,7 @@ export function HeatChart({ title, histograms, boundsMs, summary, endMs, stepMs,
   return (
     <ChartFrame
       title={title}
+      isLoading={isLoading}
       summary={summary}
       range={range}
       cells

@@ -1,4 +1,5 @@
 // The page that shows spending and budgets.
+
 import {
   type Budget,
   BudgetService,
@@ -18,7 +19,7 @@ import { Dialog } from "../../components/dialog.js";
 import { Segments } from "../../components/form.js";
 import { Menu } from "../../components/menu.js";
 import { PageHead } from "../../components/page-head.js";
-import { Empty, Loaded } from "../../components/panel-state.js";
+import { Empty, Failed, Loaded } from "../../components/panel-state.js";
 import { Stat } from "../../components/stat.js";
 import { type Column, DataTable } from "../../components/table.js";
 import { useLive } from "../../live/use-live.js";
@@ -149,11 +150,13 @@ function Spending({ period }: { period: string }) {
   const usage = useLive(getUsageSummary, { period, groupBy }, { everyMs: 60_000 });
   const now = useNow();
   const last = Math.floor(now / stepMs) * stepMs;
+  if (usage.data === undefined && usage.error) return <Failed error={usage.error} />;
   const spent = new Map(usage.data?.groups.map(({ key, costUsd }) => [Date.parse(key), costUsd]));
   return (
     <section className="band" aria-label="Spending">
       <Chart
         title={groupBy === "hour" ? "Cost per hour" : "Cost per day"}
+        isLoading={usage.data === undefined || usage.isPlaceholderData}
         wide
         bars
         endMs={last}

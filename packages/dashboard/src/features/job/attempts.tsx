@@ -1,7 +1,8 @@
 // The list of a job's attempts.
+
 import { type Job, type JobError, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
-import { useState } from "react";
+import { useMemo, useState } from "react";
 import { useNow } from "../../api/server-status.js";
 import { StateMark } from "../../components/data.js";
 import { Icon } from "../../components/icon.js";
@@ -15,6 +16,7 @@ import type { Attempt, Outcome } from "../../words/attempts.js";
 import { count, duration } from "../../words/numbers.js";
 import type { StateName } from "../../words/states.js";
 import { clock } from "../../words/time.js";
+import { withoutLibraryFrames } from "../../words/trace.js";
 import { firstLine } from "../../words/why.js";
 
 /** Lists every attempt with its worker, duration and error, newest first. */
@@ -96,17 +98,13 @@ function AttemptRow({ attempt, laterError }: { attempt: Attempt; laterError?: Jo
   );
 }
 
-const isLibrary = (frame: string): boolean => /node_modules|node:internal|site-packages|\/pkg\/mod\//.test(frame);
-
 /** A stack trace with its library frames collapsed. */
 function Trace({ text }: { text: string }) {
   const [all, setAll] = useState(false);
-  const frames = text.split("\n");
-  const own = frames.filter((frame) => !isLibrary(frame));
-  const hidden = own.length > 0 ? frames.length - own.length : 0;
+  const { text: own, hidden } = useMemo(() => withoutLibraryFrames(text), [text]);
   return (
     <pre className="trace">
-      <LongText text={(all || hidden === 0 ? frames : own).join("\n")} />
+      <LongText text={all ? text : own} />
       {hidden > 0 && !all && (
         <>
           {"\n"}

@@ -25,6 +25,16 @@ const id: Column<ListedJob> = {
     </Link>
   ),
 };
+/** A phone has no room for the queue's column, so the queue's name comes before the ID. */
+const idWithQueue: Column<ListedJob> = {
+  ...id,
+  cell: ({ job }) => (
+    <Link className="row-link" to={at("jobs", job.id)}>
+      <b className="phone">{job.queue} </b>
+      <JobId id={job.id} />
+    </Link>
+  ),
+};
 const queue: Column<ListedJob> = { title: "Queue", cell: ({ job }) => job.queue };
 const state: Column<ListedJob> = {
   title: "State",
@@ -56,7 +66,7 @@ const age: Column<ListedJob> = {
 };
 const ran: Column<ListedJob> = { title: "Duration", number: true, cell: ({ job }) => <Ran job={job} /> };
 
-export const jobColumns = [id, queue, state, why, tries, age, ran];
+export const jobColumns = [idWithQueue, queue, state, why, tries, age, ran];
 /** The columns for a list of jobs that are all in the same queue. */
 export const queueJobColumns = [id, state, why, tries, age, ran];
 
@@ -92,7 +102,7 @@ export function columnsNamed(names: readonly string[]): Column<ListedJob>[] {
       width: upTo(150),
       cell: ({ job }) => <Value json={name.startsWith("tag.") ? job.tagsJson : job.payloadJson} name={name} />,
     };
-  return [{ ...id, width: "122px" }, ...names.map(named)];
+  return [{ ...idWithQueue, width: "122px" }, ...names.map(named)];
 }
 
 function Value({ json, name }: { json: string; name: string }) {

@@ -127,7 +127,7 @@ function Numbers({ totals, queues }: { totals: LiveTotals; queues: readonly Queu
 
 function Charts() {
   const range = useRange();
-  const { data, failure, atMs: now } = useStats(range, "", 30_000);
+  const { data, failure, isLoading, atMs: now } = useStats(range, "", 30_000);
   if (failure)
     return (
       <section className="band" aria-label={range.label}>
@@ -147,6 +147,7 @@ function Charts() {
     <section className="band" aria-label={range.label}>
       <Chart
         title="Jobs per second"
+        isLoading={isLoading}
         endMs={lastStepMs(now, range)}
         stepMs={range.stepMs}
         range={range}
@@ -158,6 +159,7 @@ function Charts() {
       />
       <Chart
         title="Wait time"
+        isLoading={isLoading}
         endMs={lastStepMs(now, range)}
         stepMs={range.stepMs}
         range={range}
@@ -169,6 +171,7 @@ function Charts() {
       />
       <Chart
         title="Failed attempts per minute"
+        isLoading={isLoading}
         endMs={lastStepMs(now, range)}
         stepMs={range.stepMs}
         range={range}

@@ -91,14 +91,15 @@ export function useQueueActions(onDestroyed?: () => void) {
 function ClearDialog({ queue: { name, pending, scheduled }, onClose }: { queue: Queue; onClose(): void }) {
   const act = useAct();
   const [includeWorkflows, setIncludeWorkflows] = useState(false);
-  const call = calls.clear(name, includeWorkflows);
+  const [keepDelayed, setKeepDelayed] = useState(false);
+  const call = calls.clear(name, includeWorkflows, keepDelayed);
   const jobs = count(pending + scheduled, "job");
   const done = ({ kept }: { kept: number }): string =>
-    `Deleted the waiting jobs in ${name}${kept > 0 ? `, and kept ${count(kept, "job")} of started workflows` : ""}`;
+    `Deleted the waiting jobs in ${name}${kept > 0 ? `, and kept ${count(kept, "job")}${keepDelayed ? "" : " of started workflows"}` : ""}`;
   return (
     <Dialog
       title={`Delete the waiting jobs in ${name}`}
-      action={`Delete ${includeWorkflows ? "" : "up to "}${jobs}`}
+      action={`Delete ${includeWorkflows && !keepDelayed ? "" : "up to "}${jobs}`}
       danger
       call={call}
       onAct={() => act(call, { done })}
@@ -116,6 +117,15 @@ function ClearDialog({ queue: { name, pending, scheduled }, onClose }: { queue: 
           onChange={(event) => setIncludeWorkflows(event.target.checked)}
         />
         Also delete started workflows and their child jobs
+      </label>
+      <label className="row">
+        <input
+          type="checkbox"
+          className="check"
+          checked={keepDelayed}
+          onChange={(event) => setKeepDelayed(event.target.checked)}
+        />
+        Keep the jobs that are delayed until a later time
       </label>
     </Dialog>
   );

@@ -15,11 +15,17 @@ export const pause = (name: string, note = "") =>
 export const resume = (name: string) => call(method.resumeQueue, { name }, corvo("resume", name));
 export const drain = (name: string) =>
   call(method.drainQueue, { name }, corvo("drain", name, ...flag("no-wait", true)));
-export const clear = (name: string, includeWorkflows = false) =>
+export const clear = (name: string, includeWorkflows = false, keepDelayed = false) =>
   call(
     method.clearQueue,
-    { name, includeWorkflows },
-    corvo("clear", name, ...flag("include-workflows", includeWorkflows), ...flag("y", true)),
+    { name, includeWorkflows, keepDelayed },
+    corvo(
+      "clear",
+      name,
+      ...flag("include-workflows", includeWorkflows),
+      ...flag("keep-delayed", keepDelayed),
+      ...flag("y", true),
+    ),
   );
 export const destroy = (name: string) =>
   call(method.destroyQueue, { name }, corvo("destroy", name, ...flag("confirm", true)));

@@ -22,7 +22,7 @@ import { type Column, DataTable } from "../../components/table.js";
 import { type Tab, Tabs } from "../../components/tabs.js";
 import { useWatched } from "../../live/client.js";
 import { useLive } from "../../live/use-live.js";
-import { useStats } from "../../live/use-stats.js";
+import { type Stats, useStats } from "../../live/use-stats.js";
 import { Link } from "../../router/link.js";
 import { navigate, withQuery } from "../../router/location.js";
 import type { PageProps } from "../../router/match.js";
@@ -128,7 +128,7 @@ function Content({ queue, workers }: { queue: Queue; workers: readonly Worker[] 
             <Failed error={stats.failure} />
           </div>
         ) : (
-          <Charts stats={stats.data} now={stats.atMs} range={range} />
+          <Charts stats={stats} range={range} />
         )}
         <Limits queue={queue} />
       </section>
@@ -222,7 +222,7 @@ function Numbers({ queue, stats, workers, slots }: NumbersProps) {
   );
 }
 
-function Charts({ stats, now, range }: { stats?: GetStatsResponse; now: number; range: Range }) {
+function Charts({ stats: { data: stats, atMs: now, isLoading }, range }: { stats: Stats; range: Range }) {
   const points = stats?.points ?? [];
   const perSecond = (of: "enqueued" | "completed") =>
     eachStep(points, now, range, (step) => sumOf(step, (point) => point[of]) / step.seconds);
@@ -233,6 +233,7 @@ function Charts({ stats, now, range }: { stats?: GetStatsResponse; now: number; 
     <>
       <Chart
         title="Jobs per second"
+        isLoading={isLoading}
         endMs={lastStepMs(now, range)}
         stepMs={range.stepMs}
         range={range}
@@ -244,6 +245,7 @@ function Charts({ stats, now, range }: { stats?: GetStatsResponse; now: number; 
       />
       <HeatChart
         title="Run time"
+        isLoading={isLoading}
         histograms={runs}
         boundsMs={bounds}
         summary={median === undefined ? "no jobs have finished" : `half of the jobs took less than ${duration(median)}`}

@@ -1,4 +1,5 @@
 // The page that lists and manages schedules.
+
 import { useInfiniteQuery } from "@connectrpc/connect-query";
 import { type Schedule, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { useState } from "react";
@@ -9,6 +10,7 @@ import { useAct } from "../../components/act.js";
 import { ActionButton, Button } from "../../components/button.js";
 import { Age, Amount, StateMark } from "../../components/data.js";
 import { Dialog } from "../../components/dialog.js";
+import { Icon } from "../../components/icon.js";
 import { Menu, type MenuItem } from "../../components/menu.js";
 import { PageHead } from "../../components/page-head.js";
 import { Empty, Loaded } from "../../components/panel-state.js";
@@ -16,6 +18,7 @@ import { type Column, DataTable } from "../../components/table.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
 import { duration, exact } from "../../words/numbers.js";
+import type { StateName } from "../../words/states.js";
 import { clock, msOf } from "../../words/time.js";
 import { ScheduleDialog } from "./schedule-dialog.js";
 
@@ -130,22 +133,44 @@ const columns: Column<Schedule>[] = [
   },
   { title: "Next run", phone: 3, cell: (schedule) => <Next schedule={schedule} /> },
   { title: "Queue", cell: ({ job }) => job && <Link to={at("queues", job.queue)}>{job.queue}</Link> },
+  { title: "Latest outcomes", phone: 4, cell: (schedule) => <Outcomes schedule={schedule} /> },
   {
     title: "Last run",
     number: true,
-    phone: 4,
-    cell: ({ lastJobId, lastSlotAt }) =>
+    cell: ({ lastJobId, lastRunAt }) =>
       lastJobId === "" ? (
         <span className="zero">–</span>
       ) : (
         <Link to={at("jobs", lastJobId)}>
-          <Age since={msOf(lastSlotAt)} />
+          <Age since={msOf(lastRunAt)} />
         </Link>
       ),
   },
   { title: "Runs", number: true, low: true, cell: ({ runs }) => <Amount value={runs} /> },
   { title: "Skipped", number: true, low: true, cell: ({ skipped }) => <Amount value={skipped} tone="held" /> },
 ];
+
+/** Names the latest outcome, and shows the earlier ones as icons. */
+function Outcomes({ schedule }: { schedule: Schedule }) {
+  const [latest, ...earlier] = schedule.recentOutcomes as StateName[];
+  if (latest === undefined) return <span className="zero">–</span>;
+  const label = `Before that: ${earlier.join(", ")}`;
+  return (
+    <span className="outcomes">
+      <StateMark state={latest} />
+      {earlier.length > 0 && (
+        <span role="img" aria-label={label} title={label}>
+          {earlier.map((state, i) => (
+            // biome-ignore lint/suspicious/noArrayIndexKey: an outcome has nothing but its position
+            <span key={i} className={`state s-${state}`}>
+              <Icon name={state} small />
+            </span>
+          ))}
+        </span>
+      )}
+    </span>
+  );
+}
 
 function Next({ schedule: { paused, nextRunAt } }: { schedule: Schedule }) {
   const now = useNow();

@@ -51,7 +51,7 @@ export default function WorkersPage() {
       {all === undefined ? (
         <Loading />
       ) : all.length === 0 ? (
-        <Empty title="No workers yet" command="corvo run -q hello -- cat">
+        <Empty title="No workers" command="corvo run -q hello -- cat">
           A worker appears here as soon as it starts fetching jobs.
         </Empty>
       ) : (
@@ -85,9 +85,14 @@ const columns: Column<Worker>[] = [
     phone: 4,
     cell: ({ lastHeartbeat }) => <Age since={Date.parse(lastHeartbeat)} />,
   },
-  { title: "Uptime", number: true, low: true, cell: ({ startedAt }) => <Age since={Date.parse(startedAt)} /> },
+  { title: "Uptime", number: true, low: true, cell: (worker) => <Uptime worker={worker} /> },
   { title: "Actions", quiet: true, className: "row-more", cell: (worker) => <Actions worker={worker} /> },
 ];
+
+function Uptime({ worker }: { worker: Worker }) {
+  const now = useNow();
+  return <Age since={isSilent(worker, now) ? undefined : Date.parse(worker.startedAt)} />;
+}
 
 function Status({ worker }: { worker: Worker }) {
   const now = useNow();

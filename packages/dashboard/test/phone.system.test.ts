@@ -1,0 +1,17 @@
+import { expect, it } from "vitest";
+import { serveInRealTime } from "../../../server/test/harness.js";
+import { expectAccessible, open } from "./browser.js";
+
+it("a phone shows each job's queue, and how a schedule's runs have ended", async () => {
+  const { rest, url } = await serveInRealTime();
+  await rest.post("schedules", { name: "nightly", cron: "@yearly", job: { queue: "reports", max_attempts: 1 } });
+  for (const end of ["ack", "fail"]) {
+    await rest.post("schedules/nightly/run", {});
+    await rest.post(`${end}/${(await rest.take("reports")).job_id}`, {});
+  }
+  const { page } = await open(`${url}/ui/jobs`, { viewport: { width: 390, height: 800 } });
+  expect(await page.getByRole("row", { name: /dead/ }).innerText()).toContain("reports");
+  await page.goto(`${url}/ui/schedules`);
+  await page.getByRole("row", { name: /nightly.*dead.*Before that: completed/ }).waitFor();
+  await expectAccessible(page);
+});
