@@ -73,6 +73,10 @@ test("publishing rewrites every result and every chart of the users' page", () =
   expect(page.match(/[\w-]+\.svg/g)).toEqual(Object.values(charts).map(([file]) => file));
 });
 
+test("the users' page has none of the benchmark's targets", () => {
+  expect(page).not.toMatch(/\| *(must|aim|target)\b|falls short/i);
+});
+
 test("users see the fastest peer, and how a run differed from the standard one", () => {
   const measured = {
     ...row("enqueue, Go, c=1", [...products.slice(0, 2), product("nats", 3333, 3333, 3333)]),
