@@ -77,7 +77,7 @@ func (c *Client) exchangeAt(ctx context.Context, t target, f *frame) (*frameResp
 	}
 	if response == nil {
 		var e *Error
-		response, e = c.callWithFrame(ctx, t, f, timeout)
+		response, e = c.callOrMoveToH2C(ctx, t, r, f, timeout)
 		r.streams.called(size, e)
 		if e != nil {
 			if e.Reason == Unavailable || e.Reason == NotLeader {
@@ -101,6 +101,29 @@ func (c *Client) exchangeAt(ctx context.Context, t target, f *frame) (*frameResp
 // errIncomplete is the error for a response that lacks a part. A proxy may have lost its body, and no bytes are a valid
 // message.
 var errIncomplete = &Error{Reason: Unavailable, Code: "unavailable", Message: "the server's response is incomplete; a proxy may have cut it off"}
+
+// callOrMoveToH2C sends a frame as a call. A worker's first long polls use HTTP/1.1, which has no PING to notice silence.
+// If such a poll is still waiting when a PING would be due, and HTTP/2 is known to work by then, it is resent over HTTP/2.
+func (c *Client) callOrMoveToH2C(ctx context.Context, t target, r *route, f *frame, timeout time.Duration) (*frameResponse, *Error) {
+	if f.WaitMs == 0 || !r.mayUseH2C || r.usesH2C.Load() {
+		return c.callWithFrame(ctx, t, f, timeout)
+	}
+	first, move := context.WithCancel(ctx)
+	defer move()
+	defer time.AfterFunc(c.o.pingAfter, func() {
+		if r.usesH2C.Load() {
+			move()
+		}
+	}).Stop()
+	response, e := c.callWithFrame(first, t, f, timeout)
+	if e == nil || first.Err() == nil || ctx.Err() != nil {
+		return response, e
+	}
+	if response, e = c.callWithFrame(ctx, t, f, timeout); e != nil {
+		return nil, e.ofCall(true)
+	}
+	return response, nil
+}
 
 func (c *Client) callWithFrame(ctx context.Context, t target, f *frame, timeout time.Duration) (*frameResponse, *Error) {
 	// The time limit is not a deadline, because Connect would pass that on, and the server would end a long poll with an error.

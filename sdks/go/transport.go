@@ -192,9 +192,9 @@ func (c *connector) roundTrip(request *http.Request, t target, r *route) (*http.
 	response, err := c.h2c.RoundTrip(request)
 	if err != nil && request.Context().Err() == nil {
 		// The address may now belong to a proxy without HTTP/2. Older connections may have failed with this one.
-		r.usesH2C.Store(false)
 		c.calls.CloseIdleConnections()
 		c.waits.CloseIdleConnections()
+		r.usesH2C.Store(false)
 	}
 	return response, err
 }
