@@ -125,6 +125,9 @@ func (c *Client) EnqueueBatch(
 	if err != nil {
 		return "", nil, err
 	}
+	if len(jobs) == 0 {
+		messages = nil
+	}
 	if len(messages) == 1 {
 		request := &corvov1.EnqueueBatchRequest{Jobs: messages[0], Batch: batch, RequestId: requestID}
 		answer, err := call(ctx, c, c.rpc.worker.EnqueueBatch, request)

@@ -18,6 +18,9 @@ func (c *Client) Finished(ctx context.Context, id string) (*JobInfo, error) {
 		if job != nil && job.State.Ended() {
 			return job, nil
 		}
+		if job != nil && isKey(id) { // A key can pass to another job, so the wait continues with the ID.
+			return c.Finished(ctx, job.ID)
+		}
 		if err := c.waiters.sleep(ctx, w, job); err != nil {
 			return nil, err
 		}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"strconv"
 	"time"
 	"unicode/utf8"
 
@@ -48,6 +49,15 @@ type Delivery struct {
 	RevisionNote string
 	// Traceparent is the producer's W3C trace context, if there is one.
 	Traceparent string
+	// IdempotencyKey and UniqueKey are the keys that the job was enqueued with, if any.
+	IdempotencyKey, UniqueKey string
+	// Batch is the batch that the job belongs to, or nil. A batch's callback gets that batch, with its Counts.
+	Batch *JobBatch
+	// EnqueuedAt is when the job was enqueued, by the server's clock.
+	EnqueuedAt time.Time
+	// DueAt is the time for which the job was first planned: its scheduled run, the end of its delay, or else EnqueuedAt. It
+	// stays the same when the job is late, is retried or wakes up.
+	DueAt time.Time
 
 	client         *Client
 	checkpoint     string
@@ -99,6 +109,11 @@ const (
 )
 
 func newDelivery(c *Client, j *corvov1.FetchBatchJob) *Delivery {
+	enqueuedAt := timeInID(j.JobId)
+	dueAt := enqueuedAt
+	if j.DueMs != 0 {
+		dueAt = time.UnixMilli(int64(j.DueMs)).UTC()
+	}
 	return &Delivery{
 		ID: j.JobId, Queue: j.Queue, RawPayload: rawJSON(j.PayloadJson), Attempt: int(j.Attempt),
 		MaxAttempts: int(j.MaxRetries), Releases: int(j.Releases), Fence: j.Fence,
@@ -106,7 +121,18 @@ func newDelivery(c *Client, j *corvov1.FetchBatchJob) *Delivery {
 		Flow: decodeIfSet(j.Flow, decodeFlow), TimeLimit: time.Duration(j.TimeLimitMs) * time.Millisecond,
 		Traceparent: j.Traceparent, client: c, checkpoint: j.CheckpointJson, tags: j.TagsJson,
 		stepsCursor: j.StepsCursor, attemptsBefore: int(j.AttemptsBefore), outputPosition: j.OutputPosition,
+		IdempotencyKey: j.IdempotencyKey, UniqueKey: j.UniqueKey, Batch: decodeIfSet(j.Batch, decodeJobBatch),
+		EnqueuedAt: enqueuedAt, DueAt: dueAt,
 	}
+}
+
+// timeInID returns when a job was enqueued. The made-up IDs of tests contain no time, so those jobs were enqueued just now.
+func timeInID(id string) time.Time {
+	if len(id) < 20 {
+		return time.Now().UTC()
+	}
+	nanoseconds, _ := strconv.ParseInt(id[4:20], 16, 64)
+	return time.Unix(0, nanoseconds).UTC()
 }
 
 // Tags decodes the job's tags into the value that tags points to, such as a map[string]string.

@@ -23,14 +23,6 @@ func (c *Client) Signal(ctx context.Context, jobID, name string, value any, opti
 	return err
 }
 
-// SignalByKey is like [Client.Signal], for the job that was enqueued in this queue with [WithUniqueKey].
-func (c *Client) SignalByKey(ctx context.Context, queue, uniqueKey, name string, value any, options ...CallOption) error {
-	check := new(argumentCheck)
-	request := &corvov1.SignalJobRequest{Queue: check.queue(queue), UniqueKey: uniqueKey, Name: name, ValueJson: check.json("value", value)}
-	_, err := checkedCall(ctx, c, check, c.rpc.step.SignalJob, request, options...)
-	return err
-}
-
 // JobSteps is the result of [Client.Steps].
 type JobSteps struct {
 	// Steps lists the job's steps in the order of their creation.
@@ -99,6 +91,10 @@ type UnreadSignal struct {
 
 // Steps returns a job's steps and its unread signals. They remain available after the job has finished.
 func (c *Client) Steps(ctx context.Context, jobID string) (JobSteps, error) {
+	jobID, err := c.idOf(ctx, jobID)
+	if err != nil {
+		return JobSteps{}, err
+	}
 	all, err := listSteps(jobID, "", func(request *corvov1.ListStepsRequest) (*corvov1.ListStepsResponse, error) {
 		return call(ctx, c, c.rpc.step.ListSteps, request)
 	})

@@ -9,9 +9,10 @@ import { checkedInteger, checkedText, checkedType, notEmpty } from "./conversion
 import { decodeEvent, decodeJobInfo, decodeRestored } from "./converters.gen.js";
 import { CorvoError, reportDamaged, toCorvoError } from "./errors.js";
 import { JobWaiters, resultOf } from "./finished.js";
-import type { JobDefinition, JobId } from "./job.js";
+import type { JobDefinition } from "./job.js";
 import type { EnqueueOptions } from "./job-options.js";
 import { decodeOutputEntry, decodeSteps, type JobSteps, type OutputEntry } from "./job-records.js";
+import { isKey, type JobRef, jobRefText } from "./job-ref.js";
 import { jsonText } from "./json.js";
 import { withMinIndex } from "./min-index.js";
 import type { Connecting } from "./node-transport.js";
@@ -92,10 +93,11 @@ export class CorvoClient extends ClientBase {
    * Returns a job with its state, payload, result and errors. Rejects with the reason `NOT_FOUND` if the job does not
    * exist.
    */
-  async job<Result = unknown>(id: JobId<Result>, options: CallOptions = {}): Promise<JobInfo<Result>> {
+  async job<Result = unknown>(id: JobRef<Result>, options: CallOptions = {}): Promise<JobInfo<Result>> {
     checkOptions("job", options, callOptionNames);
-    const { job } = await this.repeat(options, (call) => this.rpc.jobs.getJob({ jobId: id }, call));
-    if (!job) throw new CorvoError(`job "${id}" not found`, { code: "not_found", reason: "NOT_FOUND" });
+    const jobId = jobRefText(id);
+    const { job } = await this.repeat(options, (call) => this.rpc.jobs.getJob({ jobId }, call));
+    if (!job) throw new CorvoError(`job "${jobId}" not found`, { code: "not_found", reason: "NOT_FOUND" });
     return decodeJobInfo(job) as JobInfo<Result>;
   }
 
@@ -104,13 +106,13 @@ export class CorvoClient extends ClientBase {
    * server's disk if you pass `onDamaged`, which receives their IDs. Otherwise they cause a `DATA_LOST` error.
    */
   async jobs(
-    ids: readonly string[],
+    ids: readonly JobRef[],
     options: CallOptions & { onDamaged?: (jobId: string) => void } = {},
   ): Promise<JobInfo[]> {
     checkOptions("jobs", options, { ...callOptionNames, onDamaged: true });
     const found: JobInfo[] = [];
     for (let start = 0; start < ids.length; start += jobsPerCall) {
-      const jobIds = ids.slice(start, start + jobsPerCall);
+      const jobIds = ids.slice(start, start + jobsPerCall).map(jobRefText);
       const { jobs, damagedJobIds } = await this.repeat(options, (call) => this.rpc.jobs.bulkGetJobs({ jobIds }, call));
       reportDamaged(damagedJobIds, options.onDamaged);
       found.push(...jobs.map(decodeJobInfo));
@@ -125,7 +127,7 @@ export class CorvoClient extends ClientBase {
    * `fromStep`, `fromStart` or `keepSteps`, and the job asks its questions again.
    */
   async revise(
-    id: string,
+    id: JobRef,
     revision: {
       payload?: unknown;
       checkpoint?: unknown;
@@ -152,7 +154,7 @@ export class CorvoClient extends ClientBase {
     checkOptions("a revision", revision, { ...changeOptionNames, ...names });
     const { holdId, fromStep, fromStart = false, keepSteps = false } = revision;
     const request = {
-      jobId: id,
+      jobId: jobRefText(id),
       revise: true,
       payloadJson: jsonText(revision.payload, "payload"),
       checkpointJson: jsonText(revision.checkpoint, "checkpoint"),
@@ -173,12 +175,12 @@ export class CorvoClient extends ClientBase {
    * aborted or the client is closed.
    */
   async finished<Result = unknown>(
-    id: JobId<Result>,
+    id: JobRef<Result>,
     options: { signal?: AbortSignal } = {},
   ): Promise<JobInfo<Result>> {
     checkOptions("finished", options, { signal: true });
     this.waiters ??= new JobWaiters(this, this.life.signal);
-    return this.waiters.finished(id, options.signal) as Promise<JobInfo<Result>>;
+    return this.waiters.finished(jobRefText(id), options.signal) as Promise<JobInfo<Result>>;
   }
 
   /**
@@ -208,24 +210,20 @@ export class CorvoClient extends ClientBase {
 
   /**
    * Sends a signal to a job, which receives it with `job.waitFor`. If the job is not waiting yet, the signal is kept.
-   * Identify the job by its ID, or by its queue and unique key. `value` can be up to 256 KiB as JSON.
+   * Identify the job by its ID, or by one of its keys. `value` can be up to 256 KiB as JSON.
    *
    * Returns the job's ID and the name of the step that received the signal, which is empty if the signal was kept. Rejects
    * with the reason `WRONG_STATE` if the job has finished, and with `QUOTA_EXCEEDED` if it has no room for more
    * unread signals of that name.
    */
   async signal(
-    job: string | { queue: string; uniqueKey: string },
+    job: JobRef,
     name: string,
     value: unknown = true,
     options: ChangeOptions = {},
   ): Promise<{ jobId: string; step: string }> {
     checkOptions("signal", options, changeOptionNames);
-    const target =
-      job && typeof job === "object"
-        ? { queue: checkedText(job.queue, "queue"), uniqueKey: checkedText(job.uniqueKey, "uniqueKey") }
-        : { jobId: checkedText(job, "jobId") };
-    const request = { ...target, name: checkedText(name, "name"), valueJson: jsonText(value, "signal's value") };
+    const request = { jobId: jobRefText(job), name: checkedText(name, "name"), valueJson: jsonText(value, "signal's value") };
     const { jobId, step } = await this.caller.change(options, (call, requestId) =>
       this.caller.stub(StepService).signalJob({ ...request, requestId }, call),
     );
@@ -233,9 +231,9 @@ export class CorvoClient extends ClientBase {
   }
 
   /** Returns a job's steps and unread signals. Rejects with the reason `NOT_FOUND` if the job does not exist. */
-  async steps(id: string, options: CallOptions = {}): Promise<JobSteps> {
+  async steps(id: JobRef, options: CallOptions = {}): Promise<JobSteps> {
     checkOptions("steps", options, callOptionNames);
-    const request = { jobId: checkedText(id, "jobId"), cursor: "" };
+    const request = { jobId: await this.idOf(id, options), cursor: "" };
     const records = new Map<string, StepRecord>();
     for (;;) {
       const page = await this.repeat(options, (call) => this.caller.stub(StepService).listSteps(request, call));
@@ -253,12 +251,12 @@ export class CorvoClient extends ClientBase {
    * @param options `after` skips the entries up to that `seq`. With `follow: false`, you get only the stored entries.
    */
   async *output(
-    id: string,
+    id: JobRef,
     options: { after?: number; follow?: boolean; signal?: AbortSignal } = {},
   ): AsyncGenerator<OutputEntry, void, undefined> {
     checkOptions("output", options, { after: true, follow: true, signal: true });
     const request = {
-      jobId: checkedText(id, "jobId"),
+      jobId: await this.idOf(id, { signal: options.signal }),
       after: BigInt(checkedInteger("after", options.after ?? 0, 0)),
       follow: checkedType("follow", options.follow ?? true, "boolean"),
     };
@@ -338,6 +336,12 @@ export class CorvoClient extends ClientBase {
       lastEventId = event.seq;
       yield decodeEvent(event);
     }
+  }
+
+  /** Resolves a key once for a call that takes several requests, because the key could pass to another job meanwhile. */
+  private async idOf(job: JobRef, options: CallOptions): Promise<string> {
+    const text = jobRefText(job);
+    return isKey(text) ? (await this.job(text, options)).id : text;
   }
 
   /** Opens a stream again whenever its connection is lost. An endless stream is also reopened if the server closes it. */

@@ -20,6 +20,7 @@ export {
 } from "./job.js";
 export type { AgentLimits, ChainOptions, EnqueueOptions, FollowUpOptions } from "./job-options.js";
 export type { JobSteps, LogLevel, OutputEntry, StepInfo } from "./job-records.js";
+export type { JobRef } from "./job-ref.js";
 export type { LimitReport, LimitReportOptions } from "./limit-reports.js";
 export { type AsyncTransaction, type OutboxRow, outbox, type SyncTransaction } from "./outbox.js";
 export type { Backoff } from "./retry.js";

@@ -2,9 +2,9 @@
 import { timestampDate } from "@bufbuild/protobuf/wkt";
 import type { FetchBatchJob, HeartbeatResponse as WireHeartbeat } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { parseJson } from "./conversions.js";
-import { decodeAgentPosition, decodeFlow } from "./converters.gen.js";
+import { decodeAgentPosition, decodeFlow, decodeJobBatch } from "./converters.gen.js";
 import { parseExactly } from "./json.js";
-import type { AgentPosition, Flow } from "./types.gen.js";
+import type { AgentPosition, Flow, JobBatch } from "./types.gen.js";
 
 /**
  * A job that a worker has fetched. Its JSON is parsed on first use. Reading `payload` or `checkpoint` throws a
@@ -44,6 +44,13 @@ export class FetchedJob<Payload = unknown> {
    * The producer's W3C trace context, or an empty string. The worker continues the trace if OpenTelemetry is set up.
    */
   readonly traceparent: string;
+  /** The idempotency key that the job was enqueued with, or an empty string. */
+  readonly idempotencyKey: string;
+  /** The unique key that the job was enqueued with, or an empty string. */
+  readonly uniqueKey: string;
+  /** The batch that the job belongs to. A batch's callback gets that batch, with its `counts`. */
+  readonly batch: JobBatch | undefined;
+  readonly #dueMs: bigint;
   #payload: { value: Payload } | undefined;
   #checkpoint: { value: unknown } | undefined;
   #tags: { value: Record<string, unknown> } | undefined;
@@ -67,6 +74,22 @@ export class FetchedJob<Payload = unknown> {
     this.releases = job.releases;
     this.revisionNote = job.revisionNote;
     this.traceparent = job.traceparent;
+    this.idempotencyKey = job.idempotencyKey;
+    this.uniqueKey = job.uniqueKey;
+    this.batch = job.batch && decodeJobBatch(job.batch);
+    this.#dueMs = job.dueMs;
+  }
+
+  /** When the job was enqueued, by the server's clock. */
+  get enqueuedAt(): Date {
+    return new Date(Number(BigInt(`0x${this.id.slice(4, 20)}`) / 1_000_000n));
+  }
+  /**
+   * The time for which the job was first planned: its scheduled run, the end of its delay, or else `enqueuedAt`. It stays
+   * the same when the job is late, is retried or wakes up.
+   */
+  get dueAt(): Date {
+    return this.#dueMs ? new Date(Number(this.#dueMs)) : this.enqueuedAt;
   }
 
   /** @internal Replaces the payload with the value that the job's schema has parsed. */

@@ -1,6 +1,7 @@
 // Waits for jobs to finish. All callers of a client share one event stream, and they poll if it is unavailable.
 import type { CorvoClient } from "./client.js";
 import { CorvoError, cancelled, toCorvoError } from "./errors.js";
+import { isKey } from "./job-ref.js";
 import { parseExactly } from "./json.js";
 import { pause } from "./retry.js";
 import type { JobEvent, JobInfo } from "./types.gen.js";
@@ -82,6 +83,8 @@ export class JobWaiters {
         const job = await this.look(id, signal);
         if (job && endStates.has(job.state)) return job;
         this.checkOpen(signal);
+        // A key can pass to another job, so the wait continues with the ID.
+        if (job && isKey(id)) return this.finished(job.id, signal);
         if (job) waiter.queue = job.queue;
         if (!this.watching) void this.watch();
         const { ms, msPerJob } = this.live && job ? withEvents : withoutEvents;

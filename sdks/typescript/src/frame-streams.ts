@@ -12,7 +12,7 @@ import {
   FetchBatchJobReader,
   LifecycleStreamResponseReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { AgentStateSchema, type FetchBatchJob, LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { AgentStateSchema, type FetchBatchJob, JobBatchSchema, LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { Endpoint } from "./endpoint.js";
 import { Frame, type FrameRequest, type FrameResponse, frameHeaders, frameMethod } from "./frames.js";
 import { cancelStream, type Http2Connection } from "./http2-connection.js";
@@ -306,6 +306,10 @@ function decodeJob(r: FetchBatchJobReader, bytes: Buffer): FetchBatchJob {
     stepsCursor: text(bytes, r.stepsCursorStart, r.stepsCursorEnd),
     attemptsBefore: r.attemptsBefore,
     outputPosition: text(bytes, r.outputPositionStart, r.outputPositionEnd),
+    idempotencyKey: text(bytes, r.idempotencyKeyStart, r.idempotencyKeyEnd),
+    uniqueKey: text(bytes, r.uniqueKeyStart, r.uniqueKeyEnd),
+    batch: r.hasBatch ? fromBinary(JobBatchSchema, bytes.subarray(r.batchStart, r.batchEnd)) : undefined,
+    dueMs: r.dueMs === 0 ? 0n : BigInt(r.dueMs),
   };
 }
 

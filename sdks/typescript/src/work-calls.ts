@@ -147,6 +147,7 @@ export class WorkCalls extends Connection {
 
   /** Splits jobs into messages. Rejects if a job is too large for the server, or has an option that it does not support. */
   private async messagesOf(jobs: readonly EnqueueRequest[], options: CallOptions): Promise<EnqueueRequest[][]> {
+    if (jobs.length === 0) return [];
     await this.caller.features.require(jobs, options);
     return jobMessages(jobs, async () =>
       Number((await this.repeat(options, (o) => this.rpc.worker.getServerInfo({}, o))).payloadBytesMax),

@@ -238,6 +238,7 @@ function comment(descriptor) {
     .trim()
     .replace(/(?<!\n)\n(?!\n) ?/g, " ")
     .replaceAll(", or omitted in REST,", "")
+    .replace(", as `idempotency:KEY` or `unique:QUEUE=KEY`", "")
     .replace(/(?<=\.) (Over )?REST\b.*?\.(?= |$)/gm, "")
     .replace(/\n+ */g, "\n");
 }

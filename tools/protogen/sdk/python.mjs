@@ -92,7 +92,7 @@ export function pythonFiles(model) {
     "sdks/python/src/corvo/calls_gen.py": [
       '"""The administrative calls, each in an asynchronous and a synchronous form."""\n',
       imports,
-      "from .connection import Calls, SyncCalls\nfrom .threads import iterate, run",
+      "from .connection import Calls, SyncCalls\nfrom .job_ref import JobRef, job_ref_text\nfrom .threads import iterate, run",
       `from .types_gen import (\n${[...names, ...converters].map((name) => `    ${name},\n`).join("")})`,
       [false, true].map((isSync) => [...groups, client].map((group) => groupClass(group, isSync))),
     ],

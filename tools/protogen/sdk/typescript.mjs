@@ -57,6 +57,7 @@ export function typescriptFiles(model) {
     '"@bufbuild/protobuf"': ["create", "type MessageInitShape"],
     '"@bufbuild/protobuf/wkt"': ["timestampDate", "timestampFromDate"],
     '"./client-options.js"': ["type CallOptions", "type ChangeOptions"],
+    '"./job-ref.js"': ["type JobRef", "jobRefText"],
     '"./json.js"': ["jsonText"],
     '"./option-names.js"': ["callOptionNames", "changeOptionNames", "checkOptions"],
   };

@@ -249,7 +249,7 @@ var clientVerbs = map[string]clientVerb{
 	},
 	"signalJob": nothing(func(ctx context.Context, c *corvo.Client, a args) error {
 		if a.ID == "" {
-			return c.SignalByKey(ctx, a.Queue, a.UniqueKey, a.Name, value(a.Value))
+			return c.Signal(ctx, corvo.ByUniqueKey(a.Queue, a.UniqueKey), a.Name, value(a.Value))
 		}
 		return c.Signal(ctx, a.ID, a.Name, value(a.Value))
 	}),

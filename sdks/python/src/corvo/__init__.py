@@ -55,6 +55,7 @@ from .job_options import (
     Step as Step,
 )
 from .jsonable import jsonable as jsonable
+from .job_ref import IdempotencyKey as IdempotencyKey, JobRef as JobRef, UniqueJob as UniqueJob
 from .outcome import (
     Cancel as Cancel,
     Continue as Continue,
@@ -74,7 +75,6 @@ from .step_calls import (
     OutputEntry as OutputEntry,
     Signalled as Signalled,
     StepInfo as StepInfo,
-    UniqueJob as UniqueJob,
     UnreadSignal as UnreadSignal,
 )
 from .steps.calls import Child as Child

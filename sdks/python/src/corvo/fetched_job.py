@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from datetime import UTC, datetime, timedelta
 from typing import Any, Generic, TypeVar
 
 from .flow import Flow, decode_flow
 from .payload import parsed
-from .types_gen import AgentPosition, decode_agent_position
+from .types_gen import AgentPosition, JobBatch, decode_agent_position, decode_job_batch
 
 In = TypeVar("In")
+_EPOCH = datetime.fromtimestamp(0, UTC)
 
 
 class FetchedJob(Generic[In]):
@@ -108,6 +110,34 @@ class FetchedJob(Generic[In]):
     def traceparent(self) -> str | None:
         """The producer's W3C trace context, or None."""
         return self._message.traceparent or None
+
+    @property
+    def idempotency_key(self) -> str | None:
+        """The idempotency key that the job was enqueued with, or None."""
+        return self._message.idempotency_key or None
+
+    @property
+    def unique_key(self) -> str | None:
+        """The unique key that the job was enqueued with, or None."""
+        return self._message.unique_key or None
+
+    @property
+    def batch(self) -> JobBatch | None:
+        """The batch that the job belongs to, or None. A batch's callback gets that batch, with its `counts`."""
+        return decode_job_batch(self._message.batch) if self._message.HasField("batch") else None
+
+    @property
+    def enqueued_at(self) -> datetime:
+        """When the job was enqueued, by the server's clock."""
+        return _EPOCH + timedelta(microseconds=int(self.id[4:20], 16) // 1000)
+
+    @property
+    def due_at(self) -> datetime:
+        """The time for which the job was first planned: its scheduled run, the end of its delay, or else `enqueued_at`.
+
+        It stays the same when the job is late, is retried or wakes up.
+        """
+        return _EPOCH + timedelta(milliseconds=self._message.due_ms) if self._message.due_ms else self.enqueued_at
 
     def __repr__(self) -> str:
         return f"<job {self.id} of {self.queue!r}, attempt {self.attempt}>"

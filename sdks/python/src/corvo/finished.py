@@ -16,6 +16,7 @@ from dataclasses import replace
 from .connection import Connection
 from .errors import CorvoError, error_of, is_temporary
 from .job_calls import JobCalls
+from .job_ref import is_key
 from .servers import Servers
 from .threads import iterate, post, run
 from .types_gen import Event, JobInfo
@@ -100,6 +101,8 @@ class JobWaiters:
                     message = "timed out while waiting for job " + job_id
                     message += f", which is still {job.state}" if job else ", because the server did not respond"
                     raise error_of(message, reason="TIMEOUT", code="deadline_exceeded")
+                if job and is_key(job_id):  # A key can pass to another job, so the wait continues with the ID.
+                    return await self.finished(connection, job.id, left)
                 if job:
                     waiter.queue = job.queue
                 self._start()

@@ -11,6 +11,7 @@ from corvo.v1 import admin_pb2 as admin, job_pb2 as jobs, worker_pb2 as pb
 from .calls_gen import ClientBase
 from .conversions import not_empty
 from .errors import CorvoError, error_of, is_temporary, report_damaged
+from .job_ref import JobRef, job_ref_text
 from .payload import MISSING, optional_json
 from .types_gen import Event, JobInfo, Restored, decode_event, decode_job_info, decode_restored
 
@@ -22,20 +23,20 @@ _PART_BYTES = 1024 * 1024
 class JobCalls(ClientBase):
     """Reads and revises jobs, streams events, and transfers backups."""
 
-    async def job(self, job_id: str) -> JobInfo:
+    async def job(self, job_id: JobRef) -> JobInfo:
         """Returns a job with its state, payload, result and errors. Raises `NotFoundError` if it does not exist."""
-        answer = await self._connection.call(jobs.GetJobRequest(job_id=job_id), jobs.GetJobResponse)
+        answer = await self._connection.call(jobs.GetJobRequest(job_id=job_ref_text(job_id)), jobs.GetJobResponse)
         if not answer.HasField("job"):
             raise error_of(f"job {job_id!r} not found", reason="NOT_FOUND", code="not_found")
         return decode_job_info(answer.job)
 
-    async def jobs(self, job_ids: Iterable[str], *, on_damaged: Callable[[str], object] | None = None) -> list[JobInfo]:
+    async def jobs(self, job_ids: Iterable[JobRef], *, on_damaged: Callable[[str], object] | None = None) -> list[JobInfo]:
         """Returns several jobs in the order of their IDs. Jobs that do not exist are left out.
 
         So are jobs that are damaged on the server's disk if you pass `on_damaged`, which receives their IDs. Otherwise
         they cause a `DATA_LOST` error.
         """
-        names = list(job_ids)
+        names = [job_ref_text(one) for one in job_ids]
         found: list[JobInfo] = []
         for at in range(0, len(names), _JOBS_PER_CALL):
             request = jobs.BulkGetJobsRequest(job_ids=names[at : at + _JOBS_PER_CALL])
@@ -46,7 +47,7 @@ class JobCalls(ClientBase):
 
     async def revise(
         self,
-        job_id: str,
+        job_id: JobRef,
         *,
         payload: Any = MISSING,
         checkpoint: Any = MISSING,
@@ -69,7 +70,7 @@ class JobCalls(ClientBase):
                 these, and the job asks its questions again.
         """
         request = jobs.RejectJobRequest(
-            job_id=job_id,
+            job_id=job_ref_text(job_id),
             revise=True,
             payload_json=optional_json(payload, "payload"),
             checkpoint_json=optional_json(checkpoint, "checkpoint"),

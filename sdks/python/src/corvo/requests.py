@@ -54,7 +54,7 @@ PAYLOAD_BYTES_DEFAULT = 256 * 1024
 
 def split(jobs: Sequence[pb.EnqueueRequest]) -> list[list[pb.EnqueueRequest]]:
     """Splits jobs into as few messages as possible. A job that is too large by itself gets a message of its own."""
-    parts: list[list[pb.EnqueueRequest]] = [[]]
+    parts: list[list[pb.EnqueueRequest]] = [[]] if jobs else []
     size = 0
     for one in jobs:
         length = one.ByteSize() + 5

@@ -8,25 +8,16 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any, Literal
 
-from corvo.v1 import output_pb2, step_pb2
+from corvo.v1 import job_pb2, output_pb2, step_pb2
 
-from .connection import Calls, fill
+from .connection import Calls
 from .conversions import enum_word
 from .errors import CorvoError, is_temporary
-from .job import JobDefinition
-from .job_options import queue_of
+from .job_ref import JobRef, is_key, job_ref_text
 from .outcome import Usage
 from .payload import json_text, parsed
 from .requests import decode_usage
 from .steps.records import Records
-
-
-@dataclass(frozen=True, slots=True)
-class UniqueJob:
-    """Identifies the unfinished job that was enqueued with this `unique_key`. `queue` can also be a job definition."""
-
-    queue: JobDefinition[Any, Any] | str
-    unique_key: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -149,12 +140,12 @@ class StepCalls(Calls):
     """Sends signals to jobs, and reads their steps and output."""
 
     async def signal(
-        self, job: str | UniqueJob, name: str, value: Any = True, *, request_id: str | None = None
+        self, job: JobRef, name: str, value: Any = True, *, request_id: str | None = None
     ) -> Signalled:
         """Sends a signal to an unfinished job. If the job is not waiting for it yet, Corvo keeps it until it does.
 
         Args:
-            job: The job's ID, or `UniqueJob(queue, unique_key)`.
+            job: The job's ID, `IdempotencyKey(key)` or `UniqueJob(queue, unique_key)`.
             value: What `job.wait_for` returns, at most 256 KiB as JSON.
             request_id: An ID of up to 128 bytes that makes it safe to retry this call within an hour.
 
@@ -163,16 +154,20 @@ class StepCalls(Calls):
             WrongStateError: The job has finished.
             QuotaExceededError: The job has too many unread signals.
         """
-        request = step_pb2.SignalJobRequest(name=name, value_json=json_text(value, "value"))
-        if isinstance(job, UniqueJob):
-            fill(request, queue=queue_of(job.queue), unique_key=job.unique_key)
-        else:
-            fill(request, job_id=job)
+        request = step_pb2.SignalJobRequest(job_id=job_ref_text(job), name=name, value_json=json_text(value, "value"))
         response = await self._change(request, step_pb2.SignalJobResponse, request_id)
         return Signalled(response.job_id, response.step or None)
 
-    async def steps(self, job_id: str) -> JobSteps:
+    async def _id_of(self, job: JobRef) -> str:
+        """Resolves a key once for a call that takes several requests, because the key could pass to another job."""
+        text = job_ref_text(job)
+        if not is_key(text):
+            return text
+        return (await self._connection.call(job_pb2.GetJobRequest(job_id=text), job_pb2.GetJobResponse)).job.id
+
+    async def steps(self, job_id: JobRef) -> JobSteps:
         """Returns a job's steps and unread signals, even after it has finished. Raises `NotFoundError`."""
+        job_id = await self._id_of(job_id)
         records = Records()
         while (page := await records.read_page(self._connection, job_id)).has_more:
             pass
@@ -180,7 +175,7 @@ class StepCalls(Calls):
         unread = [UnreadSignal(one.name, parsed(one.value_json), _time(one, "sent_at")) for one in page.unread_signals]
         return JobSteps([decode_step(record) for record in ordered], unread)
 
-    async def output(self, job_id: str, *, after: int = 0, follow: bool = True) -> AsyncIterator[OutputEntry]:
+    async def output(self, job_id: JobRef, *, after: int = 0, follow: bool = True) -> AsyncIterator[OutputEntry]:
         """Streams a job's output until the job has finished. After a lost connection, it resumes where it left off.
 
         Args:
@@ -190,6 +185,7 @@ class StepCalls(Calls):
         Raises:
             NotFoundError: The job does not exist.
         """
+        job_id = await self._id_of(job_id)
         connection, failures = self._connection, 0
         while True:
             request = output_pb2.ReadOutputRequest(job_id=job_id, after=after, follow=follow)

@@ -23,6 +23,7 @@ from .connection import SyncCalls
 from .conversions import Duration
 from .job import Enqueued, JobDefinition
 from .job_options import EnqueueOptions, JobOptions
+from .job_ref import JobRef
 from .schedules import Schedules
 from .search import Search
 from .servers import Tls
@@ -214,7 +215,7 @@ class SyncClient(SyncClientBase):
         return run(self._calls.call(job, payload, timeout=timeout, **options))
 
     def finished(
-        self, job_id: str, job: JobDefinition[Any, Result] | None = None, *, timeout: Duration | None = None
+        self, job_id: JobRef, job: JobDefinition[Any, Result] | None = None, *, timeout: Duration | None = None
     ) -> JobInfo[Result]:
         """Waits until a job is completed, dead or cancelled, and returns it with its `state`, `result` and `errors`.
 

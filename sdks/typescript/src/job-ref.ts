@@ -1,0 +1,32 @@
+// Identifies a job by its ID or by one of its keys. The server resolves a key in the request that acts on the job.
+import { checkedText } from "./conversions.js";
+import type { JobDefinition, JobId } from "./job.js";
+import { checkOptions } from "./option-names.js";
+
+/**
+ * A job's ID, or a key that it was enqueued with. A key refers to the job that holds it, or else to the job that held it
+ * last. `queue` is the name or the definition that you passed to `enqueue`.
+ */
+export type JobRef<Result = unknown> =
+  | JobId<Result>
+  | { idempotencyKey: string; queue?: never; uniqueKey?: never }
+  | { queue: string | Pick<JobDefinition, "queue">; uniqueKey: string; idempotencyKey?: never };
+
+/** Returns the text for a request's `job_id`. */
+export function jobRefText(job: JobRef): string {
+  if (typeof job !== "object" || job === null) return checkedText(job, "jobId");
+  if (job.idempotencyKey !== undefined) {
+    checkOptions("a reference by idempotency key", job, { idempotencyKey: true });
+    return `idempotency:${checkedText(job.idempotencyKey, "idempotencyKey")}`;
+  }
+  if (job.uniqueKey === undefined)
+    throw new TypeError("Identify the job by its ID, by { idempotencyKey }, or by { queue, uniqueKey }.");
+  checkOptions("a reference by unique key", job, { queue: true, uniqueKey: true });
+  const queue = checkedText(typeof job.queue === "object" ? job.queue?.queue : job.queue, "queue");
+  return `unique:${queue.replace(/[%=]/g, encodeURIComponent)}=${checkedText(job.uniqueKey, "uniqueKey")}`;
+}
+
+/** Reports whether the result of `jobRefText` is a key. */
+export function isKey(text: string): boolean {
+  return /^(idempotency|unique):/.test(text);
+}
