@@ -179,7 +179,7 @@ type PreviewRetryOptions struct {
 // It changes nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has
 // not finished, the response is empty.
 //
-// jobID: The ID of the job.
+// jobID: The ID of the job. You can also identify the job by its key.
 func (c *Client) PreviewRetry(ctx context.Context, jobID string, o PreviewRetryOptions) (PreviewRetryResult, error) {
 	check, request := new(argumentCheck), new(corvov1.PreviewRetryRequest)
 	request.JobId = jobID
@@ -195,7 +195,7 @@ func (c *Client) PreviewRetry(ctx context.Context, jobID string, o PreviewRetryO
 // that step's record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if
 // the job has finished.
 //
-// jobID: The ID of the job.
+// jobID: The ID of the job. You can also identify the job by its key.
 //
 // name: The name of the signals to delete.
 //
@@ -211,7 +211,7 @@ func (c *Client) DeleteSignals(ctx context.Context, jobID string, name string, o
 // Explain returns every reason why a job is not running, along with its position in the queue and its estimated
 // start time. If the job is running or has finished, the response says so.
 //
-// jobID: The ID of the job.
+// jobID: The ID of the job. You can also identify the job by its key.
 func (c *Client) Explain(ctx context.Context, jobID string) (Explanation, error) {
 	check, request := new(argumentCheck), new(corvov1.ExplainJobRequest)
 	request.JobId = jobID
@@ -443,7 +443,7 @@ func (c *Client) ResumeWorker(ctx context.Context, workerID string, options ...C
 // with `WRONG_STATE`, unless the child is dead or cancelled and its parent can still use its outcome. If the job
 // has steps, `PreviewRetry` tells you which of them will run again.
 //
-// jobID: The ID of the job.
+// jobID: The ID of the job. You can also identify the job by its key.
 //
 // Result: Why the job is held after the retry. It then runs only when that hold has ended, for example through
 // `Approve`. The field is empty if the job is not held.
@@ -460,7 +460,7 @@ func (c *Client) Retry(ctx context.Context, jobID string, options ...CallOption)
 // unless you set `force`. Without `force`, the step functions that it is running are not interrupted. You can
 // ask that of a job with any hold, but its handler runs only when the hold has ended.
 //
-// jobID: The ID of the job.
+// jobID: The ID of the job. You can also identify the job by its key.
 //
 // Result: `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without steps is
 // cancelled immediately all the same. A job with steps finishes once its handler has undone them.
@@ -475,7 +475,7 @@ func (c *Client) Cancel(ctx context.Context, jobID string, options ...CallOption
 // already has a hold that only a decision can end and that outlasts a retry, such as another operator's or a
 // policy's.
 //
-// jobID: The ID of the job.
+// jobID: The ID of the job. You can also identify the job by its key.
 func (c *Client) Hold(ctx context.Context, jobID string, options ...CallOption) error {
 	check, request := new(argumentCheck), new(corvov1.HoldJobRequest)
 	request.JobId = jobID
@@ -486,7 +486,7 @@ func (c *Client) Hold(ctx context.Context, jobID string, options ...CallOption) 
 // Approve approves one hold of a job, or answers one of its questions with yes. The job runs when it has no
 // holds left.
 //
-// jobID: The ID of the job.
+// jobID: The ID of the job. You can also identify the job by its key.
 func (c *Client) Approve(ctx context.Context, jobID string, options ...CallOption) error {
 	check, request := new(argumentCheck), new(corvov1.ApproveJobRequest)
 	request.JobId = jobID
@@ -497,7 +497,7 @@ func (c *Client) Approve(ctx context.Context, jobID string, options ...CallOptio
 // Reject rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
 // revise it instead.
 //
-// jobID: The ID of the job.
+// jobID: The ID of the job. You can also identify the job by its key.
 func (c *Client) Reject(ctx context.Context, jobID string, options ...CallOption) error {
 	check, request := new(argumentCheck), new(corvov1.RejectJobRequest)
 	request.JobId = jobID
@@ -507,7 +507,7 @@ func (c *Client) Reject(ctx context.Context, jobID string, options ...CallOption
 
 // Move moves a job to the back of another queue, without changing its state.
 //
-// jobID: The ID of the job.
+// jobID: The ID of the job. You can also identify the job by its key.
 //
 // queue: The queue to move the job to. Corvo creates the queue if it does not exist.
 func (c *Client) Move(ctx context.Context, jobID string, queue string, options ...CallOption) error {
@@ -521,7 +521,7 @@ func (c *Client) Move(ctx context.Context, jobID string, queue string, options .
 // Requeue runs a dead job once more without resetting its attempts, so the job is dead again if it fails. The
 // request fails if another job now holds the job's unique key.
 //
-// jobID: The ID of the job.
+// jobID: The ID of the job. You can also identify the job by its key.
 func (c *Client) Requeue(ctx context.Context, jobID string, options ...CallOption) error {
 	check, request := new(argumentCheck), new(corvov1.RequeueJobRequest)
 	request.JobId = jobID
@@ -532,7 +532,7 @@ func (c *Client) Requeue(ctx context.Context, jobID string, options ...CallOptio
 // SetPriority changes the priority of a pending or scheduled job. A pending job moves to the back of its new
 // priority level.
 //
-// jobID: The ID of the job.
+// jobID: The ID of the job. You can also identify the job by its key.
 //
 // priority: A job's priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and `3`
 // to `9`.
@@ -547,7 +547,7 @@ func (c *Client) SetPriority(ctx context.Context, jobID string, priority Priorit
 // Delete permanently deletes a job in any state. Its data is erased from the server's files within the time of
 // `--erase-within`, which is one hour by default.
 //
-// jobID: The ID of the job.
+// jobID: The ID of the job. You can also identify the job by its key.
 func (c *Client) Delete(ctx context.Context, jobID string, options ...CallOption) error {
 	check, request := new(argumentCheck), new(corvov1.DeleteJobRequest)
 	request.JobId = jobID
@@ -610,7 +610,7 @@ type CreateJobTokenOptions struct {
 // CreateJobToken creates a short-lived token with which a browser can follow one job's output. The token never
 // allows more than the API key that created it, and stops working when that key is revoked.
 //
-// jobID: The ID of the job.
+// jobID: The ID of the job. You can also identify the job by its key.
 func (c *Client) CreateJobToken(ctx context.Context, jobID string, o CreateJobTokenOptions) (JobToken, error) {
 	check, request := new(argumentCheck), new(corvov1.CreateJobTokenRequest)
 	request.JobId = jobID
@@ -777,7 +777,7 @@ func (c *Client) SetTextIndex(ctx context.Context, queue string, enabled bool, o
 // Iterations returns the iterations of an agent job, oldest first. They remain available after the job has
 // finished.
 //
-// jobID: The ID of the job.
+// jobID: The ID of the job. You can also identify the job by its key.
 //
 // Result: The job's iterations, oldest first. Corvo keeps the most recent 1,000 iterations, up to a total of 4
 // MiB.
@@ -792,7 +792,7 @@ func (g *Agents) Iterations(ctx context.Context, jobID string) ([]IterationInfo,
 // the same queue, payload, priority, tags and limits, and starts at iteration 1 with no cost. The original job
 // can be in any state and is not changed.
 //
-// jobID: The ID of the agent job to replay.
+// jobID: The ID of the agent job to replay. You can also identify the job by its key.
 //
 // iteration: The iteration whose checkpoint the new job starts from. If Corvo has no record of that iteration,
 // it uses the job's latest checkpoint.
@@ -1490,7 +1490,7 @@ func (g *Batches) Chains(ctx context.Context, o ListChainsOptions) iter.Seq2[Cha
 // Dependencies returns the jobs that a job depends on, and the jobs that depend on it. The request fails with
 // `NOT_FOUND` if the job does not exist.
 //
-// jobID: The ID of the job.
+// jobID: The ID of the job. You can also identify the job by its key.
 func (g *Batches) Dependencies(ctx context.Context, jobID string) (Dependencies, error) {
 	check, request := new(argumentCheck), new(corvov1.GetDependenciesRequest)
 	request.JobId = jobID
@@ -1509,7 +1509,8 @@ type ChildrenOptions struct {
 
 // Children counts and lists a job's children, which are the jobs that have its ID as their `parent_id`.
 //
-// jobID: The ID of the parent job. The parent itself does not have to exist.
+// jobID: The ID of the parent job. The parent itself does not have to exist. You can also identify the job by
+// its key.
 func (g *Batches) Children(ctx context.Context, jobID string, o ChildrenOptions) (Children, error) {
 	check, request := new(argumentCheck), new(corvov1.GetChildrenRequest)
 	request.JobId = jobID
@@ -3690,6 +3691,9 @@ type JobFilter struct {
 	// UniqueKey matches jobs with this unique key.
 	UniqueKey *string
 
+	// IdempotencyKey matches jobs with this idempotency key.
+	IdempotencyKey *string
+
 	// BatchID matches jobs in the batch with this ID.
 	BatchID *string
 
@@ -3779,6 +3783,7 @@ func encodeJobFilter(check *argumentCheck, value JobFilter) *corvov1.SearchFilte
 	message.AttemptMin = mapPointer(value.AttemptMin, func(item int) int32 { return check.int32("attempt_min", item) })
 	message.AttemptMax = mapPointer(value.AttemptMax, func(item int) int32 { return check.int32("attempt_max", item) })
 	message.UniqueKey = notEmptyText(check, "unique_key", value.UniqueKey)
+	message.IdempotencyKey = notEmptyText(check, "idempotency_key", value.IdempotencyKey)
 	message.BatchId = notEmptyText(check, "batch_id", value.BatchID)
 	message.WorkerId = notEmptyText(check, "worker_id", value.WorkerID)
 	message.ParentId = notEmptyText(check, "parent_id", value.ParentID)
@@ -5785,6 +5790,54 @@ func decodeArtifact(message *corvov1.JobArtifact) (value Artifact) {
 	return value
 }
 
+// JobBatch is the batch that a job belongs to, or whose callback it is.
+type JobBatch struct {
+	// ID is the ID of the batch.
+	ID string
+
+	// Counts is how the batch's jobs ended. Only the batch's callback has this field.
+	Counts *BatchCounts
+}
+
+func decodeJobBatch(message *corvov1.JobBatch) (value JobBatch) {
+	if message == nil {
+		return value
+	}
+	value.ID = message.GetId()
+	value.Counts = decodeIfSet(message.GetCounts(), decodeBatchCounts)
+	return value
+}
+
+// BatchCounts is how the jobs of a batch had ended when the batch completed.
+type BatchCounts struct {
+	// Total is the number of jobs in the batch.
+	Total int
+
+	// Succeeded is the number of jobs that completed.
+	Succeeded int
+
+	// Failed is the number of jobs that are dead.
+	Failed int
+
+	// Cancelled is the number of jobs that were cancelled.
+	Cancelled int
+
+	// Deleted is the number of jobs that were deleted before they finished.
+	Deleted int
+}
+
+func decodeBatchCounts(message *corvov1.BatchCounts) (value BatchCounts) {
+	if message == nil {
+		return value
+	}
+	value.Total = int(message.GetTotal())
+	value.Succeeded = int(message.GetSucceeded())
+	value.Failed = int(message.GetFailed())
+	value.Cancelled = int(message.GetCancelled())
+	value.Deleted = int(message.GetDeleted())
+	return value
+}
+
 // Restored is a summary of the backup that was restored.
 type Restored struct {
 	// ContentDigest is a hash of the restored data. It equals the hash that the original node had when it created
@@ -5984,6 +6037,12 @@ type JobInfo struct {
 	// Cancelling is true if the job has been asked to cancel or is rolling back, and has yet to finish undoing its
 	// steps.
 	Cancelling bool
+
+	// IdempotencyKey is the job's idempotency key, if it has one.
+	IdempotencyKey string
+
+	// CallbackOf is the batch whose callback this job is, with its counters.
+	CallbackOf *JobBatch
 }
 
 func decodeJobInfo(message *corvov1.Job) (value JobInfo) {
@@ -6041,6 +6100,8 @@ func decodeJobInfo(message *corvov1.Job) (value JobInfo) {
 	value.Suspended = message.GetSuspended()
 	value.Holds = mapList(message.GetHolds(), func(item *corvov1.Hold) HoldInfo { return decodeHoldInfo(item) })
 	value.Cancelling = message.GetCancelling()
+	value.IdempotencyKey = message.GetIdempotencyKey()
+	value.CallbackOf = decodeIfSet(message.GetCallbackOf(), decodeJobBatch)
 	return value
 }
 

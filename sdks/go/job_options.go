@@ -161,7 +161,8 @@ func WithUniquePeriod(d time.Duration) EnqueueOption {
 	})
 }
 
-// WithIdempotencyKey sets a key of at most 255 bytes. For 24 hours, another enqueue with this key in any queue of the
+// WithIdempotencyKey sets a key of at most 255 bytes. While the job is unfinished, and for at least 24 hours,
+// another enqueue with this key in any queue of the
 // namespace creates nothing and returns this job as a duplicate, even after the job has finished. Default: none.
 func WithIdempotencyKey(key string) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {

@@ -40,7 +40,7 @@ const fates: Record<keyof JobRecord, "same" | "related" | "history"> = {
   ...{ queue: "same", state: "same", payload: "same", priority: "same", tags: "same", checkpoint: "same" },
   ...{ maxRetries: "same", retryBackoff: "same", retryBaseDelayMs: "same", retryMaxDelayMs: "same", agent: "same" },
   ...{ uniqueKey: "same", callbackUrl: "same", traceparent: "same", scheduledMs: "same", expireMs: "same" },
-  ...{ idempotencyKey: "history", chainStep: "same", chainConfig: "same", parentId: "same" },
+  ...{ idempotencyKey: "same", chainStep: "same", chainConfig: "same", parentId: "same" },
   ...{ id: "related", seq: "related", chainId: "related", dependsOn: "related", waits: "related", batchId: "related" },
   ...{ attempt: "history", workerId: "history", hostname: "history", hasWorker: "history", progress: "history" },
   ...{ result: "history", leaseExpiresMs: "history", createdMs: "history", startedMs: "history", fence: "history" },
@@ -240,7 +240,7 @@ it("an import takes the longest and deepest documents that jobs can have", async
     await from.rest.post(`ack/${(await from.rest.take("first", 60)).job_id}`, { result });
   }
   const { json } = await to.rest.post(`admin/restore${unfinished}`, (await exported(from.rest)).text);
-  expect(json).toMatchObject({ restored_jobs: 6, warnings: [expect.stringContaining("jobs[2]: idempotency_key")] });
+  expect(json).toMatchObject({ restored_jobs: 6 });
   const payloads = async (rest: Rest) => (await jobsIn(rest, "second")).map((job: { payload: object }) => job.payload);
   expect(await payloads(to.rest)).toEqual(await payloads(from.rest));
 });

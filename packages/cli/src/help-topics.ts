@@ -65,6 +65,7 @@ Conditions:
   age<10m              The job was created in the last 10 minutes.
   id:job_18a3          The job's ID starts with this text.
   key:KEY              The job has this unique key.
+  idempotency:KEY      The job has this idempotency key.
   batch:ID, chain:ID   The job belongs to this batch or chain.
   parent:ID            The job is a child of this job.
   worker:ID            This worker is running the job, or was the last to run it.

@@ -124,7 +124,9 @@ export class Bench {
     const body = given.body ?? new Uint8Array(0);
     const others = this.engine.dependencies(given.verb, body, given.flags);
     if (others !== undefined) return this.wrapDependent(given, others);
-    const seq = mayNeedArchive(given.verb) ? this.engine.needsArchive(body) : undefined;
+    const { namespace, queueScope } = given;
+    const caller = namespace === undefined ? undefined : { flags: 0, namespace, queueScope };
+    const seq = mayNeedArchive(given.verb) ? this.engine.needsArchive(body, caller) : undefined;
     return seq === undefined && this.valuesFor(given).length === 0 ? given : this.wrap(given, seq ?? 0);
   }
 

@@ -128,8 +128,9 @@ test("the idempotency key of a key with a queue scope keeps no job out of anothe
     "duplicate",
   ]);
   expect([add(all, "mail", "c"), add(mail, "mail", "c")]).toEqual(["pending", "duplicate"]);
-  bench.nowMs += 86_400_000;
-  expect([add(mail, "mail", "b"), add(mail, "mail", "b")]).toEqual(["pending", "duplicate"]);
+  // A duplicate would reveal the job in the other queue.
+  add(all, "pay", "d");
+  expect([add(mail, "mail", "d"), add(mail, "mail", "d")]).toEqual(["pending", "duplicate"]);
   bench.engine.checkInvariants();
 });
 

@@ -55,8 +55,8 @@ export class LookupSubmitter {
   }
 
   /** Returns the creation sequence of the finished job that must be looked up, if any. */
-  private finishedJob({ verb, body }: Command): number | undefined {
-    return mayNeedArchive(verb) ? this.engine.needsArchive(body) : undefined;
+  private finishedJob(command: Command): number | undefined {
+    return mayNeedArchive(command.verb) ? this.engine.needsArchive(command.body, command) : undefined;
   }
 
   private dependencies({ verb, flags, body, dependsOn }: Command): number[] | undefined {

@@ -212,7 +212,7 @@ export class Invariants {
   }
 
   #added(given: NewJob, jobId: string, status: string, batch?: string): void {
-    if (this.#requests.isRepeated(given, jobId, this.#nowMs, this.#jobs.has(jobId))) return;
+    if (this.#requests.isRepeated(given, jobId, this.#nowMs, this.#jobs)) return;
     if (status === "merged") return assert(this.#jobs.has(jobId), `J2: a request was merged into the unknown ${jobId}`);
     // A later request of the sequence can make such a job due earlier.
     const merges = ["replace", "collect"].includes(given.flow?.sequence?.mode ?? "");

@@ -1,7 +1,8 @@
 // Checks that a retried request gets the first response again and executes nothing.
 
+import type { JobHistory } from "./job-history.js";
 import type { Command, NewJob, Outcome } from "./model/command.js";
-import { idempotencyLock } from "./model/state.js";
+import { idempotencyLock, idempotencyMs } from "./model/state.js";
 
 export class RequestInvariants {
   readonly #requests = new Map<string, { hash: string; response: Outcome; atMs: number }>();
@@ -61,18 +62,27 @@ export class RequestInvariants {
     if (idempotencyKey) this.#keysOfSchedules.add(idempotencyLock(queue, idempotencyKey));
   }
 
-  /** Reports whether another job has this job's idempotency key, and if so checks that the response names that job. */
-  isRepeated({ queue, idempotencyKey }: NewJob, jobId: string, nowMs: number, isOldJob: boolean): boolean {
+  /** Every job that has had an idempotency key, with that key. Such a job can keep it beyond a day, or take it again in a retry. */
+  readonly #keyedJobs = new Set<string>();
+
+  /** Reports whether the response names an earlier job with this idempotency key, and checks that no work is repeated within a day. */
+  isRepeated(
+    { queue, idempotencyKey }: NewJob,
+    jobId: string,
+    nowMs: number,
+    jobs: ReadonlyMap<string, JobHistory>,
+  ): boolean {
     if (!idempotencyKey) return false;
     const key = idempotencyLock(queue, idempotencyKey);
-    if (this.#keysOfSchedules.has(key)) return isOldJob;
+    if (this.#keysOfSchedules.has(key)) return jobs.has(jobId);
+    if (this.#keyedJobs.has(`${jobId} ${idempotencyKey}`)) return true;
     const known = this.#keys.get(key);
-    if (known === undefined || nowMs - known.atMs >= 86_400_000) {
-      this.#keys.set(key, { jobId, atMs: nowMs });
-      return false;
-    }
-    assert(known.jobId === jobId, `J8: ${jobId} was added although ${known.jobId} has its idempotency key`);
-    return true;
+    // Deleting a job that has never started releases its key.
+    const isHeld = known !== undefined && nowMs - known.atMs < idempotencyMs && Boolean(jobs.get(known.jobId)?.fence);
+    assert(!isHeld, `J8: ${jobId} was added although ${known?.jobId} has its idempotency key`);
+    this.#keys.set(key, { jobId, atMs: nowMs });
+    this.#keyedJobs.add(`${jobId} ${idempotencyKey}`);
+    return false;
   }
 
   /** Shifts the stored times after the clock was set. */

@@ -23,6 +23,7 @@ const asked = {
   reference: null as Buffer | null,
   tags: null as string | null,
   uniqueKey: null as string | null,
+  idempotencyKey: null as string | null,
   parent: null as string | null,
   chain: null as string | null,
   chainStep: null as number | null,
@@ -42,6 +43,7 @@ export function factsOfRequest(bytes: Buffer, start: number, end: number): typeo
   asked.reference = isValue ? bytes.subarray(payloadJsonStart, payloadJsonEnd) : null;
   asked.tags = textOrNull(bytes, r.tagsJsonStart, r.tagsJsonEnd);
   asked.uniqueKey = textOrNull(bytes, r.uniqueKeyStart, r.uniqueKeyEnd);
+  asked.idempotencyKey = textOrNull(bytes, r.idempotencyKeyStart, r.idempotencyKeyEnd);
   asked.parent = textOrNull(bytes, r.parentIdStart, r.parentIdEnd);
   asked.batch = textOrNull(bytes, r.batchIdStart, r.batchIdEnd);
   if (r.hasAgent) {

@@ -16,7 +16,15 @@ db.exec(
 /** Which of these texts match the condition, as a column of a job. */
 function found(column: "payload" | "tags" | "errors", texts: readonly string[], { sql, values }: Condition): string[] {
   db.exec("DELETE FROM jobs; DELETE FROM tags");
-  const none = { unique_key: null, parent: null, chain: null, batch: null, agent: null, flow: null };
+  const none = {
+    unique_key: null,
+    idempotency_key: null,
+    parent: null,
+    chain: null,
+    batch: null,
+    agent: null,
+    flow: null,
+  };
   for (const [seq, text] of texts.entries()) {
     db.prepare(`INSERT INTO jobs(seq, ${column}) VALUES(?, ?)`).run(seq, text);
     if (column === "tags")

@@ -41,6 +41,7 @@ export interface JobFilter extends FlowFilter, WaitingFilter {
   attemptMin?: number;
   attemptMax?: number;
   uniqueKey?: string;
+  idempotencyKey?: string;
   batch?: string;
   agent?: boolean;
   worker?: string;
@@ -157,6 +158,7 @@ function indexedValues(f: JobFilter): IndexedValue[] {
     found.push({ table: "tags t", seq: "t.seq", condition: { sql: "t.pair = ?", values: [pair] } });
   if (f.seqs) inJobs("NOT INDEXED", "j.seq IN (SELECT value FROM json_each(?))", JSON.stringify(f.seqs));
   if (f.uniqueKey) inTags(rarePair("unique_key", f.uniqueKey));
+  if (f.idempotencyKey) inTags(rarePair("idempotency_key", f.idempotencyKey));
   for (const column of ["batch", "parent", "chain"] as const) if (f[column]) inTags(rarePair(column, f[column]));
   if (f.agent) inTags(rarePair("agent", ""));
   if (f.worker) inJobs("INDEXED BY jobs_worker", "j.worker = ?", f.worker);
@@ -205,6 +207,7 @@ function conditions(f: JobFilter): Condition[] {
   }
   for (const [value, column] of [
     [f.uniqueKey, "unique_key"],
+    [f.idempotencyKey, "idempotency_key"],
     [f.batch, "batch"],
     [f.worker, "worker"],
     [f.parent, "parent"],

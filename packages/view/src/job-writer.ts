@@ -22,6 +22,7 @@ const columns = [
   "reference",
   "worker",
   "unique_key",
+  "idempotency_key",
   "parent",
   "chain",
   "chain_step",
@@ -43,6 +44,7 @@ const optionalColumns = new Set([
   "expires",
   "worker",
   "unique_key",
+  "idempotency_key",
   "parent",
   "chain",
   "chain_step",
@@ -61,7 +63,7 @@ const plainColumns = columns.filter((name) => !optionalColumns.has(name));
 /** The number of rows in one statement. */
 const rowsAtOnce = 15;
 /** Columns that never change. */
-const fixed = new Set(["seq", "created", "unique_key", "parent"]);
+const fixed = new Set(["seq", "created", "unique_key", "idempotency_key", "parent"]);
 
 /** Writes rows of the table `jobs`. */
 export class JobWriter {

@@ -5,7 +5,7 @@ import type BetterSqlite3 from "better-sqlite3";
 export type Db = BetterSqlite3.Database;
 
 /** Incremented with each change of the tables. A file of another version is rebuilt. */
-export const schemaVersion = 18;
+export const schemaVersion = 19;
 
 /**
  * The table `jobs` has one row per job in any state. `seq` is also the order of creation, and times are Unix
@@ -38,6 +38,7 @@ CREATE TABLE jobs(
   reference BLOB,
   worker TEXT,
   unique_key TEXT,
+  idempotency_key TEXT,
   parent TEXT,
   chain TEXT,
   chain_step INTEGER,

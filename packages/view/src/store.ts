@@ -51,7 +51,7 @@ export interface Progress {
 const deletedAtOnce = 1000;
 /** The file shrinks once this many pages, and a quarter of all pages, are free. One step returns as many. */
 const vacuumPages = 1024;
-const rareColumns = "tags, unique_key, parent, chain, batch, agent, flow";
+const rareColumns = "tags, unique_key, idempotency_key, parent, chain, batch, agent, flow";
 const archived = new ArchivedJobReader();
 
 /**
@@ -323,10 +323,10 @@ export class ViewStore {
     const priority = row.priority >= 0 ? row.priority : q.priority;
     const retries = row.retries ?? q.maxRetries;
     const { seq, serial, state, attempt, created, epoch, segment, position, worker } = row;
-    const { uniqueKey: unique_key, parent, chainStep, batch, flow, tags } = q;
+    const { uniqueKey: unique_key, idempotencyKey: idempotency_key, parent, chainStep, batch, flow, tags } = q;
     const agent = q.agent && agentText({ ...q.agent, ...d.agent });
     const chain = q.chain === null ? null : fullChain(queue, q.chain);
-    const entered = (tags ?? unique_key ?? parent ?? chain ?? batch ?? agent ?? flow) !== null;
+    const entered = (tags ?? unique_key ?? idempotency_key ?? parent ?? chain ?? batch ?? agent ?? flow) !== null;
     const started = row.started || null;
     const completed = row.completed || null;
     this.written++;
@@ -345,12 +345,12 @@ export class ViewStore {
     if (plain) return this.jobs.addPlain([...head, started, completed, epoch, segment, position, q.reference]);
     const { scheduled, failed, expires } = row;
     const times = [scheduled || null, started, completed, failed || null, expires || null];
-    const rare = [worker, unique_key, parent, chain, chainStep, batch, agent, flow, tags];
+    const rare = [worker, unique_key, idempotency_key, parent, chain, chainStep, batch, agent, flow, tags];
     const holdKind = state === JobState.held ? d.hold && firstHoldKind(d.hold) : null;
     const outcome = [d.cause, d.errors, d.hold, holdKind, row.awaited, d.cost];
     this.jobs.put([...head, ...times, epoch, segment, position, q.reference, ...rare, ...outcome]);
     if (entered)
-      for (const pair of pairsOfJob({ unique_key, parent, chain, batch, agent, flow, tags }))
+      for (const pair of pairsOfJob({ unique_key, idempotency_key, parent, chain, batch, agent, flow, tags }))
         this.addPair.run(pair, seq);
   }
 

@@ -17,6 +17,7 @@ const pairCharsMax = 128;
 /** The columns of a job that are null for most jobs, and whose entries in `tags` never change. */
 export interface Rare {
   unique_key: string | null;
+  idempotency_key: string | null;
   parent: string | null;
   chain: string | null;
   batch: string | null;
@@ -53,6 +54,7 @@ export function pairCondition(pair: string): Condition {
 export function pairsOfJob(job: Rare): string[] {
   const pairs = job.tags === null ? [] : tagsIn(job.tags).map(({ path, value }) => tagPair(path, value));
   if (job.unique_key !== null) pairs.push(rarePair("unique_key", job.unique_key));
+  if (job.idempotency_key !== null) pairs.push(rarePair("idempotency_key", job.idempotency_key));
   if (job.parent !== null) pairs.push(rarePair("parent", job.parent));
   if (job.chain !== null) pairs.push(rarePair("chain", job.chain));
   if (job.batch !== null) pairs.push(rarePair("batch", job.batch));

@@ -37,6 +37,8 @@ type Script struct {
 	CancelAt string
 	// Retry makes the job run again after a failed attempt, without a delay, for as long as it or its step has attempts left.
 	Retry bool
+	// Batch is the job's batch. Include Counts to test the callback of a batch.
+	Batch *corvo.JobBatch
 }
 
 // The server's limits.

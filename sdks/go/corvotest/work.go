@@ -127,6 +127,23 @@ func (r *recorder) begin(id string, script Script) (job *corvov1.FetchBatchJob, 
 		JobId: id, Queue: added.Queue, PayloadJson: string(added.Payload), Attempt: 1, MaxRetries: 3, LeaseDuration: 60,
 		CheckpointJson: request.CheckpointJson, TagsJson: request.TagsJson, Fence: uint64(r.jobs),
 		Traceparent: request.Traceparent, Flow: request.Flow, TimeLimitMs: request.TimeLimitMs,
+		IdempotencyKey: request.IdempotencyKey, UniqueKey: request.UniqueKey,
+	}
+	if request.ScheduledAt != nil {
+		job.DueMs = uint64(request.ScheduledAt.AsTime().UnixMilli())
+	} else if request.DelayMs > 0 {
+		job.DueMs = uint64(time.Now().UnixMilli()) + uint64(request.DelayMs)
+	}
+	if batch := script.Batch; batch != nil {
+		job.Batch = &corvov1.JobBatch{Id: batch.ID}
+		if c := batch.Counts; c != nil {
+			job.Batch.Counts = &corvov1.BatchCounts{
+				Total: uint32(c.Total), Succeeded: uint32(c.Succeeded), Failed: uint32(c.Failed),
+				Cancelled: uint32(c.Cancelled), Deleted: uint32(c.Deleted),
+			}
+		}
+	} else if request.BatchId != "" {
+		job.Batch = &corvov1.JobBatch{Id: request.BatchId}
 	}
 	if request.MaxRetries != nil {
 		job.MaxRetries = max(1, *request.MaxRetries)

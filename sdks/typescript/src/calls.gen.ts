@@ -25,6 +25,7 @@ import * as convert from "./conversions.js";
 import { create } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import type { CallOptions, ChangeOptions } from "./client-options.js";
+import { type JobRef, jobRefText } from "./job-ref.js";
 import { jsonText } from "./json.js";
 import { callOptionNames, changeOptionNames, checkOptions } from "./option-names.js";
 import type { Page, CancelStatus, Priority, BulkAction, ServerInfo, PreviewRetryResult, Explanation, QueueInfo, WaitingSteps, ClearResult, ClusterStatus, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, JobFilter, JobCounts, TextMatch, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, PreviewRetryOptions, ListWaitingStepsOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
@@ -39,15 +40,15 @@ export class Agents {
   /**
    * Returns the iterations of an agent job, oldest first. They remain available after the job has finished.
    *
-   * @param jobId The ID of the job.
+   * @param jobId The ID of the job. You can also identify the job by its key.
    *
    * @returns The job's iterations, oldest first. Corvo keeps the most recent 1,000 iterations, up to a total of
    * 4 MiB.
    */
-  async iterations(jobId: string, options: CallOptions = {}): Promise<IterationInfo[]> {
+  async iterations(jobId: JobRef, options: CallOptions = {}): Promise<IterationInfo[]> {
     checkOptions("agents.iterations", options, { ...callOptionNames });
     const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
+      jobId: jobRefText(jobId),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(agentPb.AgentService).listIterations(request, call));
     return response.iterations.map((item) => decodeIterationInfo(item));
@@ -58,17 +59,17 @@ export class Agents {
    * same queue, payload, priority, tags and limits, and starts at iteration 1 with no cost. The original job can
    * be in any state and is not changed.
    *
-   * @param jobId The ID of the agent job to replay.
+   * @param jobId The ID of the agent job to replay. You can also identify the job by its key.
    *
    * @param iteration The iteration whose checkpoint the new job starts from. If Corvo has no record of that
    * iteration, it uses the job's latest checkpoint.
    *
    * @returns The ID of the new job.
    */
-  async replay(jobId: string, iteration: number, options: ChangeOptions = {}): Promise<string> {
+  async replay(jobId: JobRef, iteration: number, options: ChangeOptions = {}): Promise<string> {
     checkOptions("agents.replay", options, { ...changeOptionNames });
     const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
+      jobId: jobRefText(jobId),
       from: convert.checkedInteger("iteration", iteration, 0, 2147483647),
     };
     const response = await this.caller.change(options, (call, requestId) => this.caller.stub(agentPb.AgentService).replayJob({ ...request, requestId }, call));
@@ -732,12 +733,12 @@ export class BatchesBase {
    * Returns the jobs that a job depends on, and the jobs that depend on it. The request fails with `NOT_FOUND`
    * if the job does not exist.
    *
-   * @param jobId The ID of the job.
+   * @param jobId The ID of the job. You can also identify the job by its key.
    */
-  async dependencies(jobId: string, options: CallOptions = {}): Promise<Dependencies> {
+  async dependencies(jobId: JobRef, options: CallOptions = {}): Promise<Dependencies> {
     checkOptions("batches.dependencies", options, { ...callOptionNames });
     const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
+      jobId: jobRefText(jobId),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(batchPb.BatchService).getDependencies(request, call));
     return decodeDependencies(response);
@@ -746,12 +747,13 @@ export class BatchesBase {
   /**
    * Counts and lists a job's children, which are the jobs that have its ID as their `parent_id`.
    *
-   * @param jobId The ID of the parent job. The parent itself does not have to exist.
+   * @param jobId The ID of the parent job. The parent itself does not have to exist. You can also identify the
+   * job by its key.
    */
-  async children(jobId: string, options: ChildrenOptions = {}): Promise<Children> {
+  async children(jobId: JobRef, options: ChildrenOptions = {}): Promise<Children> {
     checkOptions("batches.children", options, { ...callOptionNames, limit: true, cursor: true });
     const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
+      jobId: jobRefText(jobId),
       limit: convert.checkedLimit("limit", options.limit ?? 1000, 1000),
       cursor: options.cursor === undefined ? undefined : convert.checkedType("cursor", options.cursor, "string"),
     };
@@ -1260,12 +1262,12 @@ export class ClientBase extends WorkCalls {
    * nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not
    * finished, the response is empty.
    *
-   * @param jobId The ID of the job.
+   * @param jobId The ID of the job. You can also identify the job by its key.
    */
-  async previewRetry(jobId: string, options: PreviewRetryOptions = {}): Promise<PreviewRetryResult> {
+  async previewRetry(jobId: JobRef, options: PreviewRetryOptions = {}): Promise<PreviewRetryResult> {
     checkOptions("previewRetry", options, { ...callOptionNames, fromStep: true, fromStart: true, keepSteps: true, force: true });
     const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
+      jobId: jobRefText(jobId),
       fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", options.fromStep, "string"),
       fromStart: options.fromStart === undefined ? undefined : convert.checkedType("fromStart", options.fromStart, "boolean"),
       keepSteps: options.keepSteps === undefined ? undefined : convert.checkedType("keepSteps", options.keepSteps, "boolean"),
@@ -1280,16 +1282,16 @@ export class ClientBase extends WorkCalls {
    * record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has
    * finished.
    *
-   * @param jobId The ID of the job.
+   * @param jobId The ID of the job. You can also identify the job by its key.
    *
    * @param name The name of the signals to delete.
    *
    * @returns The number of signals that were deleted.
    */
-  async deleteSignals(jobId: string, name: string, options: ChangeOptions = {}): Promise<number> {
+  async deleteSignals(jobId: JobRef, name: string, options: ChangeOptions = {}): Promise<number> {
     checkOptions("deleteSignals", options, { ...changeOptionNames });
     const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
+      jobId: jobRefText(jobId),
       name: convert.checkedType("name", name, "string"),
     };
     const response = await this.caller.change(options, (call, requestId) => this.caller.stub(stepPb.StepService).deleteSignals({ ...request, requestId }, call));
@@ -1300,12 +1302,12 @@ export class ClientBase extends WorkCalls {
    * Returns every reason why a job is not running, along with its position in the queue and its estimated start
    * time. If the job is running or has finished, the response says so.
    *
-   * @param jobId The ID of the job.
+   * @param jobId The ID of the job. You can also identify the job by its key.
    */
-  async explain(jobId: string, options: CallOptions = {}): Promise<Explanation> {
+  async explain(jobId: JobRef, options: CallOptions = {}): Promise<Explanation> {
     checkOptions("explain", options, { ...callOptionNames });
     const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
+      jobId: jobRefText(jobId),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(explainPb.ExplainService).explainJob(request, call));
     return decodeExplanation(response);
@@ -1572,15 +1574,15 @@ export class ClientBase extends WorkCalls {
    * fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can still use its outcome. If
    * the job has steps, `previewRetry` tells you which of them will run again.
    *
-   * @param jobId The ID of the job.
+   * @param jobId The ID of the job. You can also identify the job by its key.
    *
    * @returns Why the job is held after the retry. It then runs only when that hold has ended, for example
    * through `approve`. The field is empty if the job is not held.
    */
-  async retry(jobId: string, options: RetryJobOptions = {}): Promise<string> {
+  async retry(jobId: JobRef, options: RetryJobOptions = {}): Promise<string> {
     checkOptions("retry", options, { ...changeOptionNames, fromStep: true, fromStart: true, keepSteps: true, force: true });
     const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
+      jobId: jobRefText(jobId),
       fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", convert.notEmpty("fromStep", options.fromStep), "string"),
       fromStart: options.fromStart === undefined ? undefined : convert.checkedType("fromStart", options.fromStart, "boolean"),
       keepSteps: options.keepSteps === undefined ? undefined : convert.checkedType("keepSteps", options.keepSteps, "boolean"),
@@ -1597,15 +1599,15 @@ export class ClientBase extends WorkCalls {
    * set `force`. Without `force`, the step functions that it is running are not interrupted. You can ask that of
    * a job with any hold, but its handler runs only when the hold has ended.
    *
-   * @param jobId The ID of the job.
+   * @param jobId The ID of the job. You can also identify the job by its key.
    *
    * @returns `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without steps
    * is cancelled immediately all the same. A job with steps finishes once its handler has undone them.
    */
-  async cancel(jobId: string, options: CancelJobOptions = {}): Promise<CancelStatus> {
+  async cancel(jobId: JobRef, options: CancelJobOptions = {}): Promise<CancelStatus> {
     checkOptions("cancel", options, { ...changeOptionNames, note: true, force: true });
     const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
+      jobId: jobRefText(jobId),
       note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
       force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
     };
@@ -1618,12 +1620,12 @@ export class ClientBase extends WorkCalls {
    * already has a hold that only a decision can end and that outlasts a retry, such as another operator's or a
    * policy's.
    *
-   * @param jobId The ID of the job.
+   * @param jobId The ID of the job. You can also identify the job by its key.
    */
-  async hold(jobId: string, options: HoldJobOptions = {}): Promise<void> {
+  async hold(jobId: JobRef, options: HoldJobOptions = {}): Promise<void> {
     checkOptions("hold", options, { ...changeOptionNames, note: true });
     const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
+      jobId: jobRefText(jobId),
       note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).holdJob({ ...request, requestId }, call));
@@ -1633,12 +1635,12 @@ export class ClientBase extends WorkCalls {
    * Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds
    * left.
    *
-   * @param jobId The ID of the job.
+   * @param jobId The ID of the job. You can also identify the job by its key.
    */
-  async approve(jobId: string, options: ApproveJobOptions = {}): Promise<void> {
+  async approve(jobId: JobRef, options: ApproveJobOptions = {}): Promise<void> {
     checkOptions("approve", options, { ...changeOptionNames, note: true, holdId: true });
     const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
+      jobId: jobRefText(jobId),
       note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
       holdId: options.holdId === undefined ? undefined : convert.checkedType("holdId", convert.notEmpty("holdId", options.holdId), "string"),
     };
@@ -1649,12 +1651,12 @@ export class ClientBase extends WorkCalls {
    * Rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
    * revise it instead.
    *
-   * @param jobId The ID of the job.
+   * @param jobId The ID of the job. You can also identify the job by its key.
    */
-  async reject(jobId: string, options: RejectJobOptions = {}): Promise<void> {
+  async reject(jobId: JobRef, options: RejectJobOptions = {}): Promise<void> {
     checkOptions("reject", options, { ...changeOptionNames, note: true, holdId: true });
     const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
+      jobId: jobRefText(jobId),
       note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
       holdId: options.holdId === undefined ? undefined : convert.checkedType("holdId", convert.notEmpty("holdId", options.holdId), "string"),
     };
@@ -1664,14 +1666,14 @@ export class ClientBase extends WorkCalls {
   /**
    * Moves a job to the back of another queue, without changing its state.
    *
-   * @param jobId The ID of the job.
+   * @param jobId The ID of the job. You can also identify the job by its key.
    *
    * @param queue The queue to move the job to. Corvo creates the queue if it does not exist.
    */
-  async move(jobId: string, queue: string, options: ChangeOptions = {}): Promise<void> {
+  async move(jobId: JobRef, queue: string, options: ChangeOptions = {}): Promise<void> {
     checkOptions("move", options, { ...changeOptionNames });
     const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
+      jobId: jobRefText(jobId),
       queue: convert.checkedQueue(convert.checkedType("queue", queue, "string")),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).moveJob({ ...request, requestId }, call));
@@ -1681,12 +1683,12 @@ export class ClientBase extends WorkCalls {
    * Runs a dead job once more without resetting its attempts, so the job is dead again if it fails. The request
    * fails if another job now holds the job's unique key.
    *
-   * @param jobId The ID of the job.
+   * @param jobId The ID of the job. You can also identify the job by its key.
    */
-  async requeue(jobId: string, options: ChangeOptions = {}): Promise<void> {
+  async requeue(jobId: JobRef, options: ChangeOptions = {}): Promise<void> {
     checkOptions("requeue", options, { ...changeOptionNames });
     const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
+      jobId: jobRefText(jobId),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).requeueJob({ ...request, requestId }, call));
   }
@@ -1695,15 +1697,15 @@ export class ClientBase extends WorkCalls {
    * Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority
    * level.
    *
-   * @param jobId The ID of the job.
+   * @param jobId The ID of the job. You can also identify the job by its key.
    *
    * @param priority A job's priority. From highest to lowest, the priorities are `critical`, `high`, `normal`,
    * and `3` to `9`.
    */
-  async setPriority(jobId: string, priority: Priority, options: ChangeOptions = {}): Promise<void> {
+  async setPriority(jobId: JobRef, priority: Priority, options: ChangeOptions = {}): Promise<void> {
     checkOptions("setPriority", options, { ...changeOptionNames });
     const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
+      jobId: jobRefText(jobId),
       priority: convert.checkedWord("priority", priority, ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).changeJobPriority({ ...request, requestId }, call));
@@ -1713,12 +1715,12 @@ export class ClientBase extends WorkCalls {
    * Permanently deletes a job in any state. Its data is erased from the server's files within the time of
    * `--erase-within`, which is one hour by default.
    *
-   * @param jobId The ID of the job.
+   * @param jobId The ID of the job. You can also identify the job by its key.
    */
-  async delete(jobId: string, options: ChangeOptions = {}): Promise<void> {
+  async delete(jobId: JobRef, options: ChangeOptions = {}): Promise<void> {
     checkOptions("delete", options, { ...changeOptionNames });
     const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
+      jobId: jobRefText(jobId),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).deleteJob({ ...request, requestId }, call));
   }
@@ -1741,12 +1743,12 @@ export class ClientBase extends WorkCalls {
    * Creates a short-lived token with which a browser can follow one job's output. The token never allows more
    * than the API key that created it, and stops working when that key is revoked.
    *
-   * @param jobId The ID of the job.
+   * @param jobId The ID of the job. You can also identify the job by its key.
    */
-  async createJobToken(jobId: string, options: CreateJobTokenOptions = {}): Promise<JobToken> {
+  async createJobToken(jobId: JobRef, options: CreateJobTokenOptions = {}): Promise<JobToken> {
     checkOptions("createJobToken", options, { ...callOptionNames, ttlMs: true, logs: true, questions: true, signals: true });
     const request = {
-      jobId: convert.checkedType("jobId", jobId, "string"),
+      jobId: jobRefText(jobId),
       ttlMs: options.ttlMs === undefined ? undefined : BigInt(convert.checkedInteger("ttlMs", options.ttlMs, 0, 86400000)),
       logs: options.logs === undefined ? undefined : convert.checkedType("logs", options.logs, "boolean"),
       questions: options.questions === undefined ? undefined : convert.checkedType("questions", options.questions, "boolean"),

@@ -223,7 +223,11 @@ export class CorvoClient extends ClientBase {
     options: ChangeOptions = {},
   ): Promise<{ jobId: string; step: string }> {
     checkOptions("signal", options, changeOptionNames);
-    const request = { jobId: jobRefText(job), name: checkedText(name, "name"), valueJson: jsonText(value, "signal's value") };
+    const request = {
+      jobId: jobRefText(job),
+      name: checkedText(name, "name"),
+      valueJson: jsonText(value, "signal's value"),
+    };
     const { jobId, step } = await this.caller.change(options, (call, requestId) =>
       this.caller.stub(StepService).signalJob({ ...request, requestId }, call),
     );

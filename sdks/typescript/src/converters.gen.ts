@@ -27,7 +27,7 @@ import * as convert from "./conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "./option-names.js";
-import type { StepKind, StepState, WaitCode, WaitKind, JobState, SequenceMode, HoldKind, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, ServerInfo, PreviewRetryResult, PreviewedStep, Explanation, WaitReason, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Artifact, Restored, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
+import type { StepKind, StepState, WaitCode, WaitKind, JobState, SequenceMode, HoldKind, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, ServerInfo, PreviewRetryResult, PreviewedStep, Explanation, WaitReason, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Artifact, JobBatch, BatchCounts, Restored, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
 
 export function decodeServerInfo(message: workerPb.GetServerInfoResponse): ServerInfo {
   return {
@@ -508,7 +508,7 @@ export function decodeAuditMetadata(message: authPb.AuditMetadata): AuditMetadat
 }
 
 export function encodeJobFilter(value: JobFilter): MessageInitShape<typeof searchPb.SearchFilterSchema> & { $typeName?: undefined } {
-  checkOptions("a job filter", value, { queue: true, state: true, priority: true, tags: true, payloadContains: true, payloadJq: true, createdAfter: true, createdBefore: true, scheduledAfter: true, scheduledBefore: true, startedAfter: true, startedBefore: true, completedAfter: true, completedBefore: true, expireAfter: true, expireBefore: true, attemptMin: true, attemptMax: true, uniqueKey: true, batchId: true, workerId: true, parentId: true, chainId: true, hasErrors: true, errorContains: true, jobIdPrefix: true, errorGroup: true, queuePrefix: true, agent: true, group: true, sequence: true, limitName: true, limitKey: true, holdKind: true, suspended: true, waitingStep: true, waitingFor: true, waitingSinceAfter: true, waitingSinceBefore: true });
+  checkOptions("a job filter", value, { queue: true, state: true, priority: true, tags: true, payloadContains: true, payloadJq: true, createdAfter: true, createdBefore: true, scheduledAfter: true, scheduledBefore: true, startedAfter: true, startedBefore: true, completedAfter: true, completedBefore: true, expireAfter: true, expireBefore: true, attemptMin: true, attemptMax: true, uniqueKey: true, idempotencyKey: true, batchId: true, workerId: true, parentId: true, chainId: true, hasErrors: true, errorContains: true, jobIdPrefix: true, errorGroup: true, queuePrefix: true, agent: true, group: true, sequence: true, limitName: true, limitKey: true, holdKind: true, suspended: true, waitingStep: true, waitingFor: true, waitingSinceAfter: true, waitingSinceBefore: true });
   return {
     queue: value.queue === undefined ? undefined : convert.checkedType("queue", convert.notEmpty("queue", value.queue), "string"),
     state: value.state === undefined ? undefined : convert.notEmpty("state", convert.checkedList("state", value.state)).map((item) => convert.checkedWord("state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"])),
@@ -529,6 +529,7 @@ export function encodeJobFilter(value: JobFilter): MessageInitShape<typeof searc
     attemptMin: value.attemptMin === undefined ? undefined : convert.checkedInteger("attemptMin", value.attemptMin, 0, 2147483647),
     attemptMax: value.attemptMax === undefined ? undefined : convert.checkedInteger("attemptMax", value.attemptMax, 0, 2147483647),
     uniqueKey: value.uniqueKey === undefined ? undefined : convert.checkedType("uniqueKey", convert.notEmpty("uniqueKey", value.uniqueKey), "string"),
+    idempotencyKey: value.idempotencyKey === undefined ? undefined : convert.checkedType("idempotencyKey", convert.notEmpty("idempotencyKey", value.idempotencyKey), "string"),
     batchId: value.batchId === undefined ? undefined : convert.checkedType("batchId", convert.notEmpty("batchId", value.batchId), "string"),
     workerId: value.workerId === undefined ? undefined : convert.checkedType("workerId", convert.notEmpty("workerId", value.workerId), "string"),
     parentId: value.parentId === undefined ? undefined : convert.checkedType("parentId", convert.notEmpty("parentId", value.parentId), "string"),
@@ -1152,6 +1153,23 @@ export function decodeArtifact(message: workerPb.JobArtifact): Artifact {
   };
 }
 
+export function decodeJobBatch(message: workerPb.JobBatch): JobBatch {
+  return {
+    id: message.id,
+    counts: message.counts === undefined ? undefined : decodeBatchCounts(message.counts),
+  };
+}
+
+export function decodeBatchCounts(message: workerPb.BatchCounts): BatchCounts {
+  return {
+    total: message.total,
+    succeeded: message.succeeded,
+    failed: message.failed,
+    cancelled: message.cancelled,
+    deleted: message.deleted,
+  };
+}
+
 export function decodeRestored(message: adminPb.RestoreResponse): Restored {
   return {
     contentDigest: message.contentDigest,
@@ -1221,6 +1239,8 @@ export function decodeJobInfo(message: jobPb.Job): JobInfo {
     suspended: message.suspended,
     holds: message.holds.map((item) => decodeHoldInfo(item)),
     cancelling: message.cancelling,
+    idempotencyKey: message.idempotencyKey,
+    callbackOf: message.callbackOf === undefined ? undefined : decodeJobBatch(message.callbackOf),
   };
 }
 
@@ -1285,6 +1305,8 @@ export function emptyEnqueueRequest(): workerPb.EnqueueRequest {
     importedHold: "",
     importedLineage: convert.noBytes,
     importedWorkflow: convert.noBytes,
+    callbackOf: undefined,
+    idempotencyFixed: false,
     validateOnly: false,
     checkpointJson: "",
     parentId: "",

@@ -82,7 +82,9 @@ export class FetchedJob<Payload = unknown> {
 
   /** When the job was enqueued, by the server's clock. */
   get enqueuedAt(): Date {
-    return new Date(Number(BigInt(`0x${this.id.slice(4, 20)}`) / 1_000_000n));
+    // The made-up IDs of tests contain no time, so those jobs were enqueued just now.
+    const nanoseconds = /^job_([0-9a-f]{16})/.exec(this.id)?.[1];
+    return nanoseconds ? new Date(Number(BigInt(`0x${nanoseconds}`) / 1_000_000n)) : new Date();
   }
   /**
    * The time for which the job was first planned: its scheduled run, the end of its delay, or else `enqueuedAt`. It stays

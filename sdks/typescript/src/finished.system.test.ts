@@ -182,3 +182,15 @@ describe("the stream that waiters share", () => {
     expect(streams()[0]?.aborted).toBe(true);
   });
 });
+
+test("finished: stays with its job when the key passes to another one", async () => {
+  const client = connect({ url: server.url });
+  onTestFinished(() => client.close());
+  const add = () => client.enqueue("passed", {}, { uniqueKey: "k" });
+  const { id } = await add();
+  const before = await client.job(id);
+  await client.cancel(id);
+  await client.cancel((await add()).id);
+  vi.spyOn(client, "job").mockResolvedValueOnce(before);
+  expect(await client.finished({ queue: "passed", uniqueKey: "k" })).toMatchObject({ id, state: "cancelled" });
+});

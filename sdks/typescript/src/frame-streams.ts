@@ -12,7 +12,12 @@ import {
   FetchBatchJobReader,
   LifecycleStreamResponseReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { AgentStateSchema, type FetchBatchJob, JobBatchSchema, LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import {
+  AgentStateSchema,
+  type FetchBatchJob,
+  JobBatchSchema,
+  LifecycleStreamResponseSchema,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { Endpoint } from "./endpoint.js";
 import { Frame, type FrameRequest, type FrameResponse, frameHeaders, frameMethod } from "./frames.js";
 import { cancelStream, type Http2Connection } from "./http2-connection.js";

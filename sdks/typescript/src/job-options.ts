@@ -42,7 +42,8 @@ export interface EnqueueOptions {
   /** How long `uniqueKey` keeps blocking duplicates after the job has completed, in seconds. Default: 0. */
   uniquePeriodSeconds?: number;
   /**
-   * Up to 255 bytes. For 24 hours, another enqueue with this key adds nothing and returns this job as a duplicate, even after
+   * Up to 255 bytes. While the job is unfinished, and for at least 24 hours,
+   * another enqueue with this key adds nothing and returns this job as a duplicate, even after
    * the job has finished. The key applies to all queues of the namespace. Default: none.
    */
   idempotencyKey?: string;

@@ -10,7 +10,7 @@ import { checkOptions } from "./option-names.js";
 export type JobRef<Result = unknown> =
   | JobId<Result>
   | { idempotencyKey: string; queue?: never; uniqueKey?: never }
-  | { queue: string | Pick<JobDefinition, "queue">; uniqueKey: string; idempotencyKey?: never };
+  | { queue: string | Pick<JobDefinition<unknown>, "queue">; uniqueKey: string; idempotencyKey?: never };
 
 /** Returns the text for a request's `job_id`. */
 export function jobRefText(job: JobRef): string {

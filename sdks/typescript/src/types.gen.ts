@@ -1061,6 +1061,8 @@ export interface JobFilter {
   attemptMax?: number;
   /** Matches jobs with this unique key. */
   uniqueKey?: string;
+  /** Matches jobs with this idempotency key. */
+  idempotencyKey?: string;
   /** Matches jobs in the batch with this ID. */
   batchId?: string;
   /** Matches jobs that this worker is running, or was running when they were cancelled. */
@@ -2239,6 +2241,28 @@ export interface Artifact {
   url: string;
 }
 
+/** The batch that a job belongs to, or whose callback it is. */
+export interface JobBatch {
+  /** The ID of the batch. */
+  id: string;
+  /** How the batch's jobs ended. Only the batch's callback has this field. */
+  counts: BatchCounts | undefined;
+}
+
+/** How the jobs of a batch had ended when the batch completed. */
+export interface BatchCounts {
+  /** The number of jobs in the batch. */
+  total: number;
+  /** The number of jobs that completed. */
+  succeeded: number;
+  /** The number of jobs that are dead. */
+  failed: number;
+  /** The number of jobs that were cancelled. */
+  cancelled: number;
+  /** The number of jobs that were deleted before they finished. */
+  deleted: number;
+}
+
 /** A summary of the backup that was restored. */
 export interface Restored {
   /** A hash of the restored data. It equals the hash that the original node had when it created the backup. */
@@ -2384,6 +2408,10 @@ export interface JobInfo<Result = unknown> {
   holds: HoldInfo[];
   /** True if the job has been asked to cancel or is rolling back, and has yet to finish undoing its steps. */
   cancelling: boolean;
+  /** The job's idempotency key, if it has one. */
+  idempotencyKey: string;
+  /** The batch whose callback this job is, with its counters. */
+  callbackOf: JobBatch | undefined;
 }
 
 /** The error from one failed attempt. */

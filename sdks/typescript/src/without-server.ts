@@ -1,6 +1,7 @@
 // Helpers for testing producers and handlers without a server, exported as `@corvo/sdk/testing`.
 
 import { create } from "@bufbuild/protobuf";
+import { timestampMs } from "@bufbuild/protobuf/wkt";
 import { createRouterTransport } from "@connectrpc/connect";
 import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
 import { type StepRecord, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
@@ -8,6 +9,7 @@ import {
   type AgentConfig,
   type EnqueueRequest,
   FetchBatchJobSchema,
+  JobBatchSchema,
   WorkerService,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Usage, usageOf } from "./agent.js";
@@ -26,7 +28,7 @@ import type { Verdict } from "./outcome.js";
 import { StepBackend } from "./step-backend.js";
 import { isRolledBack } from "./step-rollback.js";
 import { InMemorySteps, type StepInputs } from "./steps-in-memory.js";
-import type { Artifact } from "./types.gen.js";
+import type { Artifact, JobBatch } from "./types.gen.js";
 import type { Worker } from "./worker.js";
 
 /** A job that the code under test has enqueued. */
@@ -82,7 +84,13 @@ export interface Worked<Result = unknown> extends JobSteps {
   output: OutputEntry[];
 }
 
-type WorkOptions = EnqueueOptions & StepInputs & { attempt?: number; retry?: boolean };
+type WorkOptions = EnqueueOptions &
+  StepInputs & {
+    /** The value of `job.batch`. Include `counts` to test the callback of a batch. */
+    batch?: JobBatch;
+    attempt?: number;
+    retry?: boolean;
+  };
 
 /** Sleeps take no time in a test, so an endless loop has to be stopped. */
 const suspensionsMax = 1_000;
@@ -201,8 +209,19 @@ export function work<Payload, Result>(
   options?: WorkOptions,
 ): Promise<Worked<Result>>;
 export async function work(worker: Worker, job: AnyJob, payload: unknown, options: WorkOptions = {}): Promise<Worked> {
-  const { attempt: number = 1, retry = false, signals, answers, children, cancelAt, lingerMs, ...others } = options;
+  const {
+    attempt: number = 1,
+    retry = false,
+    signals,
+    answers,
+    children,
+    cancelAt,
+    lingerMs,
+    batch,
+    ...others
+  } = options;
   const request = collectsItems(job) ? collectedRequest(job, payload, others) : enqueueRequest(job, payload, others);
+  request.callbackOf = batch && create(JobBatchSchema, batch);
   return runJob(worker, request, "job_0", number, { retry, signals, answers, children, cancelAt, lingerMs });
 }
 
@@ -216,6 +235,10 @@ function leasedJob(request: EnqueueRequest, jobId: string, number: number) {
       agent: agent && agentAt(agent, number),
       flow,
       timeLimitMs,
+      idempotencyKey: request.idempotencyKey,
+      uniqueKey: request.uniqueKey,
+      batch: request.callbackOf ?? (request.batchId ? { id: request.batchId } : undefined),
+      dueMs: request.scheduledAt ? BigInt(timestampMs(request.scheduledAt)) : BigInt(Date.now()) + request.delayMs,
     },
   });
 }

@@ -54,7 +54,7 @@ export class ImportRequests {
     const importedHold = [mayRepeat ? interruptedReason : "", holdReason].filter(Boolean).join(". It was also held: ");
     if (!job.isFinished && (fields.number("attempt") ?? 0) > 0) this.warnings.add("attempts", value.field);
     if (fields.string("batch_id") !== "") this.warnings.add("batch", value.field);
-    if (fields.string("idempotency_key") !== "") this.warnings.add("idempotency", value.field);
+    if (job.isFinished && fields.string("idempotency_key") !== "") this.warnings.add("idempotency", value.field);
     return {
       ...copiedOptionsOf(fields),
       queue: fields.string("queue"),
@@ -67,6 +67,7 @@ export class ImportRequests {
       importedLineage: this.lineageOf(job),
       // A finished job has given its key up, and must not take it from the one that holds it now.
       uniqueKey: job.isFinished ? "" : fields.string("unique_key"),
+      idempotencyKey: job.isFinished ? "" : fields.string("idempotency_key"),
       agent: await this.agentOf(job),
       parentId: this.parentOf(job),
       dependsOn: await this.dependenciesOf(job),
@@ -225,7 +226,7 @@ const texts = {
   withoutDependency: "skipped because the job depends on a job that was skipped",
   interrupted:
     "imported as held, because a step may have been interrupted and its key changes with the job's ID. Check that the step has not taken effect, and approve the job",
-  duplicate: "skipped because another job has the same unique key",
+  duplicate: "skipped because another job has the same unique key or idempotency key",
   held: "was held or rejected, so it was imported as held and needs an approval",
   attempts: "earlier attempts and their errors were not imported, so the attempt count starts again",
   agent: "the agent's iteration count and cost were reset to zero",

@@ -178,6 +178,7 @@ function requestOf(task: NewTask, idempotencyKey: string, settings: CodeqSetting
     callbackUrl: webhook,
     maxRetries: countsTwice ? Math.ceil(most / 2) : most,
     idempotencyKey,
+    idempotencyFixed: idempotencyKey !== "",
     scheduledAt,
     delayMs,
     retryBackoff,

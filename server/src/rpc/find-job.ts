@@ -1,6 +1,6 @@
 // Finds a job by its ID. Live jobs are in the engine's memory, and finished jobs are in the archive on disk.
 import type { JobRecord, ParsedId, Reads, ValueRange } from "@corvo/engine";
-import { parseJobId } from "@corvo/protocol";
+import { isJobKey, isRefusal, jobNotFoundText, parseJobId } from "@corvo/protocol";
 import { JobDamaged } from "@corvo/replica";
 import type { ArchiveStore } from "@corvo/storage";
 import { type Call, RpcError, rejected } from "@corvo/transport";
@@ -11,6 +11,20 @@ import type { RpcDeps } from "./deps.js";
 /** Returns one of the caller's jobs, or undefined if it has no job with this ID. */
 export function findJob(deps: RpcDeps, call: Call, text: string): Promise<JobRecord | undefined> {
   return findJobOf(deps, () => callerOf(call), text);
+}
+
+/** Returns the ID of the caller's job with this key, or an empty string if there is none. An ID is returned unchanged. */
+export async function resolveJobId(deps: RpcDeps, call: Call, idOrKey: string): Promise<string> {
+  if (!isJobKey(idOrKey)) return idOrKey;
+  const id = deps.replica.engine.reads(callerOf(call)).jobIdOfKey(idOrKey);
+  if (isRefusal(id)) throw toRpcError(id);
+  return (await findJob(deps, call, id))?.id ?? "";
+}
+
+/** Returns the error for a key in a request that continues an earlier one. `what` starts a sentence. */
+export function needsJobId(what: string): RpcError {
+  const message = `${what} needs the job's ID, because a key can pass to another job between two requests. Get the job by its key first.`;
+  return rejected("INVALID_VALUE", message, { field: "job_id" });
 }
 
 /** Works like `findJob`, for a caller that is going to use the job's payload, checkpoint, result or backtraces. */
@@ -89,7 +103,7 @@ export async function readFinished({ replica }: RpcDeps, seq: number, id?: strin
 }
 
 export function jobNotFound(jobId: string): RpcError {
-  return rejected("NOT_FOUND", `job "${jobId}" not found`, { field: "job_id" });
+  return rejected("NOT_FOUND", jobNotFoundText(jobId), { field: "job_id" });
 }
 
 /** Reports whether a read has failed because no node has an intact copy of a job's data. */

@@ -203,8 +203,25 @@ func deliveryOf(j *corvo.Delivery) object {
 		"id": j.ID, "queue": j.Queue, "attempt": j.Attempt, "maxAttempts": j.MaxAttempts, "leaseSeconds": j.Lease.Seconds(),
 		"fence": fence(j.Fence), "payload": j.RawPayload, "checkpoint": checkpoint, "tags": tags, "releases": j.Releases,
 		"revisionNote": j.RevisionNote, "agent": encoded(j.Agent), "flow": encoded(j.Flow),
-		"timeLimitMs": j.TimeLimit.Milliseconds(),
+		"timeLimitMs": j.TimeLimit.Milliseconds(), "idempotencyKey": j.IdempotencyKey, "uniqueKey": j.UniqueKey,
+		"batch": encoded(j.Batch), "enqueuedAt": encoded(j.EnqueuedAt), "dueAt": encoded(j.DueAt),
 	})
+}
+
+// withJobRef converts an "id" that is an object with a job's key.
+func withJobRef(args json.RawMessage) json.RawMessage {
+	var fields map[string]json.RawMessage
+	var key struct{ IdempotencyKey, Queue, UniqueKey string }
+	if json.Unmarshal(args, &fields) != nil || json.Unmarshal(fields["id"], &key) != nil {
+		return args
+	}
+	ref := corvo.ByIdempotencyKey(key.IdempotencyKey)
+	if key.Queue != "" {
+		ref = corvo.ByUniqueKey(key.Queue, key.UniqueKey)
+	}
+	fields["id"], _ = json.Marshal(ref)
+	args, _ = json.Marshal(fields)
+	return args
 }
 
 type commitArgs struct {

@@ -28,6 +28,16 @@ def say(line: dict[str, Any]) -> None:
         sys.stdout.flush()
 
 
+def with_job_ref(request: dict[str, Any]) -> dict[str, Any]:
+    """Converts an `id` that is an object with a job's key."""
+    match args := request.get("args", {}):
+        case {"id": {"idempotencyKey": key}}:
+            args["id"] = corvo.IdempotencyKey(key)
+        case {"id": {"queue": queue, "uniqueKey": key}}:
+            args["id"] = corvo.UniqueJob(queue, key)
+    return request
+
+
 async def answer(verbs: dict[str, Verb], request: dict[str, Any]) -> None:
     try:
         verb = verbs.get(request["verb"])
@@ -57,7 +67,7 @@ async def main() -> None:
     verbs["leave"] = leave
 
     def start(line: str) -> None:
-        task = loop.create_task(answer(verbs, json.loads(line)))
+        task = loop.create_task(answer(verbs, with_job_ref(json.loads(line))))
         tasks.add(task)
         task.add_done_callback(tasks.discard)
 

@@ -155,6 +155,11 @@ def delivery(job: corvo.FetchedJob[Any]) -> dict[str, Any]:
             "releases": job.releases,
             "revisionNote": job.revision_note,
             "flow": plain(job.flow),
+            "idempotencyKey": job.idempotency_key,
+            "uniqueKey": job.unique_key,
+            "batch": plain(job.batch),
+            "enqueuedAt": plain(job.enqueued_at),
+            "dueAt": plain(job.due_at),
             "timeLimitMs": job.time_limit and round(job.time_limit * 1000),
             "agent": agent and {"iteration": agent.iteration, "totalCostUsd": agent.total_cost_usd},
         }

@@ -67,8 +67,8 @@ export function described(thrown: unknown): object {
 
 /** Getters parse JSON when they are read, so JSON.stringify would leave them out. */
 export function delivery(job: FetchedJob) {
-  const { payload, checkpoint, tags } = job;
-  return { ...job, payload, checkpoint, tags };
+  const { payload, checkpoint, tags, enqueuedAt, dueAt } = job;
+  return { ...job, payload, checkpoint, tags, enqueuedAt, dueAt };
 }
 
 type Verb = (client: CorvoClient, args: Args) => unknown;

@@ -1179,6 +1179,7 @@ func (x *ListChainsResponse) GetLogIndex() uint64 {
 type GetDependenciesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
+	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
 	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
@@ -1308,6 +1309,7 @@ func (x *GetDependenciesResponse) GetLogIndex() uint64 {
 type GetChildrenRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the parent job. The parent itself does not have to exist.
+	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// The maximum number of children per page, from 1 to 1,000. The default is 50.
 	Limit int32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
@@ -1585,9 +1587,9 @@ const file_corvo_v1_batch_proto_rawDesc = "" +
 	"\x12ListChainsResponse\x123\n" +
 	"\x06chains\x18\x01 \x03(\v2\x13.corvo.v1.ChainInfoB\x06\x8a\xb5\x18\x02\x18\x01R\x06chains\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"U\n" +
-	"\x16GetDependenciesRequest\x12\x1d\n" +
-	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x03R\x05jobId\x12\x1c\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"X\n" +
+	"\x16GetDependenciesRequest\x12 \n" +
+	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05@\x03\xe8\x02\x01R\x05jobId\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xcb\x01\n" +
 	"\x17GetDependenciesResponse\x12>\n" +
 	"\n" +
@@ -1596,9 +1598,9 @@ const file_corvo_v1_batch_proto_rawDesc = "" +
 	"\n" +
 	"dependents\x18\x03 \x03(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\n" +
 	"dependents\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x7f\n" +
-	"\x12GetChildrenRequest\x12\x1d\n" +
-	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\bR\x05jobId\x12\x14\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x82\x01\n" +
+	"\x12GetChildrenRequest\x12 \n" +
+	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05@\b\xe8\x02\x01R\x05jobId\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\x05R\x05limit\x12\x16\n" +
 	"\x06cursor\x18\x03 \x01(\tR\x06cursor\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xd9\x02\n" +

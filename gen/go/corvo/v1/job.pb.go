@@ -333,7 +333,11 @@ type Job struct {
 	// need a decision, which hold it again if it is retried.
 	Holds []*Hold `protobuf:"bytes,163,rep,name=holds,proto3" json:"holds,omitempty"`
 	// True if the job has been asked to cancel or is rolling back, and has yet to finish undoing its steps.
-	Cancelling    bool `protobuf:"varint,164,opt,name=cancelling,proto3" json:"cancelling,omitempty"`
+	Cancelling bool `protobuf:"varint,164,opt,name=cancelling,proto3" json:"cancelling,omitempty"`
+	// The job's idempotency key, if it has one.
+	IdempotencyKey string `protobuf:"bytes,170,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
+	// The batch whose callback this job is, with its counters.
+	CallbackOf    *JobBatch `protobuf:"bytes,171,opt,name=callback_of,json=callbackOf,proto3" json:"callback_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -732,6 +736,20 @@ func (x *Job) GetCancelling() bool {
 	return false
 }
 
+func (x *Job) GetIdempotencyKey() string {
+	if x != nil {
+		return x.IdempotencyKey
+	}
+	return ""
+}
+
+func (x *Job) GetCallbackOf() *JobBatch {
+	if x != nil {
+		return x.CallbackOf
+	}
+	return nil
+}
+
 // A job that another job depends on.
 type JobDependency struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -810,6 +828,7 @@ func (x *JobDependency) GetReason() string {
 type GetJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
+	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
 	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
@@ -1041,6 +1060,7 @@ func (x *BulkGetJobsResponse) GetDamagedJobIds() []string {
 type RetryJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
+	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
@@ -1156,7 +1176,9 @@ type RetryJobResponse struct {
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	// Why the job is held after the retry. It then runs only when that hold has ended, for example through `ApproveJob`.
 	// The field is empty if the job is not held.
-	HoldReason    string `protobuf:"bytes,2,opt,name=hold_reason,json=holdReason,proto3" json:"hold_reason,omitempty"`
+	HoldReason string `protobuf:"bytes,2,opt,name=hold_reason,json=holdReason,proto3" json:"hold_reason,omitempty"`
+	// The ID of the job, if the request identified it by a key.
+	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1205,10 +1227,18 @@ func (x *RetryJobResponse) GetHoldReason() string {
 	return ""
 }
 
+func (x *RetryJobResponse) GetResolvedJobId() string {
+	if x != nil {
+		return x.ResolvedJobId
+	}
+	return ""
+}
+
 // The parameters of `CancelJob`.
 type CancelJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
+	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
@@ -1296,7 +1326,9 @@ type CancelJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without steps is cancelled
 	// immediately all the same. A job with steps finishes once its handler has undone them.
-	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	// The ID of the job, if the request identified it by a key.
+	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1338,10 +1370,18 @@ func (x *CancelJobResponse) GetStatus() string {
 	return ""
 }
 
+func (x *CancelJobResponse) GetResolvedJobId() string {
+	if x != nil {
+		return x.ResolvedJobId
+	}
+	return ""
+}
+
 // The parameters of `HoldJob`.
 type HoldJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
+	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
@@ -1418,7 +1458,9 @@ func (x *HoldJobRequest) GetNote() string {
 type HoldJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// This field is always `held`.
-	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	// The ID of the job, if the request identified it by a key.
+	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1460,10 +1502,18 @@ func (x *HoldJobResponse) GetStatus() string {
 	return ""
 }
 
+func (x *HoldJobResponse) GetResolvedJobId() string {
+	if x != nil {
+		return x.ResolvedJobId
+	}
+	return ""
+}
+
 // The parameters of `ApproveJob`.
 type ApproveJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
+	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
@@ -1554,7 +1604,9 @@ type ApproveJobResponse struct {
 	// was held and is not yet due, and `held` if the job has another hold.
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	// Describes the decision in the words of the audit log.
-	Decision      string `protobuf:"bytes,100,opt,name=decision,proto3" json:"decision,omitempty"`
+	Decision string `protobuf:"bytes,100,opt,name=decision,proto3" json:"decision,omitempty"`
+	// The ID of the job, if the request identified it by a key.
+	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1603,10 +1655,18 @@ func (x *ApproveJobResponse) GetDecision() string {
 	return ""
 }
 
+func (x *ApproveJobResponse) GetResolvedJobId() string {
+	if x != nil {
+		return x.ResolvedJobId
+	}
+	return ""
+}
+
 // The parameters of `RejectJob`.
 type RejectJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
+	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
@@ -1756,7 +1816,9 @@ type RejectJobResponse struct {
 	// `retrying` if the job is not yet due.
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	// Describes the decision in the words of the audit log.
-	Decision      string `protobuf:"bytes,100,opt,name=decision,proto3" json:"decision,omitempty"`
+	Decision string `protobuf:"bytes,100,opt,name=decision,proto3" json:"decision,omitempty"`
+	// The ID of the job, if the request identified it by a key.
+	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1805,10 +1867,18 @@ func (x *RejectJobResponse) GetDecision() string {
 	return ""
 }
 
+func (x *RejectJobResponse) GetResolvedJobId() string {
+	if x != nil {
+		return x.ResolvedJobId
+	}
+	return ""
+}
+
 // The parameters of `MoveJob`.
 type MoveJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
+	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// The queue to move the job to. Corvo creates the queue if it does not exist.
 	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
@@ -1884,7 +1954,9 @@ func (x *MoveJobRequest) GetValidateOnly() bool {
 type MoveJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// This field is always `moved`.
-	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	// The ID of the job, if the request identified it by a key.
+	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1926,10 +1998,18 @@ func (x *MoveJobResponse) GetStatus() string {
 	return ""
 }
 
+func (x *MoveJobResponse) GetResolvedJobId() string {
+	if x != nil {
+		return x.ResolvedJobId
+	}
+	return ""
+}
+
 // The parameters of `DeleteJob`.
 type DeleteJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
+	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
@@ -1996,7 +2076,9 @@ func (x *DeleteJobRequest) GetValidateOnly() bool {
 type DeleteJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// This field is always `deleted`.
-	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	// The ID of the job, if the request identified it by a key.
+	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2038,10 +2120,18 @@ func (x *DeleteJobResponse) GetStatus() string {
 	return ""
 }
 
+func (x *DeleteJobResponse) GetResolvedJobId() string {
+	if x != nil {
+		return x.ResolvedJobId
+	}
+	return ""
+}
+
 // The parameters of `RequeueJob`.
 type RequeueJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
+	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
@@ -2108,7 +2198,9 @@ func (x *RequeueJobRequest) GetValidateOnly() bool {
 type RequeueJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// This field is always `requeued`.
-	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	// The ID of the job, if the request identified it by a key.
+	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2150,10 +2242,18 @@ func (x *RequeueJobResponse) GetStatus() string {
 	return ""
 }
 
+func (x *RequeueJobResponse) GetResolvedJobId() string {
+	if x != nil {
+		return x.ResolvedJobId
+	}
+	return ""
+}
+
 // The parameters of `ChangeJobPriority`.
 type ChangeJobPriorityRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
+	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// The new priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and the digits `3` to
 	// `9`. Unknown values mean `normal`.
@@ -2230,7 +2330,9 @@ func (x *ChangeJobPriorityRequest) GetValidateOnly() bool {
 type ChangeJobPriorityResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// This field is always `changed`.
-	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	// The ID of the job, if the request identified it by a key.
+	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2272,6 +2374,13 @@ func (x *ChangeJobPriorityResponse) GetStatus() string {
 	return ""
 }
 
+func (x *ChangeJobPriorityResponse) GetResolvedJobId() string {
+	if x != nil {
+		return x.ResolvedJobId
+	}
+	return ""
+}
+
 var File_corvo_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_job_proto_rawDesc = "" +
@@ -2288,7 +2397,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\tworker_id\x18d \x01(\tR\bworkerId\x129\n" +
 	"\n" +
 	"started_at\x18e \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x12%\n" +
-	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\"\xbc\x11\n" +
+	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\"\x9c\x12\n" +
 	"\x03Job\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x120\n" +
@@ -2357,15 +2466,18 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x05holds\x18\xa3\x01 \x03(\v2\x0e.corvo.v1.HoldR\x05holds\x12\x1f\n" +
 	"\n" +
 	"cancelling\x18\xa4\x01 \x01(\bR\n" +
-	"cancellingB\r\n" +
+	"cancelling\x12(\n" +
+	"\x0fidempotency_key\x18\xaa\x01 \x01(\tR\x0eidempotencyKey\x124\n" +
+	"\vcallback_of\x18\xab\x01 \x01(\v2\x12.corvo.v1.JobBatchR\n" +
+	"callbackOfB\r\n" +
 	"\v_chain_step\"\x80\x01\n" +
 	"\rJobDependency\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x05jobId\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x18\n" +
 	"\x03met\x18\x03 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x03met\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"D\n" +
-	"\rGetJobRequest\x12\x15\n" +
-	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x1c\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\"M\n" +
+	"\rGetJobRequest\x12\x1e\n" +
+	"\x06job_id\x18\x01 \x01(\tB\a\x8a\xb5\x18\x03\xe8\x02\x01R\x05jobId\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"W\n" +
 	"\x0eGetJobResponse\x12\x1f\n" +
 	"\x03job\x18\x01 \x01(\v2\r.corvo.v1.JobR\x03job\x12$\n" +
@@ -2376,9 +2488,9 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x13BulkGetJobsResponse\x12)\n" +
 	"\x04jobs\x18\x01 \x03(\v2\r.corvo.v1.JobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12$\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\x12.\n" +
-	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\x83\x02\n" +
-	"\x0fRetryJobRequest\x12\x1d\n" +
-	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
+	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\x86\x02\n" +
+	"\x0fRetryJobRequest\x12 \n" +
+	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xe8\x02\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12'\n" +
@@ -2388,40 +2500,44 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"from_start\x18y \x01(\bR\tfromStart\x12\x1d\n" +
 	"\n" +
 	"keep_steps\x18z \x01(\bR\tkeepSteps\x12\x14\n" +
-	"\x05force\x18| \x01(\bR\x05force:\x06\x9a\xb5\x18\x02\b\x01\"[\n" +
+	"\x05force\x18| \x01(\bR\x05force:\x06\x9a\xb5\x18\x02\b\x01\"\x84\x01\n" +
 	"\x10RetryJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x1f\n" +
 	"\vhold_reason\x18\x02 \x01(\tR\n" +
-	"holdReason:\x06\x9a\xb5\x18\x02\b\x01\"\xbd\x01\n" +
-	"\x10CancelJobRequest\x12\x1d\n" +
-	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
+	"holdReason\x12'\n" +
+	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId:\x06\x9a\xb5\x18\x02\b\x01\"\xc0\x01\n" +
+	"\x10CancelJobRequest\x12 \n" +
+	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xe8\x02\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
 	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\x12\x15\n" +
-	"\x05force\x18\x9f\x01 \x01(\bR\x05force:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
+	"\x05force\x18\x9f\x01 \x01(\bR\x05force:\x06\x9a\xb5\x18\x02\b\x01\"\\\n" +
 	"\x11CancelJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x9c\x01\n" +
-	"\x0eHoldJobRequest\x12\x1d\n" +
-	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
+	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\x9f\x01\n" +
+	"\x0eHoldJobRequest\x12 \n" +
+	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xe8\x02\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
-	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\"1\n" +
+	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\"Z\n" +
 	"\x0fHoldJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xcd\x01\n" +
-	"\x11ApproveJobRequest\x12\x1d\n" +
-	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
+	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\xd0\x01\n" +
+	"\x11ApproveJobRequest\x12 \n" +
+	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xe8\x02\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
 	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\x12$\n" +
-	"\ahold_id\x18} \x01(\tB\v\x8a\xb5\x18\a@\x01`@\xe8\x01\x01R\x06holdId:\x06\x9a\xb5\x18\x02\b\x01\"X\n" +
+	"\ahold_id\x18} \x01(\tB\v\x8a\xb5\x18\a@\x01`@\xe8\x01\x01R\x06holdId:\x06\x9a\xb5\x18\x02\b\x01\"\x81\x01\n" +
 	"\x12ApproveJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\"\n" +
-	"\bdecision\x18d \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\bdecision\"\xb0\x03\n" +
-	"\x10RejectJobRequest\x12\x1d\n" +
-	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
+	"\bdecision\x18d \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\bdecision\x12'\n" +
+	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\xb3\x03\n" +
+	"\x10RejectJobRequest\x12 \n" +
+	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xe8\x02\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x16\n" +
@@ -2435,40 +2551,45 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\n" +
 	"from_start\x18\x7f \x01(\bR\tfromStart\x12\x1e\n" +
 	"\n" +
-	"keep_steps\x18\x80\x01 \x01(\bR\tkeepSteps:\x06\x9a\xb5\x18\x02\b\x01\"W\n" +
+	"keep_steps\x18\x80\x01 \x01(\bR\tkeepSteps:\x06\x9a\xb5\x18\x02\b\x01\"\x80\x01\n" +
 	"\x11RejectJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\"\n" +
-	"\bdecision\x18d \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\bdecision\"\xa6\x01\n" +
-	"\x0eMoveJobRequest\x12\x1d\n" +
-	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x1f\n" +
+	"\bdecision\x18d \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\bdecision\x12'\n" +
+	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\xa9\x01\n" +
+	"\x0eMoveJobRequest\x12 \n" +
+	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xe8\x02\x01R\x05jobId\x12\x1f\n" +
 	"\x05queue\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"1\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"Z\n" +
 	"\x0fMoveJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x87\x01\n" +
-	"\x10DeleteJobRequest\x12\x1d\n" +
-	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
+	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\x8a\x01\n" +
+	"\x10DeleteJobRequest\x12 \n" +
+	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xe8\x02\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\\\n" +
 	"\x11DeleteJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x80\x01\n" +
-	"\x11RequeueJobRequest\x12\x1d\n" +
-	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
+	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\x83\x01\n" +
+	"\x11RequeueJobRequest\x12 \n" +
+	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xe8\x02\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"4\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"]\n" +
 	"\x12RequeueJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xd8\x01\n" +
-	"\x18ChangeJobPriorityRequest\x12\x1d\n" +
-	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12G\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
+	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\xdb\x01\n" +
+	"\x18ChangeJobPriorityRequest\x12 \n" +
+	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xe8\x02\x01R\x05jobId\x12G\n" +
 	"\bpriority\x18\x02 \x01(\tB+\x8a\xb5\x18'X\x01\xb2\x02\"critical high normal 3 4 5 6 7 8 9R\bpriority\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\";\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"d\n" +
 	"\x19ChangeJobPriorityResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status*\xdd\x01\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
+	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId*\xdd\x01\n" +
 	"\bJobState\x12\x19\n" +
 	"\x15JOB_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11JOB_STATE_PENDING\x10\x01\x12\x14\n" +
@@ -2557,6 +2678,7 @@ var file_corvo_v1_job_proto_goTypes = []any{
 	(*JobArtifact)(nil),               // 28: corvo.v1.JobArtifact
 	(*Flow)(nil),                      // 29: corvo.v1.Flow
 	(*Hold)(nil),                      // 30: corvo.v1.Hold
+	(*JobBatch)(nil),                  // 31: corvo.v1.JobBatch
 }
 var file_corvo_v1_job_proto_depIdxs = []int32{
 	26, // 0: corvo.v1.JobError.created_at:type_name -> google.protobuf.Timestamp
@@ -2577,35 +2699,36 @@ var file_corvo_v1_job_proto_depIdxs = []int32{
 	28, // 15: corvo.v1.Job.artifacts:type_name -> corvo.v1.JobArtifact
 	29, // 16: corvo.v1.Job.flow:type_name -> corvo.v1.Flow
 	30, // 17: corvo.v1.Job.holds:type_name -> corvo.v1.Hold
-	2,  // 18: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
-	2,  // 19: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
-	4,  // 20: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
-	6,  // 21: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
-	8,  // 22: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
-	10, // 23: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
-	12, // 24: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
-	14, // 25: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
-	16, // 26: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
-	18, // 27: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
-	22, // 28: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
-	24, // 29: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
-	20, // 30: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
-	5,  // 31: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
-	7,  // 32: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
-	9,  // 33: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
-	11, // 34: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
-	13, // 35: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
-	15, // 36: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
-	17, // 37: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
-	19, // 38: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
-	23, // 39: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
-	25, // 40: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
-	21, // 41: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
-	31, // [31:42] is the sub-list for method output_type
-	20, // [20:31] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	31, // 18: corvo.v1.Job.callback_of:type_name -> corvo.v1.JobBatch
+	2,  // 19: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
+	2,  // 20: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
+	4,  // 21: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
+	6,  // 22: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
+	8,  // 23: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
+	10, // 24: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
+	12, // 25: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
+	14, // 26: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
+	16, // 27: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
+	18, // 28: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
+	22, // 29: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
+	24, // 30: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
+	20, // 31: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
+	5,  // 32: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
+	7,  // 33: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
+	9,  // 34: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
+	11, // 35: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
+	13, // 36: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
+	15, // 37: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
+	17, // 38: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
+	19, // 39: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
+	23, // 40: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
+	25, // 41: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
+	21, // 42: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
+	32, // [32:43] is the sub-list for method output_type
+	21, // [21:32] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_job_proto_init() }

@@ -74,6 +74,8 @@ type SearchFilter struct {
 	AttemptMax *int32 `protobuf:"varint,18,opt,name=attempt_max,json=attemptMax,proto3,oneof" json:"attempt_max,omitempty"`
 	// Matches jobs with this unique key.
 	UniqueKey string `protobuf:"bytes,19,opt,name=unique_key,json=uniqueKey,proto3" json:"unique_key,omitempty"`
+	// Matches jobs with this idempotency key.
+	IdempotencyKey string `protobuf:"bytes,170,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// Matches jobs in the batch with this ID.
 	BatchId string `protobuf:"bytes,20,opt,name=batch_id,json=batchId,proto3" json:"batch_id,omitempty"`
 	// Matches jobs that this worker is running, or was running when they were cancelled.
@@ -285,6 +287,13 @@ func (x *SearchFilter) GetUniqueKey() string {
 	return ""
 }
 
+func (x *SearchFilter) GetIdempotencyKey() string {
+	if x != nil {
+		return x.IdempotencyKey
+	}
+	return ""
+}
+
 func (x *SearchFilter) GetBatchId() string {
 	if x != nil {
 		return x.BatchId
@@ -472,6 +481,8 @@ type SearchJobsRequest struct {
 	AttemptMax *int32 `protobuf:"varint,18,opt,name=attempt_max,json=attemptMax,proto3,oneof" json:"attempt_max,omitempty"`
 	// Matches jobs with this unique key.
 	UniqueKey string `protobuf:"bytes,19,opt,name=unique_key,json=uniqueKey,proto3" json:"unique_key,omitempty"`
+	// Matches jobs with this idempotency key.
+	IdempotencyKey string `protobuf:"bytes,170,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// Matches jobs in the batch with this ID.
 	BatchId string `protobuf:"bytes,20,opt,name=batch_id,json=batchId,proto3" json:"batch_id,omitempty"`
 	// Matches jobs that this worker is running, or was running when they were cancelled.
@@ -699,6 +710,13 @@ func (x *SearchJobsRequest) GetAttemptMax() int32 {
 func (x *SearchJobsRequest) GetUniqueKey() string {
 	if x != nil {
 		return x.UniqueKey
+	}
+	return ""
+}
+
+func (x *SearchJobsRequest) GetIdempotencyKey() string {
+	if x != nil {
+		return x.IdempotencyKey
 	}
 	return ""
 }
@@ -1899,7 +1917,7 @@ var File_corvo_v1_search_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_search_proto_rawDesc = "" +
 	"\n" +
-	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x12corvo/v1/job.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8f\x11\n" +
+	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x12corvo/v1/job.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb9\x11\n" +
 	"\fSearchFilter\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x03(\tR\x05state\x12E\n" +
@@ -1924,7 +1942,8 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\vattempt_max\x18\x12 \x01(\x05H\x01R\n" +
 	"attemptMax\x88\x01\x01\x12\x1d\n" +
 	"\n" +
-	"unique_key\x18\x13 \x01(\tR\tuniqueKey\x12!\n" +
+	"unique_key\x18\x13 \x01(\tR\tuniqueKey\x12(\n" +
+	"\x0fidempotency_key\x18\xaa\x01 \x01(\tR\x0eidempotencyKey\x12!\n" +
 	"\bbatch_id\x18\x14 \x01(\tB\x06\x8a\xb5\x18\x02@\x04R\abatchId\x12\x1b\n" +
 	"\tworker_id\x18\x15 \x01(\tR\bworkerId\x12#\n" +
 	"\tparent_id\x18\x16 \x01(\tB\x06\x8a\xb5\x18\x02@\bR\bparentId\x12!\n" +
@@ -1959,7 +1978,7 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\n" +
 	"_limit_keyB\f\n" +
 	"\n" +
-	"_suspended\"\x95\x13\n" +
+	"_suspended\"\xbf\x13\n" +
 	"\x11SearchJobsRequest\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x03(\tR\x05state\x12E\n" +
@@ -1984,7 +2003,8 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\vattempt_max\x18\x12 \x01(\x05H\x01R\n" +
 	"attemptMax\x88\x01\x01\x12\x1d\n" +
 	"\n" +
-	"unique_key\x18\x13 \x01(\tR\tuniqueKey\x12!\n" +
+	"unique_key\x18\x13 \x01(\tR\tuniqueKey\x12(\n" +
+	"\x0fidempotency_key\x18\xaa\x01 \x01(\tR\x0eidempotencyKey\x12!\n" +
 	"\bbatch_id\x18\x14 \x01(\tB\x06\x8a\xb5\x18\x02@\x04R\abatchId\x12\x1b\n" +
 	"\tworker_id\x18\x15 \x01(\tR\bworkerId\x12#\n" +
 	"\tparent_id\x18\x16 \x01(\tB\x06\x8a\xb5\x18\x02@\bR\bparentId\x12!\n" +

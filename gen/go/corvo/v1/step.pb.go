@@ -1549,6 +1549,7 @@ func (x *WriteStepsResponse) GetResults() []*StepUpdateResult {
 type ListStepsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
+	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// Returns only the records that have changed since the response that had this `cursor`. By default you get all records.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
@@ -1790,6 +1791,7 @@ func (x *ListStepsResponse) GetLogIndex() uint64 {
 type PreviewRetryRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
+	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// Previews a retry from this step.
 	FromStep string `protobuf:"bytes,2,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
@@ -2021,6 +2023,7 @@ func (x *PreviewRetryResponse) GetLogIndex() uint64 {
 type SignalJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
+	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// The queue of the job that holds `unique_key`.
 	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
@@ -2187,6 +2190,7 @@ func (x *SignalJobResponse) GetStep() string {
 type DeleteSignalsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
+	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// The name of the signals to delete.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
@@ -2262,7 +2266,9 @@ func (x *DeleteSignalsRequest) GetValidateOnly() bool {
 type DeleteSignalsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of signals that were deleted.
-	Deleted       uint32 `protobuf:"varint,1,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	Deleted uint32 `protobuf:"varint,1,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	// The ID of the job, if the request identified it by a key.
+	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2302,6 +2308,13 @@ func (x *DeleteSignalsResponse) GetDeleted() uint32 {
 		return x.Deleted
 	}
 	return 0
+}
+
+func (x *DeleteSignalsResponse) GetResolvedJobId() string {
+	if x != nil {
+		return x.ResolvedJobId
+	}
+	return ""
 }
 
 var File_corvo_v1_step_proto protoreflect.FileDescriptor
@@ -2432,9 +2445,9 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"cancelling\x12%\n" +
 	"\tlinger_ms\x18\v \x01(\rB\b\x8a\xb5\x18\x042\x02msR\blingerMs\"Z\n" +
 	"\x12WriteStepsResponse\x12<\n" +
-	"\aresults\x18\x01 \x03(\v2\x1a.corvo.v1.StepUpdateResultB\x06\x8a\xb5\x18\x02\x18\x01R\aresults:\x06\x9a\xb5\x18\x02\b\x01\"p\n" +
-	"\x10ListStepsRequest\x12\x1d\n" +
-	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x1f\n" +
+	"\aresults\x18\x01 \x03(\v2\x1a.corvo.v1.StepUpdateResultB\x06\x8a\xb5\x18\x02\x18\x01R\aresults:\x06\x9a\xb5\x18\x02\b\x01\"s\n" +
+	"\x10ListStepsRequest\x12 \n" +
+	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xe8\x02\x01R\x05jobId\x12\x1f\n" +
 	"\x06cursor\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\x06cursor\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x8e\x01\n" +
 	"\fUnreadSignal\x12\x1a\n" +
@@ -2453,9 +2466,9 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x1a>\n" +
 	"\x10GenerationsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xcc\x01\n" +
-	"\x13PreviewRetryRequest\x12\x1d\n" +
-	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12$\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xcf\x01\n" +
+	"\x13PreviewRetryRequest\x12 \n" +
+	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xe8\x02\x01R\x05jobId\x12$\n" +
 	"\tfrom_step\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\bfromStep\x12\x1d\n" +
 	"\n" +
 	"from_start\x18\x03 \x01(\bR\tfromStart\x12\x1d\n" +
@@ -2472,9 +2485,9 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x0erepeated_steps\x18\x01 \x03(\v2\x17.corvo.v1.PreviewedStepB\x06\x8a\xb5\x18\x02\x18\x01R\rrepeatedSteps\x12>\n" +
 	"\n" +
 	"kept_steps\x18\x02 \x03(\v2\x17.corvo.v1.PreviewedStepB\x06\x8a\xb5\x18\x02\x18\x01R\tkeptSteps\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xb0\x02\n" +
-	"\x10SignalJobRequest\x12\x15\n" +
-	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x1d\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xb9\x02\n" +
+	"\x10SignalJobRequest\x12\x1e\n" +
+	"\x06job_id\x18\x01 \x01(\tB\a\x8a\xb5\x18\x03\xe8\x02\x01R\x05jobId\x12\x1d\n" +
 	"\x05queue\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x05queue\x12&\n" +
 	"\n" +
 	"unique_key\x18\x03 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\tuniqueKey\x12\x1d\n" +
@@ -2488,15 +2501,16 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"F\n" +
 	"\x11SignalJobResponse\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x12\n" +
-	"\x04step\x18\x02 \x01(\tR\x04step\"\xa2\x01\n" +
-	"\x14DeleteSignalsRequest\x12\x1d\n" +
-	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x1d\n" +
+	"\x04step\x18\x02 \x01(\tR\x04step\"\xa5\x01\n" +
+	"\x14DeleteSignalsRequest\x12 \n" +
+	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xe8\x02\x01R\x05jobId\x12\x1d\n" +
 	"\x04name\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"9\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"b\n" +
 	"\x15DeleteSignalsResponse\x12 \n" +
-	"\adeleted\x18\x01 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\adeleted*\x90\x01\n" +
+	"\adeleted\x18\x01 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\adeleted\x12'\n" +
+	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId*\x90\x01\n" +
 	"\bStepKind\x12\x19\n" +
 	"\x15STEP_KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rSTEP_KIND_RUN\x10\x01\x12\x12\n" +

@@ -707,6 +707,11 @@ type EnqueueRequest struct {
 	// Gives an imported job its steps and unread signals. Only the server sets this field, and it rejects requests that
 	// contain it.
 	ImportedWorkflow []byte `protobuf:"bytes,175,opt,name=imported_workflow,json=importedWorkflow,proto3" json:"imported_workflow,omitempty"`
+	// The batch whose callback this job is. Only the server sets this field, and it rejects requests that contain it.
+	CallbackOf *JobBatch `protobuf:"bytes,176,opt,name=callback_of,json=callbackOf,proto3" json:"callback_of,omitempty"`
+	// Makes the idempotency key last exactly 24 hours, even if the job is unfinished or deleted. The codeQ API sets this
+	// field.
+	IdempotencyFixed bool `protobuf:"varint,177,opt,name=idempotency_fixed,json=idempotencyFixed,proto3" json:"idempotency_fixed,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
@@ -741,9 +746,9 @@ type EnqueueRequest struct {
 	// How long to wait before the job can run, in milliseconds. A delayed job starts in the `scheduled` state. You cannot
 	// combine this field with `scheduled_at`. REST also accepts `delay` with a duration such as `1h`.
 	DelayMs int64 `protobuf:"varint,122,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
-	// Ensures that the job is enqueued only once within 24 hours. During that time, another request with the same key in
-	// the same namespace returns this job's ID, regardless of the job's state and the request's other fields. If your API
-	// key is limited to certain queues, the key applies only within the job's queue.
+	// Ensures that the job is enqueued only once. The key lasts while the job is unfinished, and for at least 24 hours.
+	// During that time, another request with the same key in the same namespace returns this job's ID, regardless of the
+	// request's other fields. If your API key is limited to certain queues, the key applies only within the job's queue.
 	IdempotencyKey string `protobuf:"bytes,131,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// An HTTP or HTTPS URL that receives a POST request when the job is completed, dead or cancelled. Write international
 	// host names in Punycode.
@@ -939,6 +944,20 @@ func (x *EnqueueRequest) GetImportedWorkflow() []byte {
 		return x.ImportedWorkflow
 	}
 	return nil
+}
+
+func (x *EnqueueRequest) GetCallbackOf() *JobBatch {
+	if x != nil {
+		return x.CallbackOf
+	}
+	return nil
+}
+
+func (x *EnqueueRequest) GetIdempotencyFixed() bool {
+	if x != nil {
+		return x.IdempotencyFixed
+	}
+	return false
 }
 
 func (x *EnqueueRequest) GetValidateOnly() bool {
@@ -1890,8 +1909,17 @@ type FetchResponse struct {
 	AttemptsBefore int32 `protobuf:"varint,141,opt,name=attempts_before,json=attemptsBefore,proto3" json:"attempts_before,omitempty"`
 	// The `position` of the job's latest output chunk that had one. It is set only if the job has steps.
 	OutputPosition string `protobuf:"bytes,142,opt,name=output_position,json=outputPosition,proto3" json:"output_position,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The job's idempotency key, if it has one.
+	IdempotencyKey string `protobuf:"bytes,150,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
+	// The job's unique key, if it has one.
+	UniqueKey string `protobuf:"bytes,151,opt,name=unique_key,json=uniqueKey,proto3" json:"unique_key,omitempty"`
+	// The batch that the job belongs to, or whose callback it is.
+	Batch *JobBatch `protobuf:"bytes,152,opt,name=batch,proto3" json:"batch,omitempty"`
+	// The time for which the job was first planned, in Unix milliseconds. It is 0 if the job was due when it was enqueued.
+	// That time is in the job's ID, whose first 16 hexadecimal digits are Unix nanoseconds.
+	DueMs         uint64 `protobuf:"varint,153,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FetchResponse) Reset() {
@@ -2055,6 +2083,34 @@ func (x *FetchResponse) GetOutputPosition() string {
 		return x.OutputPosition
 	}
 	return ""
+}
+
+func (x *FetchResponse) GetIdempotencyKey() string {
+	if x != nil {
+		return x.IdempotencyKey
+	}
+	return ""
+}
+
+func (x *FetchResponse) GetUniqueKey() string {
+	if x != nil {
+		return x.UniqueKey
+	}
+	return ""
+}
+
+func (x *FetchResponse) GetBatch() *JobBatch {
+	if x != nil {
+		return x.Batch
+	}
+	return nil
+}
+
+func (x *FetchResponse) GetDueMs() uint64 {
+	if x != nil {
+		return x.DueMs
+	}
+	return 0
 }
 
 // The parameters of `FetchBatch`.
@@ -2223,8 +2279,17 @@ type FetchBatchJob struct {
 	AttemptsBefore int32 `protobuf:"varint,141,opt,name=attempts_before,json=attemptsBefore,proto3" json:"attempts_before,omitempty"`
 	// The `position` of the job's latest output chunk that had one. It is set only if the job has steps.
 	OutputPosition string `protobuf:"bytes,142,opt,name=output_position,json=outputPosition,proto3" json:"output_position,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The job's idempotency key, if it has one.
+	IdempotencyKey string `protobuf:"bytes,150,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
+	// The job's unique key, if it has one.
+	UniqueKey string `protobuf:"bytes,151,opt,name=unique_key,json=uniqueKey,proto3" json:"unique_key,omitempty"`
+	// The batch that the job belongs to, or whose callback it is.
+	Batch *JobBatch `protobuf:"bytes,152,opt,name=batch,proto3" json:"batch,omitempty"`
+	// The time for which the job was first planned, in Unix milliseconds. It is 0 if the job was due when it was enqueued.
+	// That time is in the job's ID, whose first 16 hexadecimal digits are Unix nanoseconds.
+	DueMs         uint64 `protobuf:"varint,153,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FetchBatchJob) Reset() {
@@ -2388,6 +2453,34 @@ func (x *FetchBatchJob) GetOutputPosition() string {
 		return x.OutputPosition
 	}
 	return ""
+}
+
+func (x *FetchBatchJob) GetIdempotencyKey() string {
+	if x != nil {
+		return x.IdempotencyKey
+	}
+	return ""
+}
+
+func (x *FetchBatchJob) GetUniqueKey() string {
+	if x != nil {
+		return x.UniqueKey
+	}
+	return ""
+}
+
+func (x *FetchBatchJob) GetBatch() *JobBatch {
+	if x != nil {
+		return x.Batch
+	}
+	return nil
+}
+
+func (x *FetchBatchJob) GetDueMs() uint64 {
+	if x != nil {
+		return x.DueMs
+	}
+	return 0
 }
 
 // The result of `FetchBatch`.
@@ -3372,6 +3465,11 @@ type LifecycleEnqueueItem struct {
 	// Gives an imported job its steps and unread signals. Only the server sets this field, and it rejects requests that
 	// contain it.
 	ImportedWorkflow []byte `protobuf:"bytes,175,opt,name=imported_workflow,json=importedWorkflow,proto3" json:"imported_workflow,omitempty"`
+	// The batch whose callback this job is. Only the server sets this field, and it rejects requests that contain it.
+	CallbackOf *JobBatch `protobuf:"bytes,176,opt,name=callback_of,json=callbackOf,proto3" json:"callback_of,omitempty"`
+	// Makes the idempotency key last exactly 24 hours, even if the job is unfinished or deleted. The codeQ API sets this
+	// field.
+	IdempotencyFixed bool `protobuf:"varint,177,opt,name=idempotency_fixed,json=idempotencyFixed,proto3" json:"idempotency_fixed,omitempty"`
 	// Dry runs are not supported in a frame. The server rejects a job that sets this field.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// Makes this job the first step of a chain. Corvo enqueues each later step when the previous step has been completed.
@@ -3394,9 +3492,9 @@ type LifecycleEnqueueItem struct {
 	// How long to wait before the job can run, in milliseconds. A delayed job starts in the `scheduled` state. You cannot
 	// combine this field with `scheduled_at`. REST also accepts `delay` with a duration such as `1h`.
 	DelayMs int64 `protobuf:"varint,122,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
-	// Ensures that the job is enqueued only once within 24 hours. During that time, another request with the same key in
-	// the same namespace returns this job's ID, regardless of the job's state and the request's other fields. If your API
-	// key is limited to certain queues, the key applies only within the job's queue.
+	// Ensures that the job is enqueued only once. The key lasts while the job is unfinished, and for at least 24 hours.
+	// During that time, another request with the same key in the same namespace returns this job's ID, regardless of the
+	// request's other fields. If your API key is limited to certain queues, the key applies only within the job's queue.
 	IdempotencyKey string `protobuf:"bytes,131,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// An HTTP or HTTPS URL that receives a POST request when the job is completed, dead or cancelled. Write international
 	// host names in Punycode.
@@ -3627,6 +3725,20 @@ func (x *LifecycleEnqueueItem) GetImportedWorkflow() []byte {
 		return x.ImportedWorkflow
 	}
 	return nil
+}
+
+func (x *LifecycleEnqueueItem) GetCallbackOf() *JobBatch {
+	if x != nil {
+		return x.CallbackOf
+	}
+	return nil
+}
+
+func (x *LifecycleEnqueueItem) GetIdempotencyFixed() bool {
+	if x != nil {
+		return x.IdempotencyFixed
+	}
+	return false
 }
 
 func (x *LifecycleEnqueueItem) GetValidateOnly() bool {
@@ -5561,6 +5673,143 @@ func (x *ErrorDetail) GetRetryAfterMs() uint32 {
 	return 0
 }
 
+// The batch that a job belongs to, or whose callback it is.
+type JobBatch struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The ID of the batch.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// How the batch's jobs ended. Only the batch's callback has this field.
+	Counts        *BatchCounts `protobuf:"bytes,2,opt,name=counts,proto3" json:"counts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobBatch) Reset() {
+	*x = JobBatch{}
+	mi := &file_corvo_v1_worker_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobBatch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobBatch) ProtoMessage() {}
+
+func (x *JobBatch) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_worker_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobBatch.ProtoReflect.Descriptor instead.
+func (*JobBatch) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *JobBatch) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *JobBatch) GetCounts() *BatchCounts {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+// How the jobs of a batch had ended when the batch completed.
+type BatchCounts struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of jobs in the batch.
+	Total uint32 `protobuf:"varint,1,opt,name=total,proto3" json:"total,omitempty"`
+	// The number of jobs that completed.
+	Succeeded uint32 `protobuf:"varint,2,opt,name=succeeded,proto3" json:"succeeded,omitempty"`
+	// The number of jobs that are dead.
+	Failed uint32 `protobuf:"varint,3,opt,name=failed,proto3" json:"failed,omitempty"`
+	// The number of jobs that were cancelled.
+	Cancelled uint32 `protobuf:"varint,4,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
+	// The number of jobs that were deleted before they finished.
+	Deleted       uint32 `protobuf:"varint,5,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BatchCounts) Reset() {
+	*x = BatchCounts{}
+	mi := &file_corvo_v1_worker_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BatchCounts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BatchCounts) ProtoMessage() {}
+
+func (x *BatchCounts) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_worker_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BatchCounts.ProtoReflect.Descriptor instead.
+func (*BatchCounts) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *BatchCounts) GetTotal() uint32 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+func (x *BatchCounts) GetSucceeded() uint32 {
+	if x != nil {
+		return x.Succeeded
+	}
+	return 0
+}
+
+func (x *BatchCounts) GetFailed() uint32 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
+}
+
+func (x *BatchCounts) GetCancelled() uint32 {
+	if x != nil {
+		return x.Cancelled
+	}
+	return 0
+}
+
+func (x *BatchCounts) GetDeleted() uint32 {
+	if x != nil {
+		return x.Deleted
+	}
+	return 0
+}
+
 var File_corvo_v1_worker_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_worker_proto_rawDesc = "" +
@@ -5609,7 +5858,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x06\x8a\xb5\x18\x02P\x01R\x04flow\x12L\n" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B'\x8a\xb5\x18#2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\n" +
 	"time_limitR\vtimeLimitMsB\x0e\n" +
-	"\f_max_retries\"\xba\x10\n" +
+	"\f_max_retries\"\xae\x11\n" +
 	"\x0eEnqueueRequest\x12\x1f\n" +
 	"\x05queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12.\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\vpayloadJson\x12+\n" +
@@ -5635,7 +5884,10 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x8a\xb5\x18\x06 \x012\x02msR\x0escheduleSlotMs\x12,\n" +
 	"\rimported_hold\x18\x8a\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\fimportedHold\x122\n" +
 	"\x10imported_lineage\x18\x8b\x01 \x01(\fB\x06\x8a\xb5\x18\x02 \x01R\x0fimportedLineage\x124\n" +
-	"\x11imported_workflow\x18\xaf\x01 \x01(\fB\x06\x8a\xb5\x18\x02 \x01R\x10importedWorkflow\x12$\n" +
+	"\x11imported_workflow\x18\xaf\x01 \x01(\fB\x06\x8a\xb5\x18\x02 \x01R\x10importedWorkflow\x12<\n" +
+	"\vcallback_of\x18\xb0\x01 \x01(\v2\x12.corvo.v1.JobBatchB\x06\x8a\xb5\x18\x02 \x01R\n" +
+	"callbackOf\x124\n" +
+	"\x11idempotency_fixed\x18\xb1\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x10idempotencyFixed\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x124\n" +
 	"\x0fcheckpoint_json\x18o \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\x0echeckpointJson\x12%\n" +
 	"\tparent_id\x18p \x01(\tB\b\x8a\xb5\x18\x04@\b`@R\bparentId\x129\n" +
@@ -5722,7 +5974,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x0elease_duration\x18\x04 \x01(\x05B\x19\x8a\xb5\x18\x15\x12\atimeout2\x01sy\x00\x00\x00\x00\x00\x18\xf5@R\rleaseDuration\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\xe4\x05\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\x91\a\n" +
 	"\rFetchResponse\x12\x1c\n" +
 	"\x05found\x18\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x05found\x12\x1d\n" +
 	"\x06job_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
@@ -5744,7 +5996,12 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\vtimeLimitMs\x12\"\n" +
 	"\fsteps_cursor\x18\x8c\x01 \x01(\tR\vstepsCursor\x12(\n" +
 	"\x0fattempts_before\x18\x8d\x01 \x01(\x05R\x0eattemptsBefore\x12(\n" +
-	"\x0foutput_position\x18\x8e\x01 \x01(\tR\x0eoutputPosition:\x06\x9a\xb5\x18\x02\b\x01\"\xeb\x02\n" +
+	"\x0foutput_position\x18\x8e\x01 \x01(\tR\x0eoutputPosition\x120\n" +
+	"\x0fidempotency_key\x18\x96\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\x0eidempotencyKey\x12&\n" +
+	"\n" +
+	"unique_key\x18\x97\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\tuniqueKey\x121\n" +
+	"\x05batch\x18\x98\x01 \x01(\v2\x12.corvo.v1.JobBatchB\x06\x8a\xb5\x18\x02 \x01R\x05batch\x12\x1e\n" +
+	"\x06due_ms\x18\x99\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\x05dueMs:\x06\x9a\xb5\x18\x02\b\x01\"\xeb\x02\n" +
 	"\x11FetchBatchRequest\x12(\n" +
 	"\x06queues\x18\x01 \x03(\tB\x10\x8a\xb5\x18\fX\x01hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12$\n" +
 	"\tworker_id\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\bworkerId\x12%\n" +
@@ -5756,7 +6013,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
-	"\v_free_slots\"\xe4\x05\n" +
+	"\v_free_slots\"\x91\a\n" +
 	"\rFetchBatchJob\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12+\n" +
@@ -5777,7 +6034,12 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\vtimeLimitMs\x12\"\n" +
 	"\fsteps_cursor\x18\x8c\x01 \x01(\tR\vstepsCursor\x12(\n" +
 	"\x0fattempts_before\x18\x8d\x01 \x01(\x05R\x0eattemptsBefore\x12(\n" +
-	"\x0foutput_position\x18\x8e\x01 \x01(\tR\x0eoutputPosition:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
+	"\x0foutput_position\x18\x8e\x01 \x01(\tR\x0eoutputPosition\x120\n" +
+	"\x0fidempotency_key\x18\x96\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\x0eidempotencyKey\x12&\n" +
+	"\n" +
+	"unique_key\x18\x97\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\tuniqueKey\x121\n" +
+	"\x05batch\x18\x98\x01 \x01(\v2\x12.corvo.v1.JobBatchB\x06\x8a\xb5\x18\x02 \x01R\x05batch\x12\x1e\n" +
+	"\x06due_ms\x18\x99\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\x05dueMs:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
 	"\x12FetchBatchResponse\x123\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x17.corvo.v1.FetchBatchJobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs:\x06\x9a\xb5\x18\x02\b\x01\"\xab\x02\n" +
 	"\vUsageReport\x12!\n" +
@@ -5864,7 +6126,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\fcancel_fetch\x18o \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\vcancelFetch\x12&\n" +
 	"\fwatch_leases\x18p \x01(\x04H\x01R\vwatchLeases\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
 	"\v_free_slotsB\x0f\n" +
-	"\r_watch_leases\"\xdc\r\n" +
+	"\r_watch_leases\"\xd0\x0e\n" +
 	"\x14LifecycleEnqueueItem\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson\x12+\n" +
@@ -5895,7 +6157,10 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x8a\xb5\x18\x06 \x012\x02msR\x0escheduleSlotMs\x12,\n" +
 	"\rimported_hold\x18\x8a\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\fimportedHold\x122\n" +
 	"\x10imported_lineage\x18\x8b\x01 \x01(\fB\x06\x8a\xb5\x18\x02 \x01R\x0fimportedLineage\x124\n" +
-	"\x11imported_workflow\x18\xaf\x01 \x01(\fB\x06\x8a\xb5\x18\x02 \x01R\x10importedWorkflow\x12$\n" +
+	"\x11imported_workflow\x18\xaf\x01 \x01(\fB\x06\x8a\xb5\x18\x02 \x01R\x10importedWorkflow\x12<\n" +
+	"\vcallback_of\x18\xb0\x01 \x01(\v2\x12.corvo.v1.JobBatchB\x06\x8a\xb5\x18\x02 \x01R\n" +
+	"callbackOf\x124\n" +
+	"\x11idempotency_fixed\x18\xb1\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x10idempotencyFixed\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12%\n" +
 	"\x05chain\x18t \x01(\v2\x0f.corvo.v1.ChainR\x05chain\x12!\n" +
 	"\bchain_id\x18u \x01(\tB\x06\x8a\xb5\x18\x02@\aR\achainId\x12\"\n" +
@@ -6079,7 +6344,16 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\vErrorDetail\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x14\n" +
 	"\x05field\x18\x02 \x01(\tR\x05field\x12$\n" +
-	"\x0eretry_after_ms\x18\x03 \x01(\rR\fretryAfterMs*\xe0\x01\n" +
+	"\x0eretry_after_ms\x18\x03 \x01(\rR\fretryAfterMs\"Y\n" +
+	"\bJobBatch\x12\x16\n" +
+	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12-\n" +
+	"\x06counts\x18\x02 \x01(\v2\x15.corvo.v1.BatchCountsR\x06counts:\x06\x9a\xb5\x18\x02\b\x01\"\xc1\x01\n" +
+	"\vBatchCounts\x12\x1c\n" +
+	"\x05total\x18\x01 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\x05total\x12$\n" +
+	"\tsucceeded\x18\x02 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\tsucceeded\x12\x1e\n" +
+	"\x06failed\x18\x03 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\x06failed\x12$\n" +
+	"\tcancelled\x18\x04 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\tcancelled\x12 \n" +
+	"\adeleted\x18\x05 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\adeleted:\x06\x9a\xb5\x18\x02\b\x01*\xe0\x01\n" +
 	"\x0eEnqueueOutcome\x12\x1f\n" +
 	"\x1bENQUEUE_OUTCOME_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17ENQUEUE_OUTCOME_PENDING\x10\x01\x12\x1d\n" +
@@ -6145,7 +6419,7 @@ func file_corvo_v1_worker_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_corvo_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
+var file_corvo_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
 var file_corvo_v1_worker_proto_goTypes = []any{
 	(EnqueueOutcome)(0),             // 0: corvo.v1.EnqueueOutcome
 	(AckOutcome)(0),                 // 1: corvo.v1.AckOutcome
@@ -6195,11 +6469,13 @@ var file_corvo_v1_worker_proto_goTypes = []any{
 	(*GetServerInfoRequest)(nil),    // 45: corvo.v1.GetServerInfoRequest
 	(*GetServerInfoResponse)(nil),   // 46: corvo.v1.GetServerInfoResponse
 	(*ErrorDetail)(nil),             // 47: corvo.v1.ErrorDetail
-	nil,                             // 48: corvo.v1.HeartbeatRequest.JobsEntry
-	nil,                             // 49: corvo.v1.HeartbeatResponse.JobsEntry
-	(*Flow)(nil),                    // 50: corvo.v1.Flow
-	(*timestamppb.Timestamp)(nil),   // 51: google.protobuf.Timestamp
-	(*LimitReport)(nil),             // 52: corvo.v1.LimitReport
+	(*JobBatch)(nil),                // 48: corvo.v1.JobBatch
+	(*BatchCounts)(nil),             // 49: corvo.v1.BatchCounts
+	nil,                             // 50: corvo.v1.HeartbeatRequest.JobsEntry
+	nil,                             // 51: corvo.v1.HeartbeatResponse.JobsEntry
+	(*Flow)(nil),                    // 52: corvo.v1.Flow
+	(*timestamppb.Timestamp)(nil),   // 53: google.protobuf.Timestamp
+	(*LimitReport)(nil),             // 54: corvo.v1.LimitReport
 }
 var file_corvo_v1_worker_proto_depIdxs = []int32{
 	5,  // 0: corvo.v1.Chain.steps:type_name -> corvo.v1.ChainStep
@@ -6207,94 +6483,99 @@ var file_corvo_v1_worker_proto_depIdxs = []int32{
 	5,  // 2: corvo.v1.Chain.on_exit:type_name -> corvo.v1.ChainStep
 	6,  // 3: corvo.v1.ChainStep.options:type_name -> corvo.v1.JobOptions
 	2,  // 4: corvo.v1.JobOptions.agent:type_name -> corvo.v1.AgentConfig
-	50, // 5: corvo.v1.JobOptions.flow:type_name -> corvo.v1.Flow
+	52, // 5: corvo.v1.JobOptions.flow:type_name -> corvo.v1.Flow
 	2,  // 6: corvo.v1.EnqueueRequest.agent:type_name -> corvo.v1.AgentConfig
-	51, // 7: corvo.v1.EnqueueRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	4,  // 8: corvo.v1.EnqueueRequest.chain:type_name -> corvo.v1.Chain
-	8,  // 9: corvo.v1.EnqueueRequest.ending:type_name -> corvo.v1.JobEnding
-	50, // 10: corvo.v1.EnqueueRequest.flow:type_name -> corvo.v1.Flow
-	13, // 11: corvo.v1.EnqueueResponse.job:type_name -> corvo.v1.EnqueuedJob
-	7,  // 12: corvo.v1.EnqueueBatchRequest.jobs:type_name -> corvo.v1.EnqueueRequest
-	11, // 13: corvo.v1.EnqueueBatchRequest.batch:type_name -> corvo.v1.BatchCallback
-	6,  // 14: corvo.v1.BatchCallback.callback_options:type_name -> corvo.v1.JobOptions
-	13, // 15: corvo.v1.EnqueueBatchResponse.jobs:type_name -> corvo.v1.EnqueuedJob
-	0,  // 16: corvo.v1.EnqueueBatchResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
-	51, // 17: corvo.v1.EnqueueWebhookRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	3,  // 18: corvo.v1.FetchResponse.agent:type_name -> corvo.v1.AgentState
-	50, // 19: corvo.v1.FetchResponse.flow:type_name -> corvo.v1.Flow
-	3,  // 20: corvo.v1.FetchBatchJob.agent:type_name -> corvo.v1.AgentState
-	50, // 21: corvo.v1.FetchBatchJob.flow:type_name -> corvo.v1.Flow
-	19, // 22: corvo.v1.FetchBatchResponse.jobs:type_name -> corvo.v1.FetchBatchJob
-	21, // 23: corvo.v1.AckRequest.usage:type_name -> corvo.v1.UsageReport
-	23, // 24: corvo.v1.AckRequest.artifacts:type_name -> corvo.v1.JobArtifact
-	52, // 25: corvo.v1.AckRequest.limits:type_name -> corvo.v1.LimitReport
-	21, // 26: corvo.v1.AckBatchItem.usage:type_name -> corvo.v1.UsageReport
-	23, // 27: corvo.v1.AckBatchItem.artifacts:type_name -> corvo.v1.JobArtifact
-	52, // 28: corvo.v1.AckBatchItem.limits:type_name -> corvo.v1.LimitReport
-	25, // 29: corvo.v1.AckBatchRequest.items:type_name -> corvo.v1.AckBatchItem
-	1,  // 30: corvo.v1.AckBatchResponse.outcomes:type_name -> corvo.v1.AckOutcome
-	25, // 31: corvo.v1.LifecycleStreamRequest.acks:type_name -> corvo.v1.AckBatchItem
-	29, // 32: corvo.v1.LifecycleStreamRequest.enqueues:type_name -> corvo.v1.LifecycleEnqueueItem
-	2,  // 33: corvo.v1.LifecycleEnqueueItem.agent:type_name -> corvo.v1.AgentConfig
-	51, // 34: corvo.v1.LifecycleEnqueueItem.scheduled_at:type_name -> google.protobuf.Timestamp
-	4,  // 35: corvo.v1.LifecycleEnqueueItem.chain:type_name -> corvo.v1.Chain
-	8,  // 36: corvo.v1.LifecycleEnqueueItem.ending:type_name -> corvo.v1.JobEnding
-	50, // 37: corvo.v1.LifecycleEnqueueItem.flow:type_name -> corvo.v1.Flow
-	19, // 38: corvo.v1.LifecycleStreamResponse.jobs:type_name -> corvo.v1.FetchBatchJob
-	1,  // 39: corvo.v1.LifecycleStreamResponse.outcomes:type_name -> corvo.v1.AckOutcome
-	0,  // 40: corvo.v1.LifecycleStreamResponse.enqueue_outcomes:type_name -> corvo.v1.EnqueueOutcome
-	31, // 41: corvo.v1.LifecycleStreamResponse.enqueue_errors:type_name -> corvo.v1.FrameError
-	31, // 42: corvo.v1.LifecycleStreamResponse.ack_errors:type_name -> corvo.v1.FrameError
-	31, // 43: corvo.v1.LifecycleStreamResponse.fetch_error:type_name -> corvo.v1.FrameError
-	31, // 44: corvo.v1.LifecycleStreamResponse.frame_error:type_name -> corvo.v1.FrameError
-	52, // 45: corvo.v1.FailRequest.limits:type_name -> corvo.v1.LimitReport
-	51, // 46: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
-	21, // 47: corvo.v1.StepRequest.usage:type_name -> corvo.v1.UsageReport
-	7,  // 48: corvo.v1.StepRequest.jobs:type_name -> corvo.v1.EnqueueRequest
-	52, // 49: corvo.v1.StepRequest.limits:type_name -> corvo.v1.LimitReport
-	0,  // 50: corvo.v1.StepResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
-	52, // 51: corvo.v1.ReleaseRequest.limits:type_name -> corvo.v1.LimitReport
-	21, // 52: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
-	48, // 53: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
-	39, // 54: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
-	51, // 55: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	49, // 56: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
-	51, // 57: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	38, // 58: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
-	41, // 59: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
-	7,  // 60: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
-	10, // 61: corvo.v1.WorkerService.EnqueueBatch:input_type -> corvo.v1.EnqueueBatchRequest
-	14, // 62: corvo.v1.WorkerService.EnqueueWebhook:input_type -> corvo.v1.EnqueueWebhookRequest
-	16, // 63: corvo.v1.WorkerService.Fetch:input_type -> corvo.v1.FetchRequest
-	18, // 64: corvo.v1.WorkerService.FetchBatch:input_type -> corvo.v1.FetchBatchRequest
-	22, // 65: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
-	26, // 66: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
-	32, // 67: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
-	34, // 68: corvo.v1.WorkerService.Step:input_type -> corvo.v1.StepRequest
-	36, // 69: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
-	40, // 70: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
-	28, // 71: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
-	43, // 72: corvo.v1.WorkerService.Subscribe:input_type -> corvo.v1.SubscribeRequest
-	45, // 73: corvo.v1.WorkerService.GetServerInfo:input_type -> corvo.v1.GetServerInfoRequest
-	9,  // 74: corvo.v1.WorkerService.Enqueue:output_type -> corvo.v1.EnqueueResponse
-	12, // 75: corvo.v1.WorkerService.EnqueueBatch:output_type -> corvo.v1.EnqueueBatchResponse
-	15, // 76: corvo.v1.WorkerService.EnqueueWebhook:output_type -> corvo.v1.EnqueueWebhookResponse
-	17, // 77: corvo.v1.WorkerService.Fetch:output_type -> corvo.v1.FetchResponse
-	20, // 78: corvo.v1.WorkerService.FetchBatch:output_type -> corvo.v1.FetchBatchResponse
-	24, // 79: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
-	27, // 80: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
-	33, // 81: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
-	35, // 82: corvo.v1.WorkerService.Step:output_type -> corvo.v1.StepResponse
-	37, // 83: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
-	42, // 84: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
-	30, // 85: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse
-	44, // 86: corvo.v1.WorkerService.Subscribe:output_type -> corvo.v1.SubscribeEvent
-	46, // 87: corvo.v1.WorkerService.GetServerInfo:output_type -> corvo.v1.GetServerInfoResponse
-	74, // [74:88] is the sub-list for method output_type
-	60, // [60:74] is the sub-list for method input_type
-	60, // [60:60] is the sub-list for extension type_name
-	60, // [60:60] is the sub-list for extension extendee
-	0,  // [0:60] is the sub-list for field type_name
+	53, // 7: corvo.v1.EnqueueRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	48, // 8: corvo.v1.EnqueueRequest.callback_of:type_name -> corvo.v1.JobBatch
+	4,  // 9: corvo.v1.EnqueueRequest.chain:type_name -> corvo.v1.Chain
+	8,  // 10: corvo.v1.EnqueueRequest.ending:type_name -> corvo.v1.JobEnding
+	52, // 11: corvo.v1.EnqueueRequest.flow:type_name -> corvo.v1.Flow
+	13, // 12: corvo.v1.EnqueueResponse.job:type_name -> corvo.v1.EnqueuedJob
+	7,  // 13: corvo.v1.EnqueueBatchRequest.jobs:type_name -> corvo.v1.EnqueueRequest
+	11, // 14: corvo.v1.EnqueueBatchRequest.batch:type_name -> corvo.v1.BatchCallback
+	6,  // 15: corvo.v1.BatchCallback.callback_options:type_name -> corvo.v1.JobOptions
+	13, // 16: corvo.v1.EnqueueBatchResponse.jobs:type_name -> corvo.v1.EnqueuedJob
+	0,  // 17: corvo.v1.EnqueueBatchResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
+	53, // 18: corvo.v1.EnqueueWebhookRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	3,  // 19: corvo.v1.FetchResponse.agent:type_name -> corvo.v1.AgentState
+	52, // 20: corvo.v1.FetchResponse.flow:type_name -> corvo.v1.Flow
+	48, // 21: corvo.v1.FetchResponse.batch:type_name -> corvo.v1.JobBatch
+	3,  // 22: corvo.v1.FetchBatchJob.agent:type_name -> corvo.v1.AgentState
+	52, // 23: corvo.v1.FetchBatchJob.flow:type_name -> corvo.v1.Flow
+	48, // 24: corvo.v1.FetchBatchJob.batch:type_name -> corvo.v1.JobBatch
+	19, // 25: corvo.v1.FetchBatchResponse.jobs:type_name -> corvo.v1.FetchBatchJob
+	21, // 26: corvo.v1.AckRequest.usage:type_name -> corvo.v1.UsageReport
+	23, // 27: corvo.v1.AckRequest.artifacts:type_name -> corvo.v1.JobArtifact
+	54, // 28: corvo.v1.AckRequest.limits:type_name -> corvo.v1.LimitReport
+	21, // 29: corvo.v1.AckBatchItem.usage:type_name -> corvo.v1.UsageReport
+	23, // 30: corvo.v1.AckBatchItem.artifacts:type_name -> corvo.v1.JobArtifact
+	54, // 31: corvo.v1.AckBatchItem.limits:type_name -> corvo.v1.LimitReport
+	25, // 32: corvo.v1.AckBatchRequest.items:type_name -> corvo.v1.AckBatchItem
+	1,  // 33: corvo.v1.AckBatchResponse.outcomes:type_name -> corvo.v1.AckOutcome
+	25, // 34: corvo.v1.LifecycleStreamRequest.acks:type_name -> corvo.v1.AckBatchItem
+	29, // 35: corvo.v1.LifecycleStreamRequest.enqueues:type_name -> corvo.v1.LifecycleEnqueueItem
+	2,  // 36: corvo.v1.LifecycleEnqueueItem.agent:type_name -> corvo.v1.AgentConfig
+	53, // 37: corvo.v1.LifecycleEnqueueItem.scheduled_at:type_name -> google.protobuf.Timestamp
+	48, // 38: corvo.v1.LifecycleEnqueueItem.callback_of:type_name -> corvo.v1.JobBatch
+	4,  // 39: corvo.v1.LifecycleEnqueueItem.chain:type_name -> corvo.v1.Chain
+	8,  // 40: corvo.v1.LifecycleEnqueueItem.ending:type_name -> corvo.v1.JobEnding
+	52, // 41: corvo.v1.LifecycleEnqueueItem.flow:type_name -> corvo.v1.Flow
+	19, // 42: corvo.v1.LifecycleStreamResponse.jobs:type_name -> corvo.v1.FetchBatchJob
+	1,  // 43: corvo.v1.LifecycleStreamResponse.outcomes:type_name -> corvo.v1.AckOutcome
+	0,  // 44: corvo.v1.LifecycleStreamResponse.enqueue_outcomes:type_name -> corvo.v1.EnqueueOutcome
+	31, // 45: corvo.v1.LifecycleStreamResponse.enqueue_errors:type_name -> corvo.v1.FrameError
+	31, // 46: corvo.v1.LifecycleStreamResponse.ack_errors:type_name -> corvo.v1.FrameError
+	31, // 47: corvo.v1.LifecycleStreamResponse.fetch_error:type_name -> corvo.v1.FrameError
+	31, // 48: corvo.v1.LifecycleStreamResponse.frame_error:type_name -> corvo.v1.FrameError
+	54, // 49: corvo.v1.FailRequest.limits:type_name -> corvo.v1.LimitReport
+	53, // 50: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
+	21, // 51: corvo.v1.StepRequest.usage:type_name -> corvo.v1.UsageReport
+	7,  // 52: corvo.v1.StepRequest.jobs:type_name -> corvo.v1.EnqueueRequest
+	54, // 53: corvo.v1.StepRequest.limits:type_name -> corvo.v1.LimitReport
+	0,  // 54: corvo.v1.StepResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
+	54, // 55: corvo.v1.ReleaseRequest.limits:type_name -> corvo.v1.LimitReport
+	21, // 56: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
+	50, // 57: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
+	39, // 58: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
+	53, // 59: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	51, // 60: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
+	53, // 61: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	49, // 62: corvo.v1.JobBatch.counts:type_name -> corvo.v1.BatchCounts
+	38, // 63: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
+	41, // 64: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
+	7,  // 65: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
+	10, // 66: corvo.v1.WorkerService.EnqueueBatch:input_type -> corvo.v1.EnqueueBatchRequest
+	14, // 67: corvo.v1.WorkerService.EnqueueWebhook:input_type -> corvo.v1.EnqueueWebhookRequest
+	16, // 68: corvo.v1.WorkerService.Fetch:input_type -> corvo.v1.FetchRequest
+	18, // 69: corvo.v1.WorkerService.FetchBatch:input_type -> corvo.v1.FetchBatchRequest
+	22, // 70: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
+	26, // 71: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
+	32, // 72: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
+	34, // 73: corvo.v1.WorkerService.Step:input_type -> corvo.v1.StepRequest
+	36, // 74: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
+	40, // 75: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
+	28, // 76: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
+	43, // 77: corvo.v1.WorkerService.Subscribe:input_type -> corvo.v1.SubscribeRequest
+	45, // 78: corvo.v1.WorkerService.GetServerInfo:input_type -> corvo.v1.GetServerInfoRequest
+	9,  // 79: corvo.v1.WorkerService.Enqueue:output_type -> corvo.v1.EnqueueResponse
+	12, // 80: corvo.v1.WorkerService.EnqueueBatch:output_type -> corvo.v1.EnqueueBatchResponse
+	15, // 81: corvo.v1.WorkerService.EnqueueWebhook:output_type -> corvo.v1.EnqueueWebhookResponse
+	17, // 82: corvo.v1.WorkerService.Fetch:output_type -> corvo.v1.FetchResponse
+	20, // 83: corvo.v1.WorkerService.FetchBatch:output_type -> corvo.v1.FetchBatchResponse
+	24, // 84: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
+	27, // 85: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
+	33, // 86: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
+	35, // 87: corvo.v1.WorkerService.Step:output_type -> corvo.v1.StepResponse
+	37, // 88: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
+	42, // 89: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
+	30, // 90: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse
+	44, // 91: corvo.v1.WorkerService.Subscribe:output_type -> corvo.v1.SubscribeEvent
+	46, // 92: corvo.v1.WorkerService.GetServerInfo:output_type -> corvo.v1.GetServerInfoResponse
+	79, // [79:93] is the sub-list for method output_type
+	65, // [65:79] is the sub-list for method input_type
+	65, // [65:65] is the sub-list for extension type_name
+	65, // [65:65] is the sub-list for extension extendee
+	0,  // [0:65] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_worker_proto_init() }
@@ -6317,7 +6598,7 @@ func file_corvo_v1_worker_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_worker_proto_rawDesc), len(file_corvo_v1_worker_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   48,
+			NumMessages:   50,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

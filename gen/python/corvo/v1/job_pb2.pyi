@@ -112,6 +112,8 @@ class Job(_message.Message):
     SUSPENDED_FIELD_NUMBER: _ClassVar[int]
     HOLDS_FIELD_NUMBER: _ClassVar[int]
     CANCELLING_FIELD_NUMBER: _ClassVar[int]
+    IDEMPOTENCY_KEY_FIELD_NUMBER: _ClassVar[int]
+    CALLBACK_OF_FIELD_NUMBER: _ClassVar[int]
     id: str
     queue: str
     state: JobState
@@ -164,7 +166,9 @@ class Job(_message.Message):
     suspended: bool
     holds: _containers.RepeatedCompositeFieldContainer[_hold_pb2.Hold]
     cancelling: bool
-    def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[JobState, str]] = ..., payload_json: _Optional[str] = ..., priority: _Optional[int] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., unique_key: _Optional[str] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., tags_json: _Optional[str] = ..., progress_json: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., result_json: _Optional[str] = ..., lease_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., parent_id: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., failed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., errors: _Optional[_Iterable[_Union[JobError, _Mapping]]] = ..., agent: _Optional[_Union[_worker_pb2.AgentState, _Mapping]] = ..., hold_reason: _Optional[str] = ..., fence: _Optional[int] = ..., cancelled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., revision_note: _Optional[str] = ..., revisions: _Optional[int] = ..., cost_usd: _Optional[float] = ..., releases: _Optional[int] = ..., release_reason: _Optional[str] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., chain_config_json: _Optional[str] = ..., waiting_for: _Optional[_Iterable[_Union[JobDependency, _Mapping]]] = ..., batch_id: _Optional[str] = ..., schedule_id: _Optional[str] = ..., schedule_slot_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., callback_url: _Optional[str] = ..., creator: _Optional[str] = ..., artifacts: _Optional[_Iterable[_Union[_worker_pb2.JobArtifact, _Mapping]]] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., step_count: _Optional[int] = ..., parent_step: _Optional[str] = ..., suspended: _Optional[bool] = ..., holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ..., cancelling: _Optional[bool] = ...) -> None: ...
+    idempotency_key: str
+    callback_of: _worker_pb2.JobBatch
+    def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[JobState, str]] = ..., payload_json: _Optional[str] = ..., priority: _Optional[int] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., unique_key: _Optional[str] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., tags_json: _Optional[str] = ..., progress_json: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., result_json: _Optional[str] = ..., lease_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., parent_id: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., failed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., errors: _Optional[_Iterable[_Union[JobError, _Mapping]]] = ..., agent: _Optional[_Union[_worker_pb2.AgentState, _Mapping]] = ..., hold_reason: _Optional[str] = ..., fence: _Optional[int] = ..., cancelled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., revision_note: _Optional[str] = ..., revisions: _Optional[int] = ..., cost_usd: _Optional[float] = ..., releases: _Optional[int] = ..., release_reason: _Optional[str] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., chain_config_json: _Optional[str] = ..., waiting_for: _Optional[_Iterable[_Union[JobDependency, _Mapping]]] = ..., batch_id: _Optional[str] = ..., schedule_id: _Optional[str] = ..., schedule_slot_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., callback_url: _Optional[str] = ..., creator: _Optional[str] = ..., artifacts: _Optional[_Iterable[_Union[_worker_pb2.JobArtifact, _Mapping]]] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., step_count: _Optional[int] = ..., parent_step: _Optional[str] = ..., suspended: _Optional[bool] = ..., holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ..., cancelling: _Optional[bool] = ..., idempotency_key: _Optional[str] = ..., callback_of: _Optional[_Union[_worker_pb2.JobBatch, _Mapping]] = ...) -> None: ...
 
 class JobDependency(_message.Message):
     __slots__ = ()
@@ -234,9 +238,11 @@ class RetryJobResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
     HOLD_REASON_FIELD_NUMBER: _ClassVar[int]
+    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
     hold_reason: str
-    def __init__(self, status: _Optional[str] = ..., hold_reason: _Optional[str] = ...) -> None: ...
+    resolved_job_id: str
+    def __init__(self, status: _Optional[str] = ..., hold_reason: _Optional[str] = ..., resolved_job_id: _Optional[str] = ...) -> None: ...
 
 class CancelJobRequest(_message.Message):
     __slots__ = ()
@@ -255,8 +261,10 @@ class CancelJobRequest(_message.Message):
 class CancelJobResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
+    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
-    def __init__(self, status: _Optional[str] = ...) -> None: ...
+    resolved_job_id: str
+    def __init__(self, status: _Optional[str] = ..., resolved_job_id: _Optional[str] = ...) -> None: ...
 
 class HoldJobRequest(_message.Message):
     __slots__ = ()
@@ -273,8 +281,10 @@ class HoldJobRequest(_message.Message):
 class HoldJobResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
+    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
-    def __init__(self, status: _Optional[str] = ...) -> None: ...
+    resolved_job_id: str
+    def __init__(self, status: _Optional[str] = ..., resolved_job_id: _Optional[str] = ...) -> None: ...
 
 class ApproveJobRequest(_message.Message):
     __slots__ = ()
@@ -294,9 +304,11 @@ class ApproveJobResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
     DECISION_FIELD_NUMBER: _ClassVar[int]
+    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
     decision: str
-    def __init__(self, status: _Optional[str] = ..., decision: _Optional[str] = ...) -> None: ...
+    resolved_job_id: str
+    def __init__(self, status: _Optional[str] = ..., decision: _Optional[str] = ..., resolved_job_id: _Optional[str] = ...) -> None: ...
 
 class RejectJobRequest(_message.Message):
     __slots__ = ()
@@ -328,9 +340,11 @@ class RejectJobResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
     DECISION_FIELD_NUMBER: _ClassVar[int]
+    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
     decision: str
-    def __init__(self, status: _Optional[str] = ..., decision: _Optional[str] = ...) -> None: ...
+    resolved_job_id: str
+    def __init__(self, status: _Optional[str] = ..., decision: _Optional[str] = ..., resolved_job_id: _Optional[str] = ...) -> None: ...
 
 class MoveJobRequest(_message.Message):
     __slots__ = ()
@@ -347,8 +361,10 @@ class MoveJobRequest(_message.Message):
 class MoveJobResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
+    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
-    def __init__(self, status: _Optional[str] = ...) -> None: ...
+    resolved_job_id: str
+    def __init__(self, status: _Optional[str] = ..., resolved_job_id: _Optional[str] = ...) -> None: ...
 
 class DeleteJobRequest(_message.Message):
     __slots__ = ()
@@ -363,8 +379,10 @@ class DeleteJobRequest(_message.Message):
 class DeleteJobResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
+    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
-    def __init__(self, status: _Optional[str] = ...) -> None: ...
+    resolved_job_id: str
+    def __init__(self, status: _Optional[str] = ..., resolved_job_id: _Optional[str] = ...) -> None: ...
 
 class RequeueJobRequest(_message.Message):
     __slots__ = ()
@@ -379,8 +397,10 @@ class RequeueJobRequest(_message.Message):
 class RequeueJobResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
+    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
-    def __init__(self, status: _Optional[str] = ...) -> None: ...
+    resolved_job_id: str
+    def __init__(self, status: _Optional[str] = ..., resolved_job_id: _Optional[str] = ...) -> None: ...
 
 class ChangeJobPriorityRequest(_message.Message):
     __slots__ = ()
@@ -397,5 +417,7 @@ class ChangeJobPriorityRequest(_message.Message):
 class ChangeJobPriorityResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
+    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
-    def __init__(self, status: _Optional[str] = ...) -> None: ...
+    resolved_job_id: str
+    def __init__(self, status: _Optional[str] = ..., resolved_job_id: _Optional[str] = ...) -> None: ...

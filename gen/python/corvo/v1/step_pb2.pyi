@@ -430,5 +430,7 @@ class DeleteSignalsRequest(_message.Message):
 class DeleteSignalsResponse(_message.Message):
     __slots__ = ()
     DELETED_FIELD_NUMBER: _ClassVar[int]
+    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     deleted: int
-    def __init__(self, deleted: _Optional[int] = ...) -> None: ...
+    resolved_job_id: str
+    def __init__(self, deleted: _Optional[int] = ..., resolved_job_id: _Optional[str] = ...) -> None: ...

@@ -1,7 +1,7 @@
 import type { DescMessage } from "@bufbuild/protobuf";
 import type { Rules } from "./field-rules.js";
 import { AckBatchItemRules, AckBatchRequestRules, AckRequestRules, AgentConfigRules, BatchCallbackRules, ChainRules, ChainStepRules, EnqueueBatchRequestRules, EnqueueRequestRules, FailRequestRules, FetchBatchRequestRules, FetchRequestRules, FlowRules, HeartbeatJobUpdateRules, HeartbeatRequestRules, JobArtifactRules, JobEndingRules, JobOptionsRules, LifecycleEnqueueItemRules, LifecycleStreamRequestRules, LimitReportRules, LimitUseRules, noRules, ReleaseRequestRules, SequenceRules, StepCallRules, StepOutcomeRules, StepRequestRules, StepUpdateRules, StepWaitRules, StepWriteRules, SuspensionRules, UsageReportRules, WorkerFactsRules, WriteStepsRequestRules } from "./field-rules.js";
-import { AckBatchItemReader, AckBatchRequestReader, AckRequestReader, AgentConfigReader, BatchCallbackReader, ChainReader, ChainStepReader, EnqueueBatchRequestReader, EnqueueRequestReader, FailRequestReader, FetchBatchRequestReader, FetchRequestReader, HeartbeatJobUpdateReader, HeartbeatRequestReader, JobArtifactReader, JobEndingReader, JobOptionsReader, LifecycleEnqueueItemReader, LifecycleStreamRequestReader, ReleaseRequestReader, StepRequestReader, UsageReportReader, WorkerFactsReader } from "./v1/worker_fast.js";
+import { AckBatchItemReader, AckBatchRequestReader, AckRequestReader, AgentConfigReader, BatchCallbackReader, BatchCountsReader, ChainReader, ChainStepReader, EnqueueBatchRequestReader, EnqueueRequestReader, FailRequestReader, FetchBatchRequestReader, FetchRequestReader, HeartbeatJobUpdateReader, HeartbeatRequestReader, JobArtifactReader, JobBatchReader, JobEndingReader, JobOptionsReader, LifecycleEnqueueItemReader, LifecycleStreamRequestReader, ReleaseRequestReader, StepRequestReader, UsageReportReader, WorkerFactsReader } from "./v1/worker_fast.js";
 import { StepCallReader, StepOutcomeReader, StepUpdateReader, StepWaitReader, StepWriteReader, SuspensionReader, WriteStepsRequestReader } from "./v1/step_fast.js";
 import { FlowReader, LimitReportReader, LimitUseReader, SequenceReader } from "./v1/flow_fast.js";
 import { FlowSchema, LimitReportSchema, LimitUseSchema, SequenceSchema } from "./v1/flow_pb.js";
@@ -45,6 +45,7 @@ export function checkEnqueueRequest<O, V>(r: EnqueueRequestReader, c: FieldCheck
   if (r.traceparentEnd > r.traceparentStart && (v = c.text(buf, r.traceparentStart, r.traceparentEnd, "traceparent", EnqueueRequestRules.traceparent, o)) !== undefined) return v;
   if (r.scheduleIdEnd > r.scheduleIdStart && (v = c.text(buf, r.scheduleIdStart, r.scheduleIdEnd, "schedule_id", noRules, o)) !== undefined) return v;
   if (r.importedHoldEnd > r.importedHoldStart && (v = c.text(buf, r.importedHoldStart, r.importedHoldEnd, "imported_hold", noRules, o)) !== undefined) return v;
+  if (r.hasCallbackOf && (v = checkJobBatch(sharedJobBatch.read(buf, r.callbackOfStart, r.callbackOfEnd), c, o)) !== undefined) return c.within("callback_of", v);
   if (r.checkpointJsonEnd > r.checkpointJsonStart && (v = c.text(buf, r.checkpointJsonStart, r.checkpointJsonEnd, "checkpoint_json", EnqueueRequestRules.checkpointJson, o)) !== undefined) return v;
   if (r.parentIdEnd > r.parentIdStart && (v = c.text(buf, r.parentIdStart, r.parentIdEnd, "parent_id", EnqueueRequestRules.parentId, o)) !== undefined) return v;
   if (r.expireAfterMs !== 0 && (v = c.number(r.expireAfterMs, "expire_after_ms", EnqueueRequestRules.expireAfterMs)) !== undefined) return v;
@@ -221,6 +222,17 @@ export function checkWriteStepsRequest<O, V>(r: WriteStepsRequestReader, c: Fiel
   return undefined;
 }
 
+const sharedJobBatch = new JobBatchReader();
+
+export function checkJobBatch<O, V>(r: JobBatchReader, c: FieldChecker<O, V>, o: O): V | undefined {
+  if (r.hasUnknown) return c.notCanonical;
+  const { buf } = r;
+  let v: V | undefined;
+  if (r.idEnd > r.idStart && (v = c.text(buf, r.idStart, r.idEnd, "id", noRules, o)) !== undefined) return v;
+  if (r.hasCounts && (v = checkBatchCounts(sharedBatchCounts.read(buf, r.countsStart, r.countsEnd), c, o)) !== undefined) return c.within("counts", v);
+  return undefined;
+}
+
 const sharedChain = new ChainReader();
 
 export function checkChain<O, V>(r: ChainReader, c: FieldChecker<O, V>, o: O): V | undefined {
@@ -343,6 +355,7 @@ export function checkLifecycleEnqueueItem<O, V>(r: LifecycleEnqueueItemReader, c
   if (r.traceparentEnd > r.traceparentStart && (v = c.text(buf, r.traceparentStart, r.traceparentEnd, "traceparent", noRules, o)) !== undefined) return v;
   if (r.scheduleIdEnd > r.scheduleIdStart && (v = c.text(buf, r.scheduleIdStart, r.scheduleIdEnd, "schedule_id", noRules, o)) !== undefined) return v;
   if (r.importedHoldEnd > r.importedHoldStart && (v = c.text(buf, r.importedHoldStart, r.importedHoldEnd, "imported_hold", noRules, o)) !== undefined) return v;
+  if (r.hasCallbackOf && (v = checkJobBatch(sharedJobBatch.read(buf, r.callbackOfStart, r.callbackOfEnd), c, o)) !== undefined) return c.within("callback_of", v);
   if (r.hasChain && (v = checkChain(sharedChain.read(buf, r.chainStart, r.chainEnd), c, o)) !== undefined) return c.within("chain", v);
   if (r.chainIdEnd > r.chainIdStart && (v = c.text(buf, r.chainIdStart, r.chainIdEnd, "chain_id", LifecycleEnqueueItemRules.chainId, o)) !== undefined) return v;
   if (r.chainConfigJsonEnd > r.chainConfigJsonStart && (v = c.text(buf, r.chainConfigJsonStart, r.chainConfigJsonEnd, "chain_config_json", LifecycleEnqueueItemRules.chainConfigJson, o)) !== undefined) return v;
@@ -355,6 +368,15 @@ export function checkLifecycleEnqueueItem<O, V>(r: LifecycleEnqueueItemReader, c
   if (r.creatorEnd > r.creatorStart && (v = c.text(buf, r.creatorStart, r.creatorEnd, "creator", noRules, o)) !== undefined) return v;
   if (r.hasEnding && (v = checkJobEnding(sharedJobEnding.read(buf, r.endingStart, r.endingEnd), c, o)) !== undefined) return c.within("ending", v);
   if (r.hasFlow && (v = checkFlow(sharedFlow.read(buf, r.flowStart, r.flowEnd), c, o)) !== undefined) return c.within("flow", v);
+  return undefined;
+}
+
+const sharedBatchCounts = new BatchCountsReader();
+
+export function checkBatchCounts<O, V>(r: BatchCountsReader, c: FieldChecker<O, V>, o: O): V | undefined {
+  if (r.hasUnknown) return c.notCanonical;
+  const { buf } = r;
+  let v: V | undefined;
   return undefined;
 }
 

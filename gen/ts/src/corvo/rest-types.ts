@@ -281,6 +281,7 @@ export interface SignalJobResponse {
 
 export interface DeleteSignalsResponse {
   deleted: number;
+  resolved_job_id?: string;
 }
 
 export interface ExplainJobResponse {
@@ -482,6 +483,7 @@ export interface ReplayJobResponse {
   job_id: string;
   status: string;
   unique_existing: boolean;
+  resolved_job_id?: string;
 }
 
 export interface ApprovalPolicy {
@@ -673,6 +675,8 @@ export interface Job {
   suspended?: boolean;
   holds?: Hold[];
   cancelling?: boolean;
+  idempotency_key?: string;
+  callback_of?: JobBatch;
 }
 
 export interface BulkGetJobsResponse {
@@ -683,38 +687,47 @@ export interface BulkGetJobsResponse {
 export interface RetryJobResponse {
   status: string;
   hold_reason?: string;
+  resolved_job_id?: string;
 }
 
 export interface CancelJobResponse {
   status: string;
+  resolved_job_id?: string;
 }
 
 export interface HoldJobResponse {
   status: string;
+  resolved_job_id?: string;
 }
 
 export interface ApproveJobResponse {
   status: string;
+  resolved_job_id?: string;
 }
 
 export interface RejectJobResponse {
   status: string;
+  resolved_job_id?: string;
 }
 
 export interface MoveJobResponse {
   status: string;
+  resolved_job_id?: string;
 }
 
 export interface RequeueJobResponse {
   status: string;
+  resolved_job_id?: string;
 }
 
 export interface ChangeJobPriorityResponse {
   status: string;
+  resolved_job_id?: string;
 }
 
 export interface DeleteJobResponse {
   status: string;
+  resolved_job_id?: string;
 }
 
 export interface SearchJobsResponse {
@@ -1535,6 +1548,11 @@ export interface Hold {
   created_at?: string;
 }
 
+export interface JobBatch {
+  id: string;
+  counts?: BatchCounts;
+}
+
 export interface JobSummary {
   id: string;
   queue: string;
@@ -1875,6 +1893,14 @@ export interface ContinuousBackupStatus {
 export interface AuditMetadata {
   duration_ms: number;
   query: string;
+}
+
+export interface BatchCounts {
+  total: number;
+  succeeded: number;
+  failed: number;
+  cancelled: number;
+  deleted: number;
 }
 
 export interface LiveTotals {

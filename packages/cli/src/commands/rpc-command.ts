@@ -149,7 +149,7 @@ async function readArguments(session: Session, args: readonly Argument[], given:
 async function readJobs({ session, request, flags }: Invocation, given: readonly string[], isVariadic: boolean) {
   if (given.includes("-") && Object.values(flags).includes("-"))
     throw usageFailure("the job IDs and a flag cannot both come from standard input", "pass the flag's value as @file");
-  const ids = isVariadic ? await jobIds(session, given) : [await singleJobId(session, given[0])];
+  const ids = isVariadic ? await jobIds(session, given, true) : [await singleJobId(session, given[0], true)];
   onlyOneJob(ids, request.fence, "--fence");
   onlyOneJob(ids, request.hold_id, "--hold-id");
   onlyOneJob(ids, request.request_id, "--request-id");

@@ -100,7 +100,7 @@ export const signal: CommandSpec = {
   ],
   async run(session, [job, name, json], flags) {
     const queue = flagValue(flags, "queue");
-    const target = queue === undefined ? { job_id: await singleJobId(session, job) } : { queue, unique_key: job };
+    const target = queue === undefined ? { job_id: await singleJobId(session, job, true) } : { queue, unique_key: job };
     const value = json === undefined ? undefined : await readJson(session.io, "value", json);
     const response = await session.client.call("signalJob", { ...target, name, value, request_id: flags.requestId });
     const { job_id: id, step } = response.body;

@@ -141,6 +141,7 @@ const ofJobs = new Set(["jobs", "ack", "fail", "release"]);
 
 function notFoundHint({ path, field }: ErrorResponse): string | undefined {
   if (field === "from_step") return undefined; // The job exists, and the message says how to list its steps.
+  if (/\/jobs\/(idempotency|unique)/.test(path)) return "corvo search --where key:KEY, or --where idempotency:KEY";
   const [place] = path.replace(/^\/api\/v1\/(auth\/)?/, "").split(/[/?]/);
   const list = lists[field] ?? lists[place];
   if (list) return `list them with: ${list}`;
@@ -169,7 +170,7 @@ function hintOf(response: ErrorResponse, exitCode: number): string | undefined {
     case "DISK_FULL":
       return "delete old finished jobs with corvo purge --older-than 24h, or enlarge the server's disk";
     case "MEMORY_FULL":
-      return "let workers catch up, or raise --max-memory on the server";
+      return "raise --max-memory on the server, or let workers catch up if there is a backlog";
     case "RATE_LIMITED":
     case "OVERLOADED":
       return `try again in ${retryAfterMs ? `${retryAfterMs} ms` : "a second"}`;

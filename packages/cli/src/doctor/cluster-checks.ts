@@ -153,7 +153,9 @@ function nodeChecks(node: ClusterNode, { status, reason = "" }: Health = {}): Fi
       fail(
         "memory",
         `${id}: ${reason}`,
-        "start more workers, delete jobs that you do not need, or raise --max-memory",
+        reason.includes("idempotency keys")
+          ? "raise --max-memory, or wait until some idempotency keys and unique periods expire"
+          : "start more workers, delete jobs that you do not need, or raise --max-memory",
         "docs/operations/troubleshooting.md#jobs-are-rejected",
       ),
     );

@@ -9,7 +9,7 @@ import { age } from "../text/format.js";
 
 /** Help text for commands that accept jobs. */
 export const jobsNote =
-  "You can identify a job by its ID, by a unique prefix of its ID (job_ plus at least 6 characters), or by its dashboard URL. Use @last for the job that you most recently enqueued from this machine. Use - to read jobs from standard input, either one ID per line or the output of corvo search.";
+  "You can identify a job by its ID, by a unique prefix of its ID (job_ plus at least 6 characters), by its dashboard URL, or by its key as idempotency:KEY or unique:QUEUE=KEY. Use @last for the job that you most recently enqueued from this machine. Use - to read jobs from standard input, either one ID per line or the output of corvo search.";
 
 const wholeId = /^job_[0-9a-f]{26}$/;
 /** The ID of a codeQ task is a UUID with the digits of its job. */
@@ -19,12 +19,15 @@ const charactersMin = 6;
 /** The maximum number of jobs that the error for an ambiguous prefix lists. */
 const candidatesShown = 5;
 
-/** Resolves arguments to job IDs, in order and without duplicates. `jobsNote` describes the accepted forms. */
-export async function jobIds(session: Session, args: readonly string[]): Promise<string[]> {
+/**
+ * Resolves arguments to job IDs, in order and without duplicates. `jobsNote` describes the accepted forms. With
+ * `keepsKeys`, the keys of jobs are left for the request that acts on them.
+ */
+export async function jobIds(session: Session, args: readonly string[], keepsKeys = false): Promise<string[]> {
   const ids: string[] = [];
   for (const arg of args) {
-    if (arg !== "-") ids.push(await jobIdOf(session, arg));
-    else for (const text of (await onStdin(session)) ?? []) ids.push(await jobIdOf(session, text));
+    if (arg !== "-") ids.push(await jobIdOf(session, arg, keepsKeys));
+    else for (const text of (await onStdin(session)) ?? []) ids.push(await jobIdOf(session, text, keepsKeys));
   }
   if (ids.length === 0) session.note("no job ids on standard input: nothing done");
   return [...new Set(ids)];
@@ -69,13 +72,15 @@ async function onStdin(session: Session): Promise<string[] | undefined> {
 }
 
 /** The job of a flag or argument that accepts only one. */
-export async function singleJobId(session: Session, arg: string): Promise<string> {
-  const ids = await jobIds(session, [arg]);
+export async function singleJobId(session: Session, arg: string, keepsKeys = false): Promise<string> {
+  const ids = await jobIds(session, [arg], keepsKeys);
   if (ids.length !== 1) throw usageFailure(`expected exactly one job on standard input, but got ${ids.length}`);
   return ids[0];
 }
 
-async function jobIdOf(session: Session, text: string): Promise<string> {
+async function jobIdOf(session: Session, text: string, keepsKeys = false): Promise<string> {
+  if (/^(idempotency|unique):/.test(text))
+    return keepsKeys ? text : (await session.client.call("getJob", { job_id: text })).body.id;
   if (text === "@last") return await lastJob(session);
   const page = /^https?:\/\/.*\/jobs\/([^/?#]+)/.exec(text);
   const id = page ? page[1] : text;

@@ -150,12 +150,10 @@ async function overview(client: Client): Promise<string> {
 
 const latestItemsMax = 20;
 
-async function describeJob(client: Client, id: string): Promise<string> {
-  const [job, steps, output] = await Promise.all([
-    client.call("getJob", { job_id: id }),
-    readSteps(client, id),
-    readOutput(client, id),
-  ]);
+async function describeJob(client: Client, idOrKey: string): Promise<string> {
+  const job = await client.call("getJob", { job_id: idOrKey });
+  const { id } = job.body;
+  const [steps, output] = await Promise.all([readSteps(client, id), readOutput(client, id)]);
   const latest = (items: object[]) => items.slice(-latestItemsMax).map((item) => shorten(JSON.stringify(item), 256));
   return encodeObject({
     job: shorten(job.text, 8192),

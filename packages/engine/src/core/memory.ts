@@ -49,16 +49,24 @@ export function memoryRefusal(s: State, namespace: number, freeBytes = s.freeByt
   if (freeBytes === Infinity) return undefined;
   if (freeBytes <= 0)
     return memoryFull(
-      "The server has reached its memory limit for unfinished jobs. New jobs are rejected until some jobs finish.",
+      2 * s.keyMemory.total > s.memory.total
+        ? `The server has reached its memory limit, ${keysAsCause}`
+        : "The server has reached its memory limit for unfinished jobs. New jobs are rejected until some jobs finish.",
     );
   const held = s.memory.of(namespace);
   if (held <= freeBytes || !hasOthers(s)) return undefined;
   const name = s.namespaceNames[namespace];
+  if (2 * s.keyMemory.of(namespace) > held)
+    return memoryFull(`Namespace ${name} has used up its share of the memory, ${keysAsCause}`);
   const size = `${Math.ceil(held / 1_048_576)} MiB`;
   return memoryFull(
     `Namespace ${name} has ${size} of unfinished jobs, which uses up its share of the memory. New jobs are rejected until some of its jobs finish.`,
   );
 }
+
+/** The server's log and the CLI choose their advice by the words "idempotency keys". */
+const keysAsCause =
+  "mostly because of idempotency keys and unique periods, which outlast their jobs. New jobs are rejected until some keys expire or you raise --max-memory.";
 
 /** This is enough for about 30,000 request IDs, so recent requests can be retried even when memory is full. */
 const rememberedBytesMin = 4 * 1024 * 1024;

@@ -120,6 +120,8 @@ export class State implements TextOwners {
   readonly commandValues: unknown[] = [];
   readonly hooks: HookLists;
   readonly memory = new NamespaceMemory();
+  /** The part of `memory` that idempotency keys and unique keys take. */
+  readonly keyMemory = new NamespaceMemory();
   /**
    * The memory that is free for jobs, according to the current entry. It is Infinity while there is plenty, and
    * negative when the limit is exceeded.

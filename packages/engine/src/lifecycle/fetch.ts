@@ -21,6 +21,7 @@ import {
   FetchBatchResponseTag,
   FetchRequestReader,
   FetchResponseTag,
+  JobBatchTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { limits, type Refusal, refuse } from "@corvo/protocol";
 import { type Command, hasWrittenEnough, isSchedulerWorkSpent, isTagWorkSpent, listTooLong } from "../core/command.js";
@@ -40,6 +41,7 @@ import type { Worker } from "../core/tables/workers.js";
 import { nameBytesFor } from "../core/tenant.js";
 import { bytesOfValues, referencesOfTexts } from "../core/values.js";
 import { mayShareWorker, postpone } from "./crash-isolation.js";
+import { dueOf } from "./enqueue.js";
 import { startTimeLimit } from "./leases.js";
 import { noteValuesFetched } from "./read-ahead.js";
 import { countStarted } from "./statistics.js";
@@ -221,9 +223,26 @@ function writeLeased(s: State, row: number, shift: number): boolean {
     putRange(w, FetchBatchJobTag.traceparent, memory, r.traceparentStart, r.traceparentEnd);
   if (r.hasFlow) putRange(w, FetchBatchJobTag.flow, memory, r.flowStart, r.flowEnd);
   if (r.timeLimitMs > 0) putUint64(w, FetchBatchJobTag.timeLimitMs, r.timeLimitMs);
+  putOrigin(s, row, r);
   if (jobs.flags(row) !== 0) s.hooks.describeLease.each(jobs.flags(row), s, row, w, shift);
   putUint64(w, FetchBatchJobTag.fence, jobs.fence(row));
   return true;
+}
+
+/** Writes a job's keys, its batch and its first due time. They come from the stored request, so every delivery has the same. */
+function putOrigin({ jobs, out: w }: State, row: number, r: EnqueueRequestReader): void {
+  const { buf } = r;
+  if (r.idempotencyKeyEnd > r.idempotencyKeyStart)
+    putRange(w, FetchBatchJobTag.idempotencyKey, buf, r.idempotencyKeyStart, r.idempotencyKeyEnd);
+  if (r.uniqueKeyEnd > r.uniqueKeyStart) putRange(w, FetchBatchJobTag.uniqueKey, buf, r.uniqueKeyStart, r.uniqueKeyEnd);
+  if (r.hasCallbackOf) putRange(w, FetchBatchJobTag.batch, buf, r.callbackOfStart, r.callbackOfEnd);
+  else if (r.batchIdEnd > r.batchIdStart) {
+    const at = beginMessage(w, FetchBatchJobTag.batch);
+    putRange(w, JobBatchTag.id, buf, r.batchIdStart, r.batchIdEnd);
+    endMessage(w, at);
+  }
+  const dueMs = r.scheduleSlotMs || dueOf(r, jobs.createdMs(row));
+  if (dueMs !== 0) putUint64(w, FetchBatchJobTag.dueMs, dueMs);
 }
 
 function putCheckpoint(

@@ -10,7 +10,16 @@ import {
   RetryJobResponseTag,
 } from "@corvo/gen/corvo/v1/job_fast.js";
 import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
+import {
+  formatJobId,
+  isJobKey,
+  isRefusal,
+  jobNotFoundText,
+  parseJobKey,
+  type Refusal,
+  refuse,
+  Verb,
+} from "@corvo/protocol";
 import { type Command, respondWithStatus, runDeferred, staleLookup } from "../core/command.js";
 import { rawCommand } from "../core/feature.js";
 import { always } from "../core/hooks.js";
@@ -19,9 +28,10 @@ import { countJobMemory, replaceRequest } from "../core/memory.js";
 import { attachRecords, detachRecords } from "../core/owned-records.js";
 import {
   createQueue,
-  findJob,
+  findJobByIdOrKey,
   liveJobRow,
   notFound,
+  notLive,
   queueRefusal,
   tenantOfJob,
   tenantOfQueue,
@@ -65,7 +75,7 @@ const reader = new CancelJobRequestReader();
 
 /** The job that an operator's command refers to. */
 export interface TargetJob {
-  /** The job's ID as the request has it. */
+  /** The job's ID or key as the request has it. */
   readonly id: string;
   /** The job's row, which is negative if the job has finished or does not exist. */
   readonly row: number;
@@ -78,11 +88,12 @@ export function findTargetJob(s: State, c: Command): TargetJob | Refusal {
   const { jobIdStart, jobIdEnd } = reader.read(c.buf, c.start, c.end);
   if (jobIdEnd === jobIdStart) return refuse("REQUIRED", "job_id is required", { field: "job_id" });
   const id = textOf(c.buf, jobIdStart, jobIdEnd);
-  const row = findJob(s, c.buf, jobIdStart, jobIdEnd);
+  const row = findJobByIdOrKey(s, c.buf, jobIdStart, jobIdEnd);
+  if (isRefusal(row)) return row;
   // The job may have been retried since the leader found it in the archive. The attached record is then ignored.
-  if (row >= 0) return { id, row, state: s.jobs.state(row) };
-  if (row !== notFound && c.isDamaged) return damagedJobRefusal(s, c, id);
-  const state = row === notFound ? 0 : archivedState(s, c);
+  if (row === notLive && c.isDamaged) return damagedJobRefusal(s, c, id);
+  const state = row >= 0 ? s.jobs.state(row) : row === notFound ? 0 : archivedState(s, c);
+  if (state > 0 && isJobKey(id)) c.resolvedJobId = formatJobId(s.foundCreatedMs, s.foundSeq);
   return state < 0 ? staleLookup : { id, row, state };
 }
 
@@ -93,7 +104,7 @@ export function explainEvent(s: State, c: Command): void {
 }
 
 export function jobNotFound(job: TargetJob): Refusal {
-  return refuse("NOT_FOUND", `job "${job.id}" not found`);
+  return refuse("NOT_FOUND", jobNotFoundText(job.id));
 }
 
 function wrongState(message: string): Refusal {
@@ -291,13 +302,18 @@ function changePriority(s: State, c: Command): Refusal | undefined {
 function deleteJob(s: State, c: Command): Refusal | undefined {
   const job = findTargetJob(s, c);
   if (isRefusal(job)) {
-    const refusal = job.reason === "DATA_LOST" ? deleteLostJob(s, c) : job;
+    // A key may have passed to an intact job since the leader's lookup, so a lost job must be deleted by its ID.
+    const isById = !isJobKey(textOf(c.buf, reader.jobIdStart, reader.jobIdEnd));
+    const refusal = job.reason === "DATA_LOST" && isById ? deleteLostJob(s, c) : job;
     if (refusal === undefined && s.needsResponse) respondWithStatus(s.out, "deleted");
     return refusal;
   }
   const { row, state } = job;
-  if (state === 0) return jobNotFound(job);
-  if (row < 0) {
+  const key = isJobKey(job.id) ? parseJobKey(job.id) : undefined;
+  const hasReleasedKey = key !== undefined && !isRefusal(key) && s.hooks.deletingByKey.first(always, s, key);
+  if (state === 0) {
+    if (!hasReleasedKey) return jobNotFound(job);
+  } else if (row < 0) {
     const { queue, values } = voidRecord(s, c);
     for (const value of values) s.archive.releaseValue(queue, value);
     s.hooks.finishedJobDeleted.each(always, s, archivedJob);

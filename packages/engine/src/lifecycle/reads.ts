@@ -11,7 +11,16 @@ import { checkInvariants, examine } from "../core/invariants.js";
 import { hasOthers, memoryRefusal } from "../core/memory.js";
 import type { ValueRange } from "../core/read-values.js";
 import type { SlotsOf } from "../core/reasons.js";
-import { canAccess, findJob, findQueueNamed, findSeq40, isVisible, liveJobRow, notLive } from "../core/resolve.js";
+import {
+  canAccess,
+  findJobByIdOrKey,
+  findQueueNamed,
+  findSeq40,
+  isVisible,
+  jobIdOfKey,
+  liveJobRow,
+  notLive,
+} from "../core/resolve.js";
 import type { State, UndeliveredJob } from "../core/state.js";
 import type { ArchivePlace, SegmentUsage } from "../core/tables/archive.js";
 import { encodeUtf8, textOf } from "../core/tables/bytes.js";
@@ -27,6 +36,7 @@ import {
   nameFor,
   namespaceNumbers,
   type Tenant,
+  tenantNamed,
   unknownNamespace,
   writtenNameFor,
 } from "../core/tenant.js";
@@ -338,17 +348,27 @@ export class JobReads {
   /**
    * Returns the sequence number of a request's job if the job may be in the archive. The leader must then look it up
    * and propose a `FinishedJobCommand`, whether or not it finds a record. If the result is undefined, the leader
-   * proposes the request unchanged. Call it only for commands that have `mayNeedArchive`.
+   * proposes the request unchanged. Call it only for commands that have `mayNeedArchive`. A key in the
+   * request is resolved for `caller`.
    */
-  needsArchive(body: Uint8Array): number | undefined {
+  needsArchive(
+    body: Uint8Array,
+    caller?: { flags: number; namespace: string; queueScope?: string },
+  ): number | undefined {
     try {
       jobRequest.read(body, 0, body.length);
     } catch {
       return undefined; // The request is rejected when it is applied.
     }
-    return findJob(this.state, body, jobRequest.jobIdStart, jobRequest.jobIdEnd) === notLive
+    const tenant = caller ? tenantNamed(this.state, caller.flags, caller.namespace, caller.queueScope) : this.tenant;
+    return findJobByIdOrKey(this.state, body, jobRequest.jobIdStart, jobRequest.jobIdEnd, tenant) === notLive
       ? this.state.foundSeq
       : undefined;
+  }
+
+  /** Resolves a text such as `idempotency:KEY`. See the function of the same name in `core/resolve.ts`. */
+  jobIdOfKey(text: string): string | Refusal {
+    return jobIdOfKey(this.state, this.tenant, text);
   }
 
   /** Reports whether a command runs a finished job again. The leader must then also look up `dependenciesOfRecord`. */

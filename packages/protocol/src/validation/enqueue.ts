@@ -120,6 +120,8 @@ export function listedJobViolation(
 function jobViolation(r: EnqueueRequestReader, options: ValidationOptions): Violation | undefined {
   if (r.scheduleIdEnd > r.scheduleIdStart || r.scheduleSlotMs !== 0)
     return aboutField("INVALID_VALUE", "schedule_id", "can only be set by the server. Remove it from the request.");
+  if (r.hasCallbackOf && !options.imported)
+    return aboutField("INVALID_VALUE", "callback_of", "can only be set by the server. Remove it from the request.");
   if (r.importedLineageEnd > r.importedLineageStart && !options.imported)
     return aboutField(
       "INVALID_VALUE",

@@ -8,11 +8,8 @@ import { hold } from "./holds.js";
 import { joinLimits, unknownLimit } from "./limits.js";
 import type { Schedule } from "./schedules.js";
 import { merge, startInSequence, willMerge } from "./sequences.js";
-import { idempotencyLock, type Job, lockName, priorityOf, type State } from "./state.js";
+import { idempotencyLock, idempotencyMs, type Job, lockName, priorityOf, type State } from "./state.js";
 import { type Chain, checkDependencies, ended, familyOf, joinChain } from "./workflows.js";
-
-/** A job keeps its idempotency key for this long, whatever happens to the job. */
-const idempotencyMs = 86_400_000;
 
 /** The chain or schedule that is adding a job. */
 interface JobOrigin {
@@ -74,6 +71,7 @@ export function addJob(state: State, given: NewJob, of?: JobOrigin): { jobId: st
     retryMaxDelayMs: delayMs(given.retryMaxDelayMs, given.retryMaxDelay, 600_000)!,
     uniqueKey: given.uniqueKey ?? "",
     lock,
+    idempotencyKey: given.idempotencyKey ?? "",
     uniquePeriodMs: Math.max(0, given.uniquePeriod ?? 0) * 1_000,
     workerId: "",
     hostname: "",
@@ -135,7 +133,7 @@ export function addJob(state: State, given: NewJob, of?: JobOrigin): { jobId: st
   state.jobs.set(job.id, job);
   join(state, job, given);
   if (lock) state.locks.set(lock, { jobId: job.id });
-  if (again) state.locks.set(again, { jobId: job.id, untilMs: state.nowMs + idempotencyMs });
+  state.takeIdempotencyKey(job);
   if (job.dueMs === undefined) state.makePending(job);
   // A schedule has no caller who could get the error about an unknown limit, so its job is held instead.
   const unknown = unknownLimit(state, job);

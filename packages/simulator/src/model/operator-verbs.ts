@@ -14,7 +14,7 @@ import { undosAllowRetry } from "./rollback.js";
 import { freed } from "./schedules.js";
 import { joinSequence, leaveSequence } from "./sequences.js";
 import type { Handlers } from "./state.js";
-import { type Job, priorityOf, type State } from "./state.js";
+import { idempotencyLock, type Job, priorityOf, type State } from "./state.js";
 import { findStep, needsFromStep, rewindSteps } from "./steps.js";
 import { abandonsUndo, replacesOvertakenChild } from "./unfinished-undos.js";
 import { ended, revived } from "./workflows.js";
@@ -78,8 +78,8 @@ function jobVerb(state: State, command: CommandOf<PlainVerb>): Outcome {
 }
 
 export function retryFinishedJob(state: State, job: Job, command: CommandOf<PlainVerb>, rollsBack = false): Outcome {
-  const holder = state.holder(job.lock);
-  if (holder && holder !== job.id)
+  const holders = [job.lock, idempotencyLock(job.queue, job.idempotencyKey)].map((lock) => state.holder(lock));
+  if (holders.some((holder) => holder && holder !== job.id))
     return { kind: "refused", code: "already_exists", reason: "ALREADY_EXISTS", message: undefined };
   const unknown = unknownLimit(state, job);
   if (unknown) return unknown;
@@ -170,6 +170,7 @@ function runAgain(state: State, job: Job): void {
   if (waiter) goAhead(state, job, waiter);
   // The keys of a queue are removed with it, so a job that was moved to another queue has none any more.
   if (job.lock && state.queues.has(JSON.parse(job.lock)[0] as string)) state.locks.set(job.lock, { jobId: job.id });
+  state.takeIdempotencyKey(job);
   job.failedMs = job.completedMs = job.cancelledMs = undefined;
   job.expiryOver = job.resumes = false;
   job.expireMs = job.expireAfterMs === undefined ? undefined : state.nowMs + job.expireAfterMs;

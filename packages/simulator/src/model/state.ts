@@ -59,6 +59,7 @@ export interface Job {
    * The job's key in `State.locks`, or an empty string if it has no unique key. It includes the job's original queue.
    */
   lock: string;
+  idempotencyKey: string;
   /** How long the job keeps its unique key after it has completed. */
   uniquePeriodMs: number;
   workerId: string;
@@ -260,7 +261,7 @@ export class State {
   /**
    * The job that holds each unique key. A completed job holds it until `untilMs`, and any other job until it finishes.
    */
-  readonly locks = new Map<string, { jobId: string; untilMs?: number }>();
+  readonly locks = new Map<string, { jobId: string; untilMs?: number; followsJob?: boolean }>();
   readonly requests = new Map<string, IdempotencyRecord<Outcome>>();
   /** The request IDs of items in batches and frames. */
   readonly items = new Map<string, IdempotencyRecord<{ jobId: string; status: EnqueueStatus }>>();
@@ -404,6 +405,8 @@ export class State {
   /** Returns the ID of the job that holds a unique key. */
   holder(lock: string): string | undefined {
     const held = this.locks.get(lock);
+    const job = held?.followsJob ? this.jobs.get(held.jobId) : undefined;
+    if (job && !ended(job)) return job.id;
     return held && this.nowMs < (held.untilMs ?? Infinity) ? held.jobId : undefined;
   }
 
@@ -411,6 +414,11 @@ export class State {
   blocker(lock: string): string | undefined {
     const job = this.jobs.get(this.holder(lock) ?? "");
     return job?.cancellation && !ended(job) ? undefined : this.holder(lock);
+  }
+
+  takeIdempotencyKey({ id: jobId, queue, idempotencyKey }: Job): void {
+    const held = { jobId, untilMs: this.nowMs + idempotencyMs, followsJob: true };
+    if (idempotencyKey) this.locks.set(idempotencyLock(queue, idempotencyKey), held);
   }
 
   /** Releases the unique key if the job holds it. */
@@ -424,6 +432,9 @@ export class State {
     this.leaveLine(job);
     this.stopReviewing(job);
     this.jobs.delete(job.id);
+    const key = idempotencyLock(job.queue, job.idempotencyKey);
+    const keepsKey = job.startedMs !== undefined || (withQueue && ended(job));
+    if (!keepsKey && this.locks.get(key)?.jobId === job.id) this.locks.delete(key);
     this.release(job);
     if (!withQueue && !ended(job)) this.ended(job, "deleted");
   }
@@ -492,6 +503,9 @@ export function priorityOf(word = ""): number {
 export function lockName(queue: string, key: string): string {
   return JSON.stringify([queue, key]);
 }
+
+/** An idempotency key lasts for this long, and beyond that while its job is unfinished. */
+export const idempotencyMs = 86_400_000;
 
 /** Jobs of one namespace share their idempotency keys. */
 export function idempotencyLock(queue: string, key: string): string {

@@ -19,6 +19,7 @@ from . import conversions as convert
 from .conversions import Duration
 from .flow import Flow, decode_flow
 from .connection import Calls, SyncCalls
+from .job_ref import JobRef, job_ref_text
 from .threads import iterate, run
 from .types_gen import (
     StepKind,
@@ -121,6 +122,8 @@ from .types_gen import (
     SavedWebhook,
     WebhookDelivery,
     Artifact,
+    JobBatch,
+    BatchCounts,
     Restored,
     JobInfo,
     JobError,
@@ -211,6 +214,8 @@ from .types_gen import (
     decode_saved_webhook,
     decode_webhook_delivery,
     decode_artifact,
+    decode_job_batch,
+    decode_batch_counts,
     decode_restored,
     decode_job_info,
     decode_job_error,
@@ -222,30 +227,30 @@ from .types_gen import (
 class Agents(Calls):
     """Reads the history of agent jobs, replays them, and manages approval policies. Use it as `client.agents`."""
 
-    async def iterations(self, job_id: str) -> builtins.list[IterationInfo]:
+    async def iterations(self, job_id: JobRef) -> builtins.list[IterationInfo]:
         """Returns the iterations of an agent job, oldest first. They remain available after the job has finished.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
 
         Returns:
             The job's iterations, oldest first. Corvo keeps the most recent 1,000 iterations, up to a total
             of 4 MiB.
         """
         request = agent_pb2.ListIterationsRequest(
-            job_id=job_id,
+            job_id=job_ref_text(job_id),
         )
         response = await self._connection.call(request, agent_pb2.ListIterationsResponse)
         result: builtins.list[IterationInfo] = [decode_iteration_info(item) for item in response.iterations]
         return result
 
-    async def replay(self, job_id: str, iteration: int, *, request_id: str | None = None) -> str:
+    async def replay(self, job_id: JobRef, iteration: int, *, request_id: str | None = None) -> str:
         """Creates a new job that starts from the checkpoint of one of an agent job's iterations. The new job has
         the same queue, payload, priority, tags and limits, and starts at iteration 1 with no cost. The original
         job can be in any state and is not changed.
 
         Args:
-            job_id: The ID of the agent job to replay.
+            job_id: The ID of the agent job to replay. You can also identify the job by its key.
             iteration: The iteration whose checkpoint the new job starts from. If Corvo has no record of that
                 iteration, it uses the job's latest checkpoint.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -255,7 +260,7 @@ class Agents(Calls):
             The ID of the new job.
         """
         request = agent_pb2.ReplayJobRequest(
-            job_id=job_id,
+            job_id=job_ref_text(job_id),
             **convert.keyword("from", convert.whole("iteration", iteration, 0, 2147483647)),
         )
         response = await self._change(request, agent_pb2.ReplayJobResponse, request_id)
@@ -963,31 +968,32 @@ class BatchesBase(Calls):
                 return
             request.MergeFrom(type(request)(cursor=response.cursor))
 
-    async def dependencies(self, job_id: str) -> Dependencies:
+    async def dependencies(self, job_id: JobRef) -> Dependencies:
         """Returns the jobs that a job depends on, and the jobs that depend on it. The request fails with
         `NOT_FOUND` if the job does not exist.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
         """
         request = batch_pb2.GetDependenciesRequest(
-            job_id=job_id,
+            job_id=job_ref_text(job_id),
         )
         response = await self._connection.call(request, batch_pb2.GetDependenciesResponse)
         result: Dependencies = decode_dependencies(response)
         return result
 
-    async def children(self, job_id: str, *, limit: int | None = 1000, cursor: str | None = None) -> Children:
+    async def children(self, job_id: JobRef, *, limit: int | None = 1000, cursor: str | None = None) -> Children:
         """Counts and lists a job's children, which are the jobs that have its ID as their `parent_id`.
 
         Args:
-            job_id: The ID of the parent job. The parent itself does not have to exist.
+            job_id: The ID of the parent job. The parent itself does not have to exist. You can also identify
+                the job by its key.
             limit: The maximum number of children per page, from 1 to 1,000. The default is 1,000.
             cursor: The `cursor` from the previous response, to get the next page. Omit it to get the first
                 page.
         """
         request = batch_pb2.GetChildrenRequest(
-            job_id=job_id,
+            job_id=job_ref_text(job_id),
             limit=None if limit is None else convert.whole("limit", limit, 1, 1000),
             cursor=cursor,
         )
@@ -1543,20 +1549,20 @@ class ClientBase(Calls):
         result: ServerInfo = decode_server_info(response)
         return result
 
-    async def preview_retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None) -> PreviewRetryResult:
+    async def preview_retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None) -> PreviewRetryResult:
         """Lists the steps that `retry` would run again with the same options, and those that it would keep. It
         changes nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that
         has not finished, the response is empty.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             from_step: Previews a retry from this step.
             from_start: Previews a retry from the beginning.
             keep_steps: Previews a retry that keeps the records of all other steps.
             force: Previews a retry that goes ahead although some of the job's work may not have been undone.
         """
         request = step_pb2.PreviewRetryRequest(
-            job_id=job_id,
+            job_id=job_ref_text(job_id),
             from_step=from_step,
             from_start=from_start,
             keep_steps=keep_steps,
@@ -1566,13 +1572,13 @@ class ClientBase(Calls):
         result: PreviewRetryResult = decode_preview_retry_result(response)
         return result
 
-    async def delete_signals(self, job_id: str, name: str, *, request_id: str | None = None) -> int:
+    async def delete_signals(self, job_id: JobRef, name: str, *, request_id: str | None = None) -> int:
         """Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's
         record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job
         has finished.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             name: The name of the signals to delete.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
@@ -1581,22 +1587,22 @@ class ClientBase(Calls):
             The number of signals that were deleted.
         """
         request = step_pb2.DeleteSignalsRequest(
-            job_id=job_id,
+            job_id=job_ref_text(job_id),
             name=name,
         )
         response = await self._change(request, step_pb2.DeleteSignalsResponse, request_id)
         result: int = response.deleted
         return result
 
-    async def explain(self, job_id: str) -> Explanation:
+    async def explain(self, job_id: JobRef) -> Explanation:
         """Returns every reason why a job is not running, along with its position in the queue and its estimated
         start time. If the job is running or has finished, the response says so.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
         """
         request = explain_pb2.ExplainJobRequest(
-            job_id=job_id,
+            job_id=job_ref_text(job_id),
         )
         response = await self._connection.call(request, explain_pb2.ExplainJobResponse)
         result: Explanation = decode_explanation(response)
@@ -1860,7 +1866,7 @@ class ClientBase(Calls):
         )
         await self._change(request, cluster_pb2.ResumeWorkerResponse, request_id)
 
-    async def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None, request_id: str | None = None) -> str | None:
+    async def retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None, request_id: str | None = None) -> str | None:
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
         back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The
         request fails with `WRONG_STATE` if the job is pending or has a hold other than a question, and with
@@ -1870,7 +1876,7 @@ class ClientBase(Calls):
         still use its outcome. If the job has steps, `preview_retry` tells you which of them will run again.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             from_step: Runs a finished job again from this step, by removing the step's record and the
                 records of all steps that followed it. Their functions get new idempotency keys as with
                 `from_start`. The job is held if the retry keeps work that the removed steps may have undone. By
@@ -1897,7 +1903,7 @@ class ClientBase(Calls):
             through `approve`. The field is empty if the job is not held.
         """
         request = job_pb2.RetryJobRequest(
-            job_id=job_id,
+            job_id=job_ref_text(job_id),
             from_step=None if from_step is None else convert.not_empty("from_step", from_step),
             from_start=from_start,
             keep_steps=keep_steps,
@@ -1907,7 +1913,7 @@ class ClientBase(Calls):
         result: str | None = response.hold_reason or None
         return result
 
-    async def cancel(self, job_id: str, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
+    async def cancel(self, job_id: JobRef, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
         """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
         failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at
         the latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo
@@ -1915,7 +1921,7 @@ class ClientBase(Calls):
         You can ask that of a job with any hold, but its handler runs only when the hold has ended.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
             force: Stops a job with steps and its children at once. By default its handler receives the
@@ -1929,7 +1935,7 @@ class ClientBase(Calls):
             undone them.
         """
         request = job_pb2.CancelJobRequest(
-            job_id=job_id,
+            job_id=job_ref_text(job_id),
             note=note,
             force=force,
         )
@@ -1937,30 +1943,30 @@ class ClientBase(Calls):
         result: CancelStatus = convert.word(response.status)
         return result
 
-    async def hold(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> None:
+    async def hold(self, job_id: JobRef, *, note: str | None = None, request_id: str | None = None) -> None:
         """Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
         already has a hold that only a decision can end and that outlasts a retry, such as another operator's or
         a policy's.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = job_pb2.HoldJobRequest(
-            job_id=job_id,
+            job_id=job_ref_text(job_id),
             note=note,
         )
         await self._change(request, job_pb2.HoldJobResponse, request_id)
 
-    async def approve(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
+    async def approve(self, job_id: JobRef, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
         """Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds
         left.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
             hold_id: The ID of the hold or question that you are deciding on. The request fails with
@@ -1970,18 +1976,18 @@ class ClientBase(Calls):
                 within an hour.
         """
         request = job_pb2.ApproveJobRequest(
-            job_id=job_id,
+            job_id=job_ref_text(job_id),
             note=note,
             hold_id=None if hold_id is None else convert.not_empty("hold_id", hold_id),
         )
         await self._change(request, job_pb2.ApproveJobResponse, request_id)
 
-    async def reject(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
+    async def reject(self, job_id: JobRef, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
         """Rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
         revise it instead.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             note: Why you are rejecting the job. Corvo stores the note on the job. The maximum length is
                 4,096 characters.
             hold_id: The ID of the hold or question that you are deciding on. The request fails with
@@ -1991,69 +1997,69 @@ class ClientBase(Calls):
                 within an hour.
         """
         request = job_pb2.RejectJobRequest(
-            job_id=job_id,
+            job_id=job_ref_text(job_id),
             note=note,
             hold_id=None if hold_id is None else convert.not_empty("hold_id", hold_id),
         )
         await self._change(request, job_pb2.RejectJobResponse, request_id)
 
-    async def move(self, job_id: str, queue: str, *, request_id: str | None = None) -> None:
+    async def move(self, job_id: JobRef, queue: str, *, request_id: str | None = None) -> None:
         """Moves a job to the back of another queue, without changing its state.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             queue: The queue to move the job to. Corvo creates the queue if it does not exist.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = job_pb2.MoveJobRequest(
-            job_id=job_id,
+            job_id=job_ref_text(job_id),
             queue=convert.queue_name(queue),
         )
         await self._change(request, job_pb2.MoveJobResponse, request_id)
 
-    async def requeue(self, job_id: str, *, request_id: str | None = None) -> None:
+    async def requeue(self, job_id: JobRef, *, request_id: str | None = None) -> None:
         """Runs a dead job once more without resetting its attempts, so the job is dead again if it fails. The
         request fails if another job now holds the job's unique key.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = job_pb2.RequeueJobRequest(
-            job_id=job_id,
+            job_id=job_ref_text(job_id),
         )
         await self._change(request, job_pb2.RequeueJobResponse, request_id)
 
-    async def set_priority(self, job_id: str, priority: Priority, *, request_id: str | None = None) -> None:
+    async def set_priority(self, job_id: JobRef, priority: Priority, *, request_id: str | None = None) -> None:
         """Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority
         level.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             priority: A job's priority. From highest to lowest, the priorities are `critical`, `high`,
                 `normal`, and `3` to `9`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = job_pb2.ChangeJobPriorityRequest(
-            job_id=job_id,
+            job_id=job_ref_text(job_id),
             priority=convert.one_of("priority", priority, ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]),
         )
         await self._change(request, job_pb2.ChangeJobPriorityResponse, request_id)
 
-    async def delete(self, job_id: str, *, request_id: str | None = None) -> None:
+    async def delete(self, job_id: JobRef, *, request_id: str | None = None) -> None:
         """Permanently deletes a job in any state. Its data is erased from the server's files within the time of
         `--erase-within`, which is one hour by default.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = job_pb2.DeleteJobRequest(
-            job_id=job_id,
+            job_id=job_ref_text(job_id),
         )
         await self._change(request, job_pb2.DeleteJobResponse, request_id)
 
@@ -2082,12 +2088,12 @@ class ClientBase(Calls):
         result: EventPage = decode_event_page(response)
         return result
 
-    async def create_job_token(self, job_id: str, *, ttl: Duration | None = None, logs: bool | None = None, questions: bool | None = None, signals: Sequence[str] | None = None) -> JobToken:
+    async def create_job_token(self, job_id: JobRef, *, ttl: Duration | None = None, logs: bool | None = None, questions: bool | None = None, signals: Sequence[str] | None = None) -> JobToken:
         """Creates a short-lived token with which a browser can follow one job's output. The token never allows more
         than the API key that created it, and stops working when that key is revoked.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             ttl: How long the token is valid. The default is 15 minutes, and the maximum is 24 hours.
             logs: Lets the token read the job's log lines too. By default it reads only text, data, progress
                 and the job's end.
@@ -2097,7 +2103,7 @@ class ClientBase(Calls):
                 none. The list can have at most 16 items.
         """
         request = output_pb2.CreateJobTokenRequest(
-            job_id=job_id,
+            job_id=job_ref_text(job_id),
             ttl_ms=None if ttl is None else convert.duration_in("ttl", ttl, 1000),
             logs=logs,
             questions=questions,
@@ -2278,11 +2284,11 @@ class SyncAgents(SyncCalls):
 
     _calls: Agents
 
-    def iterations(self, job_id: str) -> builtins.list[IterationInfo]:
+    def iterations(self, job_id: JobRef) -> builtins.list[IterationInfo]:
         """Returns the iterations of an agent job, oldest first. They remain available after the job has finished.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
 
         Returns:
             The job's iterations, oldest first. Corvo keeps the most recent 1,000 iterations, up to a total
@@ -2290,13 +2296,13 @@ class SyncAgents(SyncCalls):
         """
         return run(self._calls.iterations(job_id))
 
-    def replay(self, job_id: str, iteration: int, *, request_id: str | None = None) -> str:
+    def replay(self, job_id: JobRef, iteration: int, *, request_id: str | None = None) -> str:
         """Creates a new job that starts from the checkpoint of one of an agent job's iterations. The new job has
         the same queue, payload, priority, tags and limits, and starts at iteration 1 with no cost. The original
         job can be in any state and is not changed.
 
         Args:
-            job_id: The ID of the agent job to replay.
+            job_id: The ID of the agent job to replay. You can also identify the job by its key.
             iteration: The iteration whose checkpoint the new job starts from. If Corvo has no record of that
                 iteration, it uses the job's latest checkpoint.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -2789,20 +2795,21 @@ class SyncBatchesBase(SyncCalls):
         """
         return iterate(self._calls.chains(state=state))
 
-    def dependencies(self, job_id: str) -> Dependencies:
+    def dependencies(self, job_id: JobRef) -> Dependencies:
         """Returns the jobs that a job depends on, and the jobs that depend on it. The request fails with
         `NOT_FOUND` if the job does not exist.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
         """
         return run(self._calls.dependencies(job_id))
 
-    def children(self, job_id: str, *, limit: int | None = 1000, cursor: str | None = None) -> Children:
+    def children(self, job_id: JobRef, *, limit: int | None = 1000, cursor: str | None = None) -> Children:
         """Counts and lists a job's children, which are the jobs that have its ID as their `parent_id`.
 
         Args:
-            job_id: The ID of the parent job. The parent itself does not have to exist.
+            job_id: The ID of the parent job. The parent itself does not have to exist. You can also identify
+                the job by its key.
             limit: The maximum number of children per page, from 1 to 1,000. The default is 1,000.
             cursor: The `cursor` from the previous response, to get the next page. Omit it to get the first
                 page.
@@ -3210,13 +3217,13 @@ class SyncClientBase(SyncCalls):
         """Returns the server's version and limits. You do not need credentials to call this method."""
         return run(self._calls.server_info())
 
-    def preview_retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None) -> PreviewRetryResult:
+    def preview_retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None) -> PreviewRetryResult:
         """Lists the steps that `retry` would run again with the same options, and those that it would keep. It
         changes nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that
         has not finished, the response is empty.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             from_step: Previews a retry from this step.
             from_start: Previews a retry from the beginning.
             keep_steps: Previews a retry that keeps the records of all other steps.
@@ -3224,13 +3231,13 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.preview_retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps, force=force))
 
-    def delete_signals(self, job_id: str, name: str, *, request_id: str | None = None) -> int:
+    def delete_signals(self, job_id: JobRef, name: str, *, request_id: str | None = None) -> int:
         """Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's
         record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job
         has finished.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             name: The name of the signals to delete.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
@@ -3240,12 +3247,12 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.delete_signals(job_id, name, request_id=request_id))
 
-    def explain(self, job_id: str) -> Explanation:
+    def explain(self, job_id: JobRef) -> Explanation:
         """Returns every reason why a job is not running, along with its position in the queue and its estimated
         start time. If the job is running or has finished, the response says so.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
         """
         return run(self._calls.explain(job_id))
 
@@ -3440,7 +3447,7 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.resume_worker(worker_id, request_id=request_id))
 
-    def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None, request_id: str | None = None) -> str | None:
+    def retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None, request_id: str | None = None) -> str | None:
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
         back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The
         request fails with `WRONG_STATE` if the job is pending or has a hold other than a question, and with
@@ -3450,7 +3457,7 @@ class SyncClientBase(SyncCalls):
         still use its outcome. If the job has steps, `preview_retry` tells you which of them will run again.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             from_step: Runs a finished job again from this step, by removing the step's record and the
                 records of all steps that followed it. Their functions get new idempotency keys as with
                 `from_start`. The job is held if the retry keeps work that the removed steps may have undone. By
@@ -3478,7 +3485,7 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps, force=force, request_id=request_id))
 
-    def cancel(self, job_id: str, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
+    def cancel(self, job_id: JobRef, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
         """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
         failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at
         the latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo
@@ -3486,7 +3493,7 @@ class SyncClientBase(SyncCalls):
         You can ask that of a job with any hold, but its handler runs only when the hold has ended.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
             force: Stops a job with steps and its children at once. By default its handler receives the
@@ -3501,13 +3508,13 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.cancel(job_id, note=note, force=force, request_id=request_id))
 
-    def hold(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> None:
+    def hold(self, job_id: JobRef, *, note: str | None = None, request_id: str | None = None) -> None:
         """Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
         already has a hold that only a decision can end and that outlasts a retry, such as another operator's or
         a policy's.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -3515,12 +3522,12 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.hold(job_id, note=note, request_id=request_id))
 
-    def approve(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
+    def approve(self, job_id: JobRef, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
         """Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds
         left.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
             hold_id: The ID of the hold or question that you are deciding on. The request fails with
@@ -3531,12 +3538,12 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.approve(job_id, note=note, hold_id=hold_id, request_id=request_id))
 
-    def reject(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
+    def reject(self, job_id: JobRef, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
         """Rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
         revise it instead.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             note: Why you are rejecting the job. Corvo stores the note on the job. The maximum length is
                 4,096 characters.
             hold_id: The ID of the hold or question that you are deciding on. The request fails with
@@ -3547,34 +3554,34 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.reject(job_id, note=note, hold_id=hold_id, request_id=request_id))
 
-    def move(self, job_id: str, queue: str, *, request_id: str | None = None) -> None:
+    def move(self, job_id: JobRef, queue: str, *, request_id: str | None = None) -> None:
         """Moves a job to the back of another queue, without changing its state.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             queue: The queue to move the job to. Corvo creates the queue if it does not exist.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         return run(self._calls.move(job_id, queue, request_id=request_id))
 
-    def requeue(self, job_id: str, *, request_id: str | None = None) -> None:
+    def requeue(self, job_id: JobRef, *, request_id: str | None = None) -> None:
         """Runs a dead job once more without resetting its attempts, so the job is dead again if it fails. The
         request fails if another job now holds the job's unique key.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         return run(self._calls.requeue(job_id, request_id=request_id))
 
-    def set_priority(self, job_id: str, priority: Priority, *, request_id: str | None = None) -> None:
+    def set_priority(self, job_id: JobRef, priority: Priority, *, request_id: str | None = None) -> None:
         """Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority
         level.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             priority: A job's priority. From highest to lowest, the priorities are `critical`, `high`,
                 `normal`, and `3` to `9`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -3582,12 +3589,12 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.set_priority(job_id, priority, request_id=request_id))
 
-    def delete(self, job_id: str, *, request_id: str | None = None) -> None:
+    def delete(self, job_id: JobRef, *, request_id: str | None = None) -> None:
         """Permanently deletes a job in any state. Its data is erased from the server's files within the time of
         `--erase-within`, which is one hour by default.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -3609,12 +3616,12 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.events(after=after, limit=limit, queues=queues, job_ids=job_ids, types=types))
 
-    def create_job_token(self, job_id: str, *, ttl: Duration | None = None, logs: bool | None = None, questions: bool | None = None, signals: Sequence[str] | None = None) -> JobToken:
+    def create_job_token(self, job_id: JobRef, *, ttl: Duration | None = None, logs: bool | None = None, questions: bool | None = None, signals: Sequence[str] | None = None) -> JobToken:
         """Creates a short-lived token with which a browser can follow one job's output. The token never allows more
         than the API key that created it, and stops working when that key is revoked.
 
         Args:
-            job_id: The ID of the job.
+            job_id: The ID of the job. You can also identify the job by its key.
             ttl: How long the token is valid. The default is 15 minutes, and the maximum is 24 hours.
             logs: Lets the token read the job's log lines too. By default it reads only text, data, progress
                 and the job's end.

@@ -112,7 +112,8 @@ class EnqueueOptions(JobOptions, total=False):
     Attributes:
         request_id: Makes it safe for your application to retry the call. For one hour, a request with the same ID (up
             to 128 bytes) returns the first response and creates no second job.
-        idempotency_key: Up to 255 bytes. For 24 hours, another enqueue with this key adds nothing and returns the first
+        idempotency_key: Up to 255 bytes. While the job is unfinished, and for at least 24 hours,
+            another enqueue with this key adds nothing and returns the first
             job, whatever its payload and options.
         ending: Imports a job that another system has already processed. It is stored with this outcome, and never runs.
     """

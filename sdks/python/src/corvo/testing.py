@@ -10,7 +10,8 @@ import asyncio
 from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Iterator, Mapping, Sequence
 from contextlib import closing
 from copy import copy
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
+from datetime import datetime
 from functools import partial
 from typing import Any, Self, TypeVar
 
@@ -22,7 +23,7 @@ from corvo.v1 import output_pb2, step_pb2, worker_pb2 as pb
 from .attempt import AroundJob, Middleware, attempt, call_handler
 from .client import Client
 from .connection import Connection, fill
-from .conversions import millis
+from .conversions import millis, moment
 from .delivery import Job, LeaseState
 from .dev_server import DevServer
 from .errors import error_of
@@ -40,7 +41,7 @@ from .steps.in_memory import InMemorySteps
 from .steps.results import Approval
 from .sync_client import SyncClient
 from .threads import run
-from .types_gen import Artifact
+from .types_gen import Artifact, JobBatch
 from .wire import Wire
 
 __all__ = ["Added", "DevServer", "Recorder", "Worked", "recorder", "work"]
@@ -284,6 +285,10 @@ async def work(
     max_attempts: int | None = None,
     tags: dict[str, Any] | None = None,
     flow: Flow | None = None,
+    idempotency_key: str | None = None,
+    unique_key: str | None = None,
+    batch: JobBatch | None = None,
+    due_at: datetime | None = None,
     steps: Mapping[str, Any] | None = None,
     signals: Mapping[str, Sequence[Any]] | None = None,
     answers: Mapping[str, bool | Approval] | None = None,
@@ -306,6 +311,7 @@ async def work(
         attempt_number: The value of `job.attempt`. Raise it to simulate a retry.
         max_attempts: Overrides the definition's option. With 1, a failing step raises `StepFailed` in the handler.
         tags: The value of `job.tags`.
+        idempotency_key, unique_key, batch, due_at: The values of the job's attributes with these names.
         flow: Limits, a group or a sequence to merge into the definition's flow, as `enqueue` does.
         steps: The results of `job.step` calls that count as already finished, by name. An exception makes the step
             raise `StepFailed`.
@@ -329,6 +335,10 @@ async def work(
         time_limit_ms=millis("time_limit", job.options.get("time_limit")),
         attempt=attempt_number,
         max_retries=max(max_attempts or job.options.get("max_attempts") or 3, attempt_number),
+        idempotency_key=idempotency_key,
+        unique_key=unique_key,
+        batch=asdict(batch) if batch else None,
+        due_ms=round(moment("due_at", due_at).timestamp() * 1000) if due_at else 0,
         lease_duration=60,
         fence=attempt_number,
         checkpoint_json=optional_json(checkpoint, "checkpoint"),

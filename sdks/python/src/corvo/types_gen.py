@@ -120,6 +120,8 @@ __all__ = [
     "SavedWebhook",
     "WebhookDelivery",
     "Artifact",
+    "JobBatch",
+    "BatchCounts",
     "Restored",
     "JobInfo",
     "JobError",
@@ -1724,6 +1726,7 @@ class JobFilter:
         attempt_min: Matches jobs that have used at least this many attempts.
         attempt_max: Matches jobs that have used at most this many attempts.
         unique_key: Matches jobs with this unique key.
+        idempotency_key: Matches jobs with this idempotency key.
         batch_id: Matches jobs in the batch with this ID.
         worker_id: Matches jobs that this worker is running, or was running when they were cancelled.
         parent_id: Matches the children of the job with this ID.
@@ -1775,6 +1778,7 @@ class JobFilter:
     attempt_min: int | None = None
     attempt_max: int | None = None
     unique_key: str | None = None
+    idempotency_key: str | None = None
     batch_id: str | None = None
     worker_id: str | None = None
     parent_id: str | None = None
@@ -1818,6 +1822,7 @@ def encode_job_filter(value: JobFilter) -> search_pb2.SearchFilter:
         attempt_min=None if value.attempt_min is None else convert.whole("attempt_min", value.attempt_min, 0, 2147483647),
         attempt_max=None if value.attempt_max is None else convert.whole("attempt_max", value.attempt_max, 0, 2147483647),
         unique_key=None if value.unique_key is None else convert.not_empty("unique_key", value.unique_key),
+        idempotency_key=None if value.idempotency_key is None else convert.not_empty("idempotency_key", value.idempotency_key),
         batch_id=None if value.batch_id is None else convert.not_empty("batch_id", value.batch_id),
         worker_id=None if value.worker_id is None else convert.not_empty("worker_id", value.worker_id),
         parent_id=None if value.parent_id is None else convert.not_empty("parent_id", value.parent_id),
@@ -3652,6 +3657,55 @@ def decode_artifact(message: worker_pb2.JobArtifact) -> Artifact:
 
 
 @dataclass(frozen=True, slots=True)
+class JobBatch:
+    """The batch that a job belongs to, or whose callback it is.
+
+    Attributes:
+        id: The ID of the batch.
+        counts: How the batch's jobs ended. Only the batch's callback has this field.
+    """
+
+    id: str
+    counts: BatchCounts | None
+
+
+def decode_job_batch(message: worker_pb2.JobBatch) -> JobBatch:
+    return JobBatch(
+        id=message.id,
+        counts=decode_batch_counts(message.counts) if message.HasField("counts") else None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class BatchCounts:
+    """How the jobs of a batch had ended when the batch completed.
+
+    Attributes:
+        total: The number of jobs in the batch.
+        succeeded: The number of jobs that completed.
+        failed: The number of jobs that are dead.
+        cancelled: The number of jobs that were cancelled.
+        deleted: The number of jobs that were deleted before they finished.
+    """
+
+    total: int
+    succeeded: int
+    failed: int
+    cancelled: int
+    deleted: int
+
+
+def decode_batch_counts(message: worker_pb2.BatchCounts) -> BatchCounts:
+    return BatchCounts(
+        total=message.total,
+        succeeded=message.succeeded,
+        failed=message.failed,
+        cancelled=message.cancelled,
+        deleted=message.deleted,
+    )
+
+
+@dataclass(frozen=True, slots=True)
 class Restored:
     """A summary of the backup that was restored.
 
@@ -3748,6 +3802,8 @@ class JobInfo(Generic[Result]):
             holds that still need a decision, which hold it again if it is retried.
         cancelling: True if the job has been asked to cancel or is rolling back, and has yet to finish
             undoing its steps.
+        idempotency_key: The job's idempotency key, if it has one.
+        callback_of: The batch whose callback this job is, with its counters.
     """
 
     id: str
@@ -3802,6 +3858,8 @@ class JobInfo(Generic[Result]):
     suspended: bool
     holds: list[HoldInfo]
     cancelling: bool
+    idempotency_key: str | None
+    callback_of: JobBatch | None
 
     @property
     def payload(self) -> Any:
@@ -3884,6 +3942,8 @@ def decode_job_info(message: job_pb2.Job) -> JobInfo:
         suspended=message.suspended,
         holds=[decode_hold_info(item) for item in message.holds],
         cancelling=message.cancelling,
+        idempotency_key=message.idempotency_key or None,
+        callback_of=decode_job_batch(message.callback_of) if message.HasField("callback_of") else None,
     )
 
 

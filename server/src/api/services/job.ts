@@ -8,7 +8,7 @@ import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { errorCause, errorWords, firstLine, limits, toMessage } from "@corvo/protocol";
 import { type Call, RpcError, rejected } from "@corvo/transport";
 import { artifactsOf } from "../../features/artifacts/stored-outcome.js";
-import { findWholeJob, isDataLost, jobNotFound, warnOfDamage } from "../../rpc/find-job.js";
+import { findWholeJob, isDataLost, jobNotFound, resolveJobId, warnOfDamage } from "../../rpc/find-job.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
 import { longRead } from "../interceptors/read-turns.js";
@@ -34,7 +34,7 @@ async function jobsWithIds(deps: ServiceDeps, call: Call, jobIds: readonly strin
   let bytes = 0;
   for (const id of jobIds) {
     try {
-      const record = await findWholeJob(deps, call, id);
+      const record = await findWholeJob(deps, call, await resolveJobId(deps, call, id));
       if (record === undefined) continue;
       bytes += textBytes(record);
       if (bytes > limits.messageBytesMax)

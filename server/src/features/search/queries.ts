@@ -130,6 +130,7 @@ export function filterOf(call: Call, f: SearchFilter | SearchJobsRequest): JobFi
     attemptMin: f.attemptMin,
     attemptMax: f.attemptMax,
     uniqueKey: f.uniqueKey,
+    idempotencyKey: f.idempotencyKey,
     batch: f.batchId,
     worker: f.workerId,
     parent: f.parentId,

@@ -83,32 +83,37 @@ export function* slowDisk({ options, reports, clock }: Observed): Generator<Cond
 
 export function* memory({ shards, options, namespaces }: Observed): Generator<Condition> {
   const usedBytes = sumOver(shards, ({ replica }) => replica.memoryBytes);
-  const facts = {
+  const facts = (cause: string) => ({
     used_mib: Math.round(usedBytes / mebibyte),
     limit_mib: Math.round(options.memoryBytesMax / mebibyte),
-    hint: "start more workers, delete jobs that you do not need, or raise --max-memory",
+    hint: cause.includes("idempotency keys")
+      ? "raise --max-memory, or wait until some idempotency keys and unique periods expire"
+      : "start more workers, delete jobs that you do not need, or raise --max-memory",
     runbook: "docs/operations/troubleshooting.md#jobs-are-rejected",
+  });
+  const whyFull = (shard: number, namespace?: string): string => {
+    const refusal = shards[shard].replica.rejectsNewWork(namespace);
+    return refusal?.reason === "MEMORY_FULL" ? refusal.message : "";
   };
-  const isFull = (shard: number, namespace?: string) =>
-    shards[shard].replica.rejectsNewWork(namespace)?.reason === "MEMORY_FULL";
   // A full disk is the first reason for a rejection, and hides this one.
   const whyUnknown = () => (shards.some(({ isDiskFull }) => isDiskFull) ? "the disk is full" : undefined);
-  if (shards.some(({ number }) => isFull(number)))
+  const causes = shards.map(({ number }) => whyFull(number)).join("");
+  if (causes !== "")
     yield {
-      starts: "memory full; rejecting new jobs until some jobs finish",
+      starts: "memory full; rejecting new jobs",
       ends: "memory is available again; accepting new jobs",
-      ...{ level: "warn", facts, whyUnknown },
+      ...{ level: "warn", facts: facts(causes), whyUnknown },
     };
   // A namespace may hold as much as is free, so none reaches its share before half of the memory is used.
   if (2 * usedBytes <= options.memoryBytesMax) return;
   const names = namespaces.byShard();
   if (names.flat().length < 2) return;
   for (const [shard, own] of names.entries())
-    for (const namespace of own.filter((name) => isFull(shard, name)))
+    for (const namespace of own.filter((name) => whyFull(shard, name) !== ""))
       yield {
         starts: "a namespace has used up its share of memory; rejecting its new jobs",
         ends: "a namespace has free memory again; accepting its new jobs",
-        ...{ level: "warn", subject: { namespace }, facts, whyUnknown },
+        ...{ level: "warn", subject: { namespace }, facts: facts(whyFull(shard, namespace)), whyUnknown },
       };
 }
 

@@ -224,6 +224,8 @@ export class RetryJobResponseReader extends Reader {
   statusEnd = 0;
   holdReasonStart = 0;
   holdReasonEnd = 0;
+  resolvedJobIdStart = 0;
+  resolvedJobIdEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -234,6 +236,8 @@ export class RetryJobResponseReader extends Reader {
     this.statusEnd = 0;
     this.holdReasonStart = 0;
     this.holdReasonEnd = 0;
+    this.resolvedJobIdStart = 0;
+    this.resolvedJobIdEnd = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -248,6 +252,7 @@ export class RetryJobResponseReader extends Reader {
           pos = this.pos;
         }
       }
+      if (tag < 128) {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
@@ -288,6 +293,30 @@ export class RetryJobResponseReader extends Reader {
         default:
           pos = this.unknown(tag, pos);
       }
+      } else {
+      switch (tag >>> 3) {
+        case 193: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.resolvedJobIdEnd !== 0) this.hasUnknown = true;
+          this.resolvedJobIdStart = pos;
+          this.resolvedJobIdEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
     }
     return this;
   }
@@ -297,18 +326,21 @@ export class RetryJobResponseReader extends Reader {
 export const RetryJobResponseTag = {
   status: 10,
   holdReason: 18,
+  resolvedJobId: 1546,
 } as const;
 
 /** What `encodeRetryJobResponse` writes. What is absent or zero is not written. */
 export interface RetryJobResponseInit {
   status?: string | Uint8Array;
   holdReason?: string | Uint8Array;
+  resolvedJobId?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.v1.RetryJobResponse, without a length before them. */
 export function encodeRetryJobResponse(w: Writer, init: RetryJobResponseInit): void {
   if (init.status !== undefined && init.status.length > 0) putStringOrBytes(w, 10, init.status);
   if (init.holdReason !== undefined && init.holdReason.length > 0) putStringOrBytes(w, 18, init.holdReason);
+  if (init.resolvedJobId !== undefined && init.resolvedJobId.length > 0) putStringOrBytes(w, 1546, init.resolvedJobId);
 }
 
 /** Reads corvo.v1.CancelJobRequest. */

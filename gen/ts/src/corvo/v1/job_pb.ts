@@ -11,7 +11,7 @@ import type { Flow } from "./flow_pb.js";
 import { file_corvo_v1_flow } from "./flow_pb.js";
 import type { Hold } from "./hold_pb.js";
 import { file_corvo_v1_hold } from "./hold_pb.js";
-import type { AgentState, JobArtifact } from "./worker_pb.js";
+import type { AgentState, JobArtifact, JobBatch } from "./worker_pb.js";
 import { file_corvo_v1_worker } from "./worker_pb.js";
 import { file_google_api_annotations } from "../../google/api/annotations_pb.js";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
@@ -22,7 +22,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/job.proto.
  */
 export const file_corvo_v1_job: GenFile = /*@__PURE__*/
-  fileDesc("ChJjb3J2by92MS9qb2IucHJvdG8SCGNvcnZvLnYxIoQCCghKb2JFcnJvchISCgJpZBgBIAEoA0IGirUYAhgBEhYKBmpvYl9pZBgCIAEoCUIGirUYAhgBEhcKB2F0dGVtcHQYAyABKAVCBoq1GAIYARIVCgVlcnJvchgEIAEoCUIGirUYAhgBEhEKCWJhY2t0cmFjZRgFIAEoCRIuCgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIRCgl3b3JrZXJfaWQYZCABKAkSLgoKc3RhcnRlZF9hdBhlIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFgoOd29ya2VyX3ZlcnNpb24YZiABKAki8wwKA0pvYhIUCgJpZBgBIAEoCUIIirUYBBgBQAMSFQoFcXVldWUYAiABKAlCBoq1GAIYARIpCgVzdGF0ZRgDIAEoDjISLmNvcnZvLnYxLkpvYlN0YXRlQgaKtRgCGAESHgoMcGF5bG9hZF9qc29uGAQgASgJQgiKtRgECAEYARIYCghwcmlvcml0eRgFIAEoBUIGirUYAhgBEhcKB2F0dGVtcHQYBiABKAVCBoq1GAIYARIbCgttYXhfcmV0cmllcxgHIAEoBUIGirUYAhgBEh0KDXJldHJ5X2JhY2tvZmYYCCABKAlCBoq1GAIYARInChNyZXRyeV9iYXNlX2RlbGF5X21zGAkgASgDQgqKtRgGGAEyAm1zEiYKEnJldHJ5X21heF9kZWxheV9tcxgKIAEoA0IKirUYBhgBMgJtcxISCgp1bmlxdWVfa2V5GAsgASgJEhEKCXdvcmtlcl9pZBgMIAEoCRIYCghob3N0bmFtZRgNIAEoCUIGirUYAkAJEhkKCXRhZ3NfanNvbhgOIAEoCUIGirUYAggBEh0KDXByb2dyZXNzX2pzb24YDyABKAlCBoq1GAIIARIfCg9jaGVja3BvaW50X2pzb24YECABKAlCBoq1GAIIARIbCgtyZXN1bHRfanNvbhgRIAEoCUIGirUYAggBEjQKEGxlYXNlX2V4cGlyZXNfYXQYEiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjAKDHNjaGVkdWxlZF9hdBgTIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLQoJZXhwaXJlX2F0GBQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIZCglwYXJlbnRfaWQYFSABKAlCBoq1GAJACBIuCgpjcmVhdGVkX2F0GBYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpzdGFydGVkX2F0GBcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCgxjb21wbGV0ZWRfYXQYGCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi0KCWZhaWxlZF9hdBgZIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIgoGZXJyb3JzGBogAygLMhIuY29ydm8udjEuSm9iRXJyb3ISIwoFYWdlbnQYGyABKAsyFC5jb3J2by52MS5BZ2VudFN0YXRlEhMKC2hvbGRfcmVhc29uGBwgASgJEg0KBWZlbmNlGB0gASgEEjAKDGNhbmNlbGxlZF9hdBgeIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoNcmV2aXNpb25fbm90ZRh4IAEoCRIRCglyZXZpc2lvbnMYeSABKAUSEAoIY29zdF91c2QYeiABKAESEAoIcmVsZWFzZXMYeyABKA0SFgoOcmVsZWFzZV9yZWFzb24YfCABKAkSGAoIY2hhaW5faWQYdSABKAlCBoq1GAJABxIXCgpjaGFpbl9zdGVwGHYgASgFSACIAQESIwoRY2hhaW5fY29uZmlnX2pzb24YdyABKAlCCIq1GAQIAUAFEiwKC3dhaXRpbmdfZm9yGHMgAygLMhcuY29ydm8udjEuSm9iRGVwZW5kZW5jeRIQCghiYXRjaF9pZBh0IAEoCRIcCgtzY2hlZHVsZV9pZBiWASABKAlCBoq1GAJAARI1ChBzY2hlZHVsZV9zbG90X2F0GJcBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoMY2FsbGJhY2tfdXJsGJgBIAEoCRIQCgdjcmVhdG9yGJEBIAEoCRIpCglhcnRpZmFjdHMYmQEgAygLMhUuY29ydm8udjEuSm9iQXJ0aWZhY3QSHQoEZmxvdxiGASABKAsyDi5jb3J2by52MS5GbG93EiAKDXRpbWVfbGltaXRfbXMYhwEgASgDQgiKtRgEMgJtcxITCgpzdGVwX2NvdW50GKABIAEoDRIUCgtwYXJlbnRfc3RlcBihASABKAkSEgoJc3VzcGVuZGVkGKIBIAEoCBIeCgVob2xkcxijASADKAsyDi5jb3J2by52MS5Ib2xkEhMKCmNhbmNlbGxpbmcYpAEgASgIQg0KC19jaGFpbl9zdGVwImUKDUpvYkRlcGVuZGVuY3kSGAoGam9iX2lkGAEgASgJQgiKtRgEGAFAAxIVCgVzdGF0ZRgCIAEoCUIGirUYAhgBEhMKA21ldBgDIAEoCEIGirUYAhgBEg4KBnJlYXNvbhgEIAEoCSIzCg1HZXRKb2JSZXF1ZXN0Eg4KBmpvYl9pZBgBIAEoCRISCgltaW5faW5kZXgYvwEgASgEIkgKDkdldEpvYlJlc3BvbnNlEhoKA2pvYhgBIAEoCzINLmNvcnZvLnYxLkpvYhIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiRAoSQnVsa0dldEpvYnNSZXF1ZXN0EhoKB2pvYl9pZHMYASADKAlCCYq1GAVYAWjoBxISCgltaW5faW5kZXgYvwEgASgEIncKE0J1bGtHZXRKb2JzUmVzcG9uc2USIwoEam9icxgBIAMoCzINLmNvcnZvLnYxLkpvYkIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgARIfCg9kYW1hZ2VkX2pvYl9pZHMYZiADKAlCBoq1GAJAAyK8AQoPUmV0cnlKb2JSZXF1ZXN0EhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSHQoJZnJvbV9zdGVwGHggASgJQgqKtRgGYP8B6AEBEhIKCmZyb21fc3RhcnQYeSABKAgSEgoKa2VlcF9zdGVwcxh6IAEoCBINCgVmb3JjZRh8IAEoCDoGmrUYAggBIkcKEFJldHJ5Sm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESEwoLaG9sZF9yZWFzb24YAiABKAk6Bpq1GAIIASKQAQoQQ2FuY2VsSm9iUmVxdWVzdBIWCgZqb2JfaWQYASABKAlCBoq1GAJYARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEhcKBG5vdGUYeyABKAlCCYq1GAVAAWCAIBIOCgVmb3JjZRifASABKAg6Bpq1GAIIASIrChFDYW5jZWxKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJ2Cg5Ib2xkSm9iUmVxdWVzdBIWCgZqb2JfaWQYASABKAlCBoq1GAJYARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEhcKBG5vdGUYeyABKAlCCYq1GAVAAWCAICIpCg9Ib2xkSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEinwEKEUFwcHJvdmVKb2JSZXF1ZXN0EhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSFwoEbm90ZRh7IAEoCUIJirUYBUABYIAgEhwKB2hvbGRfaWQYfSABKAlCC4q1GAdAAWBA6AEBOgaatRgCCAEiRgoSQXBwcm92ZUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhgKCGRlY2lzaW9uGGQgASgJQgaKtRgCIAEivQIKEFJlamVjdEpvYlJlcXVlc3QSFgoGam9iX2lkGAEgASgJQgaKtRgCWAESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIOCgZyZXZpc2UYeCABKAgSIQoMcGF5bG9hZF9qc29uGHkgASgJQguKtRgHCAE4AcgBARIkCg9jaGVja3BvaW50X2pzb24YeiABKAlCC4q1GAcIAcABgIAQEhUKBG5vdGUYeyABKAlCB4q1GANggCASHAoHaG9sZF9pZBh9IAEoCUILirUYB0ABYEDoAQESHQoJZnJvbV9zdGVwGH4gASgJQgqKtRgGYP8B6AEBEhIKCmZyb21fc3RhcnQYfyABKAgSEwoKa2VlcF9zdGVwcxiAASABKAg6Bpq1GAIIASJFChFSZWplY3RKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIYCghkZWNpc2lvbhhkIAEoCUIGirUYAiABIn8KDk1vdmVKb2JSZXF1ZXN0EhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEhgKBXF1ZXVlGAIgASgJQgmKtRgFWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIikKD01vdmVKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJnChBEZWxldGVKb2JSZXF1ZXN0EhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIrChFEZWxldGVKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJgChFSZXF1ZXVlSm9iUmVxdWVzdBIWCgZqb2JfaWQYASABKAlCBoq1GAJYARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIiwKElJlcXVldWVKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASKuAQoYQ2hhbmdlSm9iUHJpb3JpdHlSZXF1ZXN0EhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEj0KCHByaW9yaXR5GAIgASgJQiuKtRgnWAGyAiJjcml0aWNhbCBoaWdoIG5vcm1hbCAzIDQgNSA2IDcgOCA5EhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIzChlDaGFuZ2VKb2JQcmlvcml0eVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBKt0BCghKb2JTdGF0ZRIZChVKT0JfU1RBVEVfVU5TUEVDSUZJRUQQABIVChFKT0JfU1RBVEVfUEVORElORxABEhQKEEpPQl9TVEFURV9BQ1RJVkUQAhISCg5KT0JfU1RBVEVfSEVMRBADEhcKE0pPQl9TVEFURV9DT01QTEVURUQQBBIWChJKT0JfU1RBVEVfUkVUUllJTkcQBRISCg5KT0JfU1RBVEVfREVBRBAGEhcKE0pPQl9TVEFURV9DQU5DRUxMRUQQBxIXChNKT0JfU1RBVEVfU0NIRURVTEVEEAgyrg4KCkpvYlNlcnZpY2USdgoGR2V0Sm9iEhcuY29ydm8udjEuR2V0Sm9iUmVxdWVzdBoYLmNvcnZvLnYxLkdldEpvYlJlc3BvbnNlIjmQAgGitRgQCgRqb2JzEgRyZWFkGAQgA4LT5JMCHGIDam9iEhUvYXBpL3YxL2pvYnMve2pvYl9pZH0SmwEKC0J1bGtHZXRKb2JzEhwuY29ydm8udjEuQnVsa0dldEpvYnNSZXF1ZXN0Gh0uY29ydm8udjEuQnVsa0dldEpvYnNSZXNwb25zZSJPkAIBkrUYEjIQVkFMSURBVElPTl9FUlJPUqK1GBIKBGpvYnMSBHJlYWQYAyADQAGC0+STAho6ASoiFS9hcGkvdjEvam9icy9idWxrLWdldBKkAQoIUmV0cnlKb2ISGS5jb3J2by52MS5SZXRyeUpvYlJlcXVlc3QaGi5jb3J2by52MS5SZXRyeUpvYlJlc3BvbnNlImGStRgRMgtSRVRSWV9FUlJPUkABUAGitRgTCgRqb2JzEgVyZXRyeRgGIANAAaq1GAsIChIFcmV0cnkgAYLT5JMCIDoBKiIbL2FwaS92MS9qb2JzL3tqb2JfaWR9L3JldHJ5EqsBCglDYW5jZWxKb2ISGi5jb3J2by52MS5DYW5jZWxKb2JSZXF1ZXN0GhsuY29ydm8udjEuQ2FuY2VsSm9iUmVzcG9uc2UiZZK1GBIyDENBTkNFTF9FUlJPUkABUAGitRgUCgRqb2JzEgZjYW5jZWwYBiADQAGqtRgMCAsSBmNhbmNlbCABgtPkkwIhOgEqIhwvYXBpL3YxL2pvYnMve2pvYl9pZH0vY2FuY2VsEpsBCgdIb2xkSm9iEhguY29ydm8udjEuSG9sZEpvYlJlcXVlc3QaGS5jb3J2by52MS5Ib2xkSm9iUmVzcG9uc2UiW5K1GBAyCkhPTERfRVJST1JAAVABorUYEAoEam9icxIEaG9sZBgGIAOqtRgKCAwSBGhvbGQgAYLT5JMCHzoBKiIaL2FwaS92MS9qb2JzL3tqb2JfaWR9L2hvbGQSsAEKCkFwcHJvdmVKb2ISGy5jb3J2by52MS5BcHByb3ZlSm9iUmVxdWVzdBocLmNvcnZvLnYxLkFwcHJvdmVKb2JSZXNwb25zZSJnkrUYEzINQVBQUk9WRV9FUlJPUkABUAGitRgTCgRqb2JzEgdhcHByb3ZlGAYgA6q1GA0IDRIHYXBwcm92ZSABgtPkkwIiOgEqIh0vYXBpL3YxL2pvYnMve2pvYl9pZH0vYXBwcm92ZRKpAQoJUmVqZWN0Sm9iEhouY29ydm8udjEuUmVqZWN0Sm9iUmVxdWVzdBobLmNvcnZvLnYxLlJlamVjdEpvYlJlc3BvbnNlImOStRgSMgxSRUpFQ1RfRVJST1JAAVABorUYEgoEam9icxIGcmVqZWN0GAYgA6q1GAwIDhIGcmVqZWN0IAGC0+STAiE6ASoiHC9hcGkvdjEvam9icy97am9iX2lkfS9yZWplY3QSmQEKB01vdmVKb2ISGC5jb3J2by52MS5Nb3ZlSm9iUmVxdWVzdBoZLmNvcnZvLnYxLk1vdmVKb2JSZXNwb25zZSJZkrUYDjIKTU9WRV9FUlJPUlABorUYEAoEam9icxIEbW92ZRgGIAOqtRgKCA8SBG1vdmUgAYLT5JMCHzoBKiIaL2FwaS92MS9qb2JzL3tqb2JfaWR9L21vdmUSrAEKClJlcXVldWVKb2ISGy5jb3J2by52MS5SZXF1ZXVlSm9iUmVxdWVzdBocLmNvcnZvLnYxLlJlcXVldWVKb2JSZXNwb25zZSJjkrUYDzINUkVRVUVVRV9FUlJPUqK1GBMKBGpvYnMSB3JlcXVldWUYBiADqrUYDQgtEgdyZXF1ZXVlIAGC0+STAiI6ASoiHS9hcGkvdjEvam9icy97am9iX2lkfS9yZXF1ZXVlEs4BChFDaGFuZ2VKb2JQcmlvcml0eRIiLmNvcnZvLnYxLkNoYW5nZUpvYlByaW9yaXR5UmVxdWVzdBojLmNvcnZvLnYxLkNoYW5nZUpvYlByaW9yaXR5UmVzcG9uc2UicJK1GBAyDlBSSU9SSVRZX0VSUk9SorUYFgoEam9icxIIcHJpb3JpdHkYBiADQAGqtRgVCCwSD2NoYW5nZV9wcmlvcml0eSABgtPkkwIjOgEqIh4vYXBpL3YxL2pvYnMve2pvYl9pZH0vcHJpb3JpdHkSmwEKCURlbGV0ZUpvYhIaLmNvcnZvLnYxLkRlbGV0ZUpvYlJlcXVlc3QaGy5jb3J2by52MS5EZWxldGVKb2JSZXNwb25zZSJVkrUYDjIMREVMRVRFX0VSUk9SorUYEgoEam9icxIGZGVsZXRlGAYgA6q1GAwIEBIGZGVsZXRlIAGC0+STAhcqFS9hcGkvdjEvam9icy97am9iX2lkfUIpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_flow, file_corvo_v1_hold, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChJjb3J2by92MS9qb2IucHJvdG8SCGNvcnZvLnYxIoQCCghKb2JFcnJvchISCgJpZBgBIAEoA0IGirUYAhgBEhYKBmpvYl9pZBgCIAEoCUIGirUYAhgBEhcKB2F0dGVtcHQYAyABKAVCBoq1GAIYARIVCgVlcnJvchgEIAEoCUIGirUYAhgBEhEKCWJhY2t0cmFjZRgFIAEoCRIuCgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIRCgl3b3JrZXJfaWQYZCABKAkSLgoKc3RhcnRlZF9hdBhlIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFgoOd29ya2VyX3ZlcnNpb24YZiABKAkitw0KA0pvYhIUCgJpZBgBIAEoCUIIirUYBBgBQAMSFQoFcXVldWUYAiABKAlCBoq1GAIYARIpCgVzdGF0ZRgDIAEoDjISLmNvcnZvLnYxLkpvYlN0YXRlQgaKtRgCGAESHgoMcGF5bG9hZF9qc29uGAQgASgJQgiKtRgECAEYARIYCghwcmlvcml0eRgFIAEoBUIGirUYAhgBEhcKB2F0dGVtcHQYBiABKAVCBoq1GAIYARIbCgttYXhfcmV0cmllcxgHIAEoBUIGirUYAhgBEh0KDXJldHJ5X2JhY2tvZmYYCCABKAlCBoq1GAIYARInChNyZXRyeV9iYXNlX2RlbGF5X21zGAkgASgDQgqKtRgGGAEyAm1zEiYKEnJldHJ5X21heF9kZWxheV9tcxgKIAEoA0IKirUYBhgBMgJtcxISCgp1bmlxdWVfa2V5GAsgASgJEhEKCXdvcmtlcl9pZBgMIAEoCRIYCghob3N0bmFtZRgNIAEoCUIGirUYAkAJEhkKCXRhZ3NfanNvbhgOIAEoCUIGirUYAggBEh0KDXByb2dyZXNzX2pzb24YDyABKAlCBoq1GAIIARIfCg9jaGVja3BvaW50X2pzb24YECABKAlCBoq1GAIIARIbCgtyZXN1bHRfanNvbhgRIAEoCUIGirUYAggBEjQKEGxlYXNlX2V4cGlyZXNfYXQYEiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjAKDHNjaGVkdWxlZF9hdBgTIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLQoJZXhwaXJlX2F0GBQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIZCglwYXJlbnRfaWQYFSABKAlCBoq1GAJACBIuCgpjcmVhdGVkX2F0GBYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpzdGFydGVkX2F0GBcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCgxjb21wbGV0ZWRfYXQYGCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi0KCWZhaWxlZF9hdBgZIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIgoGZXJyb3JzGBogAygLMhIuY29ydm8udjEuSm9iRXJyb3ISIwoFYWdlbnQYGyABKAsyFC5jb3J2by52MS5BZ2VudFN0YXRlEhMKC2hvbGRfcmVhc29uGBwgASgJEg0KBWZlbmNlGB0gASgEEjAKDGNhbmNlbGxlZF9hdBgeIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoNcmV2aXNpb25fbm90ZRh4IAEoCRIRCglyZXZpc2lvbnMYeSABKAUSEAoIY29zdF91c2QYeiABKAESEAoIcmVsZWFzZXMYeyABKA0SFgoOcmVsZWFzZV9yZWFzb24YfCABKAkSGAoIY2hhaW5faWQYdSABKAlCBoq1GAJABxIXCgpjaGFpbl9zdGVwGHYgASgFSACIAQESIwoRY2hhaW5fY29uZmlnX2pzb24YdyABKAlCCIq1GAQIAUAFEiwKC3dhaXRpbmdfZm9yGHMgAygLMhcuY29ydm8udjEuSm9iRGVwZW5kZW5jeRIQCghiYXRjaF9pZBh0IAEoCRIcCgtzY2hlZHVsZV9pZBiWASABKAlCBoq1GAJAARI1ChBzY2hlZHVsZV9zbG90X2F0GJcBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoMY2FsbGJhY2tfdXJsGJgBIAEoCRIQCgdjcmVhdG9yGJEBIAEoCRIpCglhcnRpZmFjdHMYmQEgAygLMhUuY29ydm8udjEuSm9iQXJ0aWZhY3QSHQoEZmxvdxiGASABKAsyDi5jb3J2by52MS5GbG93EiAKDXRpbWVfbGltaXRfbXMYhwEgASgDQgiKtRgEMgJtcxITCgpzdGVwX2NvdW50GKABIAEoDRIUCgtwYXJlbnRfc3RlcBihASABKAkSEgoJc3VzcGVuZGVkGKIBIAEoCBIeCgVob2xkcxijASADKAsyDi5jb3J2by52MS5Ib2xkEhMKCmNhbmNlbGxpbmcYpAEgASgIEhgKD2lkZW1wb3RlbmN5X2tleRiqASABKAkSKAoLY2FsbGJhY2tfb2YYqwEgASgLMhIuY29ydm8udjEuSm9iQmF0Y2hCDQoLX2NoYWluX3N0ZXAiZQoNSm9iRGVwZW5kZW5jeRIYCgZqb2JfaWQYASABKAlCCIq1GAQYAUADEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESEwoDbWV0GAMgASgIQgaKtRgCGAESDgoGcmVhc29uGAQgASgJIjwKDUdldEpvYlJlcXVlc3QSFwoGam9iX2lkGAEgASgJQgeKtRgD6AIBEhIKCW1pbl9pbmRleBi/ASABKAQiSAoOR2V0Sm9iUmVzcG9uc2USGgoDam9iGAEgASgLMg0uY29ydm8udjEuSm9iEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASJEChJCdWxrR2V0Sm9ic1JlcXVlc3QSGgoHam9iX2lkcxgBIAMoCUIJirUYBVgBaOgHEhIKCW1pbl9pbmRleBi/ASABKAQidwoTQnVsa0dldEpvYnNSZXNwb25zZRIjCgRqb2JzGAEgAygLMg0uY29ydm8udjEuSm9iQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABEh8KD2RhbWFnZWRfam9iX2lkcxhmIAMoCUIGirUYAkADIr8BCg9SZXRyeUpvYlJlcXVlc3QSGQoGam9iX2lkGAEgASgJQgmKtRgFWAHoAgESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIdCglmcm9tX3N0ZXAYeCABKAlCCoq1GAZg/wHoAQESEgoKZnJvbV9zdGFydBh5IAEoCBISCgprZWVwX3N0ZXBzGHogASgIEg0KBWZvcmNlGHwgASgIOgaatRgCCAEiYQoQUmV0cnlKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARITCgtob2xkX3JlYXNvbhgCIAEoCRIYCg9yZXNvbHZlZF9qb2JfaWQYwQEgASgJOgaatRgCCAEikwEKEENhbmNlbEpvYlJlcXVlc3QSGQoGam9iX2lkGAEgASgJQgmKtRgFWAHoAgESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIXCgRub3RlGHsgASgJQgmKtRgFQAFggCASDgoFZm9yY2UYnwEgASgIOgaatRgCCAEiRQoRQ2FuY2VsSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESGAoPcmVzb2x2ZWRfam9iX2lkGMEBIAEoCSJ5Cg5Ib2xkSm9iUmVxdWVzdBIZCgZqb2JfaWQYASABKAlCCYq1GAVYAegCARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEhcKBG5vdGUYeyABKAlCCYq1GAVAAWCAICJDCg9Ib2xkSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESGAoPcmVzb2x2ZWRfam9iX2lkGMEBIAEoCSKiAQoRQXBwcm92ZUpvYlJlcXVlc3QSGQoGam9iX2lkGAEgASgJQgmKtRgFWAHoAgESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIXCgRub3RlGHsgASgJQgmKtRgFQAFggCASHAoHaG9sZF9pZBh9IAEoCUILirUYB0ABYEDoAQE6Bpq1GAIIASJgChJBcHByb3ZlSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESGAoIZGVjaXNpb24YZCABKAlCBoq1GAIgARIYCg9yZXNvbHZlZF9qb2JfaWQYwQEgASgJIsACChBSZWplY3RKb2JSZXF1ZXN0EhkKBmpvYl9pZBgBIAEoCUIJirUYBVgB6AIBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSDgoGcmV2aXNlGHggASgIEiEKDHBheWxvYWRfanNvbhh5IAEoCUILirUYBwgBOAHIAQESJAoPY2hlY2twb2ludF9qc29uGHogASgJQguKtRgHCAHAAYCAEBIVCgRub3RlGHsgASgJQgeKtRgDYIAgEhwKB2hvbGRfaWQYfSABKAlCC4q1GAdAAWBA6AEBEh0KCWZyb21fc3RlcBh+IAEoCUIKirUYBmD/AegBARISCgpmcm9tX3N0YXJ0GH8gASgIEhMKCmtlZXBfc3RlcHMYgAEgASgIOgaatRgCCAEiXwoRUmVqZWN0Sm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESGAoIZGVjaXNpb24YZCABKAlCBoq1GAIgARIYCg9yZXNvbHZlZF9qb2JfaWQYwQEgASgJIoIBCg5Nb3ZlSm9iUmVxdWVzdBIZCgZqb2JfaWQYASABKAlCCYq1GAVYAegCARIYCgVxdWV1ZRgCIAEoCUIJirUYBVgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASJDCg9Nb3ZlSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESGAoPcmVzb2x2ZWRfam9iX2lkGMEBIAEoCSJqChBEZWxldGVKb2JSZXF1ZXN0EhkKBmpvYl9pZBgBIAEoCUIJirUYBVgB6AIBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASJFChFEZWxldGVKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIYCg9yZXNvbHZlZF9qb2JfaWQYwQEgASgJImMKEVJlcXVldWVKb2JSZXF1ZXN0EhkKBmpvYl9pZBgBIAEoCUIJirUYBVgB6AIBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiRgoSUmVxdWV1ZUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhgKD3Jlc29sdmVkX2pvYl9pZBjBASABKAkisQEKGENoYW5nZUpvYlByaW9yaXR5UmVxdWVzdBIZCgZqb2JfaWQYASABKAlCCYq1GAVYAegCARI9Cghwcmlvcml0eRgCIAEoCUIrirUYJ1gBsgIiY3JpdGljYWwgaGlnaCBub3JtYWwgMyA0IDUgNiA3IDggORIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiTQoZQ2hhbmdlSm9iUHJpb3JpdHlSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIYCg9yZXNvbHZlZF9qb2JfaWQYwQEgASgJKt0BCghKb2JTdGF0ZRIZChVKT0JfU1RBVEVfVU5TUEVDSUZJRUQQABIVChFKT0JfU1RBVEVfUEVORElORxABEhQKEEpPQl9TVEFURV9BQ1RJVkUQAhISCg5KT0JfU1RBVEVfSEVMRBADEhcKE0pPQl9TVEFURV9DT01QTEVURUQQBBIWChJKT0JfU1RBVEVfUkVUUllJTkcQBRISCg5KT0JfU1RBVEVfREVBRBAGEhcKE0pPQl9TVEFURV9DQU5DRUxMRUQQBxIXChNKT0JfU1RBVEVfU0NIRURVTEVEEAgyrg4KCkpvYlNlcnZpY2USdgoGR2V0Sm9iEhcuY29ydm8udjEuR2V0Sm9iUmVxdWVzdBoYLmNvcnZvLnYxLkdldEpvYlJlc3BvbnNlIjmQAgGitRgQCgRqb2JzEgRyZWFkGAQgA4LT5JMCHGIDam9iEhUvYXBpL3YxL2pvYnMve2pvYl9pZH0SmwEKC0J1bGtHZXRKb2JzEhwuY29ydm8udjEuQnVsa0dldEpvYnNSZXF1ZXN0Gh0uY29ydm8udjEuQnVsa0dldEpvYnNSZXNwb25zZSJPkAIBkrUYEjIQVkFMSURBVElPTl9FUlJPUqK1GBIKBGpvYnMSBHJlYWQYAyADQAGC0+STAho6ASoiFS9hcGkvdjEvam9icy9idWxrLWdldBKkAQoIUmV0cnlKb2ISGS5jb3J2by52MS5SZXRyeUpvYlJlcXVlc3QaGi5jb3J2by52MS5SZXRyeUpvYlJlc3BvbnNlImGStRgRMgtSRVRSWV9FUlJPUkABUAGitRgTCgRqb2JzEgVyZXRyeRgGIANAAaq1GAsIChIFcmV0cnkgAYLT5JMCIDoBKiIbL2FwaS92MS9qb2JzL3tqb2JfaWR9L3JldHJ5EqsBCglDYW5jZWxKb2ISGi5jb3J2by52MS5DYW5jZWxKb2JSZXF1ZXN0GhsuY29ydm8udjEuQ2FuY2VsSm9iUmVzcG9uc2UiZZK1GBIyDENBTkNFTF9FUlJPUkABUAGitRgUCgRqb2JzEgZjYW5jZWwYBiADQAGqtRgMCAsSBmNhbmNlbCABgtPkkwIhOgEqIhwvYXBpL3YxL2pvYnMve2pvYl9pZH0vY2FuY2VsEpsBCgdIb2xkSm9iEhguY29ydm8udjEuSG9sZEpvYlJlcXVlc3QaGS5jb3J2by52MS5Ib2xkSm9iUmVzcG9uc2UiW5K1GBAyCkhPTERfRVJST1JAAVABorUYEAoEam9icxIEaG9sZBgGIAOqtRgKCAwSBGhvbGQgAYLT5JMCHzoBKiIaL2FwaS92MS9qb2JzL3tqb2JfaWR9L2hvbGQSsAEKCkFwcHJvdmVKb2ISGy5jb3J2by52MS5BcHByb3ZlSm9iUmVxdWVzdBocLmNvcnZvLnYxLkFwcHJvdmVKb2JSZXNwb25zZSJnkrUYEzINQVBQUk9WRV9FUlJPUkABUAGitRgTCgRqb2JzEgdhcHByb3ZlGAYgA6q1GA0IDRIHYXBwcm92ZSABgtPkkwIiOgEqIh0vYXBpL3YxL2pvYnMve2pvYl9pZH0vYXBwcm92ZRKpAQoJUmVqZWN0Sm9iEhouY29ydm8udjEuUmVqZWN0Sm9iUmVxdWVzdBobLmNvcnZvLnYxLlJlamVjdEpvYlJlc3BvbnNlImOStRgSMgxSRUpFQ1RfRVJST1JAAVABorUYEgoEam9icxIGcmVqZWN0GAYgA6q1GAwIDhIGcmVqZWN0IAGC0+STAiE6ASoiHC9hcGkvdjEvam9icy97am9iX2lkfS9yZWplY3QSmQEKB01vdmVKb2ISGC5jb3J2by52MS5Nb3ZlSm9iUmVxdWVzdBoZLmNvcnZvLnYxLk1vdmVKb2JSZXNwb25zZSJZkrUYDjIKTU9WRV9FUlJPUlABorUYEAoEam9icxIEbW92ZRgGIAOqtRgKCA8SBG1vdmUgAYLT5JMCHzoBKiIaL2FwaS92MS9qb2JzL3tqb2JfaWR9L21vdmUSrAEKClJlcXVldWVKb2ISGy5jb3J2by52MS5SZXF1ZXVlSm9iUmVxdWVzdBocLmNvcnZvLnYxLlJlcXVldWVKb2JSZXNwb25zZSJjkrUYDzINUkVRVUVVRV9FUlJPUqK1GBMKBGpvYnMSB3JlcXVldWUYBiADqrUYDQgtEgdyZXF1ZXVlIAGC0+STAiI6ASoiHS9hcGkvdjEvam9icy97am9iX2lkfS9yZXF1ZXVlEs4BChFDaGFuZ2VKb2JQcmlvcml0eRIiLmNvcnZvLnYxLkNoYW5nZUpvYlByaW9yaXR5UmVxdWVzdBojLmNvcnZvLnYxLkNoYW5nZUpvYlByaW9yaXR5UmVzcG9uc2UicJK1GBAyDlBSSU9SSVRZX0VSUk9SorUYFgoEam9icxIIcHJpb3JpdHkYBiADQAGqtRgVCCwSD2NoYW5nZV9wcmlvcml0eSABgtPkkwIjOgEqIh4vYXBpL3YxL2pvYnMve2pvYl9pZH0vcHJpb3JpdHkSmwEKCURlbGV0ZUpvYhIaLmNvcnZvLnYxLkRlbGV0ZUpvYlJlcXVlc3QaGy5jb3J2by52MS5EZWxldGVKb2JSZXNwb25zZSJVkrUYDjIMREVMRVRFX0VSUk9SorUYEgoEam9icxIGZGVsZXRlGAYgA6q1GAwIEBIGZGVsZXRlIAGC0+STAhcqFS9hcGkvdjEvam9icy97am9iX2lkfUIpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_flow, file_corvo_v1_hold, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * The error from one failed attempt.
@@ -474,6 +474,20 @@ export type Job = Message<"corvo.v1.Job"> & {
    * @generated from field: bool cancelling = 164;
    */
   cancelling: boolean;
+
+  /**
+   * The job's idempotency key, if it has one.
+   *
+   * @generated from field: string idempotency_key = 170;
+   */
+  idempotencyKey: string;
+
+  /**
+   * The batch whose callback this job is, with its counters.
+   *
+   * @generated from field: corvo.v1.JobBatch callback_of = 171;
+   */
+  callbackOf?: JobBatch | undefined;
 };
 
 /**
@@ -534,6 +548,7 @@ export const JobDependencySchema: GenMessage<JobDependency> = /*@__PURE__*/
 export type GetJobRequest = Message<"corvo.v1.GetJobRequest"> & {
   /**
    * The ID of the job.
+   * You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
    *
    * @generated from field: string job_id = 1;
    */
@@ -655,6 +670,7 @@ export const BulkGetJobsResponseSchema: GenMessage<BulkGetJobsResponse> = /*@__P
 export type RetryJobRequest = Message<"corvo.v1.RetryJobRequest"> & {
   /**
    * The ID of the job.
+   * You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
    *
    * @generated from field: string job_id = 1;
    */
@@ -742,6 +758,13 @@ export type RetryJobResponse = Message<"corvo.v1.RetryJobResponse"> & {
    * @generated from field: string hold_reason = 2;
    */
   holdReason: string;
+
+  /**
+   * The ID of the job, if the request identified it by a key.
+   *
+   * @generated from field: string resolved_job_id = 193;
+   */
+  resolvedJobId: string;
 };
 
 /**
@@ -759,6 +782,7 @@ export const RetryJobResponseSchema: GenMessage<RetryJobResponse> = /*@__PURE__*
 export type CancelJobRequest = Message<"corvo.v1.CancelJobRequest"> & {
   /**
    * The ID of the job.
+   * You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
    *
    * @generated from field: string job_id = 1;
    */
@@ -817,6 +841,13 @@ export type CancelJobResponse = Message<"corvo.v1.CancelJobResponse"> & {
    * @generated from field: string status = 1;
    */
   status: string;
+
+  /**
+   * The ID of the job, if the request identified it by a key.
+   *
+   * @generated from field: string resolved_job_id = 193;
+   */
+  resolvedJobId: string;
 };
 
 /**
@@ -834,6 +865,7 @@ export const CancelJobResponseSchema: GenMessage<CancelJobResponse> = /*@__PURE_
 export type HoldJobRequest = Message<"corvo.v1.HoldJobRequest"> & {
   /**
    * The ID of the job.
+   * You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
    *
    * @generated from field: string job_id = 1;
    */
@@ -883,6 +915,13 @@ export type HoldJobResponse = Message<"corvo.v1.HoldJobResponse"> & {
    * @generated from field: string status = 1;
    */
   status: string;
+
+  /**
+   * The ID of the job, if the request identified it by a key.
+   *
+   * @generated from field: string resolved_job_id = 193;
+   */
+  resolvedJobId: string;
 };
 
 /**
@@ -900,6 +939,7 @@ export const HoldJobResponseSchema: GenMessage<HoldJobResponse> = /*@__PURE__*/
 export type ApproveJobRequest = Message<"corvo.v1.ApproveJobRequest"> & {
   /**
    * The ID of the job.
+   * You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
    *
    * @generated from field: string job_id = 1;
    */
@@ -966,6 +1006,13 @@ export type ApproveJobResponse = Message<"corvo.v1.ApproveJobResponse"> & {
    * @generated from field: string decision = 100;
    */
   decision: string;
+
+  /**
+   * The ID of the job, if the request identified it by a key.
+   *
+   * @generated from field: string resolved_job_id = 193;
+   */
+  resolvedJobId: string;
 };
 
 /**
@@ -983,6 +1030,7 @@ export const ApproveJobResponseSchema: GenMessage<ApproveJobResponse> = /*@__PUR
 export type RejectJobRequest = Message<"corvo.v1.RejectJobRequest"> & {
   /**
    * The ID of the job.
+   * You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
    *
    * @generated from field: string job_id = 1;
    */
@@ -1096,6 +1144,13 @@ export type RejectJobResponse = Message<"corvo.v1.RejectJobResponse"> & {
    * @generated from field: string decision = 100;
    */
   decision: string;
+
+  /**
+   * The ID of the job, if the request identified it by a key.
+   *
+   * @generated from field: string resolved_job_id = 193;
+   */
+  resolvedJobId: string;
 };
 
 /**
@@ -1113,6 +1168,7 @@ export const RejectJobResponseSchema: GenMessage<RejectJobResponse> = /*@__PURE_
 export type MoveJobRequest = Message<"corvo.v1.MoveJobRequest"> & {
   /**
    * The ID of the job.
+   * You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
    *
    * @generated from field: string job_id = 1;
    */
@@ -1161,6 +1217,13 @@ export type MoveJobResponse = Message<"corvo.v1.MoveJobResponse"> & {
    * @generated from field: string status = 1;
    */
   status: string;
+
+  /**
+   * The ID of the job, if the request identified it by a key.
+   *
+   * @generated from field: string resolved_job_id = 193;
+   */
+  resolvedJobId: string;
 };
 
 /**
@@ -1178,6 +1241,7 @@ export const MoveJobResponseSchema: GenMessage<MoveJobResponse> = /*@__PURE__*/
 export type DeleteJobRequest = Message<"corvo.v1.DeleteJobRequest"> & {
   /**
    * The ID of the job.
+   * You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
    *
    * @generated from field: string job_id = 1;
    */
@@ -1219,6 +1283,13 @@ export type DeleteJobResponse = Message<"corvo.v1.DeleteJobResponse"> & {
    * @generated from field: string status = 1;
    */
   status: string;
+
+  /**
+   * The ID of the job, if the request identified it by a key.
+   *
+   * @generated from field: string resolved_job_id = 193;
+   */
+  resolvedJobId: string;
 };
 
 /**
@@ -1236,6 +1307,7 @@ export const DeleteJobResponseSchema: GenMessage<DeleteJobResponse> = /*@__PURE_
 export type RequeueJobRequest = Message<"corvo.v1.RequeueJobRequest"> & {
   /**
    * The ID of the job.
+   * You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
    *
    * @generated from field: string job_id = 1;
    */
@@ -1277,6 +1349,13 @@ export type RequeueJobResponse = Message<"corvo.v1.RequeueJobResponse"> & {
    * @generated from field: string status = 1;
    */
   status: string;
+
+  /**
+   * The ID of the job, if the request identified it by a key.
+   *
+   * @generated from field: string resolved_job_id = 193;
+   */
+  resolvedJobId: string;
 };
 
 /**
@@ -1294,6 +1373,7 @@ export const RequeueJobResponseSchema: GenMessage<RequeueJobResponse> = /*@__PUR
 export type ChangeJobPriorityRequest = Message<"corvo.v1.ChangeJobPriorityRequest"> & {
   /**
    * The ID of the job.
+   * You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
    *
    * @generated from field: string job_id = 1;
    */
@@ -1343,6 +1423,13 @@ export type ChangeJobPriorityResponse = Message<"corvo.v1.ChangeJobPriorityRespo
    * @generated from field: string status = 1;
    */
   status: string;
+
+  /**
+   * The ID of the job, if the request identified it by a key.
+   *
+   * @generated from field: string resolved_job_id = 193;
+   */
+  resolvedJobId: string;
 };
 
 /**

@@ -1029,6 +1029,10 @@ export class EnqueueRequestReader extends Reader {
   importedLineageEnd = 0;
   importedWorkflowStart = 0;
   importedWorkflowEnd = 0;
+  callbackOfStart = 0;
+  callbackOfEnd = 0;
+  hasCallbackOf = false;
+  idempotencyFixed = false;
   validateOnly = false;
   checkpointJsonStart = 0;
   checkpointJsonEnd = 0;
@@ -1126,6 +1130,10 @@ export class EnqueueRequestReader extends Reader {
     this.importedLineageEnd = 0;
     this.importedWorkflowStart = 0;
     this.importedWorkflowEnd = 0;
+    this.callbackOfStart = 0;
+    this.callbackOfEnd = 0;
+    this.hasCallbackOf = false;
+    this.idempotencyFixed = false;
     this.validateOnly = false;
     this.checkpointJsonStart = 0;
     this.checkpointJsonEnd = 0;
@@ -1484,8 +1492,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 113: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 16) !== 0) this.hasUnknown = true;
-          seen |= 16;
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
@@ -1503,8 +1511,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 114: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 32) !== 0) this.hasUnknown = true;
-          seen |= 32;
+          if ((seen & 64) !== 0) this.hasUnknown = true;
+          seen |= 64;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
@@ -1522,8 +1530,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 115: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 64) !== 0) this.hasUnknown = true;
-          seen |= 64;
+          if ((seen & 128) !== 0) this.hasUnknown = true;
+          seen |= 128;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
@@ -1578,8 +1586,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 118: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 128) !== 0) this.hasUnknown = true;
-          seen |= 128;
+          if ((seen & 256) !== 0) this.hasUnknown = true;
+          seen |= 256;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1652,8 +1660,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 122: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 256) !== 0) this.hasUnknown = true;
-          seen |= 256;
+          if ((seen & 512) !== 0) this.hasUnknown = true;
+          seen |= 512;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
@@ -1800,8 +1808,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 135: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1024) !== 0) this.hasUnknown = true;
-          seen |= 1024;
+          if ((seen & 2048) !== 0) this.hasUnknown = true;
+          seen |= 2048;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
@@ -1819,8 +1827,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 137: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 512) !== 0) this.hasUnknown = true;
-          seen |= 512;
+          if ((seen & 1024) !== 0) this.hasUnknown = true;
+          seen |= 1024;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1905,10 +1913,45 @@ export class EnqueueRequestReader extends Reader {
           this.importedWorkflowEnd = pos += n;
           break;
         }
-        case 190: {
+        case 176: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.callbackOfEnd !== 0) this.hasUnknown = true;
+          this.callbackOfStart = pos;
+          this.callbackOfEnd = pos += n;
+          this.hasCallbackOf = true;
+          break;
+        }
+        case 177: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
           seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.idempotencyFixed = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.idempotencyFixed = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 190: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1952,6 +1995,8 @@ export const EnqueueRequestTag = {
   importedHold: 1106,
   importedLineage: 1114,
   importedWorkflow: 1402,
+  callbackOf: 1410,
+  idempotencyFixed: 1416,
   validateOnly: 1520,
   checkpointJson: 890,
   parentId: 898,
@@ -1996,6 +2041,8 @@ export interface EnqueueRequestInit {
   importedHold?: string | Uint8Array;
   importedLineage?: string | Uint8Array;
   importedWorkflow?: string | Uint8Array;
+  callbackOf?: JobBatchInit;
+  idempotencyFixed?: boolean;
   validateOnly?: boolean;
   checkpointJson?: string | Uint8Array;
   parentId?: string | Uint8Array;
@@ -2020,6 +2067,7 @@ export interface EnqueueRequestInit {
 
 let agentOfEnqueueRequest = 0;
 let scheduledAtOfEnqueueRequest = 0;
+let callbackOfOfEnqueueRequest = 0;
 let chainOfEnqueueRequest = 0;
 let endingOfEnqueueRequest = 0;
 let flowOfEnqueueRequest = 0;
@@ -2084,6 +2132,12 @@ export function encodeEnqueueRequest(w: Writer, init: EnqueueRequestInit): void 
   if (init.importedLineage !== undefined && init.importedLineage.length > 0) putStringOrBytes(w, 1114, init.importedLineage);
   if (init.creator !== undefined && init.creator.length > 0) putStringOrBytes(w, 1162, init.creator);
   if (init.importedWorkflow !== undefined && init.importedWorkflow.length > 0) putStringOrBytes(w, 1402, init.importedWorkflow);
+  if (init.callbackOf !== undefined) {
+    const at = beginMessage(w, 1410, callbackOfOfEnqueueRequest);
+    encodeJobBatch(w, init.callbackOf);
+    callbackOfOfEnqueueRequest = endMessage(w, at);
+  }
+  if (init.idempotencyFixed !== undefined && init.idempotencyFixed) putBool(w, 1416, init.idempotencyFixed);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -3327,6 +3381,16 @@ export class FetchResponseReader extends Reader {
   attemptsBefore = 0;
   outputPositionStart = 0;
   outputPositionEnd = 0;
+  idempotencyKeyStart = 0;
+  idempotencyKeyEnd = 0;
+  uniqueKeyStart = 0;
+  uniqueKeyEnd = 0;
+  batchStart = 0;
+  batchEnd = 0;
+  hasBatch = false;
+  dueMs = -0;
+  dueMsLo = -0;
+  dueMsHi = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -3369,6 +3433,16 @@ export class FetchResponseReader extends Reader {
     this.attemptsBefore = 0;
     this.outputPositionStart = 0;
     this.outputPositionEnd = 0;
+    this.idempotencyKeyStart = 0;
+    this.idempotencyKeyEnd = 0;
+    this.uniqueKeyStart = 0;
+    this.uniqueKeyEnd = 0;
+    this.batchStart = 0;
+    this.batchEnd = 0;
+    this.hasBatch = false;
+    this.dueMs = 0;
+    this.dueMsLo = 0;
+    this.dueMsHi = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -3720,6 +3794,80 @@ export class FetchResponseReader extends Reader {
           this.outputPositionEnd = pos += n;
           break;
         }
+        case 150: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.idempotencyKeyEnd !== 0) this.hasUnknown = true;
+          this.idempotencyKeyStart = pos;
+          this.idempotencyKeyEnd = pos += n;
+          break;
+        }
+        case 151: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.uniqueKeyEnd !== 0) this.hasUnknown = true;
+          this.uniqueKeyStart = pos;
+          this.uniqueKeyEnd = pos += n;
+          break;
+        }
+        case 152: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.batchEnd !== 0) this.hasUnknown = true;
+          this.batchStart = pos;
+          this.batchEnd = pos += n;
+          this.hasBatch = true;
+          break;
+        }
+        case 153: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 256) !== 0) this.hasUnknown = true;
+          seen |= 256;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.dueMs = this.dueMsLo = short >> 2;
+            this.dueMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.dueMs = this.hi * 4294967296 + this.lo;
+            this.dueMsLo = this.lo;
+            this.dueMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -3750,6 +3898,10 @@ export const FetchResponseTag = {
   stepsCursor: 1122,
   attemptsBefore: 1128,
   outputPosition: 1138,
+  idempotencyKey: 1202,
+  uniqueKey: 1210,
+  batch: 1218,
+  dueMs: 1224,
 } as const;
 
 /** What `encodeFetchResponse` writes. What is absent or zero is not written. */
@@ -3773,10 +3925,15 @@ export interface FetchResponseInit {
   stepsCursor?: string | Uint8Array;
   attemptsBefore?: number;
   outputPosition?: string | Uint8Array;
+  idempotencyKey?: string | Uint8Array;
+  uniqueKey?: string | Uint8Array;
+  batch?: JobBatchInit;
+  dueMs?: number | bigint;
 }
 
 let agentOfFetchResponse = 0;
 let flowOfFetchResponse = 0;
+let batchOfFetchResponse = 0;
 /** Writes the fields of corvo.v1.FetchResponse, without a length before them. */
 export function encodeFetchResponse(w: Writer, init: FetchResponseInit): void {
   if (init.found !== undefined && init.found) putBool(w, 8, init.found);
@@ -3806,6 +3963,14 @@ export function encodeFetchResponse(w: Writer, init: FetchResponseInit): void {
   if (init.stepsCursor !== undefined && init.stepsCursor.length > 0) putStringOrBytes(w, 1122, init.stepsCursor);
   if (init.attemptsBefore !== undefined && init.attemptsBefore !== 0) putInt32(w, 1128, init.attemptsBefore);
   if (init.outputPosition !== undefined && init.outputPosition.length > 0) putStringOrBytes(w, 1138, init.outputPosition);
+  if (init.idempotencyKey !== undefined && init.idempotencyKey.length > 0) putStringOrBytes(w, 1202, init.idempotencyKey);
+  if (init.uniqueKey !== undefined && init.uniqueKey.length > 0) putStringOrBytes(w, 1210, init.uniqueKey);
+  if (init.batch !== undefined) {
+    const at = beginMessage(w, 1218, batchOfFetchResponse);
+    encodeJobBatch(w, init.batch);
+    batchOfFetchResponse = endMessage(w, at);
+  }
+  if (init.dueMs !== undefined && init.dueMs != 0) putInt64OrBigInt(w, 1224, init.dueMs);
 }
 
 /** Reads corvo.v1.FetchBatchRequest. */
@@ -4085,6 +4250,16 @@ export class FetchBatchJobReader extends Reader {
   attemptsBefore = 0;
   outputPositionStart = 0;
   outputPositionEnd = 0;
+  idempotencyKeyStart = 0;
+  idempotencyKeyEnd = 0;
+  uniqueKeyStart = 0;
+  uniqueKeyEnd = 0;
+  batchStart = 0;
+  batchEnd = 0;
+  hasBatch = false;
+  dueMs = -0;
+  dueMsLo = -0;
+  dueMsHi = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -4127,6 +4302,16 @@ export class FetchBatchJobReader extends Reader {
     this.attemptsBefore = 0;
     this.outputPositionStart = 0;
     this.outputPositionEnd = 0;
+    this.idempotencyKeyStart = 0;
+    this.idempotencyKeyEnd = 0;
+    this.uniqueKeyStart = 0;
+    this.uniqueKeyEnd = 0;
+    this.batchStart = 0;
+    this.batchEnd = 0;
+    this.hasBatch = false;
+    this.dueMs = 0;
+    this.dueMsLo = 0;
+    this.dueMsHi = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -4478,6 +4663,80 @@ export class FetchBatchJobReader extends Reader {
           this.outputPositionEnd = pos += n;
           break;
         }
+        case 150: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.idempotencyKeyEnd !== 0) this.hasUnknown = true;
+          this.idempotencyKeyStart = pos;
+          this.idempotencyKeyEnd = pos += n;
+          break;
+        }
+        case 151: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.uniqueKeyEnd !== 0) this.hasUnknown = true;
+          this.uniqueKeyStart = pos;
+          this.uniqueKeyEnd = pos += n;
+          break;
+        }
+        case 152: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.batchEnd !== 0) this.hasUnknown = true;
+          this.batchStart = pos;
+          this.batchEnd = pos += n;
+          this.hasBatch = true;
+          break;
+        }
+        case 153: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 256) !== 0) this.hasUnknown = true;
+          seen |= 256;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.dueMs = this.dueMsLo = short >> 2;
+            this.dueMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.dueMs = this.hi * 4294967296 + this.lo;
+            this.dueMsLo = this.lo;
+            this.dueMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -4508,6 +4767,10 @@ export const FetchBatchJobTag = {
   stepsCursor: 1122,
   attemptsBefore: 1128,
   outputPosition: 1138,
+  idempotencyKey: 1202,
+  uniqueKey: 1210,
+  batch: 1218,
+  dueMs: 1224,
 } as const;
 
 /** What `encodeFetchBatchJob` writes. What is absent or zero is not written. */
@@ -4531,10 +4794,15 @@ export interface FetchBatchJobInit {
   stepsCursor?: string | Uint8Array;
   attemptsBefore?: number;
   outputPosition?: string | Uint8Array;
+  idempotencyKey?: string | Uint8Array;
+  uniqueKey?: string | Uint8Array;
+  batch?: JobBatchInit;
+  dueMs?: number | bigint;
 }
 
 let agentOfFetchBatchJob = 0;
 let flowOfFetchBatchJob = 0;
+let batchOfFetchBatchJob = 0;
 /** Writes the fields of corvo.v1.FetchBatchJob, without a length before them. */
 export function encodeFetchBatchJob(w: Writer, init: FetchBatchJobInit): void {
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
@@ -4564,6 +4832,14 @@ export function encodeFetchBatchJob(w: Writer, init: FetchBatchJobInit): void {
   if (init.stepsCursor !== undefined && init.stepsCursor.length > 0) putStringOrBytes(w, 1122, init.stepsCursor);
   if (init.attemptsBefore !== undefined && init.attemptsBefore !== 0) putInt32(w, 1128, init.attemptsBefore);
   if (init.outputPosition !== undefined && init.outputPosition.length > 0) putStringOrBytes(w, 1138, init.outputPosition);
+  if (init.idempotencyKey !== undefined && init.idempotencyKey.length > 0) putStringOrBytes(w, 1202, init.idempotencyKey);
+  if (init.uniqueKey !== undefined && init.uniqueKey.length > 0) putStringOrBytes(w, 1210, init.uniqueKey);
+  if (init.batch !== undefined) {
+    const at = beginMessage(w, 1218, batchOfFetchBatchJob);
+    encodeJobBatch(w, init.batch);
+    batchOfFetchBatchJob = endMessage(w, at);
+  }
+  if (init.dueMs !== undefined && init.dueMs != 0) putInt64OrBigInt(w, 1224, init.dueMs);
 }
 
 /** Reads corvo.v1.FetchBatchResponse. */
@@ -6660,6 +6936,10 @@ export class LifecycleEnqueueItemReader extends Reader {
   importedLineageEnd = 0;
   importedWorkflowStart = 0;
   importedWorkflowEnd = 0;
+  callbackOfStart = 0;
+  callbackOfEnd = 0;
+  hasCallbackOf = false;
+  idempotencyFixed = false;
   validateOnly = false;
   chainStart = 0;
   chainEnd = 0;
@@ -6757,6 +7037,10 @@ export class LifecycleEnqueueItemReader extends Reader {
     this.importedLineageEnd = 0;
     this.importedWorkflowStart = 0;
     this.importedWorkflowEnd = 0;
+    this.callbackOfStart = 0;
+    this.callbackOfEnd = 0;
+    this.hasCallbackOf = false;
+    this.idempotencyFixed = false;
     this.validateOnly = false;
     this.chainStart = 0;
     this.chainEnd = 0;
@@ -7196,8 +7480,8 @@ export class LifecycleEnqueueItemReader extends Reader {
         }
         case 118: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 128) !== 0) this.hasUnknown = true;
-          seen |= 128;
+          if ((seen & 256) !== 0) this.hasUnknown = true;
+          seen |= 256;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -7270,8 +7554,8 @@ export class LifecycleEnqueueItemReader extends Reader {
         }
         case 122: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 256) !== 0) this.hasUnknown = true;
-          seen |= 256;
+          if ((seen & 512) !== 0) this.hasUnknown = true;
+          seen |= 512;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
@@ -7418,8 +7702,8 @@ export class LifecycleEnqueueItemReader extends Reader {
         }
         case 135: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1024) !== 0) this.hasUnknown = true;
-          seen |= 1024;
+          if ((seen & 2048) !== 0) this.hasUnknown = true;
+          seen |= 2048;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
@@ -7437,8 +7721,8 @@ export class LifecycleEnqueueItemReader extends Reader {
         }
         case 137: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 512) !== 0) this.hasUnknown = true;
-          seen |= 512;
+          if ((seen & 1024) !== 0) this.hasUnknown = true;
+          seen |= 1024;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -7523,10 +7807,45 @@ export class LifecycleEnqueueItemReader extends Reader {
           this.importedWorkflowEnd = pos += n;
           break;
         }
-        case 190: {
+        case 176: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.callbackOfEnd !== 0) this.hasUnknown = true;
+          this.callbackOfStart = pos;
+          this.callbackOfEnd = pos += n;
+          this.hasCallbackOf = true;
+          break;
+        }
+        case 177: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 64) !== 0) this.hasUnknown = true;
           seen |= 64;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.idempotencyFixed = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.idempotencyFixed = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 190: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 128) !== 0) this.hasUnknown = true;
+          seen |= 128;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -7575,6 +7894,8 @@ export const LifecycleEnqueueItemTag = {
   importedHold: 1106,
   importedLineage: 1114,
   importedWorkflow: 1402,
+  callbackOf: 1410,
+  idempotencyFixed: 1416,
   validateOnly: 1520,
   chain: 930,
   chainId: 938,
@@ -7619,6 +7940,8 @@ export interface LifecycleEnqueueItemInit {
   importedHold?: string | Uint8Array;
   importedLineage?: string | Uint8Array;
   importedWorkflow?: string | Uint8Array;
+  callbackOf?: JobBatchInit;
+  idempotencyFixed?: boolean;
   validateOnly?: boolean;
   chain?: ChainInit;
   chainId?: string | Uint8Array;
@@ -7638,6 +7961,7 @@ export interface LifecycleEnqueueItemInit {
 
 let agentOfLifecycleEnqueueItem = 0;
 let scheduledAtOfLifecycleEnqueueItem = 0;
+let callbackOfOfLifecycleEnqueueItem = 0;
 let chainOfLifecycleEnqueueItem = 0;
 let endingOfLifecycleEnqueueItem = 0;
 let flowOfLifecycleEnqueueItem = 0;
@@ -7702,6 +8026,12 @@ export function encodeLifecycleEnqueueItem(w: Writer, init: LifecycleEnqueueItem
   if (init.importedLineage !== undefined && init.importedLineage.length > 0) putStringOrBytes(w, 1114, init.importedLineage);
   if (init.creator !== undefined && init.creator.length > 0) putStringOrBytes(w, 1162, init.creator);
   if (init.importedWorkflow !== undefined && init.importedWorkflow.length > 0) putStringOrBytes(w, 1402, init.importedWorkflow);
+  if (init.callbackOf !== undefined) {
+    const at = beginMessage(w, 1410, callbackOfOfLifecycleEnqueueItem);
+    encodeJobBatch(w, init.callbackOf);
+    callbackOfOfLifecycleEnqueueItem = endMessage(w, at);
+  }
+  if (init.idempotencyFixed !== undefined && init.idempotencyFixed) putBool(w, 1416, init.idempotencyFixed);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -10913,4 +11243,249 @@ export function encodeHeartbeatResponse(w: Writer, init: HeartbeatResponseInit):
     encodeTimestamp(w, init.leaseExpiresAt);
     leaseExpiresAtOfHeartbeatResponse = endMessage(w, at);
   }
+}
+
+/** Reads corvo.v1.JobBatch. */
+export class JobBatchReader extends Reader {
+  idStart = 0;
+  idEnd = 0;
+  countsStart = 0;
+  countsEnd = 0;
+  hasCounts = false;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.idStart = 0;
+    this.idEnd = 0;
+    this.countsStart = 0;
+    this.countsEnd = 0;
+    this.hasCounts = false;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.idEnd !== 0) this.hasUnknown = true;
+          this.idStart = pos;
+          this.idEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.countsEnd !== 0) this.hasUnknown = true;
+          this.countsStart = pos;
+          this.countsEnd = pos += n;
+          this.hasCounts = true;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.v1.JobBatch for the put functions. */
+export const JobBatchTag = {
+  id: 10,
+  counts: 18,
+} as const;
+
+/** What `encodeJobBatch` writes. What is absent or zero is not written. */
+export interface JobBatchInit {
+  id?: string | Uint8Array;
+  counts?: BatchCountsInit;
+}
+
+let countsOfJobBatch = 0;
+/** Writes the fields of corvo.v1.JobBatch, without a length before them. */
+export function encodeJobBatch(w: Writer, init: JobBatchInit): void {
+  if (init.id !== undefined && init.id.length > 0) putStringOrBytes(w, 10, init.id);
+  if (init.counts !== undefined) {
+    const at = beginMessage(w, 18, countsOfJobBatch);
+    encodeBatchCounts(w, init.counts);
+    countsOfJobBatch = endMessage(w, at);
+  }
+}
+
+/** Reads corvo.v1.BatchCounts. */
+export class BatchCountsReader extends Reader {
+  total = -0;
+  succeeded = -0;
+  failed = -0;
+  cancelled = -0;
+  deleted = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.total = 0;
+    this.succeeded = 0;
+    this.failed = 0;
+    this.cancelled = 0;
+    this.deleted = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.total = b;
+          } else {
+            this.pos = pos;
+            this.total = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.succeeded = b;
+          } else {
+            this.pos = pos;
+            this.succeeded = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.failed = b;
+          } else {
+            this.pos = pos;
+            this.failed = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.cancelled = b;
+          } else {
+            this.pos = pos;
+            this.cancelled = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.deleted = b;
+          } else {
+            this.pos = pos;
+            this.deleted = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.v1.BatchCounts for the put functions. */
+export const BatchCountsTag = {
+  total: 8,
+  succeeded: 16,
+  failed: 24,
+  cancelled: 32,
+  deleted: 40,
+} as const;
+
+/** What `encodeBatchCounts` writes. What is absent or zero is not written. */
+export interface BatchCountsInit {
+  total?: number;
+  succeeded?: number;
+  failed?: number;
+  cancelled?: number;
+  deleted?: number;
+}
+
+/** Writes the fields of corvo.v1.BatchCounts, without a length before them. */
+export function encodeBatchCounts(w: Writer, init: BatchCountsInit): void {
+  if (init.total !== undefined && init.total !== 0) putUint32(w, 8, init.total);
+  if (init.succeeded !== undefined && init.succeeded !== 0) putUint32(w, 16, init.succeeded);
+  if (init.failed !== undefined && init.failed !== 0) putUint32(w, 24, init.failed);
+  if (init.cancelled !== undefined && init.cancelled !== 0) putUint32(w, 32, init.cancelled);
+  if (init.deleted !== undefined && init.deleted !== 0) putUint32(w, 40, init.deleted);
 }

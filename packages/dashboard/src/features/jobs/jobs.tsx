@@ -102,7 +102,7 @@ export default function JobsPage() {
           value: sign === ":" ? value : `${sign} ${value}`,
         }))}
         fault={typedError ?? query.fault}
-        placeholder={`Add a filter: payload.invoice.id:42, error~"timeout", age<1h, or a job ID`}
+        placeholder={`Add a filter: payload.invoice.id:42, error~"timeout", age<1h, key:order-7, idempotency:evt-9, or a job ID`}
         typed={typing}
         onType={setTyping}
         suggestions={suggestions}

@@ -306,7 +306,8 @@ function announceCompletion(s: State, batch: Batch): void {
   );
   s.setEventData({ batch_id: batch.key, total, succeeded, failed, cancelled, deleted });
   const w = new Writer(batch.byteLength);
-  encodeEnqueueRequest(w, { queue, payloadJson: value.callbackPayload });
+  const callbackOf = { id: batch.key, counts: { total, succeeded, failed, cancelled, deleted } };
+  encodeEnqueueRequest(w, { queue, payloadJson: value.callbackPayload, callbackOf });
   putRaw(w, value.callbackOptions, 0, value.callbackOptions.length); // JobOptions has the field numbers of EnqueueRequest.
   const job = queue === "" ? undefined : insertFollowUp(s, w.view());
   batch.save({ callbackQueue: queue, callbackJobId: job && formatJobId(job.createdMs, job.seq) });

@@ -3,58 +3,90 @@
 // An unfinished job holds its unique key, and a completed one keeps it for its `unique_period`. The key belongs to the
 // queue to which the job was added, even if the job is moved later.
 //
-// An idempotency key belongs to the namespace. It returns the same job for a day, whatever becomes of that job. A caller
-// with a queue scope takes the key only for its job's queue, so that it cannot keep jobs out of other queues.
+// `idempotency.ts` has the rules for idempotency keys. Both kinds of key can identify a job in a request.
 
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { formatJobId, quoted, type Refusal, refuse } from "@corvo/protocol";
+import { formatJobId, isRefusal, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { defineFeature, jobFlag } from "../../core/feature.js";
 import type { JobRef } from "../../core/hooks.js";
-import { forgetMax } from "../../core/limits.js";
-import { findQueue, findQueueByFullName, isVisible, liveJobRow, tenantOfQueue } from "../../core/resolve.js";
+import {
+  canAccess,
+  findQueue,
+  findQueueByFullName,
+  findQueueNamed,
+  isVisible,
+  liveJobRow,
+} from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { definePagedTable } from "../../core/table.js";
 import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { ensure } from "../../core/tables/invariant.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
-import { tenantOf, writtenNameFor } from "../../core/tenant.js";
+import { tenantOf } from "../../core/tenant.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
-import { UniqueLocks } from "./locks.js";
+import {
+  dropIdempotencyKey,
+  expireIdempotencyKey,
+  findOriginal,
+  finishIdempotencyKey,
+  hasIdempotencyKey,
+  hasKeyInQueue,
+  isHeld,
+  lockOfIdempotencyKey,
+  retakeIdempotencyKey,
+  takeIdempotencyKey,
+  takenKeyRefusal,
+} from "./idempotency.js";
+import { locks, Mark } from "./locks.js";
 
-const locks = definePagedTable((s, slot) => new UniqueLocks(s, slot));
 const holdsKey = jobFlag(0);
-const idempotencyMs = 86_400_000;
 const request = new EnqueueRequestReader();
 
 export const uniqueKeys = defineFeature({
   pagedTables: [locks],
   jobOptions: [EnqueueRequestSchema.field.uniqueKey, EnqueueRequestSchema.field.idempotencyKey],
-  jobFlags: [holdsKey],
+  jobFlags: [holdsKey, hasIdempotencyKey, hasKeyInQueue],
   queries: {
     /** Returns the ID of the job that holds this idempotency key in the tenant's namespace. */
-    jobWithIdempotencyKey(s, { namespace }, key: string): string | undefined {
-      const job = holderOf(s, namespaceScope(namespace), encodeUtf8(key));
-      return job && formatJobId(job.createdMs, job.seq);
+    jobWithIdempotencyKey(s, tenant, key: string): string | undefined {
+      const lock = lockOfIdempotencyKey(s, tenant, key);
+      if (isRefusal(lock) || lock === -1 || !isHeld(s, lock)) return undefined;
+      return formatJobId(locks.of(s).createdMs(lock), locks.of(s).seq(lock));
     },
   },
   hooks: {
-    findOriginal(s, r) {
-      if (r.idempotencyKeyEnd === r.idempotencyKeyStart) return undefined;
-      const { namespace } = s.tenant.allNamespaces ? tenantOfQueue(s, r.buf, r.queueStart, r.queueEnd) : s.tenant;
-      const scope = namespaceScope(namespace);
-      return holderOf(s, scope, idempotencyKey(r)) ?? holderOf(s, scope, keyInQueue(s, namespace, r));
+    resolveKey(s, tenant, { queue: name, key }) {
+      const table = locks.of(s);
+      const queue = name === undefined ? undefined : findQueueNamed(s, tenant, name);
+      if (name !== undefined && queue === undefined) return undefined;
+      const lock = queue ? table.find(queue.serial, encodeUtf8(key)) : lockOfIdempotencyKey(s, tenant, key);
+      if (isRefusal(lock)) return lock;
+      return lock === -1 ? undefined : table.job(lock);
     },
+    deletingByKey(s, { queue, key }) {
+      const lock = queue === undefined ? lockOfIdempotencyKey(s, s.tenant, key) : -1;
+      if (isRefusal(lock) || lock === -1 || !isHeld(s, lock)) return undefined;
+      const row = liveJobRow(s, locks.of(s).seq(lock));
+      if (row !== -1 && !canAccess(s.tenant, s.queueOfJob(row))) return undefined;
+      locks.of(s).remove(lock);
+      return true;
+    },
+    findOriginal,
     admit: (s, r, isUnattended) => (isUnattended ? undefined : cancellingHolderRefusal(s, r)),
     findDuplicate: (s, r, queue) => uniqueKeyHolder(s, queue, r),
-    absorbed: (s, job, r, queue) => takeIdempotencyKey(s, job, queue.namespace, r),
+    absorbed: takeIdempotencyKey,
     created(s, row, r, queue) {
       takeUniqueKey(s, row, queue, r);
-      takeIdempotencyKey(s, { seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) }, queue.namespace, r);
+      takeIdempotencyKey(s, { seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) }, r, queue, row);
     },
     jobEnded(s, row, state) {
+      if (s.jobs.hasFlag(row, hasIdempotencyKey)) {
+        const r = s.readRequest(row, request);
+        if (state === 0) dropIdempotencyKey(s, s.jobs.seq(row), r, s.queueOfJob(row), s.jobs.startedMs(row) !== 0);
+        else finishIdempotencyKey(s, row, r, state !== JobState.completed);
+      }
       if (state !== JobState.completed || s.jobs.state(row) !== JobState.active) return;
       const lock = lockOfJob(s, row);
       const { uniquePeriod } = s.readRequest(row, request);
@@ -62,30 +94,37 @@ export const uniqueKeys = defineFeature({
       locks.of(s).keepUntil(lock, Math.min(s.logTimeMs + uniquePeriod * 1000, Number.MAX_SAFE_INTEGER));
       s.jobs.clearFlag(row, holdsKey);
     },
+    jobArchived(s, row, state) {
+      const lock = lockOfJob(s, row);
+      if (lock !== -1) locks.of(s).remember(lock, s.logTimeMs, state !== JobState.completed);
+      s.jobs.clearFlag(row, holdsKey);
+    },
     jobRemoved: releaseUniqueKey,
-    admitRetry(s, job, r, action) {
+    admitRetry(s, job, r, action, current) {
       const queue = originalQueue(s, job, r);
       const holder = queue && holderOfKey(s, queue, uniqueKey(r));
-      if (holder === undefined || holder.seq === job.seq) return undefined;
+      if (holder === undefined || holder.seq === job.seq) return takenKeyRefusal(s, job, r, action, current);
       const [id, holderId] = [job, holder].map(({ createdMs, seq }) => formatJobId(createdMs, seq));
       const message = `Job "${id}" cannot be ${action}, because job "${holderId}" now holds its unique key ${quoted(textOf(uniqueKey(r)))}. Wait until the key is released, or delete that job.`;
       return refuse("ALREADY_EXISTS", message);
     },
-    revived(s, row, r) {
+    revived(s, row, r, job, current) {
+      retakeIdempotencyKey(s, row, r, job, current);
       const queue = findQueue(s, r.buf, r.queueStart, r.queueEnd);
       if (queue !== undefined) takeUniqueKey(s, row, queue, r);
     },
     finishedJobDeleted(s, job) {
       const r = request.read(job.buf, job.requestStart, job.requestEnd);
+      if (job.jobFlags & hasIdempotencyKey) {
+        const last = findQueueByFullName(s, job.buf, job.queueStart, job.queueEnd)!;
+        dropIdempotencyKey(s, job.seq, r, last, job.startedMs !== 0 || r.hasEnding);
+      }
       const queue = originalQueue(s, job, r);
       const table = locks.of(s);
       const lock = queue === undefined ? -1 : table.find(queue.serial, uniqueKey(r));
       if (lock !== -1 && table.seq(lock) === job.seq) table.remove(lock);
     },
-    beforeEntry(s) {
-      const table = locks.of(s);
-      for (let i = 0; i < forgetMax && table.expiries.nextMs <= s.logTimeMs; i++) table.remove(table.expiries.next);
-    },
+    beforeEntry: (s) => locks.of(s).sweep(s, expire),
     clockStepped: (s, ms) => locks.of(s).move(ms),
     beforeSplit(s, split) {
       // An admin can move a job to another namespace while it holds its key.
@@ -101,7 +140,7 @@ export const uniqueKeys = defineFeature({
     },
     check(s) {
       const table = locks.of(s);
-      table.expiries.check("locks", (lock) => table.untilMs(lock));
+      for (const heap of table.heaps) heap.check("locks", (lock) => table.untilMs(lock));
       for (let lock = 0; lock < table.rows; lock++) {
         if (table.isFree(lock) || table.untilMs(lock) !== 0) continue;
         const row = liveJobRow(s, table.seq(lock));
@@ -139,11 +178,11 @@ export function holderOfKey(s: State, queue: Queue, key: Uint8Array): JobRef | u
 function holderOf(s: State, scope: number, key: Uint8Array): JobRef | undefined {
   const table = locks.of(s);
   const lock = table.find(scope, key);
-  if (lock === -1) return undefined;
+  if (lock === -1 || table.has(lock, Mark.remembered)) return undefined;
   const untilMs = table.untilMs(lock);
   // A job that was cleared, or deleted with its queue, no longer holds its key.
-  const isHeld = untilMs === 0 ? isVisible(s, liveJobRow(s, table.seq(lock))) : untilMs > s.logTimeMs;
-  return isHeld ? { seq: table.seq(lock), createdMs: table.createdMs(lock) } : undefined;
+  const holds = untilMs === 0 ? isVisible(s, liveJobRow(s, table.seq(lock))) : untilMs > s.logTimeMs;
+  return holds ? table.job(lock) : undefined;
 }
 
 /** Returns the lock that a job holds, or -1. Another job may have taken it from a cleared or cancelling job. */
@@ -166,33 +205,15 @@ export function takeUniqueKey(s: State, row: number, queue: Queue, r: EnqueueReq
   s.jobs.setFlag(row, holdsKey);
 }
 
-function takeIdempotencyKey(s: State, job: JobRef, namespace: number, r: EnqueueRequestReader): void {
-  if (r.idempotencyKeyEnd === r.idempotencyKeyStart) return;
-  const key = s.tenant.inScope === undefined ? idempotencyKey(r) : keyInQueue(s, namespace, r);
+function expire(s: State, lock: number): void {
   const table = locks.of(s);
-  table.keepUntil(table.put(namespaceScope(namespace), namespace, key, job), s.logTimeMs + idempotencyMs);
-}
-
-/** The scope of a lock is the serial of a queue, or this negative number for a whole namespace. */
-function namespaceScope(namespace: number): number {
-  return -1 - namespace;
+  if (table.scope(lock) < 0) expireIdempotencyKey(s, lock);
+  else table.remember(lock, table.untilMs(lock));
 }
 
 export function uniqueKey(r: EnqueueRequestReader): Uint8Array {
   return r.buf.subarray(r.uniqueKeyStart, r.uniqueKeyEnd);
 }
-
-function idempotencyKey(r: EnqueueRequestReader): Uint8Array {
-  return r.buf.subarray(r.idempotencyKeyStart, r.idempotencyKeyEnd);
-}
-
-/** Joins the idempotency key and the queue's name with a byte that cannot occur in UTF-8. */
-function keyInQueue(s: State, namespace: number, r: EnqueueRequestReader): Uint8Array {
-  const queue = writtenNameFor(s, tenantOf(namespace), namespace, textOf(r.buf, r.queueStart, r.queueEnd));
-  return Buffer.concat([idempotencyKey(r), separator, Buffer.from(queue)]);
-}
-
-const separator = Uint8Array.of(0xff);
 
 /** Returns the queue to which a finished job was first added, if the job has a unique key. */
 function originalQueue(s: State, job: ArchivedJobReader, r: EnqueueRequestReader): Queue | undefined {

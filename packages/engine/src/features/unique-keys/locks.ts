@@ -1,11 +1,16 @@
 // The table of keys in use. There can be one for every job, so it has its own compact rows. A lock maps a scope and a key
 // to a job, and lasts until that job ends or until a given time. The locks of a deleted queue are never found again,
 // because their scope is the queue's serial. A row is free if it has no key.
+//
+// When its key is released, a lock is remembered for a while, so that the key still identifies its last job. Such locks block
+// nothing. Their number is limited, so they are not charged to their namespace.
 
 import type { JobRef } from "../../core/hooks.js";
+import { forgetMax } from "../../core/limits.js";
 import type { State } from "../../core/state.js";
-import { type PagedTable, pagedTextOwner } from "../../core/table.js";
+import { definePagedTable, type PagedTable, pagedTextOwner } from "../../core/table.js";
 import { type Arena, TextKind } from "../../core/tables/arena.js";
+import { textOf } from "../../core/tables/bytes.js";
 import { HashIndex, hashBytes, hashMore, sameBytes } from "../../core/tables/hash-index.js";
 import type { NamespaceMemory } from "../../core/tables/namespace-memory.js";
 import { Pages } from "../../core/tables/pages.js";
@@ -22,17 +27,42 @@ enum I {
   key = 8,
   timer = 9,
   next = 10,
-  namespace = 11,
+  /** The namespace is in the low 16 bits, and the `Mark`s are above it. */
+  namespaceAndMarks = 11,
 }
 
+export enum Mark {
+  remembered = 1,
+  /** The job is dead or cancelled. */
+  failed = 2,
+  /** The idempotency key lasts beyond `untilMs` while its job is unfinished. */
+  followsJob = 4,
+  /** The idempotency key's 24 hours are over, and `untilMs` only says when to look at its job again. */
+  overdue = 8,
+  /** The idempotency key applies to all queues of its namespace. */
+  allQueues = 16,
+}
+
+/** Separates an idempotency key from its queue's name. This byte cannot occur in UTF-8. */
+export const separator = 0xff;
+export const dayMs = 86_400_000;
 const rowBytes = 64;
+/** These limits apply to the keys of completed jobs and to those of failed jobs separately, so neither displaces the other. */
+const rememberedMax = 50_000;
+const rememberedMaxWithLowMemory = 1000;
+
+export const locks = definePagedTable((s, slot) => new UniqueLocks(s, slot));
 
 export class UniqueLocks extends Pages implements PagedTable {
-  readonly expiries = new TimerHeap(this, I.timer);
+  private readonly expiries = new TimerHeap(this, I.timer);
+  private readonly ofCompleted = new TimerHeap(this, I.timer);
+  private readonly ofFailed = new TimerHeap(this, I.timer);
+  readonly heaps = [this.expiries, this.ofCompleted, this.ofFailed];
   private readonly index = new HashIndex();
 
   private readonly arena: Arena;
   private readonly memory: NamespaceMemory;
+  private readonly keyMemory: NamespaceMemory;
   private readonly seed: number;
   private readonly stateHash: RollingHash;
   constructor(
@@ -42,12 +72,13 @@ export class UniqueLocks extends Pages implements PagedTable {
     super(48, I.next);
     this.arena = s.arena;
     this.memory = s.memory;
+    this.keyMemory = s.keyMemory;
     this.seed = s.options.hashSeed ?? 0;
     this.stateHash = s.hash;
   }
 
   override get bytes(): number {
-    return super.bytes + this.index.bytes + this.expiries.bytes;
+    return super.bytes + this.index.bytes + this.expiries.bytes + this.ofCompleted.bytes + this.ofFailed.bytes;
   }
 
   /** Returns the lock of a key, even if it has expired, or -1 if there is none. */
@@ -60,6 +91,23 @@ export class UniqueLocks extends Pages implements PagedTable {
       if (sameBytes(this.arena.memory(key), at, at + this.arena.length(key), bytes, 0, bytes.length)) return lock;
     }
     return -1;
+  }
+
+  /** Returns the locks that an idempotency key has in all queues, with the latest job first. */
+  findInAllQueues(scope: number, key: Uint8Array): number[] {
+    const found: number[] = [];
+    for (let lock = this.index.first(this.hash(scope, key, 0, key.length)); lock !== -1; lock = this.index.next()) {
+      const text = this.arena.view(this.textAddress(lock));
+      const isSame = text[key.length] === separator && sameBytes(text, 0, key.length, key, 0, key.length);
+      if (isSame && this.scope(lock) === scope) found.push(lock);
+    }
+    return found.sort((a, b) => this.seq(b) - this.seq(a) || (this.queueName(a) < this.queueName(b) ? -1 : 1));
+  }
+
+  /** Returns the name of the queue in which an idempotency key was taken, without its namespace. */
+  queueName(lock: number): string {
+    const text = this.arena.view(this.textAddress(lock));
+    return textOf(text, text.indexOf(separator) + 1, text.length);
   }
 
   /** Gives a key to a job. It replaces any earlier lock of that key. */
@@ -78,30 +126,60 @@ export class UniqueLocks extends Pages implements PagedTable {
       I.key,
       this.arena.put(TextKind.feature, pagedTextOwner(this.slot, lock), bytes, 0, bytes.length) | 0,
     );
-    this.setInt(lock, I.namespace, namespace);
+    this.setInt(lock, I.namespaceAndMarks, namespace);
     this.index.add(this.hash(scope, bytes, 0, bytes.length), lock);
-    this.memory.add(namespace, this.bytesOf(lock));
+    this.count(lock, 1);
     return lock;
   }
 
-  /** Keeps the key until this time, after its job was completed. */
-  keepUntil(lock: number, untilMs: number): void {
-    this.touch(lock);
-    this.setNum(lock, F.untilMs, untilMs);
-    this.expiries.add(lock, untilMs, this.seq(lock));
+  /** Keeps the key until this time, even if its job has finished. */
+  keepUntil(lock: number, untilMs: number, marks = 0): void {
+    this.update(lock, marks, untilMs);
     this.stateHash.mix(Hashed.pagedTable, this.seq(lock), untilMs);
+  }
+
+  update(lock: number, marks: number, untilMs = this.untilMs(lock)): void {
+    this.touch(lock);
+    this.count(lock, -1);
+    this.heapOf(lock).remove(lock);
+    this.setInt(lock, I.namespaceAndMarks, this.namespace(lock) | (marks << 16));
+    this.setNum(lock, F.untilMs, untilMs);
+    this.heapOf(lock).add(lock, untilMs, this.seq(lock));
+    this.count(lock, 1);
+  }
+
+  /** Releases a key, and remembers its job. A failed job is remembered for longer, because someone may want to retry it. */
+  remember(lock: number, releasedMs: number, hasFailed = this.has(lock, Mark.failed)): void {
+    const marks = Mark.remembered | (this.marks(lock) & Mark.allQueues) | (hasFailed ? Mark.failed : 0);
+    this.update(lock, marks, releasedMs + (hasFailed ? 7 : 1) * dayMs);
+  }
+
+  /** Passes expired locks to `expire`, which must update or remove them, and forgets the oldest remembered locks. */
+  sweep(s: State, expire: (s: State, lock: number) => void): void {
+    for (const heap of this.heaps) {
+      const isRemembered = heap !== this.expiries;
+      const max = !isRemembered ? Infinity : s.freeBytes === Infinity ? rememberedMax : rememberedMaxWithLowMemory;
+      const countMax = forgetMax + (isRemembered ? Math.max(0, heap.size - rememberedMax) : 0);
+      for (let count = 0; count < countMax && (heap.nextMs <= s.logTimeMs || heap.size > max); ) {
+        // Replicas can order the locks of one job and time differently, so these are handled together.
+        const { nextMs } = heap;
+        for (const seq = this.seq(heap.next); heap.nextMs === nextMs && this.seq(heap.next) === seq; count++)
+          if (isRemembered) this.remove(heap.next);
+          else expire(s, heap.next);
+      }
+    }
   }
 
   remove(lock: number): void {
     this.touch(lock);
-    this.memory.add(this.namespace(lock), -this.bytesOf(lock));
+    this.count(lock, -1);
     const key = this.textAddress(lock);
     const at = this.arena.start(key);
     this.index.remove(
       this.hash(this.num(lock, F.scope), this.arena.memory(key), at, at + this.arena.length(key)),
       lock,
     );
-    this.expiries.remove(lock);
+    this.heapOf(lock).remove(lock);
     this.arena.free(key);
     this.setInt(lock, I.key, 0);
     this.release(lock);
@@ -110,6 +188,9 @@ export class UniqueLocks extends Pages implements PagedTable {
   /** Returns the sequence number of the job that holds the lock. */
   seq(lock: number): number {
     return this.num(lock, F.seq);
+  }
+  job(lock: number): JobRef {
+    return { seq: this.seq(lock), createdMs: this.createdMs(lock) };
   }
   createdMs(lock: number): number {
     return this.num(lock, F.createdMs);
@@ -123,14 +204,20 @@ export class UniqueLocks extends Pages implements PagedTable {
   }
   /** Returns the number of the lock's namespace. */
   namespace(lock: number): number {
-    return this.int(lock, I.namespace);
+    return this.int(lock, I.namespaceAndMarks) & 0xffff;
   }
-  /** Returns the memory that a lock takes, including its key and index entries. */
+  marks(lock: number): number {
+    return this.int(lock, I.namespaceAndMarks) >>> 16;
+  }
+  has(lock: number, mark: Mark): boolean {
+    return (this.marks(lock) & mark) !== 0;
+  }
+  /** Returns the memory that a lock is charged with, including its key and index entries. */
   bytesOf(lock: number): number {
-    return rowBytes + this.arena.size(this.textAddress(lock));
+    return this.has(lock, Mark.remembered) ? 0 : rowBytes + this.arena.size(this.textAddress(lock));
   }
   content(lock: number): number[] {
-    return [this.seq(lock), this.createdMs(lock), this.untilMs(lock), this.scope(lock)];
+    return [this.seq(lock), this.createdMs(lock), this.untilMs(lock), this.scope(lock), this.marks(lock)];
   }
   textAddress(lock: number): number {
     return this.int(lock, I.key) >>> 0;
@@ -146,7 +233,7 @@ export class UniqueLocks extends Pages implements PagedTable {
       this.touch(lock);
       this.setNum(lock, F.untilMs, Math.max(1, this.untilMs(lock) + ms));
     }
-    this.expiries.reorder((lock) => this.untilMs(lock));
+    for (const heap of this.heaps) heap.reorder((lock) => this.untilMs(lock));
   }
   isFree(lock: number): boolean {
     return this.int(lock, I.key) === 0;
@@ -161,17 +248,31 @@ export class UniqueLocks extends Pages implements PagedTable {
       this.arena.restoreLive(TextKind.feature, pagedTextOwner(this.slot, lock), key);
       const at = this.arena.start(key);
       this.index.add(this.hash(this.scope(lock), this.arena.memory(key), at, at + this.arena.length(key)), lock);
-      this.memory.add(this.namespace(lock), this.bytesOf(lock));
-      if (this.untilMs(lock) !== 0) this.expiries.addUnordered(lock, this.untilMs(lock), this.seq(lock));
+      this.count(lock, 1);
+      if (this.untilMs(lock) !== 0) this.heapOf(lock).addUnordered(lock, this.untilMs(lock), this.seq(lock));
     }
-    this.expiries.order();
+    for (const heap of this.heaps) heap.order();
   }
 
   freeRows(): number {
     return this.countFree((lock) => this.isFree(lock));
   }
 
+  private heapOf(lock: number): TimerHeap {
+    if (!this.has(lock, Mark.remembered)) return this.expiries;
+    return this.has(lock, Mark.failed) ? this.ofFailed : this.ofCompleted;
+  }
+
+  private count(lock: number, by: 1 | -1): void {
+    const bytes = by * this.bytesOf(lock);
+    this.memory.add(this.namespace(lock), bytes);
+    this.keyMemory.add(this.namespace(lock), bytes);
+  }
+
+  /** The hash leaves out the queue of an idempotency key, so that the key alone finds its locks. */
   private hash(scope: number, bytes: Uint8Array, start: number, end: number): number {
-    return hashMore(hashBytes(this.seed, bytes, start, end), scope);
+    let keyEnd = start;
+    while (keyEnd < end && bytes[keyEnd] !== separator) keyEnd++;
+    return hashMore(hashBytes(this.seed, bytes, start, keyEnd), scope);
   }
 }

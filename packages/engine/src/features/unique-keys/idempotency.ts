@@ -1,0 +1,168 @@
+// An idempotency key belongs to a namespace. It lasts for a day, and beyond that while its job is unfinished. A key whose request
+// was merged into another job, or was a duplicate by its unique key, lasts only for the day, because one job could otherwise collect
+// keys without a limit.
+//
+// A caller with a queue scope takes the key only for its job's queue, so that it cannot keep jobs out of other queues. It does not
+// see the keys that were taken outside its scope either.
+
+import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { formatJobId, quoted, type Refusal, refuse } from "@corvo/protocol";
+import { jobFlag } from "../../core/feature.js";
+import type { JobRef } from "../../core/hooks.js";
+import { isVisible, liveJobRow, tenantOfQueue } from "../../core/resolve.js";
+import type { State } from "../../core/state.js";
+import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
+import type { Queue } from "../../core/tables/queues.js";
+import { type Tenant, tenantOf, unknownNamespace, writtenNameFor } from "../../core/tenant.js";
+import { dayMs, locks, Mark, separator } from "./locks.js";
+
+/** Marks a job whose key applies only to its queue. The flag is archived with the job, so a retry takes the key in the same way. */
+export const hasKeyInQueue = jobFlag(29);
+export const hasIdempotencyKey = jobFlag(30);
+
+/** Returns the job that holds the key of an enqueue request. */
+export function findOriginal(s: State, r: EnqueueRequestReader): JobRef | undefined {
+  if (r.idempotencyKeyEnd === r.idempotencyKeyStart) return undefined;
+  const { namespace } = s.tenant.allNamespaces ? tenantOfQueue(s, r.buf, r.queueStart, r.queueEnd) : s.tenant;
+  const held = locksOf(s, namespace, keyOf(r)).filter((lock) => isHeld(s, lock));
+  if (held.length === 0) return undefined;
+  const table = locks.of(s);
+  const queue = writtenNameFor(s, tenantOf(namespace), namespace, textOf(r.buf, r.queueStart, r.queueEnd));
+  const lock =
+    held.find((one) => table.has(one, Mark.allQueues) && isInScope(s, s.tenant, one)) ??
+    held.find((one) => table.queueName(one) === queue);
+  return lock === undefined ? undefined : table.job(lock);
+}
+
+/** Returns the lock of the job that the tenant means by a key, or -1. A key that is held comes before a remembered one. */
+export function lockOfIdempotencyKey(s: State, tenant: Tenant, key: string): number | Refusal {
+  const table = locks.of(s);
+  const all = locksOf(s, tenant.namespace, encodeUtf8(key)).filter((lock) => isInScope(s, tenant, lock));
+  const held = all.filter((lock) => isHeld(s, lock));
+  const found = held.length > 0 ? held : all;
+  if (found.length < 2) return found[0] ?? -1;
+  const message = `Jobs in several queues have the idempotency key ${quoted(key)}. Use the job's ID, and give each job its own key.`;
+  return found.find((lock) => table.has(lock, Mark.allQueues)) ?? refuse("INVALID_VALUE", message, { field: "job_id" });
+}
+
+export function isHeld(s: State, lock: number): boolean {
+  const table = locks.of(s);
+  const row = table.has(lock, Mark.followsJob) ? liveJobRow(s, table.seq(lock)) : -1;
+  if (row === -1) return isInFirstDay(s, lock);
+  // The job of a cleared queue counts as deleted, although its row is freed later.
+  return isVisible(s, row) || (s.jobs.startedMs(row) !== 0 && isInFirstDay(s, lock));
+}
+
+/** Gives a request's key to a job. Pass `row` if the request has created that job. */
+export function takeIdempotencyKey(s: State, job: JobRef, r: EnqueueRequestReader, queue: Queue, row?: number): void {
+  if (r.idempotencyKeyEnd === r.idempotencyKeyStart) return;
+  const isScoped = s.tenant.inScope !== undefined;
+  const followsJob = row !== undefined && !r.idempotencyFixed;
+  put(s, job, r, queue, (isScoped ? 0 : Mark.allQueues) | (followsJob ? Mark.followsJob : 0));
+  if (followsJob) s.jobs.setFlag(row, hasIdempotencyKey | (isScoped ? hasKeyInQueue : 0));
+}
+
+/** Returns an error if a job cannot run again, because another job has taken its key and does the same work. */
+export function takenKeyRefusal(
+  s: State,
+  job: ArchivedJobReader,
+  r: EnqueueRequestReader,
+  action: string,
+  queue: Queue,
+) {
+  if ((job.jobFlags & hasIdempotencyKey) === 0) return undefined;
+  const table = locks.of(s);
+  const applies = (lock: number): boolean =>
+    table.queueName(lock) === queue.ownName ||
+    (table.has(lock, Mark.allQueues) && (job.jobFlags & hasKeyInQueue) === 0);
+  const others = locksOf(s, queue.namespace, keyOf(r)).filter((lock) => table.seq(lock) !== job.seq);
+  if (!others.some((lock) => isHeld(s, lock) && applies(lock))) return undefined;
+  const message = `Job "${formatJobId(job.createdMs, job.seq)}" cannot be ${action}, because another job now holds its idempotency key ${quoted(textOf(keyOf(r)))}. Wait until the key is released, or delete that job by its key.`;
+  return refuse("ALREADY_EXISTS", message);
+}
+
+/** A job that is retried or undeleted takes its key like a new job, so the day starts again. */
+export function retakeIdempotencyKey(
+  s: State,
+  row: number,
+  r: EnqueueRequestReader,
+  job: ArchivedJobReader,
+  queue: Queue,
+): void {
+  if ((job.jobFlags & hasIdempotencyKey) === 0) return;
+  s.jobs.setFlag(row, job.jobFlags & (hasIdempotencyKey | hasKeyInQueue));
+  const table = locks.of(s);
+  const marks = Mark.followsJob | (job.jobFlags & hasKeyInQueue ? 0 : Mark.allQueues);
+  const lock = ownLock(s, job.seq, r, queue);
+  if (lock === undefined) put(s, job, r, queue, marks);
+  else table.keepUntil(lock, s.logTimeMs + dayMs, marks);
+}
+
+export function finishIdempotencyKey(s: State, row: number, r: EnqueueRequestReader, hasFailed: boolean): void {
+  const table = locks.of(s);
+  const lock = ownLock(s, s.jobs.seq(row), r, s.queueOfJob(row));
+  if (lock === undefined) return;
+  if (!isInFirstDay(s, lock)) table.remember(lock, s.logTimeMs, hasFailed);
+  else if (hasFailed) table.update(lock, table.marks(lock) | Mark.failed);
+}
+
+/** Handles the deletion of a job. If the job has started, its key lasts out its day, because a new job would repeat the work. */
+export function dropIdempotencyKey(
+  s: State,
+  seq: number,
+  r: EnqueueRequestReader,
+  queue: Queue,
+  hasStarted: boolean,
+): void {
+  const table = locks.of(s);
+  const lock = ownLock(s, seq, r, queue);
+  if (lock === undefined) return;
+  if (hasStarted && isInFirstDay(s, lock)) table.update(lock, table.marks(lock) & Mark.allQueues);
+  else table.remove(lock);
+}
+
+/** An overdue key keeps a timer, because its job cannot find the key once it has moved to another namespace. */
+export function expireIdempotencyKey(s: State, lock: number): void {
+  const table = locks.of(s);
+  if (!table.has(lock, Mark.followsJob)) table.remove(lock);
+  else if (isHeld(s, lock)) table.update(lock, table.marks(lock) | Mark.overdue, s.logTimeMs + dayMs);
+  else table.remember(lock, table.untilMs(lock));
+}
+
+function put(s: State, job: JobRef, r: EnqueueRequestReader, queue: Queue, marks: number): void {
+  const table = locks.of(s);
+  const { namespace } = queue;
+  const key = keyOf(r);
+  if (marks & Mark.allQueues) for (const lock of locksOf(s, namespace, key)) if (!isHeld(s, lock)) table.remove(lock);
+  const text = Buffer.concat([key, separatorBytes, queue.ownBytes]);
+  table.keepUntil(table.put(namespaceScope(namespace), namespace, text, job), s.logTimeMs + dayMs, marks);
+}
+
+const separatorBytes = Uint8Array.of(separator);
+
+function isInFirstDay(s: State, lock: number): boolean {
+  const table = locks.of(s);
+  return !table.has(lock, Mark.overdue | Mark.remembered) && table.untilMs(lock) > s.logTimeMs;
+}
+
+function isInScope(s: State, tenant: Tenant, lock: number): boolean {
+  return tenant.inScope?.(locks.of(s).queueName(lock)) ?? true;
+}
+
+function ownLock(s: State, seq: number, r: EnqueueRequestReader, queue: Queue): number | undefined {
+  return locksOf(s, queue.namespace, keyOf(r)).find((lock) => locks.of(s).seq(lock) === seq);
+}
+
+function locksOf(s: State, namespace: number, key: Uint8Array): number[] {
+  return namespace === unknownNamespace ? [] : locks.of(s).findInAllQueues(namespaceScope(namespace), key);
+}
+
+/** The scope of a lock is the serial of a queue, or this negative number for a whole namespace. */
+function namespaceScope(namespace: number): number {
+  return -1 - namespace;
+}
+
+function keyOf(r: EnqueueRequestReader): Uint8Array {
+  return r.buf.subarray(r.idempotencyKeyStart, r.idempotencyKeyEnd);
+}
