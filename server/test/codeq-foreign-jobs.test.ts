@@ -90,6 +90,8 @@ test("a create ends if the deleted jobs of its key form a cycle", async () => {
   const first = await rest.add("cycle", { idempotency_key: "k", unique_key: "u" });
   const second = await rest.add("cycle", { idempotency_key: `k ${first}` });
   await rest.post("enqueue", { queue: "cycle", idempotency_key: `k ${second}`, unique_key: "u" });
+  // Only a job that has started keeps its key when it is deleted.
+  for (const _ of [first, second]) await rest.take("cycle", 60);
   for (const id of [first, second]) await rest.delete(`jobs/${id}`);
   const { status, json } = await server
     .as("producer")

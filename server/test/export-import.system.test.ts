@@ -94,7 +94,7 @@ it("everything that an enqueue can say about a job comes back, at any depth that
 
   expect((await target.post("admin/restore", text)).json).toMatchObject({
     restored_jobs: 1,
-    warnings: ["jobs[0]: skipped because another job has the same unique key"],
+    warnings: ["jobs[0]: skipped because another job has the same unique key or idempotency key"],
   });
 });
 

@@ -96,7 +96,7 @@ export const planted: Record<string, InjectedBug> = {
         if (before.has(command.jobId)) batch.outcomes.set(command.jobId, before.get(command.jobId)!);
     return outcome;
   }),
-  "a callback for each time that a batch is done": foundBy(54, ({ state }, command, run) => {
+  "a callback for each time that a batch is done": foundBy(7, ({ state }, command, run) => {
     if (command.verb === "retry")
       for (const batch of state.batches.values()) if (batch.outcomes.has(command.jobId)) batch.completedMs = undefined;
     return run(command);

@@ -211,17 +211,26 @@ func deliveryOf(j *corvo.Delivery) object {
 // withJobRef converts an "id" that is an object with a job's key.
 func withJobRef(args json.RawMessage) json.RawMessage {
 	var fields map[string]json.RawMessage
-	var key struct{ IdempotencyKey, Queue, UniqueKey string }
-	if json.Unmarshal(args, &fields) != nil || json.Unmarshal(fields["id"], &key) != nil {
+	if json.Unmarshal(args, &fields) != nil || !bytes.HasPrefix(fields["id"], []byte("{")) {
 		return args
+	}
+	fields["id"] = jobRef(fields["id"])
+	args, _ = json.Marshal(fields)
+	return args
+}
+
+// jobRef turns an object with a job's key into the SDK's string, and leaves other values unchanged.
+func jobRef(value json.RawMessage) json.RawMessage {
+	var key *struct{ IdempotencyKey, Queue, UniqueKey string }
+	if json.Unmarshal(value, &key) != nil || key == nil {
+		return value
 	}
 	ref := corvo.ByIdempotencyKey(key.IdempotencyKey)
 	if key.Queue != "" {
 		ref = corvo.ByUniqueKey(key.Queue, key.UniqueKey)
 	}
-	fields["id"], _ = json.Marshal(ref)
-	args, _ = json.Marshal(fields)
-	return args
+	value, _ = json.Marshal(ref)
+	return value
 }
 
 type commitArgs struct {

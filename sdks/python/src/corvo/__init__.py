@@ -54,8 +54,8 @@ from .job_options import (
     EnqueueOptions as EnqueueOptions,
     Step as Step,
 )
-from .jsonable import jsonable as jsonable
 from .job_ref import IdempotencyKey as IdempotencyKey, JobRef as JobRef, UniqueJob as UniqueJob
+from .jsonable import jsonable as jsonable
 from .outcome import (
     Cancel as Cancel,
     Continue as Continue,

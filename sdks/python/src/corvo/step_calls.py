@@ -139,9 +139,7 @@ class OutputEntry:
 class StepCalls(Calls):
     """Sends signals to jobs, and reads their steps and output."""
 
-    async def signal(
-        self, job: JobRef, name: str, value: Any = True, *, request_id: str | None = None
-    ) -> Signalled:
+    async def signal(self, job: JobRef, name: str, value: Any = True, *, request_id: str | None = None) -> Signalled:
         """Sends a signal to an unfinished job. If the job is not waiting for it yet, Corvo keeps it until it does.
 
         Args:

@@ -39,7 +39,7 @@ import {
   takeIdempotencyKey,
   takenKeyRefusal,
 } from "./idempotency.js";
-import { locks, Mark } from "./locks.js";
+import { locks, Mark, type UniqueLocks } from "./locks.js";
 
 const holdsKey = jobFlag(0);
 const request = new EnqueueRequestReader();
@@ -205,8 +205,7 @@ export function takeUniqueKey(s: State, row: number, queue: Queue, r: EnqueueReq
   s.jobs.setFlag(row, holdsKey);
 }
 
-function expire(s: State, lock: number): void {
-  const table = locks.of(s);
+function expire(s: State, table: UniqueLocks, lock: number): void {
   if (table.scope(lock) < 0) expireIdempotencyKey(s, lock);
   else table.remember(lock, table.untilMs(lock));
 }

@@ -155,7 +155,7 @@ export class UniqueLocks extends Pages implements PagedTable {
   }
 
   /** Passes expired locks to `expire`, which must update or remove them, and forgets the oldest remembered locks. */
-  sweep(s: State, expire: (s: State, lock: number) => void): void {
+  sweep(s: State, expire: (s: State, table: UniqueLocks, lock: number) => void): void {
     for (const heap of this.heaps) {
       const isRemembered = heap !== this.expiries;
       const max = !isRemembered ? Infinity : s.freeBytes === Infinity ? rememberedMax : rememberedMaxWithLowMemory;
@@ -165,7 +165,7 @@ export class UniqueLocks extends Pages implements PagedTable {
         const { nextMs } = heap;
         for (const seq = this.seq(heap.next); heap.nextMs === nextMs && this.seq(heap.next) === seq; count++)
           if (isRemembered) this.remove(heap.next);
-          else expire(s, heap.next);
+          else expire(s, this, heap.next);
       }
     }
   }
