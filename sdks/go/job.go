@@ -6,9 +6,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"strconv"
 	"strings"
 	"sync"
-	"strconv"
 	"time"
 	"unicode/utf8"
 
@@ -128,11 +128,12 @@ func newDelivery(c *Client, j *corvov1.FetchBatchJob) *Delivery {
 
 // timeInID returns when a job was enqueued. The made-up IDs of tests contain no time, so those jobs were enqueued just now.
 func timeInID(id string) time.Time {
-	if len(id) < 20 {
-		return time.Now().UTC()
+	if len(id) >= 20 {
+		if nanoseconds, _ := strconv.ParseInt(id[4:20], 16, 64); nanoseconds != 0 {
+			return time.Unix(0, nanoseconds).UTC()
+		}
 	}
-	nanoseconds, _ := strconv.ParseInt(id[4:20], 16, 64)
-	return time.Unix(0, nanoseconds).UTC()
+	return time.Now().UTC()
 }
 
 // Tags decodes the job's tags into the value that tags points to, such as a map[string]string.

@@ -12,7 +12,9 @@ import (
 func ByIdempotencyKey(key string) string { return "idempotency:" + key }
 
 // ByUniqueKey identifies the latest job that was enqueued in this queue with [WithUniqueKey]. Use it like [ByIdempotencyKey].
-func ByUniqueKey(queue, key string) string { return "unique:" + queueEscaper.Replace(queue) + "=" + key }
+func ByUniqueKey(queue, key string) string {
+	return "unique:" + queueEscaper.Replace(queue) + "=" + key
+}
 
 var queueEscaper = strings.NewReplacer("%", "%25", "=", "%3D")
 

@@ -61,9 +61,9 @@ func WithFollow(follow bool) OutputOption {
 // a gap or a duplicate. It yields an error, and stops, if the job does not exist, the context is done or the client is closed.
 func (c *Client) Output(ctx context.Context, jobID string, options ...OutputOption) iter.Seq2[OutputEntry, error] {
 	return func(yield func(OutputEntry, error) bool) {
-		id, err := c.idOf(ctx, jobID)
-		if err != nil {
-			yield(OutputEntry{}, err)
+		id, lookupErr := c.idOf(ctx, jobID)
+		if lookupErr != nil {
+			yield(OutputEntry{}, lookupErr)
 			return
 		}
 		request := &corvov1.ReadOutputRequest{JobId: id, Follow: true}
@@ -74,7 +74,7 @@ func (c *Client) Output(ctx context.Context, jobID string, options ...OutputOpti
 		if !request.Follow {
 			stream.tries = c.o.tries
 		}
-		err = stream.read(ctx, func(response *corvov1.ReadOutputResponse) bool {
+		err := stream.read(ctx, func(response *corvov1.ReadOutputResponse) bool {
 			for _, entry := range response.Entries {
 				if request.After = entry.Seq; !yield(outputEntryOf(entry), nil) {
 					return false
