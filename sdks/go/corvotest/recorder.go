@@ -33,6 +33,8 @@ func Recorder(t testing.TB) *corvo.Client {
 	serve(mux, corvov1connect.StepServiceWriteStepsProcedure, r.writeSteps)
 	serve(mux, corvov1connect.StepServiceListStepsProcedure, r.listSteps)
 	serve(mux, corvov1connect.OutputServiceAppendOutputProcedure, r.appendOutput)
+	serve(mux, corvov1connect.BatchServiceCreateBatchProcedure, createBatch)
+	serve(mux, corvov1connect.BatchServiceSealBatchProcedure, sealBatch)
 	const output = corvov1connect.OutputServiceReadOutputProcedure
 	mux.Handle(output, connect.NewServerStreamHandlerSimple(output, r.readOutput))
 	mux.HandleFunc("/", refuse)
@@ -176,6 +178,14 @@ func (r *recorder) frame(
 		response.EnqueueOutcomes = append(response.EnqueueOutcomes, corvov1.EnqueueOutcome_ENQUEUE_OUTCOME_PENDING)
 	}
 	return connect.NewResponse(response), nil
+}
+
+func createBatch(context.Context, *corvov1.CreateBatchRequest) (*corvov1.CreateBatchResponse, error) {
+	return &corvov1.CreateBatchResponse{BatchId: "batch_1"}, nil
+}
+
+func sealBatch(context.Context, *corvov1.SealBatchRequest) (*corvov1.SealBatchResponse, error) {
+	return new(corvov1.SealBatchResponse), nil
 }
 
 // EnqueueBatch implements the service.

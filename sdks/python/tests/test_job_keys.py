@@ -7,7 +7,7 @@ import pytest
 
 import corvo
 from corvo import finished
-from corvo.testing import work
+from corvo.testing import recorder, work
 
 
 async def test_work_gives_the_handler_its_keys_batch_and_due_time() -> None:
@@ -38,3 +38,7 @@ async def test_a_wait_by_key_stays_with_its_job(client: corvo.Client, monkeypatc
 
     monkeypatch.setattr(finished, "_read", read_and_pass_the_key)
     assert (await client.finished(key)).id == first.id
+
+
+async def test_the_recorder_accepts_an_empty_batch() -> None:
+    assert (await recorder().enqueue_batch([])).id == "batch_1"

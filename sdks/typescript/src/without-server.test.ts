@@ -87,3 +87,7 @@ test("recorder: has the options as they were given, and no others", async () => 
   for (const options of given) await client.enqueue("q", 1, options);
   expect(client.added.map(({ options }) => options)).toStrictEqual(given);
 });
+
+test("recorder: accepts an empty batch", async () => {
+  expect(await recorder().enqueueBatch([])).toEqual({ batchId: "batch_1", jobs: [] });
+});

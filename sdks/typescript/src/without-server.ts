@@ -3,6 +3,7 @@
 import { create } from "@bufbuild/protobuf";
 import { timestampMs } from "@bufbuild/protobuf/wkt";
 import { createRouterTransport } from "@connectrpc/connect";
+import { BatchService } from "@corvo/gen/corvo/v1/batch_pb.js";
 import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
 import { type StepRecord, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import {
@@ -130,6 +131,7 @@ class Recording {
         return { results: chunks.map(() => ({})) };
       },
     });
+    service(BatchService, { createBatch: () => ({ batchId: "batch_1" }), sealBatch: () => ({}) });
     service(WorkerService, {
       getServerInfo: () => ({ features: ["flow", "time_limit"] }),
       enqueue: (request) => ({ jobId: this.add(request), status: "pending" }),

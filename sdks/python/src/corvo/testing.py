@@ -18,7 +18,7 @@ from typing import Any, Self, TypeVar
 from google.protobuf.json_format import MessageToDict
 from google.protobuf.message import Message
 
-from corvo.v1 import output_pb2, step_pb2, worker_pb2 as pb
+from corvo.v1 import batch_pb2, output_pb2, step_pb2, worker_pb2 as pb
 
 from .attempt import AroundJob, Middleware, attempt, call_handler
 from .client import Client
@@ -85,6 +85,8 @@ class _Recording:
         self.methods: dict[type[Message], Callable[[Any], Any]] = {
             pb.EnqueueRequest: self._enqueue,
             pb.EnqueueBatchRequest: self._enqueue_batch,
+            batch_pb2.CreateBatchRequest: lambda _: batch_pb2.CreateBatchResponse(batch_id="batch_1"),
+            batch_pb2.SealBatchRequest: lambda _: batch_pb2.SealBatchResponse(),
             pb.StepRequest: self._commit,
             pb.HeartbeatRequest: self._heartbeat,
             pb.GetServerInfoRequest: lambda _: pb.GetServerInfoResponse(
