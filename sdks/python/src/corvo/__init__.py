@@ -55,6 +55,7 @@ from .job_options import (
     Ending as Ending,
     EnqueueOptions as EnqueueOptions,
 )
+from .job_ref import IdempotencyKey as IdempotencyKey, JobRef as JobRef, UniqueJob as UniqueJob
 from .jsonable import jsonable as jsonable
 from .outcome import (
     Cancel as Cancel,
@@ -76,7 +77,6 @@ from .step_calls import (
     OutputEntry as OutputEntry,
     Signalled as Signalled,
     StepInfo as StepInfo,
-    UniqueJob as UniqueJob,
     UnreadSignal as UnreadSignal,
 )
 from .steps.calls import Child as Child
