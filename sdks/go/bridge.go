@@ -41,7 +41,7 @@ func init() {
 // try runs one attempt for corvotest.Work: as for a fetched job, but the server is not told.
 func (w *Worker) try(ctx context.Context, job *corvov1.FetchBatchJob) bridge.Attempt {
 	w.mu.Lock()
-	h := w.handlers[job.Queue]
+	h := w.handlerFor(job.Queue)
 	w.mu.Unlock()
 	if h == nil {
 		return bridge.Attempt{Err: errors.New(`corvo: the worker has no handler for queue "` + job.Queue + `"`)}

@@ -228,8 +228,8 @@ func (c *Client) Queues(ctx context.Context) ([]QueueInfo, error) {
 	return mapList(response.GetQueues(), func(item *corvov1.Queue) QueueInfo { return decodeQueueInfo(item) }), err
 }
 
-// Queue returns a queue with its settings and job counts. The request fails with `NOT_FOUND` if the queue has
-// never been used or has been deleted.
+// Queue returns a queue with its settings and job counts. If the queue has never been used or has been deleted,
+// its counts are zero and it has no creation time.
 //
 // queue: The name of the queue.
 //
@@ -272,7 +272,8 @@ func (c *Client) PauseQueue(ctx context.Context, queue string, options ...CallOp
 	return err
 }
 
-// ResumeQueue resumes a paused queue, so that workers receive its jobs again.
+// ResumeQueue resumes a paused queue, so that workers receive its jobs again. The request fails with
+// `WRONG_STATE` while a pattern that matches the queue is paused.
 //
 // queue: The name of the queue.
 func (c *Client) ResumeQueue(ctx context.Context, queue string, options ...CallOption) error {
@@ -379,6 +380,84 @@ func (c *Client) RemoveThrottle(ctx context.Context, queue string, options ...Ca
 	request.Name = check.queue(queue)
 	_, err := checkedCall(ctx, c, check, c.rpc.queue.RemoveThrottle, request, options...)
 	return err
+}
+
+// CountQueues adds up the job counts of all queues that match a pattern. Queues outside your API key's scope are
+// not counted.
+//
+// pattern: A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+func (c *Client) CountQueues(ctx context.Context, pattern string) (QueueTotals, error) {
+	check, request := new(argumentCheck), new(corvov1.CountQueuesRequest)
+	request.Pattern = pattern
+	response, err := checkedCall(ctx, c, check, c.rpc.queue.CountQueues, request)
+	return decodeQueueTotals(response), err
+}
+
+// PauseQueues pauses all queues that match a pattern, including those that are created later, until you resume
+// the same pattern.
+//
+// pattern: A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+//
+// Result: The number of existing queues that match the pattern.
+func (c *Client) PauseQueues(ctx context.Context, pattern string, options ...CallOption) (int, error) {
+	check, request := new(argumentCheck), new(corvov1.PauseQueuesRequest)
+	request.Pattern = pattern
+	response, err := checkedCall(ctx, c, check, c.rpc.queue.PauseQueues, request, options...)
+	return int(response.GetMatched()), err
+}
+
+// ResumeQueues ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another
+// pattern. If this pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+//
+// pattern: A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+func (c *Client) ResumeQueues(ctx context.Context, pattern string, options ...CallOption) (ResumeQueuesResult, error) {
+	check, request := new(argumentCheck), new(corvov1.ResumeQueuesRequest)
+	request.Pattern = pattern
+	response, err := checkedCall(ctx, c, check, c.rpc.queue.ResumeQueues, request, options...)
+	return decodeResumeQueuesResult(response), err
+}
+
+// ClearQueuesOptions holds the options of [Client.ClearQueues].
+type ClearQueuesOptions struct {
+	// Confirm is the same text as `pattern`. It confirms that you mean to delete from every matching queue.
+	Confirm string
+
+	// Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded
+	// steps.
+	IncludeWorkflows bool
+}
+
+// ClearQueues works like `ClearQueue` for all queues that match a pattern. You must repeat the pattern in
+// `Confirm`.
+//
+// pattern: A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+func (c *Client) ClearQueues(ctx context.Context, pattern string, o ClearQueuesOptions, options ...CallOption) (ClearQueuesResult, error) {
+	check, request := new(argumentCheck), new(corvov1.ClearQueuesRequest)
+	request.Pattern = pattern
+	request.Confirm = o.Confirm
+	request.IncludeWorkflows = o.IncludeWorkflows
+	response, err := checkedCall(ctx, c, check, c.rpc.queue.ClearQueues, request, options...)
+	return decodeClearQueuesResult(response), err
+}
+
+// DestroyQueuesOptions holds the options of [Client.DestroyQueues].
+type DestroyQueuesOptions struct {
+	// Confirm is the same text as `pattern`. It confirms that you mean to delete from every matching queue.
+	Confirm string
+}
+
+// DestroyQueues works like `DestroyQueue` for all queues that match a pattern. You must repeat the pattern in
+// `Confirm`.
+//
+// pattern: A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+//
+// Result: The number of existing queues that match the pattern.
+func (c *Client) DestroyQueues(ctx context.Context, pattern string, o DestroyQueuesOptions, options ...CallOption) (int, error) {
+	check, request := new(argumentCheck), new(corvov1.DestroyQueuesRequest)
+	request.Pattern = pattern
+	request.Confirm = o.Confirm
+	response, err := checkedCall(ctx, c, check, c.rpc.queue.DestroyQueues, request, options...)
+	return int(response.GetMatched()), err
 }
 
 // Status returns the health of the cluster, as seen by the node that you are connected to.
@@ -1573,7 +1652,8 @@ func (g *Budgets) Billing(ctx context.Context, o BillingOptions) ([]BillingRow, 
 
 // LimitOptions holds the options of [Limits.Put].
 type LimitOptions struct {
-	// Queues is the queues whose jobs can use the limit. You must list from 1 to 100 queues.
+	// Queues is the queues whose jobs can use the limit. A limit needs at least one queue or one pattern. The list
+	// can have at most 100 items.
 	Queues []string
 
 	// Concurrency is the most units that the running jobs of one key can use at once. A job uses one unit unless it
@@ -1591,6 +1671,10 @@ type LimitOptions struct {
 	// Burst is the most units that an idle key can save up and then use at once. The default is what `Rate` allows
 	// in 100 ms, rounded up. The largest allowed value is 1,000,000,000.
 	Burst int
+
+	// Patterns patterns such as `thumbnails.*`. The jobs of every matching queue can use the limit, even if the
+	// queue is created later. The list can have at most 25 items.
+	Patterns []string
 }
 
 // Put creates a limit, or changes the limit that has the same name. You can call this method at every startup,
@@ -1608,6 +1692,7 @@ func (g *Limits) Put(ctx context.Context, name string, o LimitOptions, options .
 	request.Rate = check.uint32("rate", o.Rate)
 	request.PeriodMs = durationIn[int64](check, "period", o.Period, time.Millisecond)
 	request.Burst = check.uint32("burst", o.Burst)
+	request.Patterns = o.Patterns
 	response, err := checkedCall(ctx, g.c, check, g.c.rpc.limit.PutLimit, request, options...)
 	return decodeLimitInfo(response.GetLimit()), err
 }
@@ -2175,7 +2260,7 @@ type WaitReason struct {
 	// Remedy is a CLI command that would unblock the job, if there is one.
 	Remedy string
 
-	// Key is the key of the limit or sequence, the group, or the signal that is involved.
+	// Key is the key of the limit or sequence, the group, the signal, or the paused pattern that is involved.
 	Key string
 }
 
@@ -2245,7 +2330,7 @@ type QueueInfo struct {
 	// RateWindow is the length of the rate limit's sliding window.
 	RateWindow time.Duration
 
-	// CreatedAt is when the queue was first used.
+	// CreatedAt is when the queue was first used. It is not set if the queue does not exist yet.
 	CreatedAt time.Time
 
 	// Pending is the number of jobs that are waiting for a worker.
@@ -2324,6 +2409,10 @@ type QueueInfo struct {
 
 	// Delayed is the number of `Scheduled` jobs that are waiting for their scheduled time, and are not suspended.
 	Delayed int64
+
+	// PausedByPattern is the paused pattern that matches the queue, if there is one. The queue stays paused until
+	// you resume that pattern.
+	PausedByPattern string
 }
 
 func decodeQueueInfo(message *corvov1.Queue) (value QueueInfo) {
@@ -2360,6 +2449,7 @@ func decodeQueueInfo(message *corvov1.Queue) (value QueueInfo) {
 	value.FinishedBytes = message.GetFinishedBytes()
 	value.Suspended = message.GetSuspended()
 	value.Delayed = message.GetDelayed()
+	value.PausedByPattern = message.GetPausedByPattern()
 	return value
 }
 
@@ -2458,6 +2548,102 @@ func decodeClearResult(message *corvov1.ClearQueueResponse) (value ClearResult) 
 	if message == nil {
 		return value
 	}
+	value.Kept = int(message.GetKept())
+	return value
+}
+
+// QueueTotals is the result of `CountQueues`.
+type QueueTotals struct {
+	// Matched is the number of existing queues that match the pattern.
+	Matched int
+
+	// Paused is the number of matching queues that are paused.
+	Paused int
+
+	// PausedPatterns is the paused patterns that overlap this pattern, even if they match no queue yet.
+	PausedPatterns []string
+
+	// Pending is the number of jobs that are waiting for a worker.
+	Pending int64
+
+	// Active is the number of jobs that are running.
+	Active int64
+
+	// Held is the number of jobs that are held for approval.
+	Held int64
+
+	// Scheduled is the number of jobs in the state `Scheduled`.
+	Scheduled int64
+
+	// Retrying is the number of jobs that are waiting to be retried.
+	Retrying int64
+
+	// Completed is the number of completed jobs that are still stored.
+	Completed int64
+
+	// Dead is the number of dead jobs that are still stored.
+	Dead int64
+
+	// Cancelled is the number of cancelled jobs that are still stored.
+	Cancelled int64
+
+	// Suspended is the number of jobs that are suspended until a step finishes. Each of them also counts as
+	// `Scheduled` or `Held`.
+	Suspended int64
+}
+
+func decodeQueueTotals(message *corvov1.CountQueuesResponse) (value QueueTotals) {
+	if message == nil {
+		return value
+	}
+	value.Matched = int(message.GetMatched())
+	value.Paused = int(message.GetPaused())
+	value.PausedPatterns = message.GetPausedPatterns()
+	value.Pending = message.GetPending()
+	value.Active = message.GetActive()
+	value.Held = message.GetHeld()
+	value.Scheduled = message.GetScheduled()
+	value.Retrying = message.GetRetrying()
+	value.Completed = message.GetCompleted()
+	value.Dead = message.GetDead()
+	value.Cancelled = message.GetCancelled()
+	value.Suspended = message.GetSuspended()
+	return value
+}
+
+// ResumeQueuesResult is the result of `ResumeQueues`.
+type ResumeQueuesResult struct {
+	// Matched is the number of existing queues that match the pattern.
+	Matched int
+
+	// StillPaused is the number of matching queues that stay paused, by their name or by another pattern.
+	StillPaused int
+}
+
+func decodeResumeQueuesResult(message *corvov1.ResumeQueuesResponse) (value ResumeQueuesResult) {
+	if message == nil {
+		return value
+	}
+	value.Matched = int(message.GetMatched())
+	value.StillPaused = int(message.GetStillPaused())
+	return value
+}
+
+// ClearQueuesResult is the result of `ClearQueues`.
+type ClearQueuesResult struct {
+	// Matched is the number of existing queues that match the pattern.
+	Matched int
+
+	// Kept is the number of pending and scheduled jobs that were kept because they belong to workflows that have
+	// started.
+	Kept int
+}
+
+func decodeClearQueuesResult(message *corvov1.ClearQueuesResponse) (value ClearQueuesResult) {
+	if message == nil {
+		return value
+	}
+	value.Matched = int(message.GetMatched())
 	value.Kept = int(message.GetKept())
 	return value
 }
@@ -3093,6 +3279,9 @@ type WorkerInfo struct {
 
 	// JobIDs is the IDs of up to 100 jobs that are currently leased to the worker.
 	JobIDs []string
+
+	// Patterns is the patterns that the worker fetches from. `Queues` includes the existing queues that match them.
+	Patterns []string
 }
 
 func decodeWorkerInfo(message *corvov1.Worker) (value WorkerInfo) {
@@ -3112,6 +3301,7 @@ func decodeWorkerInfo(message *corvov1.Worker) (value WorkerInfo) {
 	value.Capabilities = message.GetCapabilities()
 	value.Version = message.GetVersion()
 	value.JobIDs = message.GetJobIds()
+	value.Patterns = message.GetPatterns()
 	return value
 }
 
@@ -4902,6 +5092,9 @@ type LimitInfo struct {
 
 	// BurstIsSet is true if `Burst` was set explicitly, and false if it was computed from `Rate`.
 	BurstIsSet bool
+
+	// Patterns is the jobs of queues that match these patterns can use the limit too.
+	Patterns []string
 }
 
 func decodeLimitInfo(message *corvov1.Limit) (value LimitInfo) {
@@ -4921,6 +5114,7 @@ func decodeLimitInfo(message *corvov1.Limit) (value LimitInfo) {
 	value.PausedKeys = message.GetPausedKeys()
 	value.Starts = message.GetStarts()
 	value.BurstIsSet = message.GetBurstIsSet()
+	value.Patterns = message.GetPatterns()
 	return value
 }
 

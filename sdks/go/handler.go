@@ -94,6 +94,25 @@ func HandleCollected[P Collector](w *Worker, do func(ctx context.Context, job *J
 func HandleQueue[P any](
 	w *Worker, queue string, do func(ctx context.Context, job *Job[P]) error, options ...HandlerOption,
 ) {
+	if _, err := checkedQueue(queue); err != nil {
+		panic(err.Error())
+	}
+	w.handle(queue, newHandler(do, options))
+}
+
+// HandlePattern is like [HandleQueue], for all queues that match a pattern such as "thumbnails.*", including those that
+// are created later. A queue's own handler in this worker takes precedence, and so does a longer pattern. It panics if
+// the pattern contains no "*".
+func HandlePattern[P any](
+	w *Worker, pattern string, do func(ctx context.Context, job *Job[P]) error, options ...HandlerOption,
+) {
+	if !isPattern(pattern) {
+		panic(fmt.Sprintf(`corvo: the pattern %q must contain "*", as in "thumbnails.*"`, pattern))
+	}
+	w.handle(pattern, newHandler(do, options))
+}
+
+func newHandler[P any](do func(ctx context.Context, job *Job[P]) error, options []HandlerOption) *handler {
 	h := &handler{do: func(ctx context.Context, delivery *Delivery) error {
 		job := &Job[P]{Delivery: delivery}
 		if raw, ok := any(&job.Payload).(*json.RawMessage); ok { // the server has checked it
@@ -108,7 +127,7 @@ func HandleQueue[P any](
 	for _, option := range options {
 		option.applyToHandler(h)
 	}
-	w.handle(queue, h)
+	return h
 }
 
 // queueOf calls Queue on a zero value of P, or on a pointer to a zero value if P is a pointer type.

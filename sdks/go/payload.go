@@ -102,7 +102,7 @@ func checkedQueue(queue string) (string, error) {
 		return "", invalid("queue", fmt.Sprintf("must be valid UTF-8, not %q", queue))
 	}
 	if strings.Contains(queue, "*") { // the server would take it literally
-		return "", invalid("queue", fmt.Sprintf(`%q contains "*": wildcards are not supported, so name each queue`, queue))
+		return "", invalid("queue", fmt.Sprintf(`%q contains "*": wildcards are not supported in a name; use HandlePattern, or a call such as PauseQueues`, queue))
 	}
 	return queue, nil
 }

@@ -98,10 +98,16 @@ func (w *Worker) Use(middleware ...func(next HandlerFunc) HandlerFunc) {
 	w.middleware = append(w.middleware, middleware...)
 }
 
-func (w *Worker) handle(queue string, h *handler) {
-	if _, err := checkedQueue(queue); err != nil {
-		panic(err.Error())
+// handlerFor returns the queue's own handler, or else that of the longest matching pattern. The caller holds w.mu.
+func (w *Worker) handlerFor(queue string) *handler {
+	if h := w.handlers[queue]; h != nil {
+		return h
 	}
+	return w.handlers[w.queues.patternFor(queue)]
+}
+
+// handle adds the handler for a queue or a pattern.
+func (w *Worker) handle(queue string, h *handler) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.handlers[queue] != nil {
@@ -110,8 +116,8 @@ func (w *Worker) handle(queue string, h *handler) {
 	if h.weight > 0 && w.o.strict {
 		panic(fmt.Sprintf("corvo: queue %q has WithWeight, which WithStrictOrder would ignore; remove one of them", queue))
 	}
-	if len(w.handlers) == 100 {
-		panic("corvo: a worker can handle at most 100 queues; create another worker for the rest")
+	if len(w.handlers) == 10_000 {
+		panic("corvo: a worker can have at most 10,000 handlers; use HandlePattern for related queues")
 	}
 	w.addSchedules(queue, h, w.hasRun)
 	w.handlers[queue] = h

@@ -142,7 +142,7 @@ func (w *Worker) fetchCapacity(ahead, acks int) (count, free int) {
 
 // addFetch makes a frame the one that fetches. The caller holds w.mu.
 func (w *Worker) addFetch(f *frame, count, free int) {
-	f.Queues = w.queues.next()
+	w.queues.fill(f)
 	f.WorkerId, f.Hostname, f.LeaseDuration = w.o.workerID, w.o.hostname, seconds(w.o.lease)
 	f.FetchCount, f.FreeSlots = int32(count), proto.Uint32(uint32(free))
 	w.fetching = f
@@ -172,7 +172,7 @@ func (w *Worker) longPoll(ctx context.Context, f *frame) {
 		} else if err != nil {
 			w.abort(err)
 		}
-		w.take(f, response.GetJobs())
+		w.take(f, response)
 		w.mu.Lock()
 		if f = nil; !w.hasBacklog {
 			f = w.nextPoll()
@@ -199,7 +199,7 @@ func (w *Worker) cancelFetch(poll *frame) {
 func (w *Worker) sendAcks(f *frame, acks []pendingAck) {
 	response, err := w.deliver(w.over, f)
 	if f.FetchCount > 0 {
-		w.take(f, response.GetJobs())
+		w.take(f, response)
 	}
 	if err != nil && err.rejectsContent() && (len(acks) > 1 || f.FetchCount > 0) {
 		for part := range slices.Chunk(acks, (len(acks)+1)/2) {
@@ -268,8 +268,8 @@ func (w *Worker) retryLater(ctx context.Context, during string, err *Error, fail
 }
 
 // take ends a fetch. It starts the jobs, queues them for a slot, or releases those that must not wait.
-func (w *Worker) take(f *frame, jobs []*corvov1.FetchBatchJob) {
-	now := time.Now()
+func (w *Worker) take(f *frame, response *frameResponse) {
+	jobs, now := response.GetJobs(), time.Now()
 	var earlier []*Delivery
 	w.mu.Lock()
 	// A fetch that another one has replaced asked for slots that may be taken by now.
@@ -281,10 +281,11 @@ func (w *Worker) take(f *frame, jobs []*corvov1.FetchBatchJob) {
 		}
 	}
 	w.queues.count(jobs)
+	w.queues.recordSetID(f, response.GetQueueSetId())
 	urgent := 0
 	for _, job := range jobs {
 		d := newDelivery(w.client, job)
-		d.worker, d.handler, d.fetchedAt = w, w.handlers[d.Queue], now
+		d.worker, d.handler, d.fetchedAt = w, w.handlerFor(d.Queue), now
 		if other := w.held[d.ID]; other != nil {
 			earlier = append(earlier, other)
 		}

@@ -47,6 +47,7 @@ export type { ErrorGroupRecord } from "./features/error-groups/index.js";
 export type { LimitMetrics } from "./features/flow-control/limits.js";
 export { verbsThatStopFetches } from "./features/index.js";
 export type { FinalOutput, JobOutput } from "./features/output/read.js";
+export type { QueueSelection, QueueSetSpec } from "./features/queue-patterns/selection.js";
 export type { ScheduleAwaitingSlots, ScheduleRecord } from "./features/schedules/index.js";
 export { slotJitterMs } from "./features/schedules/schedule.js";
 export { type Holdings, SplitImpossible, type SplitPlan } from "./features/shards/split.js";

@@ -54,6 +54,12 @@ export const limits = {
   longPollMsMax: 60_000,
   /** The maximum number of queues that one request can fetch from. */
   fetchQueuesMax: rules.FetchRequestRules.queues.maxItems,
+  /** The most queues and patterns that a worker's queue set can list. */
+  queueSetSelectorsMax: 10_000,
+  /** The most patterns in a worker's queue set. */
+  queueSetPatternsMax: 100,
+  /** The largest size of a worker's queue set. */
+  queueSetBytesMax: 1024 * 1024,
   /** The maximum length of a worker ID. */
   workerIdBytesMax: rules.FetchRequestRules.workerId.maxLength,
   /** The maximum length of a worker's host name. */

@@ -1,5 +1,6 @@
 // A queue scope limits an API key to some queues. It is a comma-separated list of patterns in which `*` matches any
-// text. This file parses, validates and compares scopes.
+// text. This file parses, validates and compares scopes, and the single patterns that select queues for a worker, a
+// limit or a command.
 import { trimAscii } from "./ascii.js";
 
 const patternsMax = 100;
@@ -58,6 +59,24 @@ export function scopeWithin(inner: string, outer: string): boolean {
   // A `*` of the inner pattern must be covered by a `*` of the outer one, which then also covers everything that it
   // matches.
   return patterns.length > 0 && patterns.every((one) => outside(one));
+}
+
+/** Returns a function that tests whether a queue matches one pattern. Like a scope, it never matches an overflow queue. */
+export function readQueuePattern(pattern: string): (queue: string) => boolean {
+  const matches = readGlob(pattern);
+  return (queue) => matches(queue) && !queue.startsWith(overflowPrefix);
+}
+
+/** Reports whether some queue could both match a pattern, which must contain a wildcard, and be in a scope. */
+export function overlapsScope(pattern: string, scope: string): boolean {
+  const parts = pattern.split("*");
+  const [first, last] = [parts[0], parts.at(-1)!];
+  const overlaps = (other: string): boolean => {
+    if (!hasWildcard(other)) return readGlob(pattern)(other);
+    const [start, end] = [other.slice(0, other.indexOf("*")), other.slice(other.lastIndexOf("*") + 1)];
+    return (first.startsWith(start) || start.startsWith(first)) && (last.endsWith(end) || end.endsWith(last));
+  };
+  return scope === "" || patternsOf(scope).some(overlaps);
 }
 
 const hasWildcard = (pattern: string): boolean => pattern.includes("*");

@@ -9,6 +9,8 @@ const emergencyVerbs: ReadonlySet<Verb> = new Set([
   Verb.PURGE,
   Verb.CLEAR_QUEUE,
   Verb.DESTROY_QUEUE,
+  Verb.CLEAR_QUEUES,
+  Verb.DESTROY_QUEUES,
   Verb.SET_MEMBER,
   Verb.REMOVE_MEMBER,
 ]);

@@ -1,15 +1,21 @@
 // Reads and changes the requests of all three kinds of fetch: a single one, a batch and a frame.
 
-import { putInt32, putRaw, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import type { QueueSelection } from "@corvo/engine";
+import { putInt32, putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import {
+  FetchBatchJobReader,
   FetchBatchRequestReader,
   FetchBatchRequestTag,
+  FetchBatchResponseReader,
   FetchRequestReader,
+  FetchRequestTag,
+  FetchResponseReader,
   LifecycleStreamRequestReader,
   LifecycleStreamRequestTag,
+  LifecycleStreamResponseReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { textOf, Verb } from "@corvo/protocol";
-import type { Command } from "./commands.js";
+import { rangeIs, textOf, Verb } from "@corvo/protocol";
+import type { Command, Reply } from "./commands.js";
 
 const single = new FetchRequestReader();
 const batch = new FetchBatchRequestReader();
@@ -43,4 +49,70 @@ export function withCount(command: Command, count: number): Command {
   putRaw(w, body, 0, body.length);
   putInt32(w, verb === Verb.LIFECYCLE ? LifecycleStreamRequestTag.fetchCount : FetchBatchRequestTag.count, count);
   return { ...command, body: w.view() };
+}
+
+/** Adds queues to a fetch that names none. Like `withCount`, it keeps the request's hash. */
+export function withQueues(command: Command, queues: readonly string[]): Command {
+  const { verb, body } = command;
+  const tags =
+    verb === Verb.LIFECYCLE ? LifecycleStreamRequestTag : verb === Verb.FETCH ? FetchRequestTag : FetchBatchRequestTag;
+  const w = new Writer(body.length + 64 * (queues.length + 1));
+  putRaw(w, body, 0, body.length);
+  // The engine rejects a fetch without queues, and no queue has the empty name.
+  for (const queue of queues.length > 0 ? queues : [""]) putText(w, tags.queues, queue);
+  return { ...command, body: w.view() };
+}
+
+/** A fetch with its queues. If you submit it, you must wrap its reply with `reporting`. */
+export interface ChosenFetch {
+  command: Command;
+  queues: readonly string[];
+  reporting(reply: Reply): Reply;
+}
+
+/** Completes a fetch that names no queues with those whose turn it is. */
+export function chooseQueues(
+  command: Command,
+  selection: QueueSelection,
+  nowMs: number,
+  arriving?: ReadonlyMap<string, number>,
+): ChosenFetch {
+  const { verb, body } = command;
+  const r = verb === Verb.FETCH ? { count: 1 } : (verb === Verb.LIFECYCLE ? frame : batch).read(body, 0, body.length);
+  const { queues, finish } = selection.choose(Math.max(1, "fetchCount" in r ? r.fetchCount : r.count), nowMs, arriving);
+  return {
+    command: withQueues(command, queues),
+    queues,
+    reporting: (reply) => ({
+      respond(bytes, ...more) {
+        finish(countByQueue(verb, bytes));
+        reply.respond(bytes, ...more);
+      },
+      reject(refusal) {
+        finish(new Map());
+        reply.reject(refusal);
+      },
+    }),
+  };
+}
+
+const singleResponse = new FetchResponseReader();
+const batchResponse = new FetchBatchResponseReader();
+const frameResponse = new LifecycleStreamResponseReader();
+const job = new FetchBatchJobReader();
+
+/** Counts the jobs in the response to a fetch. */
+function countByQueue(verb: Verb, response: Uint8Array): Map<string, number> {
+  const counts = new Map<string, number>();
+  let name = "";
+  const add = ({ queueStart, queueEnd }: FetchResponseReader | FetchBatchJobReader): void => {
+    if (!rangeIs(response, queueStart, queueEnd, name)) name = textOf(response, queueStart, queueEnd);
+    counts.set(name, (counts.get(name) ?? 0) + 1);
+  };
+  if (verb === Verb.FETCH) add(singleResponse.read(response, 0, response.length));
+  else {
+    const r = (verb === Verb.LIFECYCLE ? frameResponse : batchResponse).read(response, 0, response.length);
+    for (let i = 0; i < r.jobsCount; i++) add(job.read(response, r.jobsStart[i], r.jobsEnd[i]));
+  }
+  return counts;
 }

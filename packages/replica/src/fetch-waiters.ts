@@ -1,6 +1,10 @@
 // Keeps the queue of fetches that wait for jobs, and divides new jobs among them.
 
+import type { QueueSelection } from "@corvo/engine";
 import type { Clock } from "@corvo/protocol";
+
+/** What a fetch waits for: queues by their full names, or all queues of a queue set. */
+export type FetchQueues = readonly string[] | QueueSelection;
 
 /** One waiting fetch. `wake` is called at most once: for a job, at the deadline, or never after `cancel`. */
 export interface WaitingFetch {
@@ -26,11 +30,11 @@ interface Entry {
 }
 
 /**
- * The fetches that wait for one queue, oldest first. `live` counts the entries that are not done. Done entries are
+ * The fetches that wait for one queue or one selection, oldest first. `live` counts the entries that are not done. Done entries are
  * removed before they become the majority.
  */
 interface WaitQueue {
-  queue: string;
+  queue: string | QueueSelection;
   entries: Entry[];
   live: number;
   /** The sum of the live entries' slots. */
@@ -53,9 +57,11 @@ function sharesOf(entries: readonly Entry[], jobs: number): Map<Entry, number> |
 /**
  * Long polls that wait for jobs, by queue, first come, first served. They are woken by events, without polling. Every
  * operation costs O(queues of the fetch), amortised, except that a return to an earlier place is linear in the line.
+ * A selection has one line for all its queues, so finding a queue's fetches also asks each selection that has a line.
  */
 export class FetchWaiters {
-  private readonly lines = new Map<string, WaitQueue>();
+  private readonly lines = new Map<string | QueueSelection, WaitQueue>();
+  private readonly selections = new Set<QueueSelection>();
   private waiting = 0;
   private lastPlace = 0;
   /** Called after a fetch has started or stopped waiting. */
@@ -72,7 +78,7 @@ export class FetchWaiters {
    * number of jobs that its worker can start. Without a `place`, it joins the end of the line.
    */
   sleep(
-    queues: readonly string[],
+    queues: FetchQueues,
     waitMs: number,
     wake: Wake,
     beforeWake?: () => void,
@@ -84,7 +90,8 @@ export class FetchWaiters {
       if (this.stillWaits(entry)) this.finish(entry, true);
     });
     this.waiting++;
-    for (const queue of new Set(queues)) {
+    if ("choose" in queues) this.selections.add(queues);
+    for (const queue of "choose" in queues ? [queues] : new Set(queues)) {
       let line = this.lines.get(queue);
       if (!line) this.lines.set(queue, (line = { queue, entries: [], live: 0, slots: 0 }));
       line.entries.splice(line.entries.findLastIndex((other) => other.place < place) + 1, 0, entry);
@@ -96,27 +103,41 @@ export class FetchWaiters {
     return { cancel: () => this.drop(entry) };
   }
 
-  /** Reports whether a fetch waits for this queue. */
-  has(queue: string): boolean {
-    return this.lines.has(queue);
+  /** Reports whether a fetch waits for this queue or with this selection. */
+  has(queue: string | QueueSelection): boolean {
+    if (this.lines.has(queue)) return true;
+    if (typeof queue === "string") for (const selection of this.selections) if (selection.includes(queue)) return true;
+    return false;
   }
 
   /** Returns how many jobs the fetches that wait for this queue could start. */
   slotsFor(queue: string): number {
-    return this.lines.get(queue)?.slots ?? 0;
+    return this.linesFor(queue).reduce((sum, { slots }) => sum + slots, 0);
+  }
+
+  private linesFor(queue: string): WaitQueue[] {
+    const own = this.lines.get(queue);
+    const lines = own ? [own] : [];
+    for (const selection of this.selections) if (selection.includes(queue)) lines.push(this.lines.get(selection)!);
+    return lines;
   }
 
   /** Returns the queues for which fetches wait. */
   queues(): string[] {
-    return [...this.lines.keys()];
+    return [...this.lines.keys()].flatMap((queue) => (typeof queue === "string" ? queue : queue.names()));
   }
 
   /** Wakes fetches for `count` jobs of a queue, oldest first, and spreads the jobs over them. */
   wake(queue: string, count: number, isEarly = false): void {
-    const line = this.lines.get(queue);
-    if (!line) return;
+    const lines = this.linesFor(queue);
+    const entries =
+      lines.length === 1 ? lines[0].entries : lines.flatMap((line) => line.entries).sort((a, b) => a.place - b.place);
+    this.wakeFirst(entries, count, isEarly);
+  }
+
+  private wakeFirst(entries: readonly Entry[], count: number, isEarly: boolean): void {
     const chosen: Entry[] = [];
-    for (const entry of line.entries) {
+    for (const entry of entries) {
       if (chosen.length >= count) break;
       if (this.stillWaits(entry)) chosen.push(entry);
     }
@@ -125,7 +146,7 @@ export class FetchWaiters {
   }
 
   wakeAll(): void {
-    for (const queue of this.queues()) this.wake(queue, Number.POSITIVE_INFINITY);
+    for (const queue of [...this.lines.keys()]) this.wakeFirst(this.lines.get(queue)?.entries ?? [], Infinity, false);
   }
 
   private stillWaits(entry: Entry): boolean {
@@ -147,6 +168,7 @@ export class FetchWaiters {
     for (const line of entry.lines) {
       line.live--;
       line.slots -= entry.slots;
+      if (line.live === 0 && typeof line.queue !== "string") this.selections.delete(line.queue);
       if (line.live === 0) this.lines.delete(line.queue);
       else if (line.live * 2 < line.entries.length) line.entries = line.entries.filter((e) => !e.done);
     }

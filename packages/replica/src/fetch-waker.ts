@@ -16,6 +16,8 @@ export class FetchWaker {
   private readonly throttled = new Map<string, { untilMs: number; cancel: () => void }>();
   /** The queues that `wakeSoon` will check. */
   private readonly uncertain = new Set<string>();
+  /** While `wakeEarly` runs, this counts the jobs of its entry by queue. */
+  arriving: ReadonlyMap<string, number> | undefined;
 
   constructor(
     private readonly engine: Engine,
@@ -32,12 +34,14 @@ export class FetchWaker {
   /** Wakes at most `fetchesMax` fetches for the jobs of an entry that is about to be proposed. */
   wakeEarly(entry: Uint8Array, fetchesMax: number): void {
     const waitingBefore = this.waiters.size;
-    for (const [queue, count] of countNewJobs(entry)) {
+    this.arriving = countNewJobs(entry);
+    for (const [queue, count] of this.arriving) {
       if (!this.waiters.has(queue)) continue;
       const jobs = Math.min(count, this.engine.roomForLeases(queue, this.clock.nowMs()));
       const woken = waitingBefore - this.waiters.size;
       if (woken + Math.min(jobs, this.waiters.size) <= fetchesMax) this.waiters.wake(queue, jobs, true);
     }
+    this.arriving = undefined;
   }
 
   /** Wakes fetches of these queues in a moment, if they have jobs then. */

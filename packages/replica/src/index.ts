@@ -19,7 +19,8 @@ export { ClusterNodes, type NodeInfo, type NodeState } from "./cluster/cluster-n
 export { accessLost, type Command, notLeader, outcomeUnknown, type Reply } from "./commands.js";
 export { copiedContent } from "./copied-snapshots.js";
 export type { Calendar } from "./cron-scheduler.js";
-export type { WaitingFetch } from "./fetch-waiters.js";
+export { chooseQueues, withQueues } from "./fetch-request.js";
+export type { FetchQueues, WaitingFetch } from "./fetch-waiters.js";
 export { internalCommand, type Purge, purgeCommand } from "./internal-commands.js";
 export { buildLevels, type Levels } from "./level.js";
 export { LogClock } from "./log-clock.js";

@@ -4,8 +4,8 @@ import type { Engine } from "@corvo/engine";
 import { isRefusal, type Refusal } from "@corvo/protocol";
 import { alsoCalling, type Command, type Reply } from "./commands.js";
 import type { FetchPermits } from "./fetch-permits.js";
-import { requestKeyOf, slotsOf, withCount } from "./fetch-request.js";
-import type { FetchWaiters, WaitingFetch, Wake } from "./fetch-waiters.js";
+import { type ChosenFetch, chooseQueues, requestKeyOf, slotsOf, withCount } from "./fetch-request.js";
+import type { FetchQueues, FetchWaiters, WaitingFetch, Wake } from "./fetch-waiters.js";
 import { FetchWaker } from "./fetch-waker.js";
 import type { LogClock } from "./log-clock.js";
 
@@ -54,7 +54,7 @@ export class LongPolls {
    */
   fetch(
     command: Command,
-    queues: readonly string[],
+    wanted: FetchQueues,
     waitMs: number,
     reply: FetchReply,
     onSleep: (waiting: WaitingFetch) => void,
@@ -62,29 +62,39 @@ export class LongPolls {
     const untilMs = this.clock.monotonicMs() + waitMs;
     const own = { ...command, body: command.body.slice() };
     const key = requestKeyOf(own);
+    const isSelection = "choose" in wanted;
+    const watched = (): readonly string[] => (isSelection ? wanted.backlogged() : wanted);
     const attempt = (last: boolean, share?: number, place?: number, mayBeRepeated = false): void => {
       const respond: Reply["respond"] = (bytes, granted) => {
-        if (granted === 0) return sleep(last, place);
+        if (granted === 0) {
+          sleep(last, place);
+          // The command named only some queues, and nothing else would announce the jobs that the others already have.
+          if (isSelection) this.passOn(watched().filter((queue) => !queues.includes(queue)));
+          return;
+        }
         reply.respond(bytes, granted);
         this.wakeCopies(key);
         if (mayBeRepeated) return; // This fetch was not woken, so there is nothing to pass on.
-        if (queues.length > 1) this.passOn(queues);
+        if (isSelection || queues.length > 1) this.passOn(watched());
         else if (this.waiters.has(queues[0])) this.waker.watchThrottles(queues); // It may have used up a rate limit.
       };
       const rejected: Reply["reject"] = (refusal) => {
         reply.reject(refusal);
         // Its worker has cancelled this fetch, so the jobs for which it was woken go to the next one.
-        if (refusal.reason === "REQUEST_ID_REUSED") this.passOn(queues);
+        if (refusal.reason === "REQUEST_ID_REUSED") this.passOn(watched());
       };
       const refusal = this.host.notServing();
       if (refusal !== undefined) return rejected(refusal);
       const isEarly = place !== undefined;
-      if (isEarly || this.available(queues) > 0 || this.mayBeRemembered(own, key))
-        return this.submit(share === undefined ? own : withCount(own, share), key, queues, {
-          respond,
-          reject: rejected,
-        });
-      const budget = this.engine.refusesFetch(queues, this.clock.nowMs());
+      const {
+        command: chosen,
+        queues,
+        reporting,
+      } = this.choose(share === undefined ? own : withCount(own, share), wanted);
+      const hasJobs = isEarly || (isSelection ? queues.length : this.available(queues)) > 0;
+      if (hasJobs || this.mayBeRemembered(own, key))
+        return this.submit(chosen, key, queues, reporting({ respond, reject: rejected }));
+      const budget = !isSelection && this.engine.refusesFetch(queues, this.clock.nowMs());
       if (budget) rejected(budget);
       else sleep(last);
     };
@@ -94,12 +104,17 @@ export class LongPolls {
       // The leader can have changed while the fetch was in the log.
       const refusal = this.host.notServing();
       if (refusal !== undefined) return reply.reject(refusal);
-      this.waker.watchThrottles(queues);
-      const wait = (wake: Wake) => this.waiters.sleep(queues, leftMs, wake, reply.beforeWake, slotsOf(own), place);
+      this.waker.watchThrottles(watched());
+      const wait = (wake: Wake) => this.waiters.sleep(wanted, leftMs, wake, reply.beforeWake, slotsOf(own), place);
       const copyGranted = (): void => attempt(false, undefined, undefined, true);
       onSleep(key === undefined ? wait(attempt) : this.waitAsCopy(key, wait, attempt, copyGranted));
     };
     attempt(waitMs <= 0, undefined, undefined, true);
+  }
+
+  private choose(command: Command, queues: FetchQueues): ChosenFetch {
+    if ("choose" in queues) return chooseQueues(command, queues, this.clock.nowMs(), this.waker.arriving);
+    return { command, queues, reporting: (reply) => reply };
   }
 
   /** Returns the number of jobs that a fetch from these queues could lease now. */
@@ -142,7 +157,7 @@ export class LongPolls {
   }
 
   private submit(command: Command, key: string | undefined, queues: readonly string[], reply: Reply): void {
-    const permitted = this.permits === undefined ? reply : this.permits.take(queues[0], reply);
+    const permitted = this.permits === undefined ? reply : this.permits.take(queues[0] ?? "", reply);
     if (!isRefusal(permitted))
       return this.host.submit(command, key === undefined ? permitted : this.counted(key, permitted));
     this.host.overloaded();

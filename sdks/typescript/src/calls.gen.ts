@@ -27,9 +27,9 @@ import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import type { CallOptions, ChangeOptions } from "./client-options.js";
 import { jsonText } from "./json.js";
 import { callOptionNames, changeOptionNames, checkOptions } from "./option-names.js";
-import type { Page, CancelStatus, Priority, BulkAction, ServerInfo, PreviewRetryResult, Explanation, QueueInfo, WaitingSteps, ClearResult, ClusterStatus, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, JobFilter, JobCounts, TextMatch, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, PreviewRetryOptions, ListWaitingStepsOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
+import type { Page, CancelStatus, Priority, BulkAction, ServerInfo, PreviewRetryResult, Explanation, QueueInfo, WaitingSteps, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, JobFilter, JobCounts, TextMatch, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, PreviewRetryOptions, ListWaitingStepsOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, PauseQueuesOptions, ClearQueuesOptions, DestroyQueuesOptions, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
 import type { Caller } from "./connection.js";
-import { decodeServerInfo, decodePreviewRetryResult, decodeExplanation, decodeQueueInfo, decodeWaitingSteps, decodeClearResult, decodeClusterStatus, decodeWorkerInfo, decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, encodeJobFilter, decodeJobCounts, decodeTextMatch, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeEventPage, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeJobToken, decodeScheduleInfo, decodeScheduleRun, decodeQueueGroups, decodeDemand, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "./converters.gen.js";
+import { decodeServerInfo, decodePreviewRetryResult, decodeExplanation, decodeQueueInfo, decodeWaitingSteps, decodeClearResult, decodeQueueTotals, decodeResumeQueuesResult, decodeClearQueuesResult, decodeClusterStatus, decodeWorkerInfo, decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, encodeJobFilter, decodeJobCounts, decodeTextMatch, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeEventPage, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeJobToken, decodeScheduleInfo, decodeScheduleRun, decodeQueueGroups, decodeDemand, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "./converters.gen.js";
 import { WorkCalls } from "./work-calls.js";
 
 /** Reads the history of agent jobs, replays them, and manages approval policies. Use it as `client.agents`. */
@@ -825,7 +825,7 @@ export class Limits {
    * @returns The limit as it is now.
    */
   async put(name: string, options: LimitOptions = {}): Promise<LimitInfo> {
-    checkOptions("limits.put", options, { ...changeOptionNames, queues: true, concurrency: true, rate: true, periodMs: true, burst: true });
+    checkOptions("limits.put", options, { ...changeOptionNames, queues: true, concurrency: true, rate: true, periodMs: true, burst: true, patterns: true });
     const request = {
       name: convert.checkedType("name", name, "string"),
       queues: options.queues === undefined ? undefined : convert.checkedList("queues", options.queues).map((item) => convert.checkedType("queues", item, "string")),
@@ -833,6 +833,7 @@ export class Limits {
       rate: options.rate === undefined ? undefined : convert.checkedInteger("rate", options.rate, 0, 1000000000),
       periodMs: options.periodMs === undefined ? undefined : BigInt(convert.checkedInteger("periodMs", options.periodMs, 0, 86400000)),
       burst: options.burst === undefined ? undefined : convert.checkedInteger("burst", options.burst, 0, 1000000000),
+      patterns: options.patterns === undefined ? undefined : convert.checkedList("patterns", options.patterns).map((item) => convert.checkedType("patterns", item, "string")),
     };
     const response = await this.caller.change(options, (call, requestId) => this.caller.stub(limitPb.LimitService).putLimit({ ...request, requestId }, call));
     return decodeLimitInfo(response.limit ?? create(limitPb.LimitSchema));
@@ -1325,8 +1326,8 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
-   * Returns a queue with its settings and job counts. The request fails with `NOT_FOUND` if the queue has never
-   * been used or has been deleted.
+   * Returns a queue with its settings and job counts. If the queue has never been used or has been deleted, its
+   * counts are zero and it has no creation time.
    *
    * @param queue The name of the queue.
    *
@@ -1372,7 +1373,8 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
-   * Resumes a paused queue, so that workers receive its jobs again.
+   * Resumes a paused queue, so that workers receive its jobs again. The request fails with `WRONG_STATE` while a
+   * pattern that matches the queue is paused.
    *
    * @param queue The name of the queue.
    */
@@ -1492,6 +1494,87 @@ export class ClientBase extends WorkCalls {
       name: convert.checkedQueue(convert.checkedType("queue", queue, "string")),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(queuePb.QueueService).removeThrottle({ ...request, requestId }, call));
+  }
+
+  /**
+   * Adds up the job counts of all queues that match a pattern. Queues outside your API key's scope are not
+   * counted.
+   *
+   * @param pattern A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+   */
+  async countQueues(pattern: string, options: CallOptions = {}): Promise<QueueTotals> {
+    checkOptions("countQueues", options, { ...callOptionNames });
+    const request = {
+      pattern: convert.checkedType("pattern", pattern, "string"),
+    };
+    const response = await this.caller.read(options, (call) => this.caller.stub(queuePb.QueueService).countQueues(request, call));
+    return decodeQueueTotals(response);
+  }
+
+  /**
+   * Pauses all queues that match a pattern, including those that are created later, until you resume the same
+   * pattern.
+   *
+   * @param pattern A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+   *
+   * @returns The number of existing queues that match the pattern.
+   */
+  async pauseQueues(pattern: string, options: PauseQueuesOptions = {}): Promise<number> {
+    checkOptions("pauseQueues", options, { ...changeOptionNames, note: true });
+    const request = {
+      pattern: convert.checkedType("pattern", pattern, "string"),
+      note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
+    };
+    const response = await this.caller.change(options, (call, requestId) => this.caller.stub(queuePb.QueueService).pauseQueues({ ...request, requestId }, call));
+    return response.matched;
+  }
+
+  /**
+   * Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern.
+   * If this pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+   *
+   * @param pattern A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+   */
+  async resumeQueues(pattern: string, options: ChangeOptions = {}): Promise<ResumeQueuesResult> {
+    checkOptions("resumeQueues", options, { ...changeOptionNames });
+    const request = {
+      pattern: convert.checkedType("pattern", pattern, "string"),
+    };
+    const response = await this.caller.change(options, (call, requestId) => this.caller.stub(queuePb.QueueService).resumeQueues({ ...request, requestId }, call));
+    return decodeResumeQueuesResult(response);
+  }
+
+  /**
+   * Works like `clearQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+   *
+   * @param pattern A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+   */
+  async clearQueues(pattern: string, options: ClearQueuesOptions = {}): Promise<ClearQueuesResult> {
+    checkOptions("clearQueues", options, { ...changeOptionNames, confirm: true, includeWorkflows: true });
+    const request = {
+      pattern: convert.checkedType("pattern", pattern, "string"),
+      confirm: options.confirm === undefined ? undefined : convert.checkedType("confirm", options.confirm, "string"),
+      includeWorkflows: options.includeWorkflows === undefined ? undefined : convert.checkedType("includeWorkflows", options.includeWorkflows, "boolean"),
+    };
+    const response = await this.caller.change(options, (call, requestId) => this.caller.stub(queuePb.QueueService).clearQueues({ ...request, requestId }, call));
+    return decodeClearQueuesResult(response);
+  }
+
+  /**
+   * Works like `destroyQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+   *
+   * @param pattern A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+   *
+   * @returns The number of existing queues that match the pattern.
+   */
+  async destroyQueues(pattern: string, options: DestroyQueuesOptions = {}): Promise<number> {
+    checkOptions("destroyQueues", options, { ...changeOptionNames, confirm: true });
+    const request = {
+      pattern: convert.checkedType("pattern", pattern, "string"),
+      confirm: options.confirm === undefined ? undefined : convert.checkedType("confirm", options.confirm, "string"),
+    };
+    const response = await this.caller.change(options, (call, requestId) => this.caller.stub(queuePb.QueueService).destroyQueues({ ...request, requestId }, call));
+    return response.matched;
   }
 
   /** Returns the health of the cluster, as seen by the node that you are connected to. */

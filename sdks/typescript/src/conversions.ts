@@ -10,7 +10,7 @@ import type { Priority } from "./types.gen.js";
 export function checkedQueue(queue: string): string {
   if (queue.includes("*"))
     throw new RangeError(
-      `Invalid queue name "${queue.slice(0, 255)}": wildcards are not supported, so name each queue.`,
+      `Invalid queue name "${queue.slice(0, 255)}": wildcards are not supported in a name. Use { pattern } for a handler, or a call such as pauseQueues.`,
     );
   if (queue.length > 0 && queue.length <= 85) return queue; // a UTF-16 unit takes at most 3 bytes
   const bytes = new TextEncoder().encode(queue).length;

@@ -1,4 +1,5 @@
 // The jobs that a worker holds. Each waits for a slot, runs, or has finished and is being reported to the server.
+
 import { AsyncResource } from "node:async_hooks";
 import { setMaxListeners } from "node:events";
 import { StepAction } from "@corvo/gen/corvo/v1/step_pb.js";
@@ -10,6 +11,7 @@ import { Delivery } from "./delivery.js";
 import { CorvoError, isAboutContent, toCorvoError } from "./errors.js";
 import { describe } from "./failure.js";
 import { FetchedJob } from "./fetched-job.js";
+import type { Handlers } from "./handlers.js";
 import type { WorkerCounters } from "./health.js";
 import { InFlight } from "./in-flight.js";
 import type { LeaseKeeper } from "./lease-keeper.js";
@@ -42,7 +44,7 @@ const copyOfContext = (): AsyncResource => new AsyncResource("corvo.attempt");
 export interface WorkerParts {
   readonly client: CorvoClient;
   readonly options: ResolvedWorkerOptions;
-  readonly handlings: ReadonlyMap<string, Handling>;
+  readonly handlings: Handlers;
   readonly middleware: readonly Middleware[];
   readonly keeper: LeaseKeeper;
   readonly counters: WorkerCounters;

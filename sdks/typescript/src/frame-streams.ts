@@ -274,6 +274,7 @@ function decode(r: LifecycleStreamResponseReader, bytes: Buffer): FrameResponse 
     enqueueErrors: [],
     ackErrors: [],
     leaseRevision: r.hasLeaseRevision ? BigInt(r.leaseRevision) : undefined,
+    queueSetId: r.queueSetIdEnd > 0 ? bytes.toString("utf8", r.queueSetIdStart, r.queueSetIdEnd) : undefined,
   };
   for (let i = 0; i < r.jobsCount; i++)
     response.jobs.push(decodeJob(jobReader.read(bytes, r.jobsStart[i], r.jobsEnd[i]), bytes));

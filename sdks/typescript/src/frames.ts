@@ -27,7 +27,7 @@ export type FrameResponse = Pick<
   | "fetchError"
   | "frameError"
   | "leaseRevision"
->;
+> & { queueSetId?: string };
 
 /** The transports that can carry a frame to the server. */
 export interface FrameRoutes {

@@ -26,7 +26,7 @@ export async function watchLeases({ client, keeper, options, handlings }: Worker
     try {
       isSupported ||= (await client.serverInfo({ signal })).features.includes("watch_leases");
       if (!isSupported || signal.aborted) return;
-      frame = new Frame({ workerId, queues: [...handlings.keys()], waitMs: Math.ceil(waitMs), watchLeases: revision });
+      frame = new Frame({ workerId, queues: [...handlings.listed], waitMs: Math.ceil(waitMs), watchLeases: revision });
       frame.request.retryId = undefined; // it changes nothing, so the server need not remember it
       const { leaseRevision = revision } = await frame.send(client.routes);
       if (leaseRevision !== revision) await keeper.renewNow(signal);

@@ -179,7 +179,7 @@ export interface WaitReason {
   detail: string;
   /** A CLI command that would unblock the job, if there is one. */
   remedy: string;
-  /** The key of the limit or sequence, the group, or the signal that is involved. */
+  /** The key of the limit or sequence, the group, the signal, or the paused pattern that is involved. */
   key: string;
 }
 
@@ -210,7 +210,7 @@ export interface QueueInfo {
   rateLimit: number;
   /** The length of the rate limit's sliding window, in milliseconds. */
   rateWindowMs: number;
-  /** When the queue was first used. */
+  /** When the queue was first used. It is not set if the queue does not exist yet. */
   createdAt: Date | undefined;
   /** The number of jobs that are waiting for a worker. */
   pending: number;
@@ -263,6 +263,11 @@ export interface QueueInfo {
   suspended: number;
   /** The number of `scheduled` jobs that are waiting for their scheduled time, and are not suspended. */
   delayed: number;
+  /**
+   * The paused pattern that matches the queue, if there is one. The queue stays paused until you resume that
+   * pattern.
+   */
+  pausedByPattern: string;
 }
 
 /** How long finished jobs are kept. The server's default applies to each duration that is not set. */
@@ -309,6 +314,53 @@ export interface WaitingStep {
 
 /** The result of `clearQueue`. */
 export interface ClearResult {
+  /** The number of pending and scheduled jobs that were kept because they belong to workflows that have started. */
+  kept: number;
+}
+
+/** The result of `countQueues`. */
+export interface QueueTotals {
+  /** The number of existing queues that match the pattern. */
+  matched: number;
+  /** The number of matching queues that are paused. */
+  paused: number;
+  /** The paused patterns that overlap this pattern, even if they match no queue yet. */
+  pausedPatterns: string[];
+  /** The number of jobs that are waiting for a worker. */
+  pending: number;
+  /** The number of jobs that are running. */
+  active: number;
+  /** The number of jobs that are held for approval. */
+  held: number;
+  /** The number of jobs in the state `scheduled`. */
+  scheduled: number;
+  /** The number of jobs that are waiting to be retried. */
+  retrying: number;
+  /** The number of completed jobs that are still stored. */
+  completed: number;
+  /** The number of dead jobs that are still stored. */
+  dead: number;
+  /** The number of cancelled jobs that are still stored. */
+  cancelled: number;
+  /**
+   * The number of jobs that are suspended until a step finishes. Each of them also counts as `scheduled` or
+   * `held`.
+   */
+  suspended: number;
+}
+
+/** The result of `resumeQueues`. */
+export interface ResumeQueuesResult {
+  /** The number of existing queues that match the pattern. */
+  matched: number;
+  /** The number of matching queues that stay paused, by their name or by another pattern. */
+  stillPaused: number;
+}
+
+/** The result of `clearQueues`. */
+export interface ClearQueuesResult {
+  /** The number of existing queues that match the pattern. */
+  matched: number;
   /** The number of pending and scheduled jobs that were kept because they belong to workflows that have started. */
   kept: number;
 }
@@ -710,6 +762,8 @@ export interface WorkerInfo {
   version: string;
   /** The IDs of up to 100 jobs that are currently leased to the worker. */
   jobIds: string[];
+  /** The patterns that the worker fetches from. `queues` includes the existing queues that match them. */
+  patterns: string[];
 }
 
 /** The record of one iteration of an agent job. */
@@ -1762,6 +1816,8 @@ export interface LimitInfo {
   starts: number;
   /** True if `burst` was set explicitly, and false if it was computed from `rate`. */
   burstIsSet: boolean;
+  /** The jobs of queues that match these patterns can use the limit too. */
+  patterns: string[];
 }
 
 /** The state of one key of a limit. */
@@ -2510,6 +2566,32 @@ export interface SetThrottleOptions extends ChangeOptions {
   windowMs: number;
 }
 
+/** The options of `client.pauseQueues`. */
+export interface PauseQueuesOptions extends ChangeOptions {
+  /**
+   * An explanation of why you are pausing the queues. It appears in the audit log and in the explanations of
+   * their jobs. The maximum length is 256 characters.
+   */
+  note?: string;
+}
+
+/** The options of `client.clearQueues`. */
+export interface ClearQueuesOptions extends ChangeOptions {
+  /** The same text as `pattern`. It confirms that you mean to delete from every matching queue. */
+  confirm?: string;
+  /**
+   * Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded
+   * steps.
+   */
+  includeWorkflows?: boolean;
+}
+
+/** The options of `client.destroyQueues`. */
+export interface DestroyQueuesOptions extends ChangeOptions {
+  /** The same text as `pattern`. It confirms that you mean to delete from every matching queue. */
+  confirm?: string;
+}
+
 /** The options of `client.retry`. */
 export interface RetryJobOptions extends ChangeOptions {
   /**
@@ -2935,7 +3017,10 @@ export interface BillingOptions extends CallOptions {
 
 /** The options of `client.limits.put`. */
 export interface LimitOptions extends ChangeOptions {
-  /** The queues whose jobs can use the limit. You must list from 1 to 100 queues. */
+  /**
+   * The queues whose jobs can use the limit. A limit needs at least one queue or one pattern. The list can have
+   * at most 100 items.
+   */
   queues?: readonly string[];
   /**
    * The most units that the running jobs of one key can use at once. A job uses one unit unless it sets a cost.
@@ -2957,6 +3042,11 @@ export interface LimitOptions extends ChangeOptions {
    * ms, rounded up. The largest allowed value is 1,000,000,000.
    */
   burst?: number;
+  /**
+   * Patterns such as `thumbnails.*`. The jobs of every matching queue can use the limit, even if the queue is
+   * created later. The list can have at most 25 items.
+   */
+  patterns?: readonly string[];
 }
 
 /** The options of `client.limits.setKey`. */

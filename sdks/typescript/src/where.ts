@@ -251,3 +251,5 @@ function knownWord(what: string, given: string, words: readonly string[]): strin
   const choices = `Use one of: ${words.join(", ")}`;
   throw new WhereError(`unknown ${what} "${given}"`, meant ? `did you mean ${meant}? ${choices}` : choices);
 }
+
+export { matchesPattern, shortQueueList } from "./queue-pattern.js";

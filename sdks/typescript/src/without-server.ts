@@ -276,7 +276,7 @@ async function runJob(
 }
 
 async function runChild(worker: Worker, request: EnqueueRequest, id: string): Promise<Partial<StepRecord> | undefined> {
-  if (!worker.handlings.has(request.queue)) return undefined;
+  if (!worker.handlings.get(request.queue)) return undefined;
   const { outcome, result, error } = await runJob(worker, request, id, 1, { retry: true });
   if (outcome === "complete") return { resultJson: jsonText(result, "result") };
   if (outcome === "cancel") return { error: "The child job was cancelled.", errorReason: "CHILD_CANCELLED" };

@@ -180,7 +180,7 @@ export class WorkLoop {
     const { request } = frame;
     request.workerId = workerId;
     if (fetches) {
-      request.queues = this.queues.next();
+      this.queues.fill(request);
       request.hostname = hostname;
       request.leaseDuration = Math.ceil(leaseSeconds);
       request.fetchCount = Math.min(this.deliveries.room(), fetchCountMax);
@@ -218,7 +218,7 @@ export class WorkLoop {
           jobs = await keeper.confirmed(jobs, signal);
         if (frame.isCancelled) break;
         if (freeSlots !== undefined) this.hasBacklog = jobs.length >= freeSlots && !response.fetchError;
-        this.queues.record(jobs);
+        this.queues.record(frame.request, response);
         this.deliveries.take(jobs);
         this.settle(acks, response);
         if (response.fetchError) return acks.length === 0 ? errorOf(response.fetchError) : undefined;

@@ -1,10 +1,11 @@
 // The worker as applications see it: its handlers, its life cycle and its events. `work-loop.ts` fetches and acknowledges.
 
-import type { Handler, Handling, OnError } from "./attempt.js";
+import type { Handler, OnError } from "./attempt.js";
 import type { CorvoClient } from "./client.js";
 import { checkedLimit, checkedQueue } from "./conversions.js";
 import { describe } from "./failure.js";
 import type { WorkerFacts, WorkerOrder } from "./fetched-job.js";
+import { checkedPattern, Handlers, type QueuePattern } from "./handlers.js";
 import { WorkerCounters } from "./health.js";
 import type { AnyJob, JobDefinition } from "./job.js";
 import { LeaseKeeper } from "./lease-keeper.js";
@@ -24,6 +25,7 @@ import {
 
 export type { Handler, OnError } from "./attempt.js";
 export type { JobContext } from "./delivery.js";
+export type { QueuePattern } from "./handlers.js";
 export type { Middleware } from "./middleware.js";
 export type { WorkerEvent, WorkerOptions } from "./worker-options.js";
 
@@ -56,8 +58,8 @@ const leaveMs = 1_000;
  * A job can run more than once, for example after a crash, so make your handlers idempotent.
  */
 export class Worker {
-  /** @internal The handlers, by queue. */
-  readonly handlings = new Map<string, Handling>();
+  /** @internal */
+  readonly handlings = new Handlers();
   /** @internal */
   readonly middleware: Middleware[] = [];
   private ran = false;
@@ -99,11 +101,14 @@ export class Worker {
    * Sets the handler for a job definition or a queue's name. The handler's return value becomes the job's result, and a
    * thrown error fails the attempt. It can also return or throw an outcome, such as `outcome.snooze`.
    *
+   * With `{ pattern: "thumbnails.*" }`, the handler gets the jobs of every matching queue that has no handler of its own
+   * in this worker. If several patterns match, the longest applies.
+   *
    * You can add handlers while the worker runs. Throws if the queue already has a handler, or if the worker already has
-   * 100 queues.
+   * 10,000 handlers.
    */
   handle<Payload, Result, Received = Payload>(
-    job: JobDefinition<Payload, Result, Received> | string,
+    job: JobDefinition<Payload, Result, Received> | string | QueuePattern,
     handler: Handler<NoInfer<Received>, NoInfer<Result>>,
     options: HandlerOptions = {},
   ): this {
@@ -113,15 +118,15 @@ export class Worker {
     const weight = options.weight === undefined ? undefined : checkedLimit("weight", options.weight, 1_000);
     if (weight !== undefined && this.options.order === "strict")
       throw new RangeError(`A handler cannot have a weight if the worker's order is "strict". Remove one of them.`);
-    const queue = typeof job === "string" ? checkedQueue(job) : job.queue;
-    if (this.handlings.has(queue))
+    const queue = typeof job === "string" ? checkedQueue(job) : "pattern" in job ? checkedPattern(job) : job.queue;
+    if (this.handlings.all.has(queue))
       throw new Error(`Queue "${queue}" already has a handler. A worker can have only one handler for each queue.`);
-    if (this.handlings.size >= 100)
-      throw new Error("A worker can handle at most 100 queues. Create another worker for the rest.");
+    if (this.handlings.all.size >= 10_000)
+      throw new Error("A worker can have at most 10,000 handlers. Use a pattern for related queues.");
     this.schedules.add(job as AnyJob);
-    this.handlings.set(queue, {
+    this.handlings.add(queue, {
       handler: handler as Handler<unknown, unknown>,
-      schema: typeof job === "string" ? undefined : job.schema,
+      schema: typeof job === "string" || "pattern" in job ? undefined : job.schema,
       onError: async (error, context) => (await onError?.(error, context)) ?? this.options.onError?.(error, context),
       timeoutMs,
       weight,
@@ -148,7 +153,7 @@ export class Worker {
    */
   async run(): Promise<void> {
     if (this.ran) throw new Error("A worker can run only once. Create a new Worker to run again.");
-    if (this.handlings.size === 0)
+    if (this.handlings.all.size === 0)
       throw new Error("The worker has no handlers. Call worker.handle(job, handler) before run().");
     this.ran = true;
     this.loop.deliveries.keepContext();
@@ -212,7 +217,7 @@ export class Worker {
   private facts(): WorkerFacts | undefined {
     const { workerId, hostname, version, concurrency } = this.options;
     if (workerId === "") return undefined;
-    const queues = [...this.handlings.keys()];
+    const queues = [...this.handlings.listed];
     // The server prefixes each queue name with its namespace.
     const bytes = queues.reduce((sum, queue) => sum + Buffer.byteLength(queue) + 66, 0);
     return {

@@ -29,6 +29,7 @@ import { EventHub } from "../features/events/event-hub.js";
 import { OutputStreams } from "../features/output/sse.js";
 import { hostCheck } from "../features/webhooks/addresses.js";
 import { LeaseWatches } from "../features/workers/lease-watches.js";
+import { QueueSets } from "../features/workers/queue-sets.js";
 import { WorkerCommands } from "../features/workers/worker-commands.js";
 import { WorkerRegistry } from "../features/workers/worker-registry.js";
 import type { MetricsDeps } from "../monitoring/metrics/metrics.js";
@@ -155,7 +156,7 @@ export async function wire(given: WiringOptions): Promise<Wiring> {
     const clusterServices = { ...ofWorkers, ...node, view, shardLoads, commitTimes };
     return {
       rpc,
-      native: { ...ofWorkers, events, streams, leaseWatches },
+      native: { ...ofWorkers, events, streams, leaseWatches, queueSets: new QueueSets(replica) },
       services,
       clusterServices,
       live: { ...services, membership, clusterStatus: (call) => clusterStatus(clusterServices, call) },

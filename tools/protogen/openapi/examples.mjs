@@ -90,6 +90,7 @@ export const examples = {
   DrainQueue: done("draining"),
   ClearQueue: done("cleared"),
   DestroyQueue: done("deleted"),
+  ClearQueues: { request: { confirm: "thumbnails.*" }, response: { matched: 3, kept: 0 } },
   SetConcurrency: done("ok", { max: 10 }),
   SetThrottle: done("ok", { rate: 100, window_ms: 60000 }),
   RemoveThrottle: done("ok"),

@@ -95,6 +95,12 @@ const noEmptyCondition = { properties: { filter: { properties: conditions } } };
 const jobsAreNamed = { properties: { job_ids: { type: "array", minItems: 1 } }, required: ["job_ids"] };
 const filterLimits = { properties: { filter: { anyOf: [{ type: "null" }, bulkFilter] } } };
 
+const someItems = { type: "array", minItems: 1 };
+const queuesOrPattern = [
+  oneOf({ queues: someItems, pattern: someText }),
+  implies(given("pattern"), { properties: { queues: noItems } }),
+];
+
 const revises = { properties: { revise: { const: true } }, required: ["revise"] };
 
 const hasArtifacts = { properties: { artifacts: { type: "array", minItems: 1 } }, required: ["artifacts"] };
@@ -140,7 +146,9 @@ export const relations = {
     { anyOf: [hasMode("collect"), { properties: { size: zero } }] },
     when("mode", "collect", { properties: { size: { type: "integer", minimum: 2 } }, required: ["size"] }),
   ],
-  PutLimitRequest: [implies({ properties: { rate: zero } }, withoutRate)],
+  PutLimitRequest: [implies({ properties: { rate: zero } }, withoutRate), oneOf(every("queues patterns", someItems))],
+  FetchRequest: queuesOrPattern,
+  FetchBatchRequest: queuesOrPattern,
   SetLimitKeyRequest: [when("rate", 0, withoutRate)],
   AckRequest: [implies(hasArtifacts, completes)],
   AckBatchItem: [implies(hasArtifacts, { properties: { agent_status: notUnfinished } })],

@@ -34,6 +34,7 @@ type workerArgs struct {
 			Name, Cron string
 			Payload    json.RawMessage
 		}
+		Pattern string
 		Echo    bool
 		Ask     bool
 		Program []instruction
@@ -316,7 +317,11 @@ func (d *driver) work(a workerArgs) (any, error) {
 		if handler.Weight != nil {
 			options = append(options, corvo.WithWeight(whole("weight", *handler.Weight)))
 		}
-		if handler.Program != nil {
+		if handler.Pattern != "" {
+			corvo.HandlePattern(worker, handler.Pattern, func(_ context.Context, job *corvo.Job[any]) error {
+				return job.SetResult(handler.Pattern)
+			}, options...)
+		} else if handler.Program != nil {
 			d.addProgramHandler(worker, a.Worker, handler.Queue, handler.Program, options...)
 		} else if handler.Ask {
 			d.addAskingHandler(worker, a.Worker, handler.Queue, options...)

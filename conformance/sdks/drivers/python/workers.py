@@ -89,8 +89,10 @@ def verbs(
             finally:
                 tell({"event": "ended"})
 
-        @corvo.job(words["queue"], **given)
+        @corvo.job(corvo.Pattern(words["pattern"]) if "pattern" in words else words["queue"], **given)
         async def handle(payload: Any, job: corvo.Job[Any]) -> Any:
+            if "pattern" in words:
+                return words["pattern"]
             name = announce(job, event="started", job=delivery(job))
             if words.get("ask"):
                 return await ask_for_program(job, name)

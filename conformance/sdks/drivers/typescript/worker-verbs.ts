@@ -101,7 +101,11 @@ export function workerVerbs(say: (line: object) => void): Record<string, (args: 
       const onEvent = ({ type, ...more }: WorkerEvent): void =>
         say({ event: "told", worker: name, type, jobId: "job" in more ? more.job.id : undefined });
       const worker = new Worker(clientOf(args), { ...options, onEvent });
-      for (const { queue, handlerTimeoutMs, weight, schedules, echo, program, ask } of handlers) {
+      for (const { queue, pattern, handlerTimeoutMs, weight, schedules, echo, program, ask } of handlers) {
+        if (pattern) {
+          worker.handle({ pattern }, () => pattern, { weight });
+          continue;
+        }
         if (program) captureConsole();
         worker.handle(
           schedules ? defineJob<unknown, unknown>(queue, { schedule: schedules }) : queue,

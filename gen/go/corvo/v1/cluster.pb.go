@@ -2251,7 +2251,9 @@ type Worker struct {
 	// The version of the worker's application, if the worker has reported it.
 	Version string `protobuf:"bytes,12,opt,name=version,proto3" json:"version,omitempty"`
 	// The IDs of up to 100 jobs that are currently leased to the worker.
-	JobIds        []string `protobuf:"bytes,13,rep,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
+	JobIds []string `protobuf:"bytes,13,rep,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
+	// The patterns that the worker fetches from. `queues` includes the existing queues that match them.
+	Patterns      []string `protobuf:"bytes,14,rep,name=patterns,proto3" json:"patterns,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2373,6 +2375,13 @@ func (x *Worker) GetVersion() string {
 func (x *Worker) GetJobIds() []string {
 	if x != nil {
 		return x.JobIds
+	}
+	return nil
+}
+
+func (x *Worker) GetPatterns() []string {
+	if x != nil {
+		return x.Patterns
 	}
 	return nil
 }
@@ -2917,7 +2926,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"o\n" +
 	"\x13ListWorkersResponse\x122\n" +
 	"\aworkers\x18\x01 \x03(\v2\x10.corvo.v1.WorkerB\x06\x8a\xb5\x18\x02\x18\x01R\aworkers\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x94\x03\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xb0\x03\n" +
 	"\x06Worker\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12$\n" +
 	"\bhostname\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\tR\bhostname\x12 \n" +
@@ -2934,7 +2943,8 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	" \x01(\tR\x05order\x12\"\n" +
 	"\fcapabilities\x18\v \x03(\tR\fcapabilities\x12\x18\n" +
 	"\aversion\x18\f \x01(\tR\aversion\x12\x17\n" +
-	"\ajob_ids\x18\r \x03(\tR\x06jobIds\"\x87\x01\n" +
+	"\ajob_ids\x18\r \x03(\tR\x06jobIds\x12\x1a\n" +
+	"\bpatterns\x18\x0e \x03(\tR\bpatterns\"\x87\x01\n" +
 	"\x12QuietWorkerRequest\x12\x1b\n" +
 	"\x02id\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x01X\x01`\xff\x01R\x02id\x12&\n" +
 	"\n" +

@@ -218,7 +218,7 @@ type ExplainReason struct {
 	Detail string `protobuf:"bytes,11,opt,name=detail,proto3" json:"detail,omitempty"`
 	// A CLI command that would unblock the job, if there is one.
 	Remedy string `protobuf:"bytes,12,opt,name=remedy,proto3" json:"remedy,omitempty"`
-	// The key of the limit or sequence, the group, or the signal that is involved.
+	// The key of the limit or sequence, the group, the signal, or the paused pattern that is involved.
 	Key           string `protobuf:"bytes,13,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

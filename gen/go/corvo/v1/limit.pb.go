@@ -116,7 +116,9 @@ type Limit struct {
 	// The number of attempts that have started under the limit since it was created.
 	Starts int64 `protobuf:"varint,12,opt,name=starts,proto3" json:"starts,omitempty"`
 	// True if `burst` was set explicitly, and false if it was computed from `rate`.
-	BurstIsSet    bool `protobuf:"varint,13,opt,name=burst_is_set,json=burstIsSet,proto3" json:"burst_is_set,omitempty"`
+	BurstIsSet bool `protobuf:"varint,13,opt,name=burst_is_set,json=burstIsSet,proto3" json:"burst_is_set,omitempty"`
+	// The jobs of queues that match these patterns can use the limit too.
+	Patterns      []string `protobuf:"bytes,14,rep,name=patterns,proto3" json:"patterns,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -240,6 +242,13 @@ func (x *Limit) GetBurstIsSet() bool {
 		return x.BurstIsSet
 	}
 	return false
+}
+
+func (x *Limit) GetPatterns() []string {
+	if x != nil {
+		return x.Patterns
+	}
+	return nil
 }
 
 // The state of one key of a limit.
@@ -539,7 +548,7 @@ type PutLimitRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the limit, which can contain up to 64 letters, digits, dots, dashes and underscores.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The queues whose jobs can use the limit. You must list from 1 to 100 queues.
+	// The queues whose jobs can use the limit. A limit needs at least one queue or one pattern.
 	Queues []string `protobuf:"bytes,2,rep,name=queues,proto3" json:"queues,omitempty"`
 	// The most units that the running jobs of one key can use at once. A job uses one unit unless it sets a cost. The
 	// value 0 means no concurrency limit.
@@ -556,7 +565,9 @@ type PutLimitRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Patterns such as `thumbnails.*`. The jobs of every matching queue can use the limit, even if the queue is created later.
+	Patterns      []string `protobuf:"bytes,7,rep,name=patterns,proto3" json:"patterns,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -645,6 +656,13 @@ func (x *PutLimitRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *PutLimitRequest) GetPatterns() []string {
+	if x != nil {
+		return x.Patterns
+	}
+	return nil
 }
 
 // The result of `PutLimit`.
@@ -1561,7 +1579,7 @@ var File_corvo_v1_limit_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_limit_proto_rawDesc = "" +
 	"\n" +
-	"\x14corvo/v1/limit.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb4\x03\n" +
+	"\x14corvo/v1/limit.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd0\x03\n" +
 	"\x05Limit\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12\x1e\n" +
 	"\x06queues\x18\x02 \x03(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06queues\x12 \n" +
@@ -1579,7 +1597,8 @@ const file_corvo_v1_limit_proto_rawDesc = "" +
 	"pausedKeys\x12\x1e\n" +
 	"\x06starts\x18\f \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x06starts\x12 \n" +
 	"\fburst_is_set\x18\r \x01(\bR\n" +
-	"burstIsSet\"\xca\x03\n" +
+	"burstIsSet\x12\x1a\n" +
+	"\bpatterns\x18\x0e \x03(\tR\bpatterns\"\xca\x03\n" +
 	"\bLimitKey\x12\x18\n" +
 	"\x03key\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x03key\x125\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x17.corvo.v1.LimitKeyStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12 \n" +
@@ -1608,17 +1627,19 @@ const file_corvo_v1_limit_proto_rawDesc = "" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12\x1b\n" +
 	"\tworker_id\x18\x03 \x01(\tR\bworkerId\x12\x1a\n" +
-	"\x04cost\x18\x04 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\x04cost\"\xf6\x02\n" +
+	"\x04cost\x18\x04 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\x04cost\"\x96\x04\n" +
 	"\x0fPutLimitRequest\x129\n" +
-	"\x04name\x18\x01 \x01(\tB%\x8a\xb5\x18!X\x01`@\x92\x01\x1a[A-Za-z0-9][A-Za-z0-9._-]*R\x04name\x12(\n" +
-	"\x06queues\x18\x02 \x03(\tB\x10\x8a\xb5\x18\fX\x01hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12/\n" +
+	"\x04name\x18\x01 \x01(\tB%\x8a\xb5\x18!X\x01`@\x92\x01\x1a[A-Za-z0-9][A-Za-z0-9._-]*R\x04name\x12&\n" +
+	"\x06queues\x18\x02 \x03(\tB\x0e\x8a\xb5\x18\n" +
+	"hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12/\n" +
 	"\vconcurrency\x18\x03 \x01(\rB\r\x8a\xb5\x18\ty\x00\x00\x00\x00e\xcd\xcdAR\vconcurrency\x12!\n" +
 	"\x04rate\x18\x04 \x01(\rB\r\x8a\xb5\x18\ty\x00\x00\x00\x00e\xcd\xcdAR\x04rate\x127\n" +
 	"\tperiod_ms\x18\x05 \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94AR\bperiodMs\x12#\n" +
 	"\x05burst\x18\x06 \x01(\rB\r\x8a\xb5\x18\ty\x00\x00\x00\x00e\xcd\xcdAR\x05burst\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"9\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x9f\x01\n" +
+	"\bpatterns\x18\a \x03(\tB\x82\x01\x8a\xb5\x18~h\x19\xa2\x01yX\x01`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\bpatterns\"9\n" +
 	"\x10PutLimitResponse\x12%\n" +
 	"\x05limit\x18\x01 \x01(\v2\x0f.corvo.v1.LimitR\x05limit\"j\n" +
 	"\x0fGetLimitRequest\x129\n" +

@@ -106,7 +106,7 @@ type Queue struct {
 	RateLimit int32 `protobuf:"varint,4,opt,name=rate_limit,json=rateLimit,proto3" json:"rate_limit,omitempty"`
 	// The length of the rate limit's sliding window, in milliseconds.
 	RateWindowMs int32 `protobuf:"varint,5,opt,name=rate_window_ms,json=rateWindowMs,proto3" json:"rate_window_ms,omitempty"`
-	// When the queue was first used.
+	// When the queue was first used. It is not set if the queue does not exist yet.
 	CreatedAt *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	// The number of jobs that are waiting for a worker.
 	Pending int64 `protobuf:"varint,7,opt,name=pending,proto3" json:"pending,omitempty"`
@@ -160,9 +160,11 @@ type Queue struct {
 	// The number of jobs that are suspended until a step finishes. Each of them also counts as `scheduled` or `held`.
 	Suspended int64 `protobuf:"varint,180,opt,name=suspended,proto3" json:"suspended,omitempty"`
 	// The number of `scheduled` jobs that are waiting for their scheduled time, and are not suspended.
-	Delayed       int64 `protobuf:"varint,181,opt,name=delayed,proto3" json:"delayed,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Delayed int64 `protobuf:"varint,181,opt,name=delayed,proto3" json:"delayed,omitempty"`
+	// The paused pattern that matches the queue, if there is one. The queue stays paused until you resume that pattern.
+	PausedByPattern string `protobuf:"bytes,182,opt,name=paused_by_pattern,json=pausedByPattern,proto3" json:"paused_by_pattern,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Queue) Reset() {
@@ -410,6 +412,13 @@ func (x *Queue) GetDelayed() int64 {
 		return x.Delayed
 	}
 	return 0
+}
+
+func (x *Queue) GetPausedByPattern() string {
+	if x != nil {
+		return x.PausedByPattern
+	}
+	return ""
 }
 
 // The jobs of one queue that are waiting at the same step.
@@ -723,7 +732,9 @@ type ListQueuesRequest struct {
 	Trend bool `protobuf:"varint,100,opt,name=trend,proto3" json:"trend,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
 	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
-	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
+	MinIndex uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
+	// Lists only the queues that match this pattern, for example `thumbnails.*`.
+	Pattern       string `protobuf:"bytes,101,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -770,6 +781,13 @@ func (x *ListQueuesRequest) GetMinIndex() uint64 {
 		return x.MinIndex
 	}
 	return 0
+}
+
+func (x *ListQueuesRequest) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
 }
 
 // The result of `ListQueues`.
@@ -2019,20 +2037,732 @@ func (x *RemoveThrottleResponse) GetStatus() string {
 	return ""
 }
 
+// The parameters of `CountQueues`.
+type CountQueuesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+	Pattern string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
+	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CountQueuesRequest) Reset() {
+	*x = CountQueuesRequest{}
+	mi := &file_corvo_v1_queue_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CountQueuesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CountQueuesRequest) ProtoMessage() {}
+
+func (x *CountQueuesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_queue_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CountQueuesRequest.ProtoReflect.Descriptor instead.
+func (*CountQueuesRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *CountQueuesRequest) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *CountQueuesRequest) GetMinIndex() uint64 {
+	if x != nil {
+		return x.MinIndex
+	}
+	return 0
+}
+
+// The result of `CountQueues`.
+type CountQueuesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of existing queues that match the pattern.
+	Matched int32 `protobuf:"varint,1,opt,name=matched,proto3" json:"matched,omitempty"`
+	// The number of matching queues that are paused.
+	Paused int32 `protobuf:"varint,2,opt,name=paused,proto3" json:"paused,omitempty"`
+	// The paused patterns that overlap this pattern, even if they match no queue yet.
+	PausedPatterns []string `protobuf:"bytes,3,rep,name=paused_patterns,json=pausedPatterns,proto3" json:"paused_patterns,omitempty"`
+	// The number of jobs that are waiting for a worker.
+	Pending int64 `protobuf:"varint,4,opt,name=pending,proto3" json:"pending,omitempty"`
+	// The number of jobs that are running.
+	Active int64 `protobuf:"varint,5,opt,name=active,proto3" json:"active,omitempty"`
+	// The number of jobs that are held for approval.
+	Held int64 `protobuf:"varint,6,opt,name=held,proto3" json:"held,omitempty"`
+	// The number of jobs in the state `scheduled`.
+	Scheduled int64 `protobuf:"varint,7,opt,name=scheduled,proto3" json:"scheduled,omitempty"`
+	// The number of jobs that are waiting to be retried.
+	Retrying int64 `protobuf:"varint,8,opt,name=retrying,proto3" json:"retrying,omitempty"`
+	// The number of completed jobs that are still stored.
+	Completed int64 `protobuf:"varint,9,opt,name=completed,proto3" json:"completed,omitempty"`
+	// The number of dead jobs that are still stored.
+	Dead int64 `protobuf:"varint,10,opt,name=dead,proto3" json:"dead,omitempty"`
+	// The number of cancelled jobs that are still stored.
+	Cancelled int64 `protobuf:"varint,11,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
+	// The number of jobs that are suspended until a step finishes. Each of them also counts as `scheduled` or `held`.
+	Suspended int64 `protobuf:"varint,12,opt,name=suspended,proto3" json:"suspended,omitempty"`
+	// The position in the replicated log that this response reflects.
+	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CountQueuesResponse) Reset() {
+	*x = CountQueuesResponse{}
+	mi := &file_corvo_v1_queue_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CountQueuesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CountQueuesResponse) ProtoMessage() {}
+
+func (x *CountQueuesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_queue_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CountQueuesResponse.ProtoReflect.Descriptor instead.
+func (*CountQueuesResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *CountQueuesResponse) GetMatched() int32 {
+	if x != nil {
+		return x.Matched
+	}
+	return 0
+}
+
+func (x *CountQueuesResponse) GetPaused() int32 {
+	if x != nil {
+		return x.Paused
+	}
+	return 0
+}
+
+func (x *CountQueuesResponse) GetPausedPatterns() []string {
+	if x != nil {
+		return x.PausedPatterns
+	}
+	return nil
+}
+
+func (x *CountQueuesResponse) GetPending() int64 {
+	if x != nil {
+		return x.Pending
+	}
+	return 0
+}
+
+func (x *CountQueuesResponse) GetActive() int64 {
+	if x != nil {
+		return x.Active
+	}
+	return 0
+}
+
+func (x *CountQueuesResponse) GetHeld() int64 {
+	if x != nil {
+		return x.Held
+	}
+	return 0
+}
+
+func (x *CountQueuesResponse) GetScheduled() int64 {
+	if x != nil {
+		return x.Scheduled
+	}
+	return 0
+}
+
+func (x *CountQueuesResponse) GetRetrying() int64 {
+	if x != nil {
+		return x.Retrying
+	}
+	return 0
+}
+
+func (x *CountQueuesResponse) GetCompleted() int64 {
+	if x != nil {
+		return x.Completed
+	}
+	return 0
+}
+
+func (x *CountQueuesResponse) GetDead() int64 {
+	if x != nil {
+		return x.Dead
+	}
+	return 0
+}
+
+func (x *CountQueuesResponse) GetCancelled() int64 {
+	if x != nil {
+		return x.Cancelled
+	}
+	return 0
+}
+
+func (x *CountQueuesResponse) GetSuspended() int64 {
+	if x != nil {
+		return x.Suspended
+	}
+	return 0
+}
+
+func (x *CountQueuesResponse) GetLogIndex() uint64 {
+	if x != nil {
+		return x.LogIndex
+	}
+	return 0
+}
+
+// The parameters of `PauseQueues`.
+type PauseQueuesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+	Pattern string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
+	// get the original response and the request is not executed again.
+	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// Checks the request without executing it. You get the error that the real request would return, or an empty response
+	// if it would succeed.
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// An explanation of why you are pausing the queues. It appears in the audit log and in the explanations of their jobs.
+	Note          string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PauseQueuesRequest) Reset() {
+	*x = PauseQueuesRequest{}
+	mi := &file_corvo_v1_queue_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PauseQueuesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PauseQueuesRequest) ProtoMessage() {}
+
+func (x *PauseQueuesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_queue_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PauseQueuesRequest.ProtoReflect.Descriptor instead.
+func (*PauseQueuesRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *PauseQueuesRequest) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *PauseQueuesRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+func (x *PauseQueuesRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+func (x *PauseQueuesRequest) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+// The result of `PauseQueues`.
+type PauseQueuesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of existing queues that match the pattern.
+	Matched       int32 `protobuf:"varint,1,opt,name=matched,proto3" json:"matched,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PauseQueuesResponse) Reset() {
+	*x = PauseQueuesResponse{}
+	mi := &file_corvo_v1_queue_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PauseQueuesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PauseQueuesResponse) ProtoMessage() {}
+
+func (x *PauseQueuesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_queue_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PauseQueuesResponse.ProtoReflect.Descriptor instead.
+func (*PauseQueuesResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *PauseQueuesResponse) GetMatched() int32 {
+	if x != nil {
+		return x.Matched
+	}
+	return 0
+}
+
+// The parameters of `ResumeQueues`.
+type ResumeQueuesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+	Pattern string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
+	// get the original response and the request is not executed again.
+	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// Checks the request without executing it. You get the error that the real request would return, or an empty response
+	// if it would succeed.
+	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeQueuesRequest) Reset() {
+	*x = ResumeQueuesRequest{}
+	mi := &file_corvo_v1_queue_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeQueuesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeQueuesRequest) ProtoMessage() {}
+
+func (x *ResumeQueuesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_queue_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeQueuesRequest.ProtoReflect.Descriptor instead.
+func (*ResumeQueuesRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *ResumeQueuesRequest) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *ResumeQueuesRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+func (x *ResumeQueuesRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+// The result of `ResumeQueues`.
+type ResumeQueuesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of existing queues that match the pattern.
+	Matched int32 `protobuf:"varint,1,opt,name=matched,proto3" json:"matched,omitempty"`
+	// The number of matching queues that stay paused, by their name or by another pattern.
+	StillPaused   int32 `protobuf:"varint,2,opt,name=still_paused,json=stillPaused,proto3" json:"still_paused,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeQueuesResponse) Reset() {
+	*x = ResumeQueuesResponse{}
+	mi := &file_corvo_v1_queue_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeQueuesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeQueuesResponse) ProtoMessage() {}
+
+func (x *ResumeQueuesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_queue_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeQueuesResponse.ProtoReflect.Descriptor instead.
+func (*ResumeQueuesResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *ResumeQueuesResponse) GetMatched() int32 {
+	if x != nil {
+		return x.Matched
+	}
+	return 0
+}
+
+func (x *ResumeQueuesResponse) GetStillPaused() int32 {
+	if x != nil {
+		return x.StillPaused
+	}
+	return 0
+}
+
+// The parameters of `ClearQueues`.
+type ClearQueuesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+	Pattern string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	// The same text as `pattern`. It confirms that you mean to delete from every matching queue.
+	Confirm string `protobuf:"bytes,2,opt,name=confirm,proto3" json:"confirm,omitempty"`
+	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
+	// get the original response and the request is not executed again.
+	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// Checks the request without executing it. You get the error that the real request would return, or an empty response
+	// if it would succeed.
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps.
+	IncludeWorkflows bool `protobuf:"varint,120,opt,name=include_workflows,json=includeWorkflows,proto3" json:"include_workflows,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *ClearQueuesRequest) Reset() {
+	*x = ClearQueuesRequest{}
+	mi := &file_corvo_v1_queue_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClearQueuesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClearQueuesRequest) ProtoMessage() {}
+
+func (x *ClearQueuesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_queue_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClearQueuesRequest.ProtoReflect.Descriptor instead.
+func (*ClearQueuesRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *ClearQueuesRequest) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *ClearQueuesRequest) GetConfirm() string {
+	if x != nil {
+		return x.Confirm
+	}
+	return ""
+}
+
+func (x *ClearQueuesRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+func (x *ClearQueuesRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+func (x *ClearQueuesRequest) GetIncludeWorkflows() bool {
+	if x != nil {
+		return x.IncludeWorkflows
+	}
+	return false
+}
+
+// The result of `ClearQueues`.
+type ClearQueuesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of existing queues that match the pattern.
+	Matched int32 `protobuf:"varint,1,opt,name=matched,proto3" json:"matched,omitempty"`
+	// The number of pending and scheduled jobs that were kept because they belong to workflows that have started.
+	Kept          int32 `protobuf:"varint,2,opt,name=kept,proto3" json:"kept,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClearQueuesResponse) Reset() {
+	*x = ClearQueuesResponse{}
+	mi := &file_corvo_v1_queue_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClearQueuesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClearQueuesResponse) ProtoMessage() {}
+
+func (x *ClearQueuesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_queue_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClearQueuesResponse.ProtoReflect.Descriptor instead.
+func (*ClearQueuesResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *ClearQueuesResponse) GetMatched() int32 {
+	if x != nil {
+		return x.Matched
+	}
+	return 0
+}
+
+func (x *ClearQueuesResponse) GetKept() int32 {
+	if x != nil {
+		return x.Kept
+	}
+	return 0
+}
+
+// The parameters of `DestroyQueues`.
+type DestroyQueuesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+	Pattern string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	// The same text as `pattern`. It confirms that you mean to delete from every matching queue.
+	Confirm string `protobuf:"bytes,2,opt,name=confirm,proto3" json:"confirm,omitempty"`
+	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
+	// get the original response and the request is not executed again.
+	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// Checks the request without executing it. You get the error that the real request would return, or an empty response
+	// if it would succeed.
+	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DestroyQueuesRequest) Reset() {
+	*x = DestroyQueuesRequest{}
+	mi := &file_corvo_v1_queue_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DestroyQueuesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DestroyQueuesRequest) ProtoMessage() {}
+
+func (x *DestroyQueuesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_queue_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DestroyQueuesRequest.ProtoReflect.Descriptor instead.
+func (*DestroyQueuesRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *DestroyQueuesRequest) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *DestroyQueuesRequest) GetConfirm() string {
+	if x != nil {
+		return x.Confirm
+	}
+	return ""
+}
+
+func (x *DestroyQueuesRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+func (x *DestroyQueuesRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+// The result of `DestroyQueues`.
+type DestroyQueuesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of existing queues that match the pattern.
+	Matched       int32 `protobuf:"varint,1,opt,name=matched,proto3" json:"matched,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DestroyQueuesResponse) Reset() {
+	*x = DestroyQueuesResponse{}
+	mi := &file_corvo_v1_queue_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DestroyQueuesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DestroyQueuesResponse) ProtoMessage() {}
+
+func (x *DestroyQueuesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_queue_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DestroyQueuesResponse.ProtoReflect.Descriptor instead.
+func (*DestroyQueuesResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *DestroyQueuesResponse) GetMatched() int32 {
+	if x != nil {
+		return x.Matched
+	}
+	return 0
+}
+
 var File_corvo_v1_queue_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\n" +
-	"\x14corvo/v1/queue.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x97\t\n" +
+	"\x14corvo/v1/queue.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xbc\t\n" +
 	"\x05Queue\x12\x1c\n" +
 	"\x04name\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x04name\x12\x1e\n" +
 	"\x06paused\x18\x02 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x06paused\x12'\n" +
 	"\x0fmax_concurrency\x18\x03 \x01(\x05R\x0emaxConcurrency\x12\x1d\n" +
 	"\n" +
 	"rate_limit\x18\x04 \x01(\x05R\trateLimit\x12.\n" +
-	"\x0erate_window_ms\x18\x05 \x01(\x05B\b\x8a\xb5\x18\x042\x02msR\frateWindowMs\x12A\n" +
+	"\x0erate_window_ms\x18\x05 \x01(\x05B\b\x8a\xb5\x18\x042\x02msR\frateWindowMs\x129\n" +
 	"\n" +
-	"created_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\x18\x01R\tcreatedAt\x12 \n" +
+	"created_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x12 \n" +
 	"\apending\x18\a \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\apending\x12\x1e\n" +
 	"\x06active\x18\b \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x06active\x12\x1a\n" +
 	"\x04held\x18\t \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x04held\x12$\n" +
@@ -2059,7 +2789,8 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\x10unfinished_bytes\x18\xa0\x01 \x01(\x03R\x0funfinishedBytes\x12&\n" +
 	"\x0efinished_bytes\x18\xa1\x01 \x01(\x03R\rfinishedBytes\x12\x1d\n" +
 	"\tsuspended\x18\xb4\x01 \x01(\x03R\tsuspended\x12\x19\n" +
-	"\adelayed\x18\xb5\x01 \x01(\x03R\adelayed\"\x88\x02\n" +
+	"\adelayed\x18\xb5\x01 \x01(\x03R\adelayed\x12+\n" +
+	"\x11paused_by_pattern\x18\xb6\x01 \x01(\tR\x0fpausedByPattern\"\x88\x02\n" +
 	"\vWaitingStep\x12\x1e\n" +
 	"\x05queue\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x05queue\x12\x1a\n" +
 	"\x04step\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04step\x12;\n" +
@@ -2087,10 +2818,11 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\r_completed_msB\n" +
 	"\n" +
 	"\b_dead_msB\x0f\n" +
-	"\r_cancelled_ms\"G\n" +
+	"\r_cancelled_ms\"\xe2\x01\n" +
 	"\x11ListQueuesRequest\x12\x14\n" +
 	"\x05trend\x18d \x01(\bR\x05trend\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"k\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\x12\x98\x01\n" +
+	"\apattern\x18e \x01(\tB~\x8a\xb5\x18z`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*\xe8\x01\x01R\apattern\"k\n" +
 	"\x12ListQueuesResponse\x12/\n" +
 	"\x06queues\x18\x01 \x03(\v2\x0f.corvo.v1.QueueB\x06\x8a\xb5\x18\x02\x18\x01R\x06queues\x12$\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"f\n" +
@@ -2170,14 +2902,66 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"8\n" +
 	"\x16RemoveThrottleResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status*\x91\x01\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xce\x01\n" +
+	"\x12CountQueuesRequest\x12\x99\x01\n" +
+	"\apattern\x18\x01 \x01(\tB\x7f\x8a\xb5\x18{@\x02X\x01`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12\x1c\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xdc\x03\n" +
+	"\x13CountQueuesResponse\x12 \n" +
+	"\amatched\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\amatched\x12\x1e\n" +
+	"\x06paused\x18\x02 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x06paused\x12/\n" +
+	"\x0fpaused_patterns\x18\x03 \x03(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x0epausedPatterns\x12 \n" +
+	"\apending\x18\x04 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\apending\x12\x1e\n" +
+	"\x06active\x18\x05 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x06active\x12\x1a\n" +
+	"\x04held\x18\x06 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x04held\x12$\n" +
+	"\tscheduled\x18\a \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\tscheduled\x12\"\n" +
+	"\bretrying\x18\b \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\bretrying\x12$\n" +
+	"\tcompleted\x18\t \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\tcompleted\x12\x1a\n" +
+	"\x04dead\x18\n" +
+	" \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x04dead\x12$\n" +
+	"\tcancelled\x18\v \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\tcancelled\x12$\n" +
+	"\tsuspended\x18\f \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\tsuspended\x12\x1c\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\x9d\x02\n" +
+	"\x12PauseQueuesRequest\x12\x99\x01\n" +
+	"\apattern\x18\x01 \x01(\tB\x7f\x8a\xb5\x18{@\x02X\x01`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12&\n" +
+	"\n" +
+	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
+	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80\x02R\x04note\"7\n" +
+	"\x13PauseQueuesResponse\x12 \n" +
+	"\amatched\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\amatched\"\xff\x01\n" +
+	"\x13ResumeQueuesRequest\x12\x99\x01\n" +
+	"\apattern\x18\x01 \x01(\tB\x7f\x8a\xb5\x18{@\x02X\x01`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12&\n" +
+	"\n" +
+	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"c\n" +
+	"\x14ResumeQueuesResponse\x12 \n" +
+	"\amatched\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\amatched\x12)\n" +
+	"\fstill_paused\x18\x02 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\vstillPaused\"\xd0\x02\n" +
+	"\x12ClearQueuesRequest\x12\x99\x01\n" +
+	"\apattern\x18\x01 \x01(\tB\x7f\x8a\xb5\x18{@\x02X\x01`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12#\n" +
+	"\aconfirm\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\aconfirm\x12&\n" +
+	"\n" +
+	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12+\n" +
+	"\x11include_workflows\x18x \x01(\bR\x10includeWorkflows\"S\n" +
+	"\x13ClearQueuesResponse\x12 \n" +
+	"\amatched\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\amatched\x12\x1a\n" +
+	"\x04kept\x18\x02 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x04kept\"\xa5\x02\n" +
+	"\x14DestroyQueuesRequest\x12\x99\x01\n" +
+	"\apattern\x18\x01 \x01(\tB\x7f\x8a\xb5\x18{@\x02X\x01`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12#\n" +
+	"\aconfirm\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\aconfirm\x12&\n" +
+	"\n" +
+	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"9\n" +
+	"\x15DestroyQueuesResponse\x12 \n" +
+	"\amatched\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\amatched*\x91\x01\n" +
 	"\bWaitKind\x12\x19\n" +
 	"\x15WAIT_KIND_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10WAIT_KIND_SIGNAL\x10\x01\x12\x13\n" +
 	"\x0fWAIT_KIND_SLEEP\x10\x02\x12\x16\n" +
 	"\x12WAIT_KIND_QUESTION\x10\x03\x12\x13\n" +
 	"\x0fWAIT_KIND_CHILD\x10\x04\x12\x12\n" +
-	"\x0eWAIT_KIND_RACE\x10\x052\xa3\x0f\n" +
+	"\x0eWAIT_KIND_RACE\x10\x052\x92\x16\n" +
 	"\fQueueService\x12\x82\x01\n" +
 	"\n" +
 	"ListQueues\x12\x1b.corvo.v1.ListQueuesRequest\x1a\x1c.corvo.v1.ListQueuesResponse\"9\xa2\xb5\x18\x14\n" +
@@ -2206,7 +2990,17 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\vSetThrottle\x12\x1c.corvo.v1.SetThrottleRequest\x1a\x1d.corvo.v1.SetThrottleResponse\"[\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x17\n" +
 	"\x06queues\x12\tconfigure\x18\x06 \x02\xaa\xb5\x18\x02\b\x17\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/api/v1/queues/{name}/throttle\x12\xaa\x01\n" +
 	"\x0eRemoveThrottle\x12\x1f.corvo.v1.RemoveThrottleRequest\x1a .corvo.v1.RemoveThrottleResponse\"U\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x14\n" +
-	"\x06queues\x12\x06delete\x18\x06 \x02\xaa\xb5\x18\x02\b\x18\x82\xd3\xe4\x93\x02 *\x1e/api/v1/queues/{name}/throttleB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
+	"\x06queues\x12\x06delete\x18\x06 \x02\xaa\xb5\x18\x02\b\x18\x82\xd3\xe4\x93\x02 *\x1e/api/v1/queues/{name}/throttle\x12\xa3\x01\n" +
+	"\vCountQueues\x12\x1c.corvo.v1.CountQueuesRequest\x1a\x1d.corvo.v1.CountQueuesResponse\"W\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x14\n" +
+	"\x06queues\x12\x04read\x18\x03 \x04@\x01\x82\xd3\xe4\x93\x02%\x12#/api/v1/queues/-/patterns/{pattern}\x90\x02\x01\x12\xb0\x01\n" +
+	"\vPauseQueues\x12\x1c.corvo.v1.PauseQueuesRequest\x1a\x1d.corvo.v1.PauseQueuesResponse\"d\x92\xb5\x18\x0f2\vQUEUE_ERROR@\x01\xa2\xb5\x18\x13\n" +
+	"\x06queues\x12\x05pause\x18\x06 \x02\xaa\xb5\x18\x02\bK\x82\xd3\xe4\x93\x02.:\x01*\")/api/v1/queues/-/patterns/{pattern}/pause\x12\xb3\x01\n" +
+	"\fResumeQueues\x12\x1d.corvo.v1.ResumeQueuesRequest\x1a\x1e.corvo.v1.ResumeQueuesResponse\"d\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x14\n" +
+	"\x06queues\x12\x06resume\x18\x06 \x02\xaa\xb5\x18\x02\bM\x82\xd3\xe4\x93\x02/:\x01*\"*/api/v1/queues/-/patterns/{pattern}/resume\x12\xae\x01\n" +
+	"\vClearQueues\x12\x1c.corvo.v1.ClearQueuesRequest\x1a\x1d.corvo.v1.ClearQueuesResponse\"b\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x13\n" +
+	"\x06queues\x12\x05clear\x18\x06 \x02\xaa\xb5\x18\x02\bN\x82\xd3\xe4\x93\x02.:\x01*\")/api/v1/queues/-/patterns/{pattern}/clear\x12\xac\x01\n" +
+	"\rDestroyQueues\x12\x1e.corvo.v1.DestroyQueuesRequest\x1a\x1f.corvo.v1.DestroyQueuesResponse\"Z\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x14\n" +
+	"\x06queues\x12\x06delete\x18\x06 \x02\xaa\xb5\x18\x02\bO\x82\xd3\xe4\x93\x02%*#/api/v1/queues/-/patterns/{pattern}B)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
 var (
 	file_corvo_v1_queue_proto_rawDescOnce sync.Once
@@ -2221,7 +3015,7 @@ func file_corvo_v1_queue_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_queue_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_corvo_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_corvo_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
 var file_corvo_v1_queue_proto_goTypes = []any{
 	(WaitKind)(0),                    // 0: corvo.v1.WaitKind
 	(*Queue)(nil),                    // 1: corvo.v1.Queue
@@ -2251,13 +3045,23 @@ var file_corvo_v1_queue_proto_goTypes = []any{
 	(*SetThrottleResponse)(nil),      // 25: corvo.v1.SetThrottleResponse
 	(*RemoveThrottleRequest)(nil),    // 26: corvo.v1.RemoveThrottleRequest
 	(*RemoveThrottleResponse)(nil),   // 27: corvo.v1.RemoveThrottleResponse
-	(*timestamppb.Timestamp)(nil),    // 28: google.protobuf.Timestamp
-	(*ExplainReason)(nil),            // 29: corvo.v1.ExplainReason
+	(*CountQueuesRequest)(nil),       // 28: corvo.v1.CountQueuesRequest
+	(*CountQueuesResponse)(nil),      // 29: corvo.v1.CountQueuesResponse
+	(*PauseQueuesRequest)(nil),       // 30: corvo.v1.PauseQueuesRequest
+	(*PauseQueuesResponse)(nil),      // 31: corvo.v1.PauseQueuesResponse
+	(*ResumeQueuesRequest)(nil),      // 32: corvo.v1.ResumeQueuesRequest
+	(*ResumeQueuesResponse)(nil),     // 33: corvo.v1.ResumeQueuesResponse
+	(*ClearQueuesRequest)(nil),       // 34: corvo.v1.ClearQueuesRequest
+	(*ClearQueuesResponse)(nil),      // 35: corvo.v1.ClearQueuesResponse
+	(*DestroyQueuesRequest)(nil),     // 36: corvo.v1.DestroyQueuesRequest
+	(*DestroyQueuesResponse)(nil),    // 37: corvo.v1.DestroyQueuesResponse
+	(*timestamppb.Timestamp)(nil),    // 38: google.protobuf.Timestamp
+	(*ExplainReason)(nil),            // 39: corvo.v1.ExplainReason
 }
 var file_corvo_v1_queue_proto_depIdxs = []int32{
-	28, // 0: corvo.v1.Queue.created_at:type_name -> google.protobuf.Timestamp
-	28, // 1: corvo.v1.Queue.oldest_pending_at:type_name -> google.protobuf.Timestamp
-	29, // 2: corvo.v1.Queue.why:type_name -> corvo.v1.ExplainReason
+	38, // 0: corvo.v1.Queue.created_at:type_name -> google.protobuf.Timestamp
+	38, // 1: corvo.v1.Queue.oldest_pending_at:type_name -> google.protobuf.Timestamp
+	39, // 2: corvo.v1.Queue.why:type_name -> corvo.v1.ExplainReason
 	5,  // 3: corvo.v1.Queue.retention:type_name -> corvo.v1.Retention
 	0,  // 4: corvo.v1.WaitingStep.waiting_for:type_name -> corvo.v1.WaitKind
 	2,  // 5: corvo.v1.ListWaitingStepsResponse.steps:type_name -> corvo.v1.WaitingStep
@@ -2275,20 +3079,30 @@ var file_corvo_v1_queue_proto_depIdxs = []int32{
 	22, // 17: corvo.v1.QueueService.SetDepthLimit:input_type -> corvo.v1.SetDepthLimitRequest
 	24, // 18: corvo.v1.QueueService.SetThrottle:input_type -> corvo.v1.SetThrottleRequest
 	26, // 19: corvo.v1.QueueService.RemoveThrottle:input_type -> corvo.v1.RemoveThrottleRequest
-	7,  // 20: corvo.v1.QueueService.ListQueues:output_type -> corvo.v1.ListQueuesResponse
-	9,  // 21: corvo.v1.QueueService.GetQueue:output_type -> corvo.v1.GetQueueResponse
-	4,  // 22: corvo.v1.QueueService.ListWaitingSteps:output_type -> corvo.v1.ListWaitingStepsResponse
-	11, // 23: corvo.v1.QueueService.PauseQueue:output_type -> corvo.v1.PauseQueueResponse
-	13, // 24: corvo.v1.QueueService.ResumeQueue:output_type -> corvo.v1.ResumeQueueResponse
-	15, // 25: corvo.v1.QueueService.DrainQueue:output_type -> corvo.v1.DrainQueueResponse
-	17, // 26: corvo.v1.QueueService.ClearQueue:output_type -> corvo.v1.ClearQueueResponse
-	19, // 27: corvo.v1.QueueService.DestroyQueue:output_type -> corvo.v1.DestroyQueueResponse
-	21, // 28: corvo.v1.QueueService.SetConcurrency:output_type -> corvo.v1.SetConcurrencyResponse
-	23, // 29: corvo.v1.QueueService.SetDepthLimit:output_type -> corvo.v1.SetDepthLimitResponse
-	25, // 30: corvo.v1.QueueService.SetThrottle:output_type -> corvo.v1.SetThrottleResponse
-	27, // 31: corvo.v1.QueueService.RemoveThrottle:output_type -> corvo.v1.RemoveThrottleResponse
-	20, // [20:32] is the sub-list for method output_type
-	8,  // [8:20] is the sub-list for method input_type
+	28, // 20: corvo.v1.QueueService.CountQueues:input_type -> corvo.v1.CountQueuesRequest
+	30, // 21: corvo.v1.QueueService.PauseQueues:input_type -> corvo.v1.PauseQueuesRequest
+	32, // 22: corvo.v1.QueueService.ResumeQueues:input_type -> corvo.v1.ResumeQueuesRequest
+	34, // 23: corvo.v1.QueueService.ClearQueues:input_type -> corvo.v1.ClearQueuesRequest
+	36, // 24: corvo.v1.QueueService.DestroyQueues:input_type -> corvo.v1.DestroyQueuesRequest
+	7,  // 25: corvo.v1.QueueService.ListQueues:output_type -> corvo.v1.ListQueuesResponse
+	9,  // 26: corvo.v1.QueueService.GetQueue:output_type -> corvo.v1.GetQueueResponse
+	4,  // 27: corvo.v1.QueueService.ListWaitingSteps:output_type -> corvo.v1.ListWaitingStepsResponse
+	11, // 28: corvo.v1.QueueService.PauseQueue:output_type -> corvo.v1.PauseQueueResponse
+	13, // 29: corvo.v1.QueueService.ResumeQueue:output_type -> corvo.v1.ResumeQueueResponse
+	15, // 30: corvo.v1.QueueService.DrainQueue:output_type -> corvo.v1.DrainQueueResponse
+	17, // 31: corvo.v1.QueueService.ClearQueue:output_type -> corvo.v1.ClearQueueResponse
+	19, // 32: corvo.v1.QueueService.DestroyQueue:output_type -> corvo.v1.DestroyQueueResponse
+	21, // 33: corvo.v1.QueueService.SetConcurrency:output_type -> corvo.v1.SetConcurrencyResponse
+	23, // 34: corvo.v1.QueueService.SetDepthLimit:output_type -> corvo.v1.SetDepthLimitResponse
+	25, // 35: corvo.v1.QueueService.SetThrottle:output_type -> corvo.v1.SetThrottleResponse
+	27, // 36: corvo.v1.QueueService.RemoveThrottle:output_type -> corvo.v1.RemoveThrottleResponse
+	29, // 37: corvo.v1.QueueService.CountQueues:output_type -> corvo.v1.CountQueuesResponse
+	31, // 38: corvo.v1.QueueService.PauseQueues:output_type -> corvo.v1.PauseQueuesResponse
+	33, // 39: corvo.v1.QueueService.ResumeQueues:output_type -> corvo.v1.ResumeQueuesResponse
+	35, // 40: corvo.v1.QueueService.ClearQueues:output_type -> corvo.v1.ClearQueuesResponse
+	37, // 41: corvo.v1.QueueService.DestroyQueues:output_type -> corvo.v1.DestroyQueuesResponse
+	25, // [25:42] is the sub-list for method output_type
+	8,  // [8:25] is the sub-list for method input_type
 	8,  // [8:8] is the sub-list for extension type_name
 	8,  // [8:8] is the sub-list for extension extendee
 	0,  // [0:8] is the sub-list for field type_name
@@ -2307,7 +3121,7 @@ func file_corvo_v1_queue_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_queue_proto_rawDesc), len(file_corvo_v1_queue_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   27,
+			NumMessages:   37,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -21,7 +21,7 @@ from connectrpc.protocol import ProtocolType
 from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DEFAULT_READ_MAX_BYTES, Endpoint, EndpointSync
 from pyqwest import Client, SyncClient
 
-from .queue_pb2 import ClearQueueRequest, ClearQueueResponse, DestroyQueueRequest, DestroyQueueResponse, DrainQueueRequest, DrainQueueResponse, GetQueueRequest, GetQueueResponse, ListQueuesRequest, ListQueuesResponse, ListWaitingStepsRequest, ListWaitingStepsResponse, PauseQueueRequest, PauseQueueResponse, RemoveThrottleRequest, RemoveThrottleResponse, ResumeQueueRequest, ResumeQueueResponse, SetConcurrencyRequest, SetConcurrencyResponse, SetDepthLimitRequest, SetDepthLimitResponse, SetThrottleRequest, SetThrottleResponse
+from .queue_pb2 import ClearQueueRequest, ClearQueueResponse, ClearQueuesRequest, ClearQueuesResponse, CountQueuesRequest, CountQueuesResponse, DestroyQueueRequest, DestroyQueueResponse, DestroyQueuesRequest, DestroyQueuesResponse, DrainQueueRequest, DrainQueueResponse, GetQueueRequest, GetQueueResponse, ListQueuesRequest, ListQueuesResponse, ListWaitingStepsRequest, ListWaitingStepsResponse, PauseQueueRequest, PauseQueueResponse, PauseQueuesRequest, PauseQueuesResponse, RemoveThrottleRequest, RemoveThrottleResponse, ResumeQueueRequest, ResumeQueueResponse, ResumeQueuesRequest, ResumeQueuesResponse, SetConcurrencyRequest, SetConcurrencyResponse, SetDepthLimitRequest, SetDepthLimitResponse, SetThrottleRequest, SetThrottleResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterable, Mapping
@@ -50,8 +50,8 @@ class QueueService(Protocol):
 
     async def get_queue(self, request: GetQueueRequest, ctx: RequestContext[GetQueueRequest, GetQueueResponse], /) -> GetQueueResponse:
         """
-        Returns a queue with its settings and job counts. The request fails with `NOT_FOUND` if the queue has never been
-        used or has been deleted.
+        Returns a queue with its settings and job counts. If the queue has never been used or has been deleted, its counts
+        are zero and it has no creation time.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -72,7 +72,8 @@ class QueueService(Protocol):
 
     async def resume_queue(self, request: ResumeQueueRequest, ctx: RequestContext[ResumeQueueRequest, ResumeQueueResponse], /) -> ResumeQueueResponse:
         """
-        Resumes a paused queue, so that workers receive its jobs again.
+        Resumes a paused queue, so that workers receive its jobs again. The request fails with `WRONG_STATE` while a
+        pattern that matches the queue is paused.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -121,6 +122,37 @@ class QueueService(Protocol):
     async def remove_throttle(self, request: RemoveThrottleRequest, ctx: RequestContext[RemoveThrottleRequest, RemoveThrottleResponse], /) -> RemoveThrottleResponse:
         """
         Removes a queue's rate limit.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def count_queues(self, request: CountQueuesRequest, ctx: RequestContext[CountQueuesRequest, CountQueuesResponse], /) -> CountQueuesResponse:
+        """
+        Adds up the job counts of all queues that match a pattern. Queues outside your API key's scope are not counted.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def pause_queues(self, request: PauseQueuesRequest, ctx: RequestContext[PauseQueuesRequest, PauseQueuesResponse], /) -> PauseQueuesResponse:
+        """
+        Pauses all queues that match a pattern, including those that are created later, until you resume the same pattern.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def resume_queues(self, request: ResumeQueuesRequest, ctx: RequestContext[ResumeQueuesRequest, ResumeQueuesResponse], /) -> ResumeQueuesResponse:
+        """
+        Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern. If this
+        pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def clear_queues(self, request: ClearQueuesRequest, ctx: RequestContext[ClearQueuesRequest, ClearQueuesResponse], /) -> ClearQueuesResponse:
+        """
+        Works like `ClearQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def destroy_queues(self, request: DestroyQueuesRequest, ctx: RequestContext[DestroyQueuesRequest, DestroyQueuesResponse], /) -> DestroyQueuesResponse:
+        """
+        Works like `DestroyQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -270,6 +302,61 @@ class QueueServiceASGIApplication(ConnectASGIApplication[QueueService]):
                     ),
                     function=svc.remove_throttle,
                 ),
+                "/corvo.v1.QueueService/CountQueues": Endpoint.unary(
+                    method=MethodInfo(
+                        name="CountQueues",
+                        service_name="corvo.v1.QueueService",
+                        input=CountQueuesRequest,
+                        output=CountQueuesResponse,
+                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.count_queues,
+                ),
+                "/corvo.v1.QueueService/PauseQueues": Endpoint.unary(
+                    method=MethodInfo(
+                        name="PauseQueues",
+                        service_name="corvo.v1.QueueService",
+                        input=PauseQueuesRequest,
+                        output=PauseQueuesResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.pause_queues,
+                ),
+                "/corvo.v1.QueueService/ResumeQueues": Endpoint.unary(
+                    method=MethodInfo(
+                        name="ResumeQueues",
+                        service_name="corvo.v1.QueueService",
+                        input=ResumeQueuesRequest,
+                        output=ResumeQueuesResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.resume_queues,
+                ),
+                "/corvo.v1.QueueService/ClearQueues": Endpoint.unary(
+                    method=MethodInfo(
+                        name="ClearQueues",
+                        service_name="corvo.v1.QueueService",
+                        input=ClearQueuesRequest,
+                        output=ClearQueuesResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.clear_queues,
+                ),
+                "/corvo.v1.QueueService/DestroyQueues": Endpoint.unary(
+                    method=MethodInfo(
+                        name="DestroyQueues",
+                        service_name="corvo.v1.QueueService",
+                        input=DestroyQueuesRequest,
+                        output=DestroyQueuesResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.destroy_queues,
+                ),
             },
             interceptors=interceptors,
             read_max_bytes=read_max_bytes,
@@ -346,8 +433,8 @@ class QueueServiceClient(ConnectClient):
         use_get: bool = False,
     ) -> GetQueueResponse:
         """
-        Returns a queue with its settings and job counts. The request fails with `NOT_FOUND` if the queue has never been
-        used or has been deleted.
+        Returns a queue with its settings and job counts. If the queue has never been used or has been deleted, its counts
+        are zero and it has no creation time.
         """
         return await self.execute_unary(
             request=request,
@@ -422,7 +509,8 @@ class QueueServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> ResumeQueueResponse:
         """
-        Resumes a paused queue, so that workers receive its jobs again.
+        Resumes a paused queue, so that workers receive its jobs again. The request fails with `WRONG_STATE` while a
+        pattern that matches the queue is paused.
         """
         return await self.execute_unary(
             request=request,
@@ -604,6 +692,124 @@ class QueueServiceClient(ConnectClient):
             headers=headers,
             timeout_ms=timeout_ms,
         )
+    async def count_queues(
+        self,
+        request: CountQueuesRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> CountQueuesResponse:
+        """
+        Adds up the job counts of all queues that match a pattern. Queues outside your API key's scope are not counted.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="CountQueues",
+                service_name="corvo.v1.QueueService",
+                input=CountQueuesRequest,
+                output=CountQueuesResponse,
+                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+            use_get=use_get,
+        )
+    async def pause_queues(
+        self,
+        request: PauseQueuesRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> PauseQueuesResponse:
+        """
+        Pauses all queues that match a pattern, including those that are created later, until you resume the same pattern.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="PauseQueues",
+                service_name="corvo.v1.QueueService",
+                input=PauseQueuesRequest,
+                output=PauseQueuesResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def resume_queues(
+        self,
+        request: ResumeQueuesRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> ResumeQueuesResponse:
+        """
+        Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern. If this
+        pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="ResumeQueues",
+                service_name="corvo.v1.QueueService",
+                input=ResumeQueuesRequest,
+                output=ResumeQueuesResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def clear_queues(
+        self,
+        request: ClearQueuesRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> ClearQueuesResponse:
+        """
+        Works like `ClearQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="ClearQueues",
+                service_name="corvo.v1.QueueService",
+                input=ClearQueuesRequest,
+                output=ClearQueuesResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def destroy_queues(
+        self,
+        request: DestroyQueuesRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> DestroyQueuesResponse:
+        """
+        Works like `DestroyQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="DestroyQueues",
+                service_name="corvo.v1.QueueService",
+                input=DestroyQueuesRequest,
+                output=DestroyQueuesResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
 
 class QueueServiceSync(Protocol):
     """
@@ -618,8 +824,8 @@ class QueueServiceSync(Protocol):
 
     def get_queue(self, request: GetQueueRequest, ctx: RequestContext[GetQueueRequest, GetQueueResponse], /) -> GetQueueResponse:
         """
-        Returns a queue with its settings and job counts. The request fails with `NOT_FOUND` if the queue has never been
-        used or has been deleted.
+        Returns a queue with its settings and job counts. If the queue has never been used or has been deleted, its counts
+        are zero and it has no creation time.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -640,7 +846,8 @@ class QueueServiceSync(Protocol):
 
     def resume_queue(self, request: ResumeQueueRequest, ctx: RequestContext[ResumeQueueRequest, ResumeQueueResponse], /) -> ResumeQueueResponse:
         """
-        Resumes a paused queue, so that workers receive its jobs again.
+        Resumes a paused queue, so that workers receive its jobs again. The request fails with `WRONG_STATE` while a
+        pattern that matches the queue is paused.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -689,6 +896,37 @@ class QueueServiceSync(Protocol):
     def remove_throttle(self, request: RemoveThrottleRequest, ctx: RequestContext[RemoveThrottleRequest, RemoveThrottleResponse], /) -> RemoveThrottleResponse:
         """
         Removes a queue's rate limit.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def count_queues(self, request: CountQueuesRequest, ctx: RequestContext[CountQueuesRequest, CountQueuesResponse], /) -> CountQueuesResponse:
+        """
+        Adds up the job counts of all queues that match a pattern. Queues outside your API key's scope are not counted.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def pause_queues(self, request: PauseQueuesRequest, ctx: RequestContext[PauseQueuesRequest, PauseQueuesResponse], /) -> PauseQueuesResponse:
+        """
+        Pauses all queues that match a pattern, including those that are created later, until you resume the same pattern.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def resume_queues(self, request: ResumeQueuesRequest, ctx: RequestContext[ResumeQueuesRequest, ResumeQueuesResponse], /) -> ResumeQueuesResponse:
+        """
+        Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern. If this
+        pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def clear_queues(self, request: ClearQueuesRequest, ctx: RequestContext[ClearQueuesRequest, ClearQueuesResponse], /) -> ClearQueuesResponse:
+        """
+        Works like `ClearQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def destroy_queues(self, request: DestroyQueuesRequest, ctx: RequestContext[DestroyQueuesRequest, DestroyQueuesResponse], /) -> DestroyQueuesResponse:
+        """
+        Works like `DestroyQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -836,6 +1074,61 @@ class QueueServiceWSGIApplication(ConnectWSGIApplication):
                     ),
                     function=service.remove_throttle,
                 ),
+                "/corvo.v1.QueueService/CountQueues": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="CountQueues",
+                        service_name="corvo.v1.QueueService",
+                        input=CountQueuesRequest,
+                        output=CountQueuesResponse,
+                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.count_queues,
+                ),
+                "/corvo.v1.QueueService/PauseQueues": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="PauseQueues",
+                        service_name="corvo.v1.QueueService",
+                        input=PauseQueuesRequest,
+                        output=PauseQueuesResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.pause_queues,
+                ),
+                "/corvo.v1.QueueService/ResumeQueues": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="ResumeQueues",
+                        service_name="corvo.v1.QueueService",
+                        input=ResumeQueuesRequest,
+                        output=ResumeQueuesResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.resume_queues,
+                ),
+                "/corvo.v1.QueueService/ClearQueues": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="ClearQueues",
+                        service_name="corvo.v1.QueueService",
+                        input=ClearQueuesRequest,
+                        output=ClearQueuesResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.clear_queues,
+                ),
+                "/corvo.v1.QueueService/DestroyQueues": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="DestroyQueues",
+                        service_name="corvo.v1.QueueService",
+                        input=DestroyQueuesRequest,
+                        output=DestroyQueuesResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.destroy_queues,
+                ),
             },
             interceptors=interceptors,
             read_max_bytes=read_max_bytes,
@@ -912,8 +1205,8 @@ class QueueServiceClientSync(ConnectClientSync):
         use_get: bool = False,
     ) -> GetQueueResponse:
         """
-        Returns a queue with its settings and job counts. The request fails with `NOT_FOUND` if the queue has never been
-        used or has been deleted.
+        Returns a queue with its settings and job counts. If the queue has never been used or has been deleted, its counts
+        are zero and it has no creation time.
         """
         return self.execute_unary(
             request=request,
@@ -988,7 +1281,8 @@ class QueueServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> ResumeQueueResponse:
         """
-        Resumes a paused queue, so that workers receive its jobs again.
+        Resumes a paused queue, so that workers receive its jobs again. The request fails with `WRONG_STATE` while a
+        pattern that matches the queue is paused.
         """
         return self.execute_unary(
             request=request,
@@ -1164,6 +1458,124 @@ class QueueServiceClientSync(ConnectClientSync):
                 service_name="corvo.v1.QueueService",
                 input=RemoveThrottleRequest,
                 output=RemoveThrottleResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def count_queues(
+        self,
+        request: CountQueuesRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> CountQueuesResponse:
+        """
+        Adds up the job counts of all queues that match a pattern. Queues outside your API key's scope are not counted.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="CountQueues",
+                service_name="corvo.v1.QueueService",
+                input=CountQueuesRequest,
+                output=CountQueuesResponse,
+                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+            use_get=use_get,
+        )
+    def pause_queues(
+        self,
+        request: PauseQueuesRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> PauseQueuesResponse:
+        """
+        Pauses all queues that match a pattern, including those that are created later, until you resume the same pattern.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="PauseQueues",
+                service_name="corvo.v1.QueueService",
+                input=PauseQueuesRequest,
+                output=PauseQueuesResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def resume_queues(
+        self,
+        request: ResumeQueuesRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> ResumeQueuesResponse:
+        """
+        Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern. If this
+        pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="ResumeQueues",
+                service_name="corvo.v1.QueueService",
+                input=ResumeQueuesRequest,
+                output=ResumeQueuesResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def clear_queues(
+        self,
+        request: ClearQueuesRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> ClearQueuesResponse:
+        """
+        Works like `ClearQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="ClearQueues",
+                service_name="corvo.v1.QueueService",
+                input=ClearQueuesRequest,
+                output=ClearQueuesResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def destroy_queues(
+        self,
+        request: DestroyQueuesRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> DestroyQueuesResponse:
+        """
+        Works like `DestroyQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="DestroyQueues",
+                service_name="corvo.v1.QueueService",
+                input=DestroyQueuesRequest,
+                output=DestroyQueuesResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),

@@ -61,6 +61,7 @@ class Queue(_message.Message):
     FINISHED_BYTES_FIELD_NUMBER: _ClassVar[int]
     SUSPENDED_FIELD_NUMBER: _ClassVar[int]
     DELAYED_FIELD_NUMBER: _ClassVar[int]
+    PAUSED_BY_PATTERN_FIELD_NUMBER: _ClassVar[int]
     name: str
     paused: bool
     max_concurrency: int
@@ -92,7 +93,8 @@ class Queue(_message.Message):
     finished_bytes: int
     suspended: int
     delayed: int
-    def __init__(self, name: _Optional[str] = ..., paused: _Optional[bool] = ..., max_concurrency: _Optional[int] = ..., rate_limit: _Optional[int] = ..., rate_window_ms: _Optional[int] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., held: _Optional[int] = ..., completed: _Optional[int] = ..., dead: _Optional[int] = ..., scheduled: _Optional[int] = ..., retrying: _Optional[int] = ..., cancelled: _Optional[int] = ..., enqueued: _Optional[int] = ..., failed: _Optional[int] = ..., oldest_pending_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., max_depth: _Optional[int] = ..., in_per_second: _Optional[float] = ..., out_per_second: _Optional[float] = ..., workers: _Optional[int] = ..., why: _Optional[_Union[_explain_pb2.ExplainReason, _Mapping]] = ..., trend: _Optional[_Iterable[int]] = ..., max_group_depth: _Optional[int] = ..., ageing_ms: _Optional[int] = ..., retention: _Optional[_Union[Retention, _Mapping]] = ..., text_index: _Optional[bool] = ..., unfinished_bytes: _Optional[int] = ..., finished_bytes: _Optional[int] = ..., suspended: _Optional[int] = ..., delayed: _Optional[int] = ...) -> None: ...
+    paused_by_pattern: str
+    def __init__(self, name: _Optional[str] = ..., paused: _Optional[bool] = ..., max_concurrency: _Optional[int] = ..., rate_limit: _Optional[int] = ..., rate_window_ms: _Optional[int] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., held: _Optional[int] = ..., completed: _Optional[int] = ..., dead: _Optional[int] = ..., scheduled: _Optional[int] = ..., retrying: _Optional[int] = ..., cancelled: _Optional[int] = ..., enqueued: _Optional[int] = ..., failed: _Optional[int] = ..., oldest_pending_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., max_depth: _Optional[int] = ..., in_per_second: _Optional[float] = ..., out_per_second: _Optional[float] = ..., workers: _Optional[int] = ..., why: _Optional[_Union[_explain_pb2.ExplainReason, _Mapping]] = ..., trend: _Optional[_Iterable[int]] = ..., max_group_depth: _Optional[int] = ..., ageing_ms: _Optional[int] = ..., retention: _Optional[_Union[Retention, _Mapping]] = ..., text_index: _Optional[bool] = ..., unfinished_bytes: _Optional[int] = ..., finished_bytes: _Optional[int] = ..., suspended: _Optional[int] = ..., delayed: _Optional[int] = ..., paused_by_pattern: _Optional[str] = ...) -> None: ...
 
 class WaitingStep(_message.Message):
     __slots__ = ()
@@ -148,9 +150,11 @@ class ListQueuesRequest(_message.Message):
     __slots__ = ()
     TREND_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
+    PATTERN_FIELD_NUMBER: _ClassVar[int]
     trend: bool
     min_index: int
-    def __init__(self, trend: _Optional[bool] = ..., min_index: _Optional[int] = ...) -> None: ...
+    pattern: str
+    def __init__(self, trend: _Optional[bool] = ..., min_index: _Optional[int] = ..., pattern: _Optional[str] = ...) -> None: ...
 
 class ListQueuesResponse(_message.Message):
     __slots__ = ()
@@ -335,3 +339,117 @@ class RemoveThrottleResponse(_message.Message):
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
+
+class CountQueuesRequest(_message.Message):
+    __slots__ = ()
+    PATTERN_FIELD_NUMBER: _ClassVar[int]
+    MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
+    pattern: str
+    min_index: int
+    def __init__(self, pattern: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
+
+class CountQueuesResponse(_message.Message):
+    __slots__ = ()
+    MATCHED_FIELD_NUMBER: _ClassVar[int]
+    PAUSED_FIELD_NUMBER: _ClassVar[int]
+    PAUSED_PATTERNS_FIELD_NUMBER: _ClassVar[int]
+    PENDING_FIELD_NUMBER: _ClassVar[int]
+    ACTIVE_FIELD_NUMBER: _ClassVar[int]
+    HELD_FIELD_NUMBER: _ClassVar[int]
+    SCHEDULED_FIELD_NUMBER: _ClassVar[int]
+    RETRYING_FIELD_NUMBER: _ClassVar[int]
+    COMPLETED_FIELD_NUMBER: _ClassVar[int]
+    DEAD_FIELD_NUMBER: _ClassVar[int]
+    CANCELLED_FIELD_NUMBER: _ClassVar[int]
+    SUSPENDED_FIELD_NUMBER: _ClassVar[int]
+    LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    matched: int
+    paused: int
+    paused_patterns: _containers.RepeatedScalarFieldContainer[str]
+    pending: int
+    active: int
+    held: int
+    scheduled: int
+    retrying: int
+    completed: int
+    dead: int
+    cancelled: int
+    suspended: int
+    log_index: int
+    def __init__(self, matched: _Optional[int] = ..., paused: _Optional[int] = ..., paused_patterns: _Optional[_Iterable[str]] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., held: _Optional[int] = ..., scheduled: _Optional[int] = ..., retrying: _Optional[int] = ..., completed: _Optional[int] = ..., dead: _Optional[int] = ..., cancelled: _Optional[int] = ..., suspended: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
+
+class PauseQueuesRequest(_message.Message):
+    __slots__ = ()
+    PATTERN_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    NOTE_FIELD_NUMBER: _ClassVar[int]
+    pattern: str
+    request_id: str
+    validate_only: bool
+    note: str
+    def __init__(self, pattern: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., note: _Optional[str] = ...) -> None: ...
+
+class PauseQueuesResponse(_message.Message):
+    __slots__ = ()
+    MATCHED_FIELD_NUMBER: _ClassVar[int]
+    matched: int
+    def __init__(self, matched: _Optional[int] = ...) -> None: ...
+
+class ResumeQueuesRequest(_message.Message):
+    __slots__ = ()
+    PATTERN_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    pattern: str
+    request_id: str
+    validate_only: bool
+    def __init__(self, pattern: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+
+class ResumeQueuesResponse(_message.Message):
+    __slots__ = ()
+    MATCHED_FIELD_NUMBER: _ClassVar[int]
+    STILL_PAUSED_FIELD_NUMBER: _ClassVar[int]
+    matched: int
+    still_paused: int
+    def __init__(self, matched: _Optional[int] = ..., still_paused: _Optional[int] = ...) -> None: ...
+
+class ClearQueuesRequest(_message.Message):
+    __slots__ = ()
+    PATTERN_FIELD_NUMBER: _ClassVar[int]
+    CONFIRM_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    INCLUDE_WORKFLOWS_FIELD_NUMBER: _ClassVar[int]
+    pattern: str
+    confirm: str
+    request_id: str
+    validate_only: bool
+    include_workflows: bool
+    def __init__(self, pattern: _Optional[str] = ..., confirm: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., include_workflows: _Optional[bool] = ...) -> None: ...
+
+class ClearQueuesResponse(_message.Message):
+    __slots__ = ()
+    MATCHED_FIELD_NUMBER: _ClassVar[int]
+    KEPT_FIELD_NUMBER: _ClassVar[int]
+    matched: int
+    kept: int
+    def __init__(self, matched: _Optional[int] = ..., kept: _Optional[int] = ...) -> None: ...
+
+class DestroyQueuesRequest(_message.Message):
+    __slots__ = ()
+    PATTERN_FIELD_NUMBER: _ClassVar[int]
+    CONFIRM_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    pattern: str
+    confirm: str
+    request_id: str
+    validate_only: bool
+    def __init__(self, pattern: _Optional[str] = ..., confirm: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+
+class DestroyQueuesResponse(_message.Message):
+    __slots__ = ()
+    MATCHED_FIELD_NUMBER: _ClassVar[int]
+    matched: int
+    def __init__(self, matched: _Optional[int] = ...) -> None: ...

@@ -96,6 +96,31 @@ class QueueServiceStub:
                 request_serializer=corvo_dot_v1_dot_queue__pb2.RemoveThrottleRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_queue__pb2.RemoveThrottleResponse.FromString,
                 _registered_method=True)
+        self.CountQueues = channel.unary_unary(
+                '/corvo.v1.QueueService/CountQueues',
+                request_serializer=corvo_dot_v1_dot_queue__pb2.CountQueuesRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_queue__pb2.CountQueuesResponse.FromString,
+                _registered_method=True)
+        self.PauseQueues = channel.unary_unary(
+                '/corvo.v1.QueueService/PauseQueues',
+                request_serializer=corvo_dot_v1_dot_queue__pb2.PauseQueuesRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_queue__pb2.PauseQueuesResponse.FromString,
+                _registered_method=True)
+        self.ResumeQueues = channel.unary_unary(
+                '/corvo.v1.QueueService/ResumeQueues',
+                request_serializer=corvo_dot_v1_dot_queue__pb2.ResumeQueuesRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_queue__pb2.ResumeQueuesResponse.FromString,
+                _registered_method=True)
+        self.ClearQueues = channel.unary_unary(
+                '/corvo.v1.QueueService/ClearQueues',
+                request_serializer=corvo_dot_v1_dot_queue__pb2.ClearQueuesRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_queue__pb2.ClearQueuesResponse.FromString,
+                _registered_method=True)
+        self.DestroyQueues = channel.unary_unary(
+                '/corvo.v1.QueueService/DestroyQueues',
+                request_serializer=corvo_dot_v1_dot_queue__pb2.DestroyQueuesRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_queue__pb2.DestroyQueuesResponse.FromString,
+                _registered_method=True)
 
 
 class QueueServiceServicer:
@@ -111,8 +136,8 @@ class QueueServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def GetQueue(self, request, context):
-        """Returns a queue with its settings and job counts. The request fails with `NOT_FOUND` if the queue has never been
-        used or has been deleted.
+        """Returns a queue with its settings and job counts. If the queue has never been used or has been deleted, its counts
+        are zero and it has no creation time.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -136,7 +161,8 @@ class QueueServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ResumeQueue(self, request, context):
-        """Resumes a paused queue, so that workers receive its jobs again.
+        """Resumes a paused queue, so that workers receive its jobs again. The request fails with `WRONG_STATE` while a
+        pattern that matches the queue is paused.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -192,6 +218,42 @@ class QueueServiceServicer:
 
     def RemoveThrottle(self, request, context):
         """Removes a queue's rate limit.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def CountQueues(self, request, context):
+        """Adds up the job counts of all queues that match a pattern. Queues outside your API key's scope are not counted.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def PauseQueues(self, request, context):
+        """Pauses all queues that match a pattern, including those that are created later, until you resume the same pattern.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ResumeQueues(self, request, context):
+        """Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern. If this
+        pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ClearQueues(self, request, context):
+        """Works like `ClearQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def DestroyQueues(self, request, context):
+        """Works like `DestroyQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -259,6 +321,31 @@ def add_QueueServiceServicer_to_server(servicer, server):
                     servicer.RemoveThrottle,
                     request_deserializer=corvo_dot_v1_dot_queue__pb2.RemoveThrottleRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_queue__pb2.RemoveThrottleResponse.SerializeToString,
+            ),
+            'CountQueues': grpc.unary_unary_rpc_method_handler(
+                    servicer.CountQueues,
+                    request_deserializer=corvo_dot_v1_dot_queue__pb2.CountQueuesRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_queue__pb2.CountQueuesResponse.SerializeToString,
+            ),
+            'PauseQueues': grpc.unary_unary_rpc_method_handler(
+                    servicer.PauseQueues,
+                    request_deserializer=corvo_dot_v1_dot_queue__pb2.PauseQueuesRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_queue__pb2.PauseQueuesResponse.SerializeToString,
+            ),
+            'ResumeQueues': grpc.unary_unary_rpc_method_handler(
+                    servicer.ResumeQueues,
+                    request_deserializer=corvo_dot_v1_dot_queue__pb2.ResumeQueuesRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_queue__pb2.ResumeQueuesResponse.SerializeToString,
+            ),
+            'ClearQueues': grpc.unary_unary_rpc_method_handler(
+                    servicer.ClearQueues,
+                    request_deserializer=corvo_dot_v1_dot_queue__pb2.ClearQueuesRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_queue__pb2.ClearQueuesResponse.SerializeToString,
+            ),
+            'DestroyQueues': grpc.unary_unary_rpc_method_handler(
+                    servicer.DestroyQueues,
+                    request_deserializer=corvo_dot_v1_dot_queue__pb2.DestroyQueuesRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_queue__pb2.DestroyQueuesResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -587,6 +674,141 @@ class QueueService:
             '/corvo.v1.QueueService/RemoveThrottle',
             corvo_dot_v1_dot_queue__pb2.RemoveThrottleRequest.SerializeToString,
             corvo_dot_v1_dot_queue__pb2.RemoveThrottleResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def CountQueues(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.QueueService/CountQueues',
+            corvo_dot_v1_dot_queue__pb2.CountQueuesRequest.SerializeToString,
+            corvo_dot_v1_dot_queue__pb2.CountQueuesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def PauseQueues(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.QueueService/PauseQueues',
+            corvo_dot_v1_dot_queue__pb2.PauseQueuesRequest.SerializeToString,
+            corvo_dot_v1_dot_queue__pb2.PauseQueuesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ResumeQueues(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.QueueService/ResumeQueues',
+            corvo_dot_v1_dot_queue__pb2.ResumeQueuesRequest.SerializeToString,
+            corvo_dot_v1_dot_queue__pb2.ResumeQueuesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ClearQueues(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.QueueService/ClearQueues',
+            corvo_dot_v1_dot_queue__pb2.ClearQueuesRequest.SerializeToString,
+            corvo_dot_v1_dot_queue__pb2.ClearQueuesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def DestroyQueues(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.QueueService/DestroyQueues',
+            corvo_dot_v1_dot_queue__pb2.DestroyQueuesRequest.SerializeToString,
+            corvo_dot_v1_dot_queue__pb2.DestroyQueuesResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -331,13 +331,15 @@ class FetchRequest(_message.Message):
     LEASE_DURATION_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    PATTERN_FIELD_NUMBER: _ClassVar[int]
     queues: _containers.RepeatedScalarFieldContainer[str]
     worker_id: str
     hostname: str
     lease_duration: int
     request_id: str
     validate_only: bool
-    def __init__(self, queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    pattern: str
+    def __init__(self, queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., pattern: _Optional[str] = ...) -> None: ...
 
 class FetchResponse(_message.Message):
     __slots__ = ()
@@ -391,6 +393,7 @@ class FetchBatchRequest(_message.Message):
     FREE_SLOTS_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    PATTERN_FIELD_NUMBER: _ClassVar[int]
     queues: _containers.RepeatedScalarFieldContainer[str]
     worker_id: str
     hostname: str
@@ -399,7 +402,8 @@ class FetchBatchRequest(_message.Message):
     free_slots: int
     request_id: str
     validate_only: bool
-    def __init__(self, queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., count: _Optional[int] = ..., free_slots: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    pattern: str
+    def __init__(self, queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., count: _Optional[int] = ..., free_slots: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., pattern: _Optional[str] = ...) -> None: ...
 
 class FetchBatchJob(_message.Message):
     __slots__ = ()
@@ -584,6 +588,8 @@ class LifecycleStreamRequest(_message.Message):
     RETRY_ID_FIELD_NUMBER: _ClassVar[int]
     CANCEL_FETCH_FIELD_NUMBER: _ClassVar[int]
     WATCH_LEASES_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_SET_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_SET_ID_FIELD_NUMBER: _ClassVar[int]
     request_id: int
     queues: _containers.RepeatedScalarFieldContainer[str]
     worker_id: str
@@ -597,7 +603,27 @@ class LifecycleStreamRequest(_message.Message):
     retry_id: str
     cancel_fetch: str
     watch_leases: int
-    def __init__(self, request_id: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., fetch_count: _Optional[int] = ..., acks: _Optional[_Iterable[_Union[AckBatchItem, _Mapping]]] = ..., enqueues: _Optional[_Iterable[_Union[LifecycleEnqueueItem, _Mapping]]] = ..., wait_ms: _Optional[int] = ..., free_slots: _Optional[int] = ..., retry_id: _Optional[str] = ..., cancel_fetch: _Optional[str] = ..., watch_leases: _Optional[int] = ...) -> None: ...
+    queue_set: QueueSet
+    queue_set_id: str
+    def __init__(self, request_id: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., fetch_count: _Optional[int] = ..., acks: _Optional[_Iterable[_Union[AckBatchItem, _Mapping]]] = ..., enqueues: _Optional[_Iterable[_Union[LifecycleEnqueueItem, _Mapping]]] = ..., wait_ms: _Optional[int] = ..., free_slots: _Optional[int] = ..., retry_id: _Optional[str] = ..., cancel_fetch: _Optional[str] = ..., watch_leases: _Optional[int] = ..., queue_set: _Optional[_Union[QueueSet, _Mapping]] = ..., queue_set_id: _Optional[str] = ...) -> None: ...
+
+class QueueSet(_message.Message):
+    __slots__ = ()
+    SELECTORS_FIELD_NUMBER: _ClassVar[int]
+    STRICT_FIELD_NUMBER: _ClassVar[int]
+    selectors: _containers.RepeatedCompositeFieldContainer[QueueSelector]
+    strict: bool
+    def __init__(self, selectors: _Optional[_Iterable[_Union[QueueSelector, _Mapping]]] = ..., strict: _Optional[bool] = ...) -> None: ...
+
+class QueueSelector(_message.Message):
+    __slots__ = ()
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    PATTERN_FIELD_NUMBER: _ClassVar[int]
+    WEIGHT_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    pattern: str
+    weight: int
+    def __init__(self, queue: _Optional[str] = ..., pattern: _Optional[str] = ..., weight: _Optional[int] = ...) -> None: ...
 
 class LifecycleEnqueueItem(_message.Message):
     __slots__ = ()
@@ -699,6 +725,7 @@ class LifecycleStreamResponse(_message.Message):
     FRAME_ERROR_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     LEASE_REVISION_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_SET_ID_FIELD_NUMBER: _ClassVar[int]
     request_id: int
     jobs: _containers.RepeatedCompositeFieldContainer[FetchBatchJob]
     acked: int
@@ -713,7 +740,8 @@ class LifecycleStreamResponse(_message.Message):
     frame_error: FrameError
     log_index: int
     lease_revision: int
-    def __init__(self, request_id: _Optional[int] = ..., jobs: _Optional[_Iterable[_Union[FetchBatchJob, _Mapping]]] = ..., acked: _Optional[int] = ..., error: _Optional[str] = ..., enqueued_job_ids: _Optional[_Iterable[str]] = ..., leader_addr: _Optional[str] = ..., outcomes: _Optional[_Iterable[_Union[AckOutcome, str]]] = ..., enqueue_outcomes: _Optional[_Iterable[_Union[EnqueueOutcome, str]]] = ..., enqueue_errors: _Optional[_Iterable[_Union[FrameError, _Mapping]]] = ..., ack_errors: _Optional[_Iterable[_Union[FrameError, _Mapping]]] = ..., fetch_error: _Optional[_Union[FrameError, _Mapping]] = ..., frame_error: _Optional[_Union[FrameError, _Mapping]] = ..., log_index: _Optional[int] = ..., lease_revision: _Optional[int] = ...) -> None: ...
+    queue_set_id: str
+    def __init__(self, request_id: _Optional[int] = ..., jobs: _Optional[_Iterable[_Union[FetchBatchJob, _Mapping]]] = ..., acked: _Optional[int] = ..., error: _Optional[str] = ..., enqueued_job_ids: _Optional[_Iterable[str]] = ..., leader_addr: _Optional[str] = ..., outcomes: _Optional[_Iterable[_Union[AckOutcome, str]]] = ..., enqueue_outcomes: _Optional[_Iterable[_Union[EnqueueOutcome, str]]] = ..., enqueue_errors: _Optional[_Iterable[_Union[FrameError, _Mapping]]] = ..., ack_errors: _Optional[_Iterable[_Union[FrameError, _Mapping]]] = ..., fetch_error: _Optional[_Union[FrameError, _Mapping]] = ..., frame_error: _Optional[_Union[FrameError, _Mapping]] = ..., log_index: _Optional[int] = ..., lease_revision: _Optional[int] = ..., queue_set_id: _Optional[str] = ...) -> None: ...
 
 class FrameError(_message.Message):
     __slots__ = ()

@@ -50,18 +50,20 @@ export const methods = {
     {"name":"tags","kind":"text","help":["Labels for the job, in the form key:value,key2:value2."]},
   ]},
   fetch: {"routes":[{"verb":"POST","path":"/api/v1/fetch","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"queues","kind":"text","repeated":true,"required":true,"help":["The queues to fetch from, in order of preference.","Corvo takes jobs from the first queue that has any available."]},
+    {"name":"queues","kind":"text","repeated":true,"help":["The queues to fetch from, in order of preference.","Corvo takes jobs from the first queue that has any available.","You must send either this flag or {pattern}."]},
     {"name":"worker_id","kind":"text","help":["A name that identifies the worker.","It appears in the list of workers and on the jobs that the worker runs."]},
     {"name":"hostname","kind":"text","help":["The name of the machine on which the worker runs.","It appears in the list of workers."]},
     {"name":"timeout","kind":"seconds","max":86400,"help":["How many seconds the worker may hold a job before it must acknowledge the job or send a heartbeat.","The default is 60.","The value also sets how long this request waits for a job, up to 60 seconds.","If you omit it, the request waits for 30 seconds."]},
+    {"name":"pattern","kind":"text","help":["Fetches from all queues that match this pattern, for example thumbnails.*.","The queues take turns."]},
   ]},
   fetchBatch: {"routes":[{"verb":"POST","path":"/api/v1/fetch/batch","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"rowsField":"jobs","fields":[
-    {"name":"queues","kind":"text","repeated":true,"required":true,"help":["The queues to fetch from, in order of preference.","Corvo takes jobs from the first queue that has any available."]},
+    {"name":"queues","kind":"text","repeated":true,"help":["The queues to fetch from, in order of preference.","Corvo takes jobs from the first queue that has any available.","You must send either this flag or {pattern}."]},
     {"name":"worker_id","kind":"text","help":["A name that identifies the worker.","It appears in the list of workers and on the jobs that the worker runs."]},
     {"name":"hostname","kind":"text","help":["The name of the machine on which the worker runs.","It appears in the list of workers."]},
     {"name":"timeout","kind":"seconds","max":86400,"help":["How many seconds the worker may hold a job before it must acknowledge the job or send a heartbeat.","The default is 60.","The value also sets how long this request waits for a job, up to 60 seconds.","If you omit it, the request waits for 30 seconds."]},
     {"name":"count","kind":"integer","help":["The maximum number of jobs to fetch.","The default is 1."]},
     {"name":"free_slots","kind":"integer","optional":true,"help":["How many of the requested jobs the worker can start immediately.","The remaining jobs are prefetched and wait inside the worker.","Corvo never prefetches a job that is on its last attempt, is suspected of crashing workers, or would have start_now set.","If you pass 0, the request does not wait for jobs.","By default, Corvo assumes that the worker can start all requested jobs."]},
+    {"name":"pattern","kind":"text","help":["Fetches from all queues that match this pattern, for example thumbnails.*.","The queues take turns."]},
   ]},
   ack: {"routes":[{"verb":"POST","path":"/api/v1/ack/{job_id}","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
@@ -159,6 +161,7 @@ export const methods = {
   ]},
   listQueues: {"routes":[{"verb":"GET","path":"/api/v1/queues","hasBody":false}],"isRead":true,"fields":[
     {"name":"trend","kind":"bool","help":["Includes the number of pending jobs for each of the last 30 minutes in the response."]},
+    {"name":"pattern","kind":"text","help":["Lists only the queues that match this pattern, for example thumbnails.*."]},
   ]},
   getQueue: {"routes":[{"verb":"GET","path":"/api/v1/queues/{name}","hasBody":false}],"isRead":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
@@ -200,6 +203,25 @@ export const methods = {
   ]},
   removeThrottle: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/{name}/throttle","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+  ]},
+  countQueues: {"routes":[{"verb":"GET","path":"/api/v1/queues/-/patterns/{pattern}","hasBody":false}],"isRead":true,"fields":[
+    {"name":"pattern","kind":"text","required":true,"help":["A pattern of queue names in which * matches any text, for example thumbnails.*."]},
+  ]},
+  pauseQueues: {"routes":[{"verb":"POST","path":"/api/v1/queues/-/patterns/{pattern}/pause","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"pattern","kind":"text","required":true,"help":["A pattern of queue names in which * matches any text, for example thumbnails.*."]},
+    {"name":"note","kind":"text","help":["An explanation of why you are pausing the queues.","It appears in the audit log and in the explanations of their jobs."]},
+  ]},
+  resumeQueues: {"routes":[{"verb":"POST","path":"/api/v1/queues/-/patterns/{pattern}/resume","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"pattern","kind":"text","required":true,"help":["A pattern of queue names in which * matches any text, for example thumbnails.*."]},
+  ]},
+  clearQueues: {"routes":[{"verb":"POST","path":"/api/v1/queues/-/patterns/{pattern}/clear","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"pattern","kind":"text","required":true,"help":["A pattern of queue names in which * matches any text, for example thumbnails.*."]},
+    {"name":"confirm","kind":"text","required":true,"help":["The same text as {pattern}.","It confirms that you mean to delete from every matching queue."]},
+    {"name":"include_workflows","kind":"bool","help":["Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps."]},
+  ]},
+  destroyQueues: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/-/patterns/{pattern}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"pattern","kind":"text","required":true,"help":["A pattern of queue names in which * matches any text, for example thumbnails.*."]},
+    {"name":"confirm","kind":"text","required":true,"help":["The same text as {pattern}.","It confirms that you mean to delete from every matching queue."]},
   ]},
   getClusterStatus: {"routes":[{"verb":"GET","path":"/api/v1/cluster/status","hasBody":false}],"isRead":true,"rowsField":"nodes","fields":[
   ]},
@@ -550,11 +572,12 @@ export const methods = {
   ]},
   putLimit: {"routes":[{"verb":"PUT","path":"/api/v1/limits/{name}","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the limit, which can contain up to 64 letters, digits, dots, dashes and underscores."]},
-    {"name":"queues","kind":"text","repeated":true,"required":true,"help":["The queues whose jobs can use the limit.","You must list from 1 to 100 queues."]},
+    {"name":"queues","kind":"text","repeated":true,"help":["The queues whose jobs can use the limit.","A limit needs at least one queue or one pattern."]},
     {"name":"concurrency","kind":"integer","max":1000000000,"help":["The most units that the running jobs of one key can use at once.","A job uses one unit unless it sets a cost.","The value 0 means no concurrency limit."]},
     {"name":"rate","kind":"integer","max":1000000000,"help":["The units that the jobs of one key can use per period, charged when a job starts.","The value 0 means no rate limit."]},
     {"name":"period_ms","kind":"milliseconds","min":0,"max":86400000,"help":["The period of {rate}, up to a day.","The default is one second."]},
     {"name":"burst","kind":"integer","max":1000000000,"help":["The most units that an idle key can save up and then use at once.","The default is what {rate} allows in 100 ms, rounded up."]},
+    {"name":"patterns","kind":"text","repeated":true,"help":["Patterns such as thumbnails.*.","The jobs of every matching queue can use the limit, even if the queue is created later."]},
   ]},
   getLimit: {"routes":[{"verb":"GET","path":"/api/v1/limits/{name}","hasBody":false}],"isRead":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the limit."]},

@@ -50,19 +50,21 @@ export const EnqueueWebhookRequestRules = /*@__PURE__*/ (() => ({
 }))();
 
 export const FetchRequestRules = /*@__PURE__*/ (() => ({
-  queues: { ...noRules, required: true, maxItems: 100, items: { ...noRules, required: true, maxLength: 255 } },
+  queues: { ...noRules, maxItems: 100, items: { ...noRules, required: true, maxLength: 255 } },
   workerId: { ...noRules, maxLength: 255 },
   hostname: { ...noRules, maxLength: 255, names: 9 },
   leaseDuration: { ...noRules, max: 86400 },
   requestId: { ...noRules, maxLength: 128 },
+  pattern: { ...noRules, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*" },
 }))();
 
 export const FetchBatchRequestRules = /*@__PURE__*/ (() => ({
-  queues: { ...noRules, required: true, maxItems: 100, items: { ...noRules, required: true, maxLength: 255 } },
+  queues: { ...noRules, maxItems: 100, items: { ...noRules, required: true, maxLength: 255 } },
   workerId: { ...noRules, maxLength: 255 },
   hostname: { ...noRules, maxLength: 255, names: 9 },
   leaseDuration: { ...noRules, max: 86400 },
   requestId: { ...noRules, maxLength: 128 },
+  pattern: { ...noRules, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*" },
 }))();
 
 export const AckRequestRules = /*@__PURE__*/ (() => ({
@@ -121,6 +123,7 @@ export const LifecycleStreamRequestRules = /*@__PURE__*/ (() => ({
   hostname: { ...noRules, names: 9 },
   retryId: { ...noRules, maxLength: 128 },
   cancelFetch: { ...noRules, maxLength: 128 },
+  queueSetId: { ...noRules, maxLength: 64 },
 }))();
 
 export const WriteStepsRequestRules = /*@__PURE__*/ (() => ({
@@ -149,6 +152,10 @@ export const DeleteSignalsRequestRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true },
   name: { ...noRules, required: true, maxLength: 255 },
   requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const ListQueuesRequestRules = /*@__PURE__*/ (() => ({
+  pattern: { ...noRules, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*" },
 }))();
 
 export const GetQueueRequestRules = /*@__PURE__*/ (() => ({
@@ -207,6 +214,33 @@ export const SetThrottleRequestRules = /*@__PURE__*/ (() => ({
 
 export const RemoveThrottleRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const CountQueuesRequestRules = /*@__PURE__*/ (() => ({
+  pattern: { ...noRules, required: true, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*", names: 2 },
+}))();
+
+export const PauseQueuesRequestRules = /*@__PURE__*/ (() => ({
+  pattern: { ...noRules, required: true, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*", names: 2 },
+  requestId: { ...noRules, maxLength: 128 },
+  note: { ...noRules, maxLength: 256, names: 1 },
+}))();
+
+export const ResumeQueuesRequestRules = /*@__PURE__*/ (() => ({
+  pattern: { ...noRules, required: true, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*", names: 2 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const ClearQueuesRequestRules = /*@__PURE__*/ (() => ({
+  pattern: { ...noRules, required: true, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*", names: 2 },
+  confirm: { ...noRules, required: true, maxLength: 255 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const DestroyQueuesRequestRules = /*@__PURE__*/ (() => ({
+  pattern: { ...noRules, required: true, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*", names: 2 },
+  confirm: { ...noRules, required: true, maxLength: 255 },
   requestId: { ...noRules, maxLength: 128 },
 }))();
 
@@ -532,12 +566,13 @@ export const ListEventsRequestRules = /*@__PURE__*/ (() => ({
 
 export const PutLimitRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 64, pattern: "[A-Za-z0-9][A-Za-z0-9._-]*" },
-  queues: { ...noRules, required: true, maxItems: 100, items: { ...noRules, required: true, maxLength: 255 } },
+  queues: { ...noRules, maxItems: 100, items: { ...noRules, required: true, maxLength: 255 } },
   concurrency: { ...noRules, max: 1000000000 },
   rate: { ...noRules, max: 1000000000 },
   periodMs: { ...noRules, min: 0, max: 86400000 },
   burst: { ...noRules, max: 1000000000 },
   requestId: { ...noRules, maxLength: 128 },
+  patterns: { ...noRules, maxItems: 25, items: { ...noRules, required: true, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*" } },
 }))();
 
 export const GetLimitRequestRules = /*@__PURE__*/ (() => ({

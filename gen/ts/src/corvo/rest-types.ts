@@ -32,6 +32,11 @@ export interface Responses {
   setDepthLimit: SetDepthLimitResponse;
   setThrottle: SetThrottleResponse;
   removeThrottle: RemoveThrottleResponse;
+  countQueues: CountQueuesResponse;
+  pauseQueues: PauseQueuesResponse;
+  resumeQueues: ResumeQueuesResponse;
+  clearQueues: ClearQueuesResponse;
+  destroyQueues: DestroyQueuesResponse;
   getClusterStatus: GetClusterStatusResponse;
   joinCluster: JoinClusterResponse;
   removeNode: RemoveNodeResponse;
@@ -303,7 +308,7 @@ export interface Queue {
   max_concurrency?: number;
   rate_limit?: number;
   rate_window_ms?: number;
-  created_at: string;
+  created_at?: string;
   pending: number;
   active: number;
   held: number;
@@ -329,6 +334,7 @@ export interface Queue {
   finished_bytes?: number;
   suspended?: number;
   delayed?: number;
+  paused_by_pattern?: string;
 }
 
 export interface ListWaitingStepsResponse {
@@ -373,6 +379,40 @@ export interface SetThrottleResponse {
 
 export interface RemoveThrottleResponse {
   status: string;
+}
+
+export interface CountQueuesResponse {
+  matched: number;
+  paused: number;
+  paused_patterns: string[];
+  pending: number;
+  active: number;
+  held: number;
+  scheduled: number;
+  retrying: number;
+  completed: number;
+  dead: number;
+  cancelled: number;
+  suspended: number;
+  log_index?: number;
+}
+
+export interface PauseQueuesResponse {
+  matched: number;
+}
+
+export interface ResumeQueuesResponse {
+  matched: number;
+  still_paused: number;
+}
+
+export interface ClearQueuesResponse {
+  matched: number;
+  kept: number;
+}
+
+export interface DestroyQueuesResponse {
+  matched: number;
 }
 
 export interface GetClusterStatusResponse {
@@ -454,6 +494,7 @@ export interface Worker {
   capabilities?: string[];
   version?: string;
   job_ids?: string[];
+  patterns?: string[];
 }
 
 export interface QuietWorkerResponse {
@@ -926,6 +967,7 @@ export interface Limit {
   paused_keys: number;
   starts: number;
   burst_is_set?: boolean;
+  patterns?: string[];
 }
 
 export interface ListLimitsResponse {

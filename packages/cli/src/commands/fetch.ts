@@ -17,6 +17,7 @@ const grantMsMax = 5_000;
 
 interface FetchPlan {
   queues: readonly string[];
+  pattern: string | undefined;
   /** The maximum number of jobs. If it is undefined, the endpoint for a single job is used. */
   count: number | undefined;
   /** The lease duration. If it is undefined, the server's default of 60 seconds applies. */
@@ -40,7 +41,8 @@ interface FetchedJob {
 
 export const fetch: CommandSpec = {
   name: "fetch",
-  args: "<queue...>",
+  args: "[queue...]",
+  usage: "[options] (<queue...> | --pattern <pattern>)",
   summary: "lease jobs from queues and print them with their fencing tokens",
   mutatesWithoutDryRun: true,
   examples: [
@@ -50,6 +52,10 @@ export const fetch: CommandSpec = {
     "corvo fetch emails.send -o name | corvo ack -",
   ],
   flags: [
+    {
+      flags: "--pattern <pattern>",
+      description: "fetch from all matching queues, such as 'thumbnails.*', instead of naming them",
+    },
     { flags: "--count <n>", description: "maximum number of jobs to fetch, from 1 to 512 (default: 1)" },
     {
       flags: "--lease <duration>",
@@ -100,6 +106,9 @@ const columns: readonly Column<FetchedJob>[] = [
 
 function fetchPlan(session: Session, queues: readonly string[], flags: Flags): FetchPlan {
   queues.forEach(rejectWildcard);
+  const pattern = flagValue(flags, "pattern");
+  if (queues.length === 0 && pattern === undefined)
+    throw usageFailure('missing required argument "queue"', "corvo fetch --help");
   const count = flagValue(flags, "count");
   if (count !== undefined && !(/^[0-9]{1,3}$/.test(count) && Number(count) >= 1 && Number(count) <= 512))
     throw usageFailure(`--count "${count}" must be a number from 1 to 512`);
@@ -110,6 +119,7 @@ function fetchPlan(session: Session, queues: readonly string[], flags: Flags): F
   const wait = flagValue(flags, "wait");
   return {
     queues,
+    pattern,
     count: count === undefined ? undefined : Number(count),
     leaseSeconds: leaseMs === undefined ? undefined : Math.ceil(leaseMs / 1000),
     waitMs: wait === undefined ? serverWaitMsDefault : durationFlagMs("--wait", wait),
@@ -127,11 +137,19 @@ function fetchPlan(session: Session, queues: readonly string[], flags: Flags): F
 async function fetchWithin(session: Session, plan: FetchPlan): Promise<ApiResponse | undefined> {
   const serverWaitMs =
     plan.leaseSeconds === undefined ? serverWaitMsDefault : Math.min(serverWaitMsMax, plan.leaseSeconds * 1000);
-  const { queues, workerId, hostname, leaseSeconds, count, requestId } = plan;
-  const request = { queues, worker_id: workerId, hostname, timeout: leaseSeconds, count, request_id: requestId };
+  const { queues, pattern, workerId, hostname, leaseSeconds, count, requestId } = plan;
+  const request = {
+    queues,
+    pattern,
+    worker_id: workerId,
+    hostname,
+    timeout: leaseSeconds,
+    count,
+    request_id: requestId,
+  };
   const poll = (abortAfterMs?: number) =>
     session.client.poll(count === undefined ? "fetch" : "fetchBatch", request, { serverWaitMs }, abortAfterMs);
-  if (plan.waitMs === 0) return (await hasPendingJobs(session, plan.queues)) ? await poll(grantMsMax) : undefined;
+  if (plan.waitMs === 0) return (await hasPendingJobs(session, plan)) ? await poll(grantMsMax) : undefined;
   for (let leftMs = plan.waitMs; ; leftMs -= serverWaitMs) {
     if (leftMs < serverWaitMs) return await poll(leftMs);
     const response = (await poll())!;
@@ -140,10 +158,10 @@ async function fetchWithin(session: Session, plan: FetchPlan): Promise<ApiRespon
 }
 
 /** True if a queue has a pending job, or if this key may not read queues. */
-async function hasPendingJobs(session: Session, names: readonly string[]): Promise<boolean> {
+async function hasPendingJobs(session: Session, { queues, pattern }: FetchPlan): Promise<boolean> {
   try {
-    return (await listQueues(session)).some(
-      (queue) => names.includes(queue.name) && queue.pending > 0 && !queue.paused,
+    return (await listQueues(session, pattern)).some(
+      (queue) => (pattern !== undefined || queues.includes(queue.name)) && queue.pending > 0 && !queue.paused,
     );
   } catch (error) {
     if (error instanceof ServerError && error.exitCode === exitCodes.notAllowed) return true;

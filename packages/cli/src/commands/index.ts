@@ -34,6 +34,7 @@ import { mcp } from "./mcp.js";
 import { namespacesGroup } from "./namespaces.js";
 import { outboxGroup } from "./outbox.js";
 import { purge } from "./purge.js";
+import { clearingPatterns, destroyingPatterns, pausingPatterns, resumingPatterns } from "./queue-patterns.js";
 import { clear, destroy, drain, queues, throttle } from "./queues.js";
 import { rolesGroup } from "./roles.js";
 import { type DeclaredCommand, declared, declaredCommands } from "./rpc-command.js";
@@ -77,10 +78,11 @@ const layout: Readonly<Record<string, readonly AnyCommand[]>> = {
   Workers: [fetch, ack, fail, release, step, run, workerGroup],
   Queues: [
     queues,
-    ...["pause", "resume"].map(declared),
+    pausingPatterns(declared("pause")),
+    resumingPatterns(declared("resume")),
     drain,
-    clear,
-    destroy,
+    clearingPatterns(clear),
+    destroyingPatterns(destroy),
     ...["concurrency", "depth"].map(declared),
     throttle,
     retentionGroup,

@@ -61,7 +61,7 @@ const listCommand = (command: string, example: string): CommandSpec =>
           value: (row) => row.paused_keys,
           paint: (text, row) => (row.paused_keys > 0 ? session.colors.yellow(text) : text),
         },
-        { title: "QUEUES", value: (row) => row.queues.join(","), cut: true },
+        { title: "QUEUES", value: (row) => queuesOf(row).join(","), cut: true },
       ],
     }),
     after: (_, { session }) => noteIfSharded(session),
@@ -83,7 +83,11 @@ const set: CommandSpec = {
   flags: [
     {
       flags: "--queues <names>",
-      description: "all queues whose jobs can use the limit, separated by commas (required for a new limit)",
+      description: "all queues whose jobs can use the limit, separated by commas (a new limit needs this or --pattern)",
+    },
+    {
+      flags: "--pattern <patterns>",
+      description: "patterns of the queues whose jobs can use the limit, separated by commas, or none to remove them",
     },
     {
       flags: "--concurrency <n>",
@@ -113,10 +117,11 @@ const set: CommandSpec = {
   ],
   async run(session, [name], flags) {
     rejectTogether(flags, "key", "queues");
+    rejectTogether(flags, "key", "pattern");
     const key = flagValue(flags, "key");
     if (flags.reset && key === undefined) throw usageFailure("--reset needs --key");
     const changes = readCapacity(flags);
-    if (Object.keys(changes).length === 0 && flags.queues === undefined && !flags.reset)
+    if (Object.keys(changes).length === 0 && flags.queues === undefined && flags.pattern === undefined && !flags.reset)
       throw usageFailure("there is nothing to set", `for example corvo limit set ${name} --concurrency 5`);
     await (key === undefined ? setLimit(session, name, changes, flags) : setKey(session, name, key, changes, flags));
   },
@@ -144,10 +149,11 @@ function withChanges(current: Capacity, changes: Capacity): Capacity {
 async function setLimit(session: Session, name: string, changes: Capacity, flags: Flags): Promise<void> {
   const before = await findLimit(session, name);
   const named = flagValue(flags, "queues")?.split(/\s*,\s*/);
-  const queues = named ?? before?.queues;
-  if (queues === undefined)
+  const queues = named ?? before?.queues ?? [];
+  const patterns = flags.pattern === "none" ? [] : (flagValue(flags, "pattern")?.split(/\s*,\s*/) ?? before?.patterns);
+  if (!before && !named && !patterns)
     throw usageFailure(
-      `the limit ${name} does not exist yet, so it needs --queues`,
+      `the limit ${name} does not exist yet, so it needs --queues or --pattern`,
       "name the queues whose jobs use it, for example --queues emails.send   ·   list the limits: corvo limits",
     );
   for (const queue of queues.filter((one) => !before?.queues.includes(one))) {
@@ -161,10 +167,18 @@ async function setLimit(session: Session, name: string, changes: Capacity, flags
     period_ms: rate ? period_ms : undefined,
     burst: burst_is_set ? burst : undefined,
   };
-  const request = { name, queues, ...withChanges(current, changes), request_id: flags.requestId };
+  const request = { name, queues, patterns, ...withChanges(current, changes), request_id: flags.requestId };
   const response = await session.client.call("putLimit", request);
   const done = `Limit ${name} ${before ? "updated" : "created"}`;
-  session.printChange(response, name, `${done}: ${capacityText(response.body)} for each key, in ${queues.join(", ")}`);
+  session.printChange(
+    response,
+    name,
+    `${done}: ${capacityText(response.body)} for each key, in ${queuesOf(request).join(", ")}`,
+  );
+}
+
+function queuesOf({ queues, patterns = [] }: { queues: readonly string[]; patterns?: readonly string[] }): string[] {
+  return [...queues, ...patterns];
 }
 
 async function findLimit(session: Session, name: string): Promise<Limit | undefined> {
@@ -192,7 +206,7 @@ const show = rpcCommand("getLimit", {
     session.lines([
       `Limit:     ${limit.name}`,
       `Capacity:  ${capacityText(limit)} for each key`,
-      `Queues:    ${limit.queues.join(", ")}`,
+      `Queues:    ${queuesOf(limit).join(", ")}`,
       `In use:    ${plural(limit.units_used, "unit")}`,
       `Pending:   ${plural(limit.pending, "job")}`,
       `Keys:      ${limit.open_keys} open, ${limit.full_keys} full, ${limit.paused_keys} paused`,

@@ -10,6 +10,7 @@ import { deadlineMs } from "../input/values.js";
 import { noteIfSharded } from "../output/shards.js";
 import type { Column } from "../output/table.js";
 import { byteText, plural, shortDuration } from "../text/format.js";
+import { keptText } from "./queue-patterns.js";
 import { rpcCommand } from "./rpc-command.js";
 import { retentionText } from "./storage.js";
 
@@ -37,9 +38,10 @@ export function queueColumns(session: Session): Column<Queue>[] {
 export const queues = rpcCommand("listQueues", {
   command: "queues",
   summary: "list queues and their job counts",
-  examples: ["corvo queues"],
+  examples: ["corvo queues", "corvo queues --pattern 'emails.*'"],
   notes: [
     "SCHEDULED counts the jobs that are waiting for their time, and SUSPENDED those that are waiting at a step (see corvo workflows). A job that is waiting for an answer is both suspended and held.",
+    "The PAUSED column shows the pattern that has paused a queue, or yes if the queue was paused by its name. With --pattern, the totals and the paused patterns follow the table.",
     "The LIMITS column shows each queue's concurrency limit, rate limit, maximum size, maximum size per group and priority ageing. The OLDEST column shows how long the next pending job has been waiting.",
     "The DISK column shows the space that the queue's finished jobs and large payloads use on each node. With -o wide, you also see the queue's own retention settings.",
     "Admins see the queues of all namespaces. On a sharded server, they see one namespace at a time, selected with --namespace.",
@@ -49,7 +51,11 @@ export const queues = rpcCommand("listQueues", {
     empty: "",
     columns: [
       ...queueColumns(session),
-      { title: "PAUSED", value: (queue) => (queue.paused ? "yes" : ""), paint: session.colors.yellow },
+      {
+        title: "PAUSED",
+        value: (queue) => queue.paused_by_pattern ?? (queue.paused ? "yes" : ""),
+        paint: session.colors.yellow,
+      },
       { title: "SCHEDULED", value: (queue) => (queue.suspended ? (queue.delayed ?? 0) : queue.scheduled), spare: true },
       { title: "SUSPENDED", value: (queue) => queue.suspended ?? 0, spare: true },
       { title: "RETRYING", value: (queue) => queue.retrying, spare: true },
@@ -61,8 +67,17 @@ export const queues = rpcCommand("listQueues", {
       { title: "RETENTION", value: (queue) => retentionText(queue.retention) || "-", wide: true },
     ],
   }),
-  async after(found, { session }) {
-    if (session.output === "table" && !session.outputJson && found.length === 0)
+  async after(found, { session, request: { pattern } }) {
+    const isTable = session.output === "table" && !session.outputJson;
+    if (isTable && pattern) {
+      const { matched, pending, active, held, completed, dead, paused_patterns } = (
+        await session.client.call("countQueues", { pattern })
+      ).body;
+      session.line(
+        `Total of ${plural(matched, "queue")}: ${pending} pending, ${active} active, ${held} held, ${completed} completed, ${dead} dead`,
+      );
+      if (paused_patterns.length > 0) session.line(`Paused patterns: ${paused_patterns.join(", ")}`);
+    } else if (isTable && found.length === 0)
       session.hint("there are no queues yet; the first job creates one: corvo enqueue hello '{}'");
     await noteIfSharded(session);
   },
@@ -144,8 +159,7 @@ export const clear = rpcCommand("clearQueue", {
     const workflows = `${include_workflows ? "including" : "except for"} started workflows`;
     return await session.confirm(`Delete the ${jobs} jobs of queue ${name}, ${workflows}?`, { inScripts: true });
   },
-  success: ({ kept }, { request }) =>
-    `Queue ${request.name} cleared${kept ? `. Kept ${plural(kept, "job")} of started workflows, which --include-workflows would delete.` : ""}`,
+  success: ({ kept }, { request }) => `Queue ${request.name} cleared${keptText(kept)}`,
 });
 
 export const destroy: CommandSpec = {

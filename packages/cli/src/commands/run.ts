@@ -23,8 +23,12 @@ export const run: CommandSpec = {
   flags: [
     {
       flags: "-q, --queue <name>",
-      description: "queue to fetch jobs from; repeat it to add queues with lower priority (required)",
+      description: "queue to fetch jobs from; repeat it to add queues with lower priority (required without --pattern)",
       repeated: true,
+    },
+    {
+      flags: "--pattern <pattern>",
+      description: "fetch from all matching queues, such as 'thumbnails.*', instead of naming them",
     },
     {
       flags: "-c, --concurrency <n>",
@@ -72,7 +76,8 @@ async function requireProgram({ io }: Session, file: string): Promise<void> {
 
 function planOf(host: string, program: readonly string[], flags: Flags): RunPlan {
   const queues = flagValues(flags, "queue");
-  if (queues.length === 0)
+  const pattern = flagValue(flags, "pattern");
+  if (queues.length === 0 && pattern === undefined)
     throw usageFailure("--queue is required", `corvo run -q emails.send -- ${program.join(" ")}`);
   queues.forEach(rejectWildcard);
   const limit = flagValue(flags, "limit");
@@ -82,6 +87,7 @@ function planOf(host: string, program: readonly string[], flags: Flags): RunPlan
   return {
     program,
     queues,
+    pattern,
     concurrency: integerFlag("--concurrency", flagValue(flags, "concurrency") ?? "1", 1, 512),
     leaseSeconds: Math.ceil(leaseMs / 1000),
     shutdownMs: durationFlagMs("--shutdown-timeout", flagValue(flags, "shutdownTimeout") ?? "30s"),

@@ -1,6 +1,7 @@
 // `corvo workers` lists workers, and `corvo worker` inspects, pauses or stops a single worker.
 
 import type { Worker } from "@corvo/gen/corvo/rest-types.js";
+import { shortQueueList } from "@corvo/sdk/where";
 import type { CommandGroup, CommandSpec } from "../core/command.js";
 import { exitCodes, Failure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
@@ -42,7 +43,7 @@ function queuesOf(worker: Worker): string {
   if (!worker.queues) return "-";
   try {
     const names: unknown = JSON.parse(worker.queues);
-    return Array.isArray(names) ? names.join(",") : worker.queues;
+    return Array.isArray(names) ? shortQueueList(names, worker.patterns ?? [], ",") : worker.queues;
   } catch {
     // Not JSON: shown unchanged.
     return worker.queues;

@@ -6,8 +6,8 @@ import { closest } from "@corvo/sdk/where";
 import { exitCodes, Failure, ServerError, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 
-export async function listQueues(session: Session): Promise<Queue[]> {
-  return (await session.client.call("listQueues")).body;
+export async function listQueues(session: Session, pattern?: string): Promise<Queue[]> {
+  return (await session.client.call("listQueues", { pattern })).body;
 }
 
 /** Returns the names of all queues, or undefined if the API key may not list them. */
@@ -33,8 +33,8 @@ export async function closestQueue(session: Session, name: string): Promise<stri
 export function rejectWildcard(queue: string): void {
   if (!queue.includes("*")) return;
   throw usageFailure(
-    `queue "${queue}" contains "*", but wildcards are not supported`,
-    "list each queue by its full name",
+    `queue "${queue}" contains "*", but wildcards are not supported in a name`,
+    "list each queue by its full name, or use --pattern if the command has it",
   );
 }
 

@@ -56,7 +56,9 @@ export class JobRunner {
     if (interruption.aborted) this.stop.abort();
     await this.beats.first();
     if (session.output === "table")
-      session.success(`ready: ${plan.queues.join(", ")}, ${plan.concurrency} at a time, worker ${plan.workerId}`);
+      session.success(
+        `ready: ${plan.pattern ?? plan.queues.join(", ")}, ${plan.concurrency} at a time, worker ${plan.workerId}`,
+      );
     const over = new AbortController();
     const beating = this.beats.run(over.signal);
     try {

@@ -6,6 +6,7 @@ import type { RunningProgram } from "../core/io.js";
 export interface RunPlan {
   program: readonly string[];
   queues: readonly string[];
+  pattern?: string;
   concurrency: number;
   leaseSeconds: number;
   shutdownMs: number;

@@ -39,9 +39,17 @@ export class WorkerCalls {
     const { plan, session } = this;
     const nowMs = session.io.nowMs();
     if (this.unanswered && nowMs - this.unanswered.sentMs > plan.leaseSeconds * 1000) this.unanswered = undefined;
-    const { queues, workerId, hostname, leaseSeconds } = plan;
+    const { queues, pattern, workerId, hostname, leaseSeconds } = plan;
     this.unanswered ??= {
-      request: { queues, worker_id: workerId, hostname, timeout: leaseSeconds, count, request_id: randomUUID() },
+      request: {
+        queues,
+        pattern,
+        worker_id: workerId,
+        hostname,
+        timeout: leaseSeconds,
+        count,
+        request_id: randomUUID(),
+      },
       sentMs: nowMs,
     };
     const { request } = this.unanswered;

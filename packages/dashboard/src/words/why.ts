@@ -38,7 +38,7 @@ export function reasonText(reason: ExplainReason, nowMs: number): string {
     case Code.SEQUENCE:
       return `waiting for an earlier job of sequence ${reason.key}, which is ${reason.name}`;
     case Code.QUEUE_PAUSED:
-      return `${["queue paused", actor && `by ${actor}`, since && `at ${since}`].filter(Boolean).join(" ")}${detail && `: ${detail}`}`;
+      return `${["queue paused", reason.key && `with ${reason.key}`, actor && `by ${actor}`, since && `at ${since}`].filter(Boolean).join(" ")}${detail && `: ${detail}`}`;
     case Code.NO_WORKER:
       return since ? `no workers since ${since}` : "no workers";
     case Code.SCHEDULED:

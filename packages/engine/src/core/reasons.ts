@@ -55,8 +55,11 @@ export interface Reason {
   remedy?: string;
 }
 
-/** Returns how many jobs a worker can run at once, or 0 if that is unknown. Workers report this outside the log. */
-export type SlotsOf = (worker: Pick<Worker, "id" | "host">, namespace: string) => number;
+/**
+ * Returns how many jobs a worker can run at once, or 0 if that is unknown. Workers report this outside the log. If you pass
+ * the full name of a queue, the result is 0 unless the worker has a queue set that includes it.
+ */
+export type SlotsOf = (worker: Pick<Worker, "id" | "host">, namespace: string, queue?: string) => number;
 
 /** The job to explain, and what this node knows about it beyond the replicated state. */
 export interface ExplainSubject {

@@ -5,7 +5,16 @@
 // namespaces with any. A name that exists exactly as written is never split.
 
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { JobIdReader, jobIdSequences, limits, quoted, type Refusal, refuse } from "@corvo/protocol";
+import {
+  JobIdReader,
+  jobIdSequences,
+  limits,
+  overlapsScope,
+  quoted,
+  type Refusal,
+  readQueuePattern,
+  refuse,
+} from "@corvo/protocol";
 import { textTooLong } from "./command.js";
 import { foreignNameRefusal } from "./placement.js";
 import { shareExceeded, shareOf } from "./quotas.js";
@@ -393,4 +402,46 @@ export function existingQueue(s: State, queueName: string): Queue | Refusal | un
 export function getOrCreateQueue(s: State, queueName: string): Queue | Refusal {
   const bytes = encodeUtf8(queueName);
   return existingQueue(s, queueName) ?? createQueue(s, bytes, 0, bytes.length);
+}
+
+/**
+ * Returns the error for a pattern that a tenant cannot use. To read or fetch, it is enough that the pattern overlaps the
+ * key's scope. A change applies to everything that the pattern can match, so the scope must include all of that.
+ */
+export function patternRefusal(
+  tenant: Tenant,
+  pattern: string,
+  use: "read" | "change",
+  field = "pattern",
+): Refusal | undefined {
+  const bytes = encodeUtf8(pattern);
+  if (qualifierEnd(bytes, 0, bytes.length) !== -1) {
+    const message = `The pattern ${quoted(pattern)} cannot start with a namespace. Select the namespace with --namespace or the X-Corvo-Namespace header.`;
+    return refuse("INVALID_VALUE", message, { field });
+  }
+  const { inScope, queueScope } = tenant;
+  if (inScope === undefined || (use === "read" ? overlapsScope(pattern, queueScope) : inScope(pattern)))
+    return undefined;
+  const message = `The pattern ${quoted(pattern)} reaches outside the key's queue scope. Use a pattern within ${quoted(queueScope)}.`;
+  return refuse("FORBIDDEN", message, { field });
+}
+
+/** Returns the tenant's queues that match a pattern, oldest first. Even for an admin, a pattern covers one namespace. */
+export function queuesMatching(s: State, tenant: Tenant, pattern: string): Queue[] {
+  const matches = readQueuePattern(pattern);
+  return [...s.queues.bySerial.values()].filter(
+    (queue) => queue.namespace === tenant.namespace && matches(queue.ownName) && canAccess(tenant, queue),
+  );
+}
+
+/** Returns an empty queue that stands for one that does not exist yet. It is not part of the state. */
+export function unusedQueue(s: State, tenant: Tenant, queueName: string): Queue {
+  const bytes = encodeUtf8(queueName);
+  splitName(s, tenant, bytes, 0, bytes.length);
+  const { namespace, start } = name;
+  const prefix = start === 0 && namespace !== 0 ? `${tenant.newName ?? s.namespaceNames[namespace]}::` : "";
+  const nameBytes = new Uint8Array(encodeUtf8(prefix + queueName));
+  const queue = new Queue({ number: -1, serial: 0, namespace, nameBytes, createdMs: 0 });
+  s.queues.applyPausedPatterns(queue);
+  return queue;
 }

@@ -300,6 +300,7 @@ export class State implements TextOwners {
 
   /** Call this when jobs may have become available in a queue, so that waiting fetches wake up. */
   wake(queue: Queue): void {
+    queue.mayHaveJobs = true;
     if (queue.ready) return;
     queue.ready = true;
     this.ready.push(queue);

@@ -18,6 +18,7 @@ import { errorGroups } from "./error-groups/index.js";
 import { flowControl } from "./flow-control/index.js";
 import { output } from "./output/index.js";
 import { queueLimits } from "./queue-limits/index.js";
+import { queuePatterns } from "./queue-patterns/index.js";
 import { quotes } from "./quotes/index.js";
 import { schedules } from "./schedules/index.js";
 import { sequences } from "./sequences/index.js";
@@ -55,6 +56,7 @@ export const features = [
   clusterNodes,
   shards,
   textIndex,
+  queuePatterns,
   output,
   quotes,
   undelete,

@@ -36,9 +36,16 @@ export function restoreMarkedRows(s: State): void {
   for (let row = 0; row < s.jobs.rows; row++) if (isMarked(s, row)) addMarkedRow(markedRows(s), row);
 }
 
-/** Deletes a queue's pending and scheduled jobs, and returns how many of them it has kept. */
-export function clear(s: State, queue: Queue, includeWorkflows: boolean): number {
-  const byList = includeWorkflows ? [] : workflowJobsByList(s, queue);
+/** Deletes the pending and scheduled jobs of queues, and returns how many of them it has kept. */
+export function clear(s: State, queues: readonly Queue[], includeWorkflows: boolean): number {
+  const byQueue = new Map<number, JobsByList>(queues.map(({ number }) => [number, []]));
+  if (!includeWorkflows) findWorkflowJobs(s, byQueue);
+  return queues.reduce((kept, queue) => kept + clearQueue(s, queue, byQueue.get(queue.number)!, includeWorkflows), 0);
+}
+
+type JobsByList = (number[] | undefined)[];
+
+function clearQueue(s: State, queue: Queue, byList: JobsByList, includeWorkflows: boolean): number {
   const kept: number[] = [];
   for (const list of clearedLists) {
     const rankOf = orderOf(s, queue, list);
@@ -64,19 +71,18 @@ export function clear(s: State, queue: Queue, includeWorkflows: boolean): number
   return kept.length;
 }
 
-function workflowJobsByList(s: State, queue: Queue): (number[] | undefined)[] {
+/** Adds the jobs of started workflows to the entries of their queues. */
+function findWorkflowJobs(s: State, byQueue: ReadonlyMap<number, JobsByList>): void {
   const { jobs } = s;
   const words = markedRows(s);
-  const byList: number[][] = [];
   for (let word = 0; word < words.length; word++)
     for (let left = words[word]; left !== 0; left &= left - 1) {
       const lowestBit = left & -left;
       const row = word * 32 + 31 - Math.clz32(lowestBit);
+      const byList = byQueue.get(jobs.queue(row));
       if (!isMarked(s, row)) words[word] &= ~lowestBit;
-      else if (jobs.queue(row) === queue.number && isVisible(s, row))
-        (byList[listOf(jobs, row, jobs.state(row))] ??= []).push(row);
+      else if (byList !== undefined && isVisible(s, row)) (byList[listOf(jobs, row, jobs.state(row))] ??= []).push(row);
     }
-  return byList;
 }
 
 /** Returns the sort key of a list's jobs. Jobs that are not in line only need an order that all nodes agree on. */

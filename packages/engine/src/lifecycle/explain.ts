@@ -11,6 +11,7 @@ import {
   type ExplainSubject,
   formatTime,
   listedMax,
+  quoteForShell,
   type Reason,
   ReasonCode,
   type SlotsOf,
@@ -270,7 +271,23 @@ function concerns({ state }: ExplainSubject): boolean {
 
 function paused(subject: ExplainSubject, found: Reason[]): void {
   const { s, queue, name } = subject;
-  if (!queue.paused || !concerns(subject)) return;
+  if (!concerns(subject)) return;
+  if (queue.pausedBy !== undefined) {
+    const { pattern, actor, atMs, reason } = queue.pausedBy;
+    const argument = quoteForShell(pattern);
+    const namespace = name === queue.ownName ? "" : ` --namespace ${s.namespaceNames[queue.namespace]}`;
+    found.push({
+      code: ReasonCode.queuePaused,
+      message: `Queue ${name} matches the pattern ${pattern}, which was paused${actor && ` by ${actor}`} at ${formatTime(atMs)}.${reason && ` Reason: ${reason}`}`,
+      name,
+      key: pattern,
+      actor,
+      atMs,
+      detail: reason,
+      remedy: argument && `corvo resume --pattern ${argument}${namespace}`,
+    });
+  }
+  if (!queue.paused) return;
   const event = queue.pauseSeq < s.events.firstSeq ? undefined : s.events.record(queue.pauseSeq);
   const by =
     event === undefined ? "" : `${event.actor === "" ? "" : ` by ${event.actor}`} at ${formatTime(event.atMs)}`;
@@ -340,10 +357,10 @@ function lastWorker(subject: ExplainSubject, sinceMs = 0): Worker | undefined {
 }
 
 /** Yields the queue's workers that were seen since `sinceMs`, the most recent first. */
-function* workersOf({ s, queue, isBrief }: ExplainSubject, sinceMs = 0): Generator<Worker> {
+function* workersOf({ s, queue, isBrief, slotsOf }: ExplainSubject, sinceMs = 0): Generator<Worker> {
   let left = isBrief === true ? workersSearchedBriefly : workersSearched;
   for (let one = s.workers.lastHeard; one !== undefined && one.lastSeenMs >= sinceMs && left-- > 0; one = one.older)
-    if (fetchesFrom(one, queue)) yield one;
+    if (fetchesFrom(one, queue) || slotsOf(one, s.namespaceNames[one.namespace], queue.name) > 0) yield one;
 }
 
 /** Reports whether the worker's last fetch named the queue, with or without its namespace prefix. */

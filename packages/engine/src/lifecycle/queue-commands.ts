@@ -2,13 +2,13 @@
 // succeeds and does not create it.
 
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
-import { isRefusal, type Refusal } from "@corvo/protocol";
+import { isRefusal, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { runDeferred } from "../core/command.js";
 import { command } from "../core/feature.js";
 import { always } from "../core/hooks.js";
 import { sweepJobsMax } from "../core/limits.js";
 import { rowsInList } from "../core/lists.js";
-import { existingQueue, getOrCreateQueue } from "../core/resolve.js";
+import { existingQueue, findQueueNamed, getOrCreateQueue } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { encodeUtf8 } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
@@ -28,10 +28,13 @@ export const queueCommands = [
     (s, { name, note }) => pause(s, name, note, EventType.queuePaused) ?? { status: "paused" },
   ),
   command(method.drainQueue, (s, { name }) => pause(s, name, "", EventType.queueDrained) ?? { status: "draining" }),
-  command(method.resumeQueue, (s, { name }) => changeIfExists(s, name, resume) ?? { status: "resumed" }),
+  command(
+    method.resumeQueue,
+    (s, { name }) => resumeRefusal(s, name) ?? changeIfExists(s, name, resume) ?? { status: "resumed" },
+  ),
   command(method.clearQueue, (s, { name, includeWorkflows }) => {
     const queue = existingQueue(s, name);
-    return isRefusal(queue) ? queue : { status: "cleared", kept: queue && clear(s, queue, includeWorkflows) };
+    return isRefusal(queue) ? queue : { status: "cleared", kept: queue && clear(s, [queue], includeWorkflows) };
   }),
   command(method.destroyQueue, (s, { name }) => changeIfExists(s, name, destroy) ?? { status: "deleted" }),
 ];
@@ -64,6 +67,13 @@ export function pauseQueue(s: State, queue: Queue, note: string, event: number =
   s.events.setReason(encodeUtf8(note));
 }
 
+function resumeRefusal(s: State, name: string): Refusal | undefined {
+  const pattern = findQueueNamed(s, s.tenant, name)?.pausedBy?.pattern;
+  if (pattern === undefined) return undefined;
+  const message = `Queue ${quoted(name)} cannot be resumed while the pattern ${quoted(pattern)} is paused. Resume that pattern first.`;
+  return refuse("WRONG_STATE", message, { field: "name" });
+}
+
 function resume(s: State, queue: Queue): void {
   queue.paused = false;
   s.hash.mix(Hashed.paused, queue.serial, 0);
@@ -72,7 +82,7 @@ function resume(s: State, queue: Queue): void {
 }
 
 /** Deletes a queue with its settings and all its jobs. */
-function destroy(s: State, queue: Queue): void {
+export function destroy(s: State, queue: Queue): void {
   for (let list = 0; list < listsPerQueue; list++) s.hooks.deleting.each(always, s, rowsInList(s, queue, list));
   s.hooks.queueDestroyed.each(always, s, queue);
   clearActiveSuspects(s, queue);

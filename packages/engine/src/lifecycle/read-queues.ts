@@ -19,6 +19,7 @@ import { type QueueRetention, retentionOf } from "./retention.js";
 export interface QueueRecord extends QueueSettings {
   name: string;
   paused: boolean;
+  pausedByPattern?: string;
   textIndex: boolean;
   createdMs: number;
   pending: number;
@@ -57,12 +58,13 @@ export function settingsOf(s: State, queue: Queue) {
   return settings;
 }
 
-function queueRecord(s: State, tenant: Tenant, q: Queue): QueueRecord {
+export function queueRecord(s: State, tenant: Tenant, q: Queue): QueueRecord {
   const live = q.pending + q.blocked + q.active + q.held + q.retrying + q.scheduled;
   const settings = settingsOf(s, q);
   return {
     name: nameFor(tenant, q),
-    paused: q.paused,
+    paused: q.isPaused,
+    ...(q.pausedBy && { pausedByPattern: q.pausedBy.pattern }),
     textIndex: q.hasTextIndex,
     ...settings,
     createdMs: q.createdMs,

@@ -11,7 +11,17 @@ import { checkInvariants, examine } from "../core/invariants.js";
 import { hasOthers, memoryRefusal } from "../core/memory.js";
 import type { ValueRange } from "../core/read-values.js";
 import type { SlotsOf } from "../core/reasons.js";
-import { canAccess, findJob, findQueueNamed, findSeq40, isVisible, liveJobRow, notLive } from "../core/resolve.js";
+import {
+  canAccess,
+  findJob,
+  findQueueNamed,
+  findSeq40,
+  isVisible,
+  liveJobRow,
+  notLive,
+  queuesMatching,
+  unusedQueue,
+} from "../core/resolve.js";
 import type { State, UndeliveredJob } from "../core/state.js";
 import type { ArchivePlace, SegmentUsage } from "../core/tables/archive.js";
 import { encodeUtf8, textOf } from "../core/tables/bytes.js";
@@ -254,7 +264,7 @@ export class JobReads {
     const queue = this.queueNamed(name);
     if (queue === undefined) return Infinity;
     const atMs = Math.max(nowMs, this.state.logTimeMs);
-    if (queue.paused || queue.scheduler !== undefined) return 0;
+    if (queue.isPaused || queue.scheduler !== undefined) return 0;
     if (this.state.hooks.blocksQueue.first(always, this.state, queue, atMs)) return 0;
     return Math.max(0, Math.min(...queue.gates.map((gate) => gate.room(queue, atMs))) - queue.pending);
   }
@@ -744,16 +754,19 @@ export class JobReads {
   }
 
   /**
-   * Yields the tenant's queues with their current rates, or only the queue called `name`. `fetchWaits` tells whether a
-   * fetch is waiting for the queue with a full name.
+   * Yields the tenant's queues with their current rates, or only those with a name or a pattern. A named queue need not
+   * exist. `fetchWaits` tells whether a fetch is waiting for the queue with a full name.
    */
   queueActivity(
     nowMs: number,
     fetchWaits: (queue: string) => boolean,
     slotsOf: SlotsOf = () => 0,
-    name?: string,
+    wanted?: string | { pattern: string },
   ): Iterable<QueueActivity> {
-    const only = name === undefined ? undefined : [this.queueNamed(name) ?? []].flat();
+    const only =
+      typeof wanted === "string"
+        ? [this.queueNamed(wanted) ?? unusedQueue(this.state, this.tenant, wanted)]
+        : wanted && queuesMatching(this.state, this.tenant, wanted.pattern);
     return queueActivity(this.state, this.tenant, nowMs, fetchWaits, slotsOf, only);
   }
 

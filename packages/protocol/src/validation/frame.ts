@@ -7,6 +7,8 @@ import {
   EnqueueRequestReader,
   LifecycleStreamRequestReader,
   LifecycleStreamRequestTag,
+  QueueSelectorReader,
+  QueueSetReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { LifecycleStreamRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits } from "../limits.js";
@@ -108,7 +110,8 @@ export class FrameCheck {
     if (r.acksCount > 0 && !this.inspectAcks(r, options)) return false;
     if (r.fetchCount > 0) this.inspectFetch(r, options);
     else
-      this.rejectedFetch = r.fetchCount < 0 || r.queuesCount > limits.fetchQueuesMax || fetchBytes(r) > fetchBytesMax;
+      this.rejectedFetch =
+        r.fetchCount < 0 || hasQueueSet(r) || r.queuesCount > limits.fetchQueuesMax || fetchBytes(r) > fetchBytesMax;
     return r.enqueuesCount === 0 || this.inspectEnqueues(r, options);
   }
 
@@ -172,6 +175,9 @@ export class FrameCheck {
     if (!this.rejectedFetch) {
       for (let i = 0; i < r.queuesCount; i++)
         putRange(w, LifecycleStreamRequestTag.queues, buf, r.queuesStart[i], r.queuesEnd[i]);
+      if (r.hasQueueSet) putRange(w, LifecycleStreamRequestTag.queueSet, buf, r.queueSetStart, r.queueSetEnd);
+      if (r.queueSetIdEnd > r.queueSetIdStart)
+        putRange(w, LifecycleStreamRequestTag.queueSetId, buf, r.queueSetIdStart, r.queueSetIdEnd);
       if (r.workerIdEnd > r.workerIdStart)
         putRange(w, LifecycleStreamRequestTag.workerId, buf, r.workerIdStart, r.workerIdEnd);
       if (r.hostnameEnd > r.hostnameStart)
@@ -213,7 +219,7 @@ const fetchCountRules = { ...noRules, max: limits.itemsMax };
 function fetchViolation(r: LifecycleStreamRequestReader, options: ValidationOptions): Violation | undefined {
   const { buf } = r;
   const { queues, workerId, hostname, leaseDuration } = FetchRequestRules;
-  if (r.queuesCount === 0) return violation("REQUIRED", "queues", "at least one queue is required");
+  if (r.queuesCount === 0 && !hasQueueSet(r)) return violation("REQUIRED", "queues", "at least one queue is required");
   const tooManyQueues = listViolation(r.queuesCount, 0, "queues", queues);
   if (tooManyQueues !== undefined) return tooManyQueues;
   for (let i = 0; i < r.queuesCount; i++) {
@@ -221,10 +227,56 @@ function fetchViolation(r: LifecycleStreamRequestReader, options: ValidationOpti
     if (found !== undefined) return within(`queues[${i}]`, found);
   }
   return (
+    (hasQueueSet(r) ? queueSetViolation(r, options) : undefined) ??
     textViolation(buf, r.workerIdStart, r.workerIdEnd, "worker_id", workerId, options) ??
     textViolation(buf, r.hostnameStart, r.hostnameEnd, "hostname", hostname, options) ??
     numberViolation(r.leaseDuration, "lease_duration", leaseDuration) ??
     numberViolation(r.fetchCount, "fetch_count", fetchCountRules)
+  );
+}
+
+function hasQueueSet(r: LifecycleStreamRequestReader): boolean {
+  return r.hasQueueSet || r.queueSetIdEnd > r.queueSetIdStart;
+}
+
+const weightRules = { ...noRules, max: 1000 };
+
+function queueSetViolation(r: LifecycleStreamRequestReader, options: ValidationOptions): Violation | undefined {
+  const { buf, queueSetStart: start, queueSetEnd: end, queueSetIdStart: idStart, queueSetIdEnd: idEnd } = r;
+  if (r.queuesCount > 0 || (r.hasQueueSet && idEnd > idStart))
+    return violation("INVALID_VALUE", "queue_set", 'Send only one of "queues", "queue_set" and "queue_set_id".');
+  if (!r.hasQueueSet)
+    return textViolation(buf, idStart, idEnd, "queue_set_id", LifecycleStreamRequestRules.queueSetId, options);
+  if (end - start > limits.queueSetBytesMax)
+    return tooLarge("queue_set", end - start, "bytes", limits.queueSetBytesMax);
+  const field = "queue_set.selectors";
+  const { selectorsCount: count, selectorsStart, selectorsEnd } = new QueueSetReader().read(buf, start, end);
+  if (count === 0) return violation("REQUIRED", field, "A queue set needs at least one queue or pattern.");
+  if (count > limits.queueSetSelectorsMax) return tooLarge(field, count, "entries", limits.queueSetSelectorsMax);
+  const selector = new QueueSelectorReader();
+  let patterns = 0;
+  for (let i = 0; i < count; i++) {
+    const fault = selectorViolation(selector.read(buf, selectorsStart[i], selectorsEnd[i]), options);
+    if (fault !== undefined) return within(`${field}[${i}]`, fault);
+    if (selector.patternEnd > selector.patternStart) patterns++;
+  }
+  if (patterns <= limits.queueSetPatternsMax) return undefined;
+  return aboutField(
+    "INVALID_VALUE",
+    field,
+    `has more than ${limits.queueSetPatternsMax} patterns. Use fewer, wider patterns.`,
+  );
+}
+
+function selectorViolation(r: QueueSelectorReader, options: ValidationOptions): Violation | undefined {
+  const isPattern = r.patternEnd > r.patternStart;
+  if (isPattern && r.queueEnd > r.queueStart)
+    return aboutField("INVALID_VALUE", "pattern", 'cannot be combined with "queue". Use a selector for each.');
+  return (
+    numberViolation(r.weight, "weight", weightRules) ??
+    (isPattern
+      ? textViolation(r.buf, r.patternStart, r.patternEnd, "pattern", FetchRequestRules.pattern, options)
+      : textViolation(r.buf, r.queueStart, r.queueEnd, "queue", FetchRequestRules.queues.items, options))
   );
 }
 

@@ -11,14 +11,30 @@ import { checker } from "./fields.js";
 import { reportsViolation } from "./flow.js";
 import { normalizeRelations } from "./relations.js";
 import { hotValidator, type ValidationOptions } from "./validate-request.js";
-import { aboutField, conflict, notCanonical, type Violation, violation, within, withMessage } from "./violation.js";
+import {
+  aboutField,
+  conflict,
+  missing,
+  notCanonical,
+  type Violation,
+  violation,
+  within,
+  withMessage,
+} from "./violation.js";
 
 const item = new readers.AckBatchItemReader();
 const artifact = new readers.JobArtifactReader();
 const child = new readers.EnqueueRequestReader();
 
-export const validateFetch = hotValidator(new readers.FetchRequestReader(), schemas.FetchRequestSchema, (r, options) =>
-  checks.checkFetchRequest(r, checker, options),
+function sourceViolation(r: readers.FetchRequestReader | readers.FetchBatchRequestReader): Violation | undefined {
+  if (r.patternEnd > r.patternStart) return r.queuesCount > 0 ? conflict("pattern", "queues") : undefined;
+  return r.queuesCount === 0 ? missing("queues") : undefined;
+}
+
+export const validateFetch = hotValidator(
+  new readers.FetchRequestReader(),
+  schemas.FetchRequestSchema,
+  (r, options) => sourceViolation(r) ?? checks.checkFetchRequest(r, checker, options),
 );
 
 /** Over REST, a `count` above the limit is lowered to the limit. */
@@ -26,7 +42,9 @@ export const validateFetchBatch = hotValidator(
   new readers.FetchBatchRequestReader(),
   schemas.FetchBatchRequestSchema,
   (r, options) =>
-    options.rest && r.count > limits.restItemsMax ? notCanonical : checks.checkFetchBatchRequest(r, checker, options),
+    options.rest && r.count > limits.restItemsMax
+      ? notCanonical
+      : (sourceViolation(r) ?? checks.checkFetchBatchRequest(r, checker, options)),
   (message, { rest }) => {
     if (rest) message.count = Math.min(message.count, limits.restItemsMax);
   },

@@ -40,6 +40,7 @@ from .errors import (
 )
 from .fetched_job import FetchedJob as FetchedJob
 from .flow import Collect as Collect, Flow as Flow, LimitReport as LimitReport, Sequence as Sequence, Use as Use
+from .pattern import Pattern as Pattern
 from .job import (
     Enqueued as Enqueued,
     JobDefinition as JobDefinition,

@@ -48,6 +48,9 @@ from .types_gen import (
     WaitingSteps,
     WaitingStep,
     ClearResult,
+    QueueTotals,
+    ResumeQueuesResult,
+    ClearQueuesResult,
     ClusterStatus,
     SnapshotInfo,
     NodeInfo,
@@ -137,6 +140,9 @@ from .types_gen import (
     decode_waiting_steps,
     decode_waiting_step,
     decode_clear_result,
+    decode_queue_totals,
+    decode_resume_queues_result,
+    decode_clear_queues_result,
     decode_cluster_status,
     decode_snapshot_info,
     decode_node_info,
@@ -1057,7 +1063,7 @@ class Limits(Calls):
     `client.limits`.
     """
 
-    async def put(self, name: str, *, queues: Sequence[str] | None = None, concurrency: int | None = None, rate: int | None = None, period: Duration | None = None, burst: int | None = None, request_id: str | None = None) -> LimitInfo:
+    async def put(self, name: str, *, queues: Sequence[str] | None = None, concurrency: int | None = None, rate: int | None = None, period: Duration | None = None, burst: int | None = None, patterns: Sequence[str] | None = None, request_id: str | None = None) -> LimitInfo:
         """Creates a limit, or changes the limit that has the same name. You can call this method at every startup,
         because an unchanged limit has no effect and the settings of single keys are kept. A lower capacity
         applies from the next start, and does not stop running jobs.
@@ -1065,7 +1071,8 @@ class Limits(Calls):
         Args:
             name: The name of the limit, which can contain up to 64 letters, digits, dots, dashes and
                 underscores.
-            queues: The queues whose jobs can use the limit. You must list from 1 to 100 queues.
+            queues: The queues whose jobs can use the limit. A limit needs at least one queue or one pattern.
+                The list can have at most 100 items.
             concurrency: The most units that the running jobs of one key can use at once. A job uses one unit
                 unless it sets a cost. The value 0 means no concurrency limit. The largest allowed value is
                 1,000,000,000.
@@ -1075,6 +1082,8 @@ class Limits(Calls):
                 allowed duration is 24 hours.
             burst: The most units that an idle key can save up and then use at once. The default is what
                 `rate` allows in 100 ms, rounded up. The largest allowed value is 1,000,000,000.
+            patterns: Patterns such as `thumbnails.*`. The jobs of every matching queue can use the limit,
+                even if the queue is created later. The list can have at most 25 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -1088,6 +1097,7 @@ class Limits(Calls):
             rate=None if rate is None else convert.whole("rate", rate, 0, 1000000000),
             period_ms=None if period is None else convert.duration_in("period", period, 1000),
             burst=None if burst is None else convert.whole("burst", burst, 0, 1000000000),
+            patterns=None if patterns is None else [item for item in convert.items("patterns", patterns)],
         )
         response = await self._change(request, limit_pb2.PutLimitResponse, request_id)
         result: LimitInfo = decode_limit_info(response.limit)
@@ -1615,8 +1625,8 @@ class ClientBase(Calls):
         return result
 
     async def queue(self, queue: str) -> QueueInfo:
-        """Returns a queue with its settings and job counts. The request fails with `NOT_FOUND` if the queue has
-        never been used or has been deleted.
+        """Returns a queue with its settings and job counts. If the queue has never been used or has been deleted,
+        its counts are zero and it has no creation time.
 
         Args:
             queue: The name of the queue.
@@ -1667,7 +1677,8 @@ class ClientBase(Calls):
         await self._change(request, queue_pb2.PauseQueueResponse, request_id)
 
     async def resume_queue(self, queue: str, *, request_id: str | None = None) -> None:
-        """Resumes a paused queue, so that workers receive its jobs again.
+        """Resumes a paused queue, so that workers receive its jobs again. The request fails with `WRONG_STATE`
+        while a pattern that matches the queue is paused.
 
         Args:
             queue: The name of the queue.
@@ -1792,6 +1803,100 @@ class ClientBase(Calls):
             name=convert.queue_name(queue),
         )
         await self._change(request, queue_pb2.RemoveThrottleResponse, request_id)
+
+    async def count_queues(self, pattern: str) -> QueueTotals:
+        """Adds up the job counts of all queues that match a pattern. Queues outside your API key's scope are not
+        counted.
+
+        Args:
+            pattern: A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+        """
+        request = queue_pb2.CountQueuesRequest(
+            pattern=pattern,
+        )
+        response = await self._connection.call(request, queue_pb2.CountQueuesResponse)
+        result: QueueTotals = decode_queue_totals(response)
+        return result
+
+    async def pause_queues(self, pattern: str, *, note: str | None = None, request_id: str | None = None) -> int:
+        """Pauses all queues that match a pattern, including those that are created later, until you resume the same
+        pattern.
+
+        Args:
+            pattern: A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+            note: An explanation of why you are pausing the queues. It appears in the audit log and in the
+                explanations of their jobs. The maximum length is 256 characters.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+
+        Returns:
+            The number of existing queues that match the pattern.
+        """
+        request = queue_pb2.PauseQueuesRequest(
+            pattern=pattern,
+            note=note,
+        )
+        response = await self._change(request, queue_pb2.PauseQueuesResponse, request_id)
+        result: int = response.matched
+        return result
+
+    async def resume_queues(self, pattern: str, *, request_id: str | None = None) -> ResumeQueuesResult:
+        """Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another
+        pattern. If this pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+
+        Args:
+            pattern: A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        request = queue_pb2.ResumeQueuesRequest(
+            pattern=pattern,
+        )
+        response = await self._change(request, queue_pb2.ResumeQueuesResponse, request_id)
+        result: ResumeQueuesResult = decode_resume_queues_result(response)
+        return result
+
+    async def clear_queues(self, pattern: str, *, confirm: str | None = None, include_workflows: bool | None = None, request_id: str | None = None) -> ClearQueuesResult:
+        """Works like `clear_queue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+
+        Args:
+            pattern: A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+            confirm: The same text as `pattern`. It confirms that you mean to delete from every matching
+                queue.
+            include_workflows: Also deletes the pending and scheduled jobs of workflows that have started,
+                together with their recorded steps.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        request = queue_pb2.ClearQueuesRequest(
+            pattern=pattern,
+            confirm=confirm,
+            include_workflows=include_workflows,
+        )
+        response = await self._change(request, queue_pb2.ClearQueuesResponse, request_id)
+        result: ClearQueuesResult = decode_clear_queues_result(response)
+        return result
+
+    async def destroy_queues(self, pattern: str, *, confirm: str | None = None, request_id: str | None = None) -> int:
+        """Works like `destroy_queue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+
+        Args:
+            pattern: A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+            confirm: The same text as `pattern`. It confirms that you mean to delete from every matching
+                queue.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+
+        Returns:
+            The number of existing queues that match the pattern.
+        """
+        request = queue_pb2.DestroyQueuesRequest(
+            pattern=pattern,
+            confirm=confirm,
+        )
+        response = await self._change(request, queue_pb2.DestroyQueuesResponse, request_id)
+        result: int = response.matched
+        return result
 
     async def status(self) -> ClusterStatus:
         """Returns the health of the cluster, as seen by the node that you are connected to."""
@@ -2860,7 +2965,7 @@ class SyncLimits(SyncCalls):
 
     _calls: Limits
 
-    def put(self, name: str, *, queues: Sequence[str] | None = None, concurrency: int | None = None, rate: int | None = None, period: Duration | None = None, burst: int | None = None, request_id: str | None = None) -> LimitInfo:
+    def put(self, name: str, *, queues: Sequence[str] | None = None, concurrency: int | None = None, rate: int | None = None, period: Duration | None = None, burst: int | None = None, patterns: Sequence[str] | None = None, request_id: str | None = None) -> LimitInfo:
         """Creates a limit, or changes the limit that has the same name. You can call this method at every startup,
         because an unchanged limit has no effect and the settings of single keys are kept. A lower capacity
         applies from the next start, and does not stop running jobs.
@@ -2868,7 +2973,8 @@ class SyncLimits(SyncCalls):
         Args:
             name: The name of the limit, which can contain up to 64 letters, digits, dots, dashes and
                 underscores.
-            queues: The queues whose jobs can use the limit. You must list from 1 to 100 queues.
+            queues: The queues whose jobs can use the limit. A limit needs at least one queue or one pattern.
+                The list can have at most 100 items.
             concurrency: The most units that the running jobs of one key can use at once. A job uses one unit
                 unless it sets a cost. The value 0 means no concurrency limit. The largest allowed value is
                 1,000,000,000.
@@ -2878,13 +2984,15 @@ class SyncLimits(SyncCalls):
                 allowed duration is 24 hours.
             burst: The most units that an idle key can save up and then use at once. The default is what
                 `rate` allows in 100 ms, rounded up. The largest allowed value is 1,000,000,000.
+            patterns: Patterns such as `thumbnails.*`. The jobs of every matching queue can use the limit,
+                even if the queue is created later. The list can have at most 25 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
         Returns:
             The limit as it is now.
         """
-        return run(self._calls.put(name, queues=queues, concurrency=concurrency, rate=rate, period=period, burst=burst, request_id=request_id))
+        return run(self._calls.put(name, queues=queues, concurrency=concurrency, rate=rate, period=period, burst=burst, patterns=patterns, request_id=request_id))
 
     def get(self, name: str) -> LimitInfo:
         """Returns a limit with its current usage.
@@ -3258,8 +3366,8 @@ class SyncClientBase(SyncCalls):
         return run(self._calls.queues())
 
     def queue(self, queue: str) -> QueueInfo:
-        """Returns a queue with its settings and job counts. The request fails with `NOT_FOUND` if the queue has
-        never been used or has been deleted.
+        """Returns a queue with its settings and job counts. If the queue has never been used or has been deleted,
+        its counts are zero and it has no creation time.
 
         Args:
             queue: The name of the queue.
@@ -3295,7 +3403,8 @@ class SyncClientBase(SyncCalls):
         return run(self._calls.pause_queue(queue, note=note, request_id=request_id))
 
     def resume_queue(self, queue: str, *, request_id: str | None = None) -> None:
-        """Resumes a paused queue, so that workers receive its jobs again.
+        """Resumes a paused queue, so that workers receive its jobs again. The request fails with `WRONG_STATE`
+        while a pattern that matches the queue is paused.
 
         Args:
             queue: The name of the queue.
@@ -3389,6 +3498,71 @@ class SyncClientBase(SyncCalls):
                 within an hour.
         """
         return run(self._calls.remove_throttle(queue, request_id=request_id))
+
+    def count_queues(self, pattern: str) -> QueueTotals:
+        """Adds up the job counts of all queues that match a pattern. Queues outside your API key's scope are not
+        counted.
+
+        Args:
+            pattern: A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+        """
+        return run(self._calls.count_queues(pattern))
+
+    def pause_queues(self, pattern: str, *, note: str | None = None, request_id: str | None = None) -> int:
+        """Pauses all queues that match a pattern, including those that are created later, until you resume the same
+        pattern.
+
+        Args:
+            pattern: A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+            note: An explanation of why you are pausing the queues. It appears in the audit log and in the
+                explanations of their jobs. The maximum length is 256 characters.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+
+        Returns:
+            The number of existing queues that match the pattern.
+        """
+        return run(self._calls.pause_queues(pattern, note=note, request_id=request_id))
+
+    def resume_queues(self, pattern: str, *, request_id: str | None = None) -> ResumeQueuesResult:
+        """Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another
+        pattern. If this pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+
+        Args:
+            pattern: A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        return run(self._calls.resume_queues(pattern, request_id=request_id))
+
+    def clear_queues(self, pattern: str, *, confirm: str | None = None, include_workflows: bool | None = None, request_id: str | None = None) -> ClearQueuesResult:
+        """Works like `clear_queue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+
+        Args:
+            pattern: A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+            confirm: The same text as `pattern`. It confirms that you mean to delete from every matching
+                queue.
+            include_workflows: Also deletes the pending and scheduled jobs of workflows that have started,
+                together with their recorded steps.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        return run(self._calls.clear_queues(pattern, confirm=confirm, include_workflows=include_workflows, request_id=request_id))
+
+    def destroy_queues(self, pattern: str, *, confirm: str | None = None, request_id: str | None = None) -> int:
+        """Works like `destroy_queue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+
+        Args:
+            pattern: A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+            confirm: The same text as `pattern`. It confirms that you mean to delete from every matching
+                queue.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+
+        Returns:
+            The number of existing queues that match the pattern.
+        """
+        return run(self._calls.destroy_queues(pattern, confirm=confirm, request_id=request_id))
 
     def status(self) -> ClusterStatus:
         """Returns the health of the cluster, as seen by the node that you are connected to."""

@@ -30,6 +30,7 @@ from .command_log import WorkerLog, configure_logging, queue_and_id
 from .connection import SDK_VERSION
 from .errors import CorvoError
 from .fetched_job import FetchedJob
+from .pattern import Pattern
 from .job import JobDefinition
 from .signals import handling, stopping_signals
 from .worker import Worker
@@ -145,6 +146,8 @@ def add_options(parser: ArgumentParser) -> None:
     """Adds the options that both commands have."""
     add = parser.add_argument_group("worker").add_argument
     add("--queues", type=_names, metavar="A,B", help="run jobs only from these queues (default: all that were found)")
+    text = "run only the handlers whose queues match, such as 'thumbnails.*'; can be repeated and added to --queues"
+    add("--pattern", type=Pattern, action="append", default=[], help=text)
     defaults = inspect.signature(Worker).parameters
     for name, (parse, placeholder, text) in _WORKER_OPTIONS.items():
         default = defaults[name].default
@@ -301,7 +304,7 @@ class _WorkerProcess:
 
     def _set_up(self, application: Application) -> None:
         options = self._options
-        jobs = _chosen(application.jobs, options.queues)
+        jobs = _chosen(application.jobs, options.queues, options.pattern)
         self._listener = import_hook(options.on_event)
         hooks = {name: import_hook(getattr(options, name)) for name in ("lifespan", "on_error")}
         given = {name: getattr(options, name) for name in _WORKER_OPTIONS}
@@ -325,7 +328,7 @@ class _WorkerProcess:
         for path in options.middleware or ():
             self._worker.use(import_hook(path))
         self._log = WorkerLog(self._client, application.describe)
-        queues = ", ".join(job.queue for job in jobs)
+        queues = _queue_list(jobs)
         log.info("Starting a worker (process %d, concurrency %d) for: %s", os.getpid(), options.concurrency, queues)
         if options.max_memory and (used := supervisor.resident_bytes()) > options.max_memory:
             log.warning("The worker needs %d MiB to start, so --max-memory will restart it after each job.", used >> 20)
@@ -383,12 +386,24 @@ class _WorkerProcess:
         return None
 
 
-def _chosen(jobs: Sequence[JobDefinition[Any, Any]], queues: list[str] | None) -> Sequence[JobDefinition[Any, Any]]:
-    """Returns the jobs of `--queues`, in that order."""
-    if queues is None:
+def _chosen(jobs: Sequence[JobDefinition[Any, Any]], queues: list[str] | None, patterns: list[Pattern]) -> Sequence[JobDefinition[Any, Any]]:
+    """Returns the jobs of `--queues` and then those of `--pattern`, in that order."""
+    if queues is None and not patterns:
         return jobs
-    known = [job.queue for job in jobs]
+    queues = queues or []
+    known = [job.queue for job in jobs if not job.pattern]
     if unknown := [repr(queue) for queue in queues if queue not in known]:
         remedy = f"Choose from: {', '.join(known)}"
         raise CommandError(f"--queues names {', '.join(unknown)}, but no such handler was found. {remedy}", 2)
-    return [job for queue in queues for job in jobs if job.queue == queue]
+    chosen = [job for queue in queues for job in jobs if job.queue == queue]
+    for pattern in patterns:
+        matching = [job for job in jobs if pattern.matches(job.queue)]
+        if not matching:
+            raise CommandError(f"--pattern {pattern.text!r} matches no handler. Found: {_queue_list(jobs)}", 2)
+        chosen += [job for job in matching if job not in chosen]
+    return chosen
+
+
+def _queue_list(jobs: Sequence[JobDefinition[Any, Any]], shown: int = 30) -> str:
+    more = f" and {len(jobs) - shown} more" if len(jobs) > shown else ""
+    return ", ".join(job.queue for job in jobs[:shown]) + more

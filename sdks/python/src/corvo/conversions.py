@@ -65,7 +65,8 @@ def short(name: str, value: str, most: int = 255, least: int = 0) -> str:
 def queue_name(name: str) -> str:
     """Checks the name of a queue. It rejects wildcards, because the server would take `*` literally."""
     if "*" in name:
-        raise ValueError(f"invalid queue name {name[:255]!r}: wildcards are not supported, so name each queue")
+        remedy = "use corvo.Pattern for a handler, or a call such as pause_queues"
+        raise ValueError(f"invalid queue name {name[:255]!r}: wildcards are not supported in a name; {remedy}")
     return short("queue", name, 255, 1)
 
 

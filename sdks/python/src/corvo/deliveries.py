@@ -174,7 +174,7 @@ class Deliveries:
         post(self._loop, self._take, deliveries)
 
     def _delivery(self, message: pb.FetchBatchJob) -> _Delivery:
-        definition = self._handling.definitions[message.queue]
+        definition = self._handling.definitions.get(message.queue) or self._handling.queues.by_pattern(message.queue)
         lease_state = LeaseState()
         context = StepContext(self._steps, message, lease_state)
         job: Job[Any, Any] = Job(context, definition.payload.decode, self._connection, self._handling.state)

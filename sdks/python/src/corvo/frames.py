@@ -76,6 +76,7 @@ class _Exchange:
     frame: pb.LifecycleStreamRequest
     wire: Cancellable
     jobs: Sequence[pb.FetchBatchJob] = ()
+    queue_set_id: str = ""
     settled: list[tuple[pb.AckBatchItem, pb.AckOutcome, CorvoError | None]] = field(default_factory=list)
 
 
@@ -166,7 +167,7 @@ class FrameLoop:
             fill(frame, wait_ms=max(1, round(options.wait * 1000)))
         if count:
             self._fetch = exchange
-            frame.queues.extend(self._queues.next())
+            self._queues.fill(frame)
             fill(frame, hostname=options.hostname, lease_duration=options.lease)
             fill(frame, fetch_count=min(count, 10_000), free_slots=free_slots)
         self._exchanges.add(exchange)
@@ -185,6 +186,7 @@ class FrameLoop:
     def _delivered(self, exchange: _Exchange, _: None, error: BaseException | None) -> None:
         self._exchanges.discard(exchange)
         self._queues.count(exchange.jobs)
+        self._queues.record_set_id(exchange.frame, exchange.queue_set_id)
         if self._fetch is exchange:
             self._fetch = None
         if self._acking is exchange:
@@ -214,6 +216,7 @@ class FrameLoop:
                 part = pb.LifecycleStreamRequest(worker_id=frame.worker_id, acks=half, retry_id=new_request_id())
                 self._deliver(exchange, part)
             return
+        exchange.queue_set_id = answer.queue_set_id
         if answer.jobs:
             exchange.jobs = answer.jobs
             self._jobs.granted(answer.jobs)

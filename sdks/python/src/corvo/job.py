@@ -16,6 +16,7 @@ from .cron import Cron
 from .flow import Collect
 from .job_options import JobOptions, enqueue_request, flow_of
 from .outcome import Outcome
+from .pattern import Pattern
 from .payload import MISSING, Codec
 
 if TYPE_CHECKING:
@@ -68,16 +69,18 @@ class JobDefinition(Generic[In, Out]):
     `await resize(Resize("cat.png", 64))`.
 
     Attributes:
-        queue: The name of the queue.
+        queue: The name of the queue, or the text of `pattern`.
+        pattern: The pattern of a handler for several queues, or None. You cannot enqueue such a definition.
         options: The default options for every job of this kind.
         collect: How the job collects items into lists, or None if it does not.
         handler: The function that processes the jobs, or None if `define_job` created the definition.
     """
 
     def __init__(
-        self, queue: str, payload: Any, result: Any, options: JobOptions, collect: Collect | None = None
+        self, queue: str | Pattern, payload: Any, result: Any, options: JobOptions, collect: Collect | None = None
     ) -> None:
-        self.queue = queue_name(queue)
+        self.pattern = queue if isinstance(queue, Pattern) else None
+        self.queue = queue.text if isinstance(queue, Pattern) else queue_name(queue)
         self.options = options
         self.collect = collect
         self.payload: Codec[In] = Codec(payload, "payload")
@@ -90,7 +93,8 @@ class JobDefinition(Generic[In, Out]):
         self.process = False
         self.schedules: Sequence[Cron] = ()
         self.weight: int | None = None
-        self._check_options()
+        if self.pattern is None:
+            self._check_options()
 
     def _check_options(self) -> None:
         """Makes an invalid option fail where the job is defined, unless the option depends on the payload."""
@@ -151,7 +155,7 @@ class HandlesItems(Protocol):
 
 @overload
 def job(
-    queue: str | JobDefinition[Any, Any],
+    queue: str | Pattern | JobDefinition[Any, Any],
     *,
     collect: None = None,
     on_error: OnError | None = None,
@@ -163,7 +167,7 @@ def job(
 ) -> Handles: ...
 @overload
 def job(
-    queue: str | JobDefinition[Any, Any],
+    queue: str | Pattern | JobDefinition[Any, Any],
     *,
     collect: Collect,
     on_error: OnError | None = None,
@@ -174,7 +178,7 @@ def job(
     **options: Unpack[JobOptions],
 ) -> HandlesItems: ...
 def job(
-    queue: str | JobDefinition[Any, Any],
+    queue: str | Pattern | JobDefinition[Any, Any],
     *,
     collect: Collect | None = None,
     on_error: OnError | None = None,
@@ -192,6 +196,8 @@ def job(
 
     Args:
         queue: The queue's name (1 to 255 bytes), or a definition from `define_job`, whose types and options then apply.
+            With a `Pattern`, the handler gets the jobs of every matching queue that has no handler of its own in the
+            worker. If several patterns match, the longest applies.
         collect: Collects the payloads into lists, so that `enqueue` takes one item and the handler gets a list.
         on_error: Turns the handler's exceptions into outcomes. If it returns None, the worker's `on_error` is asked.
         handler_timeout: The time limit for one attempt. After it, the handler is cancelled with the reason `TIMEOUT`
@@ -210,7 +216,9 @@ def job(
 
     def handles(handler: Callable[..., Any]) -> JobDefinition[Any, Any]:
         payload, result, takes = signature_of(handler, sys._getframe(1).f_locals)
-        if isinstance(queue, str):
+        if isinstance(queue, Pattern) and (options or collect or schedule):
+            raise TypeError(f"the handler for {queue.text!r} enqueues nothing, so set job options where you enqueue")
+        if isinstance(queue, str | Pattern):
             if collect and (typing.get_origin(payload) or payload) not in (list, Any):
                 raise TypeError(f"job {queue!r} has collect, so its handler must take a list, such as list[Event]")
             made: JobDefinition[Any, Any] = JobDefinition(queue, payload, result, options, collect)

@@ -185,7 +185,11 @@ class Chain:
 
 def queue_of(job: JobDefinition[Any, Any] | str) -> str:
     """The queue of a definition, or a queue's name."""
-    return queue_name(job) if isinstance(job, str) else job.queue
+    if isinstance(job, str):
+        return queue_name(job)
+    if job.pattern:
+        raise ValueError(f"{job.queue!r} is a pattern and not a queue; pass the name of one queue")
+    return job.queue
 
 
 def payload_text(job: JobDefinition[Any, Any] | str, payload: Any) -> str:

@@ -307,6 +307,6 @@ def by_queue(
                     remedy = f"so the worker's {name} must be a function at the top level of a module"
                     raise TypeError(f"job {one.queue!r} has process=True, {remedy}") from error
         found[one.queue] = one
-    if not 1 <= len(found) <= 100:
-        raise ValueError(f"a worker needs handlers for 1 to 100 queues, not {len(found)}")
+    if not 1 <= len(found) <= 10_000:
+        raise ValueError(f"a worker needs 1 to 10,000 handlers, not {len(found)}")
     return found

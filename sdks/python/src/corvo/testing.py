@@ -282,6 +282,7 @@ async def work(
     checkpoint: Any = MISSING,
     attempt_number: int = 1,
     max_attempts: int | None = None,
+    queue: str | None = None,
     tags: dict[str, Any] | None = None,
     flow: Flow | None = None,
     steps: Mapping[str, Any] | None = None,
@@ -305,6 +306,7 @@ async def work(
         checkpoint: The value of `job.last_checkpoint`.
         attempt_number: The value of `job.attempt`. Raise it to simulate a retry.
         max_attempts: Overrides the definition's option. With 1, a failing step raises `StepFailed` in the handler.
+        queue: The value of `job.queue`, which a handler with a `Pattern` needs.
         tags: The value of `job.tags`.
         flow: Limits, a group or a sequence to merge into the definition's flow, as `enqueue` does.
         steps: The results of `job.step` calls that count as already finished, by name. An exception makes the step
@@ -320,10 +322,12 @@ async def work(
     given: Any = payload
     if job.collect and not (isinstance(given, list) and given):
         raise TypeError(f"job {job.queue!r} collects items, so pass a list with at least one item")
+    if not (job.pattern.matches(queue or "") and queue if job.pattern else queue in (None, job.queue)):
+        raise ValueError(f"pass a queue that the handler for {job.queue!r} serves, not queue={queue!r}")
     wire = _Recording()
     message = pb.FetchBatchJob(
         job_id="job_0",
-        queue=job.queue,
+        queue=queue or job.queue,
         payload_json=job.payload.checked(given),
         flow=encode_flow(flow_of(job, given[0] if job.collect else given, flow)),
         time_limit_ms=millis("time_limit", job.options.get("time_limit")),

@@ -47,6 +47,9 @@ __all__ = [
     "WaitingSteps",
     "WaitingStep",
     "ClearResult",
+    "QueueTotals",
+    "ResumeQueuesResult",
+    "ClearQueuesResult",
     "ClusterStatus",
     "SnapshotInfo",
     "NodeInfo",
@@ -329,7 +332,7 @@ class WaitReason:
         at: When the situation began, for example when the queue was paused.
         detail: Further details, such as the last error or why the job was held.
         remedy: A CLI command that would unblock the job, if there is one.
-        key: The key of the limit or sequence, the group, or the signal that is involved.
+        key: The key of the limit or sequence, the group, the signal, or the paused pattern that is involved.
     """
 
     code: WaitCode
@@ -404,7 +407,7 @@ class QueueInfo:
         rate_limit: The queue's rate limit, which is the most jobs that can start within `rate_window`. It is
             None if there is no limit.
         rate_window: The length of the rate limit's sliding window in seconds.
-        created_at: When the queue was first used.
+        created_at: When the queue was first used. It is not set if the queue does not exist yet.
         pending: The number of jobs that are waiting for a worker.
         active: The number of jobs that are running.
         held: The number of jobs that are held for approval.
@@ -437,6 +440,8 @@ class QueueInfo:
             `scheduled` or `held`.
         delayed: The number of `scheduled` jobs that are waiting for their scheduled time, and are not
             suspended.
+        paused_by_pattern: The paused pattern that matches the queue, if there is one. The queue stays paused
+            until you resume that pattern.
     """
 
     name: str
@@ -469,6 +474,7 @@ class QueueInfo:
     finished_bytes: int
     suspended: int
     delayed: int
+    paused_by_pattern: str | None
 
 
 def decode_queue_info(message: queue_pb2.Queue) -> QueueInfo:
@@ -503,6 +509,7 @@ def decode_queue_info(message: queue_pb2.Queue) -> QueueInfo:
         finished_bytes=message.finished_bytes,
         suspended=message.suspended,
         delayed=message.delayed,
+        paused_by_pattern=message.paused_by_pattern or None,
     )
 
 
@@ -604,6 +611,98 @@ class ClearResult:
 
 def decode_clear_result(message: queue_pb2.ClearQueueResponse) -> ClearResult:
     return ClearResult(
+        kept=message.kept,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class QueueTotals:
+    """The result of `count_queues`.
+
+    Attributes:
+        matched: The number of existing queues that match the pattern.
+        paused: The number of matching queues that are paused.
+        paused_patterns: The paused patterns that overlap this pattern, even if they match no queue yet.
+        pending: The number of jobs that are waiting for a worker.
+        active: The number of jobs that are running.
+        held: The number of jobs that are held for approval.
+        scheduled: The number of jobs in the state `scheduled`.
+        retrying: The number of jobs that are waiting to be retried.
+        completed: The number of completed jobs that are still stored.
+        dead: The number of dead jobs that are still stored.
+        cancelled: The number of cancelled jobs that are still stored.
+        suspended: The number of jobs that are suspended until a step finishes. Each of them also counts as
+            `scheduled` or `held`.
+    """
+
+    matched: int
+    paused: int
+    paused_patterns: list[str]
+    pending: int
+    active: int
+    held: int
+    scheduled: int
+    retrying: int
+    completed: int
+    dead: int
+    cancelled: int
+    suspended: int
+
+
+def decode_queue_totals(message: queue_pb2.CountQueuesResponse) -> QueueTotals:
+    return QueueTotals(
+        matched=message.matched,
+        paused=message.paused,
+        paused_patterns=[item for item in message.paused_patterns],
+        pending=message.pending,
+        active=message.active,
+        held=message.held,
+        scheduled=message.scheduled,
+        retrying=message.retrying,
+        completed=message.completed,
+        dead=message.dead,
+        cancelled=message.cancelled,
+        suspended=message.suspended,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class ResumeQueuesResult:
+    """The result of `resume_queues`.
+
+    Attributes:
+        matched: The number of existing queues that match the pattern.
+        still_paused: The number of matching queues that stay paused, by their name or by another pattern.
+    """
+
+    matched: int
+    still_paused: int
+
+
+def decode_resume_queues_result(message: queue_pb2.ResumeQueuesResponse) -> ResumeQueuesResult:
+    return ResumeQueuesResult(
+        matched=message.matched,
+        still_paused=message.still_paused,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class ClearQueuesResult:
+    """The result of `clear_queues`.
+
+    Attributes:
+        matched: The number of existing queues that match the pattern.
+        kept: The number of pending and scheduled jobs that were kept because they belong to workflows that
+            have started.
+    """
+
+    matched: int
+    kept: int
+
+
+def decode_clear_queues_result(message: queue_pb2.ClearQueuesResponse) -> ClearQueuesResult:
+    return ClearQueuesResult(
+        matched=message.matched,
         kept=message.kept,
     )
 
@@ -1162,6 +1261,8 @@ class WorkerInfo:
             empty, a command only stops Corvo from giving the worker new jobs.
         version: The version of the worker's application, if the worker has reported it.
         job_ids: The IDs of up to 100 jobs that are currently leased to the worker.
+        patterns: The patterns that the worker fetches from. `queues` includes the existing queues that match
+            them.
     """
 
     id: str
@@ -1177,6 +1278,7 @@ class WorkerInfo:
     capabilities: list[str]
     version: str | None
     job_ids: list[str]
+    patterns: list[str]
 
 
 def decode_worker_info(message: cluster_pb2.Worker) -> WorkerInfo:
@@ -1194,6 +1296,7 @@ def decode_worker_info(message: cluster_pb2.Worker) -> WorkerInfo:
         capabilities=[item for item in message.capabilities],
         version=message.version or None,
         job_ids=[item for item in message.job_ids],
+        patterns=[item for item in message.patterns],
     )
 
 
@@ -2796,6 +2899,7 @@ class LimitInfo:
         paused_keys: The number of keys that are paused.
         starts: The number of attempts that have started under the limit since it was created.
         burst_is_set: True if `burst` was set explicitly, and false if it was computed from `rate`.
+        patterns: The jobs of queues that match these patterns can use the limit too.
     """
 
     name: str
@@ -2811,6 +2915,7 @@ class LimitInfo:
     paused_keys: int
     starts: int
     burst_is_set: bool
+    patterns: list[str]
 
 
 def decode_limit_info(message: limit_pb2.Limit) -> LimitInfo:
@@ -2828,6 +2933,7 @@ def decode_limit_info(message: limit_pb2.Limit) -> LimitInfo:
         paused_keys=message.paused_keys,
         starts=message.starts,
         burst_is_set=message.burst_is_set,
+        patterns=[item for item in message.patterns],
     )
 
 

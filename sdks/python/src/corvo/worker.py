@@ -56,7 +56,7 @@ class Worker:
 
         Args:
             client: A client from `connect`. Several workers can share it.
-            jobs: The definitions from `@corvo.job` to run: one for each queue, and at most 100.
+            jobs: The definitions from `@corvo.job` to run: one for each queue or pattern, and at most 10,000.
             concurrency: The maximum number of jobs that this worker runs at the same time, 1 to 10,000.
             prefetch: How many jobs to fetch beyond the free slots, 0 to 10,000. By default, the worker fetches only as
                 many as it can start within 5 ms of measured handler time, at most 100, and releases those that have
@@ -198,7 +198,7 @@ class Worker:
             raise TypeError("a worker needs a client that talks to a server; create one with corvo.connect()")
         handling = Handling(self._definitions, self._queues, self._middleware, self._on_error, state, self._around_job)
         self._jobs = jobs = Deliveries(self._client, connection, servers, self._options, handling, self._stopping.set)
-        queues = self._definitions.keys()
+        queues = self._queues.listed
         beats = Heartbeats(
             connection, servers, self._options, queues, jobs.leases, lambda order: self._obey(order, jobs)
         )

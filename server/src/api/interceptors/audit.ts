@@ -86,7 +86,7 @@ const withoutUrl = ({ method, rest }: Call): Pick<Call, "method" | "rest"> => ({
 });
 
 /** Fields that identify an object. Others may be secrets. */
-const identifying = /^(id|name|queue|key_hash|.+_id)$/;
+const identifying = /^(id|name|queue|pattern|key_hash|.+_id)$/;
 
 /** The object that a call changes: the first field of its request, if it identifies one. */
 function subjectOf({ input }: DescMethod, message: object): string {

@@ -1,10 +1,14 @@
 // Handles Fetch and FetchBatch, including the long poll that waits for a job.
+
+import type { QueueSelection } from "@corvo/engine";
 import { type Clock, type CommandRule, limits, type Refusal } from "@corvo/protocol";
 import type { Command, WaitingFetch } from "@corvo/replica";
+import { withQueues } from "@corvo/replica";
 import { type Call, checkRoomForResponse, type RpcError, type UnaryHandler } from "@corvo/transport";
 import { fullName } from "../../auth/names.js";
 import { principalOf } from "../../auth/principal.js";
 import { dryRun, validated } from "../../rpc/commands.js";
+import { callerOf } from "../../rpc/context.js";
 import type { RpcDeps } from "../../rpc/deps.js";
 import { toRpcError } from "../../util/messages.js";
 import type { NativeDeps } from "./deps.js";
@@ -14,6 +18,9 @@ type FetchDeps = RpcDeps & Pick<NativeDeps, "workerCommands">;
 /** Parameters of a fetch besides its command. */
 export interface FetchQuery {
   queues: string[];
+  /** A fetch with a pattern names no queues, and takes them from `selection`. */
+  pattern?: string;
+  selection?: QueueSelection;
   leaseSeconds: number;
   /** The worker has no free slot and only fetches ahead, so it must not take the place of a worker that waits. */
   isOnlyAhead?: boolean;
@@ -27,7 +34,7 @@ export interface FetchQuery {
  * 30 s.
  */
 export function fetchHandler(
-  deps: FetchDeps,
+  deps: FetchDeps & Pick<NativeDeps, "queueSets" | "workers">,
   rule: CommandRule,
   parseQuery: (body: Uint8Array) => FetchQuery,
   none: Uint8Array,
@@ -36,9 +43,14 @@ export function fetchHandler(
     kind: "unary",
     async handle(call, request) {
       const { command, valid } = validated(deps, call, rule, request);
-      if (valid.dryRun) return dryRun(deps, call, command);
-      checkRoomForResponse(call.principal);
       const query = parseQuery(command.body);
+      if (query.pattern) {
+        const selectors = [{ queue: "", pattern: query.pattern, weight: 0 }];
+        query.selection = deps.queueSets.add(callerOf(call), { selectors, strict: false }).selection;
+      }
+      if (valid.dryRun) return dryRun(deps, call, query.selection ? withQueues(command, []) : command);
+      checkRoomForResponse(call.principal);
+      if (query.selection) deps.workers.selects(command.namespace, query, query.selection);
       const forMs = query.isOnlyAhead ? 0 : waitMs(deps.clock, call, query.leaseSeconds);
       return (await fetchJobs(deps, call, command, query, forMs)) ?? none;
     },
@@ -53,7 +65,7 @@ export function fetchJobs(
   deps: FetchDeps,
   call: Call,
   asked: Command,
-  { queues: wanted, workerId, hostname }: FetchQuery,
+  { queues: wanted, workerId, hostname, selection }: FetchQuery,
   forMs: number,
 ): Promise<Uint8Array | undefined> {
   const isUnary = call.method.methodKind === "unary";
@@ -112,10 +124,14 @@ export function fetchJobs(
         call.onAbort(() => stop?.());
         // A stream is ended as a whole.
         if (who && isUnary) unwatch = deps.guard.watch(who, deps.guard.ruleOf(call), end);
-        awake = deps.workerCommands.sleeps(asked.namespace ?? "", { workerId, hostname, queues: wanted }, () => {
-          over = true;
-          if (waiting?.cancel()) onResponse(undefined); // otherwise a command is in flight, and its result is returned
-        });
+        awake = deps.workerCommands.sleeps(
+          asked.namespace ?? "",
+          { workerId, hostname, queues: wanted, selection },
+          () => {
+            over = true;
+            if (waiting?.cancel()) onResponse(undefined); // otherwise a command is in flight, and its result is returned
+          },
+        );
       }
       waiting = started;
       over ||= deps.workerCommands.isOutdated(command, names, workerId, queues);
@@ -129,7 +145,8 @@ export function fetchJobs(
       beforeWake,
     };
     const lost = lostAccess(); // a claim of codeQ fetches several times
-    if (lost === undefined) deps.replica.fetch(command, queues, forMs, reply, onWaiting);
+    if (lost === undefined)
+      deps.replica.fetch(command, selection && command === asked ? selection : queues, forMs, reply, onWaiting);
     else fail(lost);
   });
 }

@@ -1,7 +1,9 @@
 // Validates one frame of a lifecycle stream and builds its response. Invalid items are removed before the frame reaches
 // the log, and their errors are merged into the engine's response at the right positions.
+
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { LifecycleStreamResponseReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { LifecycleStreamResponseReader, LifecycleStreamResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import {
   AckOutcome,
   EnqueueOutcome,
@@ -9,6 +11,8 @@ import {
   FrameErrorSchema,
   LifecycleStreamRequestSchema,
   LifecycleStreamResponseSchema,
+  type QueueSet,
+  QueueSetSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import {
   type FrameCheck,
@@ -108,6 +112,14 @@ export class FrameReport {
     const names: string[] = [];
     for (let i = 0; i < frame.queuesCount; i++) names.push(this.text(frame.queuesStart[i], frame.queuesEnd[i]));
     return names;
+  }
+
+  /** The queue set to fetch from, or its ID. It is an empty string if the frame names its queues. */
+  get queueSet(): QueueSet | string {
+    const { frame } = this.check;
+    if (frame.queuesCount > 0) return "";
+    if (!frame.hasQueueSet) return this.text(frame.queueSetIdStart, frame.queueSetIdEnd);
+    return fromBinary(QueueSetSchema, frame.buf.subarray(frame.queueSetStart, frame.queueSetEnd));
   }
 
   /** The worker that fetches. */
@@ -234,6 +246,20 @@ function withInvalid<Outcome>(
 /** Order in which the parts of a frame are processed. Only the first error is reported. */
 function partOf(error: string): number {
   return ["ack", "fetch", "enqueue"].indexOf(/^(?:OVERLOADED: )?(\w+):/.exec(error)?.[1] ?? "");
+}
+
+export function withoutQueueSet(frame: Uint8Array): Uint8Array {
+  return toBinary(LifecycleStreamRequestSchema, {
+    ...fromBinary(LifecycleStreamRequestSchema, frame),
+    queueSet: undefined,
+  });
+}
+
+export function withQueueSetId(response: Uint8Array, id: string): Uint8Array {
+  const w = new Writer(response.length + 128);
+  putRaw(w, response, 0, response.length);
+  putText(w, LifecycleStreamResponseTag.queueSetId, id);
+  return w.view();
 }
 
 function withoutEnqueues(bytes: Uint8Array): Uint8Array {

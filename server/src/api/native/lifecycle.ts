@@ -5,7 +5,7 @@ import { create, toBinary } from "@bufbuild/protobuf";
 import type { Reads } from "@corvo/engine";
 import { LifecycleStreamRequestSchema, LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { FrameCheck, type Refusal, refuse, requestHash, sleep, Verb } from "@corvo/protocol";
-import type { Command, WaitingFetch } from "@corvo/replica";
+import { type Command, chooseQueues, type Reply, type WaitingFetch } from "@corvo/replica";
 import {
   type BidiHandler,
   type BidiStream,
@@ -18,6 +18,7 @@ import { fullName } from "../../auth/names.js";
 import { principalOf } from "../../auth/principal.js";
 import type { Cluster } from "../../cluster/cluster.js";
 import { hostCheck } from "../../features/webhooks/addresses.js";
+import type { KnownQueueSet } from "../../features/workers/queue-sets.js";
 import { namespaceOf } from "../../features/workers/worker-registry.js";
 import type { StreamCounters } from "../../monitoring/metrics/metrics.js";
 import { enqueueDenial, enqueueRefusal } from "../../rpc/admission.js";
@@ -27,7 +28,7 @@ import { checkedJson } from "../../rpc/long-requests.js";
 import { frameWithTrace, traceparentOf, tracing } from "../../tracing/carry.js";
 import { toRpcError } from "../../util/messages.js";
 import type { NativeDeps } from "./deps.js";
-import { FrameReport } from "./frame-report.js";
+import { FrameReport, withoutQueueSet, withQueueSetId } from "./frame-report.js";
 import { Slots } from "./slots.js";
 
 const strikeMs = 5;
@@ -85,6 +86,9 @@ interface LifecycleQuery {
   wanted: readonly string[];
   workerId: string;
   hostname: string;
+  set?: KnownQueueSet;
+  /** False if an operator has told the worker to fetch nothing. */
+  mayFetch?: boolean;
 }
 
 interface FetchReply {
@@ -255,16 +259,38 @@ class LifecycleStream implements BidiStream {
     const command = toCommand(this.context, this.call, Verb.LIFECYCLE, report.body, report);
     if (!report.fetches) return { command, queues: [], wanted: [], workerId: "", hostname: "" };
     const { workerId, hostname } = report;
-    const wanted = report.queues.map((queue) => fullName(principalOf(this.call), queue));
+    const set = this.queueSetOf(report);
+    const wanted = set?.firstQueue ?? report.queues.map((queue) => fullName(principalOf(this.call), queue));
+    if (set?.id) this.context.workers.selects(this.namespace, { workerId, hostname, queues: wanted }, set.selection);
     const found = this.context.workerCommands.allowed(command, wanted, workerId);
     if (found.command !== command && !report.fetchOnly) found.command = { ...command, body: report.withoutFetch() };
-    return { ...found, wanted, workerId, hostname };
+    return { ...found, wanted, workerId, hostname, set, mayFetch: found.command === command };
+  }
+
+  private queueSetOf({ queueSet }: FrameReport): KnownQueueSet | undefined {
+    if (queueSet === "") return undefined;
+    const { call, context } = this;
+    if (typeof queueSet === "string") return context.queueSets.find(callerOf(call), queueSet);
+    const selectors = queueSet.selectors.map(({ queue, pattern, weight }) => ({
+      queue: fullName(principalOf(call), queue),
+      pattern,
+      weight,
+    }));
+    return context.queueSets.add(callerOf(call), { selectors, strict: queueSet.strict });
+  }
+
+  /** Submits a frame that does not wait for jobs. */
+  private submit({ command, set, mayFetch }: LifecycleQuery, reply: Reply): void {
+    const { replica, nowMs } = this.context;
+    if (!set || !mayFetch) return replica.submit(command, reply);
+    const chosen = chooseQueues(command, set.selection, nowMs());
+    replica.submit(chosen.command, chosen.reporting(reply));
   }
 
   /** A frame with only a fetch can wait. It ends when the order of its worker changes. */
   private fetch(
     report: FrameReport,
-    { command, queues, wanted, workerId, hostname }: LifecycleQuery,
+    { command, queues, wanted, workerId, hostname, set, mayFetch }: LifecycleQuery,
     waitMs: number,
     reply: FetchReply,
   ): void {
@@ -300,7 +326,7 @@ class LifecycleStream implements BidiStream {
       this.stopSleeping = stopSleeping;
       awake ??= this.context.workerCommands.sleeps(
         namespaceName(this.call),
-        { workerId, hostname, queues: wanted },
+        { workerId, hostname, queues: wanted, selection: set?.selection },
         stopWaiting,
       );
       over ||= this.context.workerCommands.isOutdated(command, wanted, workerId, queues);
@@ -312,7 +338,13 @@ class LifecycleStream implements BidiStream {
       const who = principalOf(this.call);
       if (who && guard.denial(who, guard.ruleOf(this.call))) stopWaiting();
     };
-    replica.fetch(command, queues, waitMs, { respond, reject: rejected, none, beforeWake }, onWaiting);
+    replica.fetch(
+      command,
+      set && mayFetch ? set.selection : queues,
+      waitMs,
+      { respond, reject: rejected, none, beforeWake },
+      onWaiting,
+    );
   }
 
   /** Resolves when the response was sent. Rejects if the stream must end. */
@@ -324,8 +356,9 @@ class LifecycleStream implements BidiStream {
         if (spans.body !== query.command.body) query.command = { ...query.command, body: spans.body };
       } else if (this.traceparent !== undefined && report.adds)
         query.command = { ...query.command, body: frameWithTrace(this.traceparent, query.command.body) };
+      if (this.check.frame.hasQueueSet) query.command = { ...query.command, body: withoutQueueSet(query.command.body) };
       const resolve = (bytes: Uint8Array): void => {
-        const sent = this.respond(report, bytes);
+        const sent = this.respond(report, query.set?.id ? withQueueSetId(bytes, query.set.id) : bytes);
         this.releaseSlot(); // a worker that does not read must not hold up the frames of others
         done(sent);
       };
@@ -357,7 +390,7 @@ class LifecycleStream implements BidiStream {
         if (report.fetches) tracing.jobs?.fetchedByFrame(this.traceparent, this.lastFrameMs, bytes);
       };
       if (report.fetchOnly)
-        return this.fetch(report, query, report.freeSlots === 0 ? 0 : idleMs, {
+        return this.fetch(report, query, report.freeSlots === 0 || query.set?.id === "" ? 0 : idleMs, {
           granted: endSpans,
           respond: resolve,
           reject: rejected,
@@ -366,7 +399,7 @@ class LifecycleStream implements BidiStream {
       // These jobs may now be stored, so revoking the key must not fail the call: the client would take them as rejected.
       if (report.adds && isSingleExchange(this.call.header("content-type")))
         this.context.guard.finishing.add(this.call);
-      this.context.replica.submit(query.command, {
+      this.submit(query, {
         respond: (bytes, granted) => {
           endSpans(bytes);
           if (granted > 0 || !report.isIdle(bytes)) return resolve(report.response(bytes));

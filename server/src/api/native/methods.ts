@@ -44,6 +44,7 @@ function queryOf(reader: FetchRequestReader | FetchBatchRequestReader): (body: U
       text.toString("utf8", r.hostnameStart, r.hostnameEnd),
     ];
     const isOnlyAhead = "freeSlots" in r && r.hasFreeSlots && r.freeSlots === 0;
-    return { queues, isOnlyAhead, leaseSeconds: r.leaseDuration, workerId, hostname };
+    const pattern = text.toString("utf8", r.patternStart, r.patternEnd);
+    return { queues, pattern, isOnlyAhead, leaseSeconds: r.leaseDuration, workerId, hostname };
   };
 }

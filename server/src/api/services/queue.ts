@@ -4,12 +4,13 @@
 import { create, type UnknownField } from "@bufbuild/protobuf";
 import type { QueueActivity } from "@corvo/engine";
 import { ListQueuesResponseSchema, type Queue, QueueSchema, type QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
-import { toMessage } from "@corvo/protocol";
+import { namespaceIn, toMessage } from "@corvo/protocol";
 import { type Call, rejected } from "@corvo/transport";
+import { principalOf } from "../../auth/principal.js";
 import { readsOf } from "../../rpc/context.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
-import { encode, encodedField } from "../../util/messages.js";
+import { encode, encodedField, toRpcError } from "../../util/messages.js";
 import { longRead } from "../interceptors/read-turns.js";
 import type { ServiceDeps } from "./deps.js";
 import { reasonMessage } from "./explain.js";
@@ -20,16 +21,21 @@ export const queueService = (deps: ServiceDeps): Handlers<typeof QueueService> =
     const call = callOf(context);
     return longRead(deps, call, async (read) => {
       const [row] = queueRows(deps, call, await workersByQueue(deps, call, read), trend, name);
-      if (row === undefined) throw rejected("NOT_FOUND", `queue "${name}" not found`, { field: "name" });
+      // Zeros would be wrong for a name that is meant as a pattern, or as another namespace's queue.
+      const isForeign = !principalOf(call)?.seesAll && namespaceIn(row?.name ?? "") !== "";
+      if (row === undefined || (row.createdMs === 0 && (name.includes("*") || isForeign)))
+        throw rejected("NOT_FOUND", `queue "${name}" not found`, { field: "name" });
       return { queue: queueMessage(row) };
     });
   },
-  listQueues({ trend }, context) {
+  listQueues({ trend, pattern }, context) {
     const call = callOf(context);
+    const refusal = pattern === "" ? undefined : readsOf(deps, call).refusesPattern(pattern);
+    if (refusal !== undefined) throw toRpcError(refusal);
     return longRead(deps, call, async (read) => {
       const found: { name: string; field: UnknownField }[] = [];
       const workers = await workersByQueue(deps, call, read);
-      for (const row of queueRows(deps, call, workers, trend)) {
+      for (const row of queueRows(deps, call, workers, trend, pattern === "" ? undefined : { pattern })) {
         const bytes = encode(QueueSchema, queueMessage(row));
         found.push({ name: row.name, field: encodedField(ListQueuesResponseSchema.field.queues, bytes) });
         await read.end();
@@ -49,7 +55,7 @@ export interface QueueRow extends QueueActivity {
 }
 
 /**
- * Yields the caller's queues in no particular order, or just the queue named `only`. A namespace can have 10,000
+ * Yields the caller's queues in no particular order, or just those that `only` selects. A namespace can have 10,000
  * queues. Pass the result of `workersByQueue` as `workers`.
  */
 export function* queueRows(
@@ -57,7 +63,7 @@ export function* queueRows(
   call: Call,
   workers: ReadonlyMap<string, number>,
   withTrend: boolean,
-  only?: string,
+  only?: string | { pattern: string },
 ): Generator<QueueRow> {
   const { waiters } = deps.replica;
   const reads = readsOf(deps, call);

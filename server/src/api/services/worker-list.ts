@@ -1,7 +1,9 @@
 // Lists workers. It combines the engine's record of who has fetched jobs with what workers report in their heartbeats.
+
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { WorkerRecord } from "@corvo/engine";
+import type { QueueSelection, WorkerRecord } from "@corvo/engine";
 import type { WorkerSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import { overlapsScope } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { mayKnowQueue, ownName } from "../../auth/names.js";
 import { defaultNamespace, type Principal, principalOf } from "../../auth/principal.js";
@@ -15,9 +17,10 @@ export interface WorkerRow extends WorkerRecord {
   registered: ReportedWorker | undefined;
   /** The command that an operator has given the worker, or an empty string if there is none. */
   order: string;
+  patterns: readonly string[];
 }
 
-type RowWithoutCommand = Omit<WorkerRow, "order">;
+type RowWithoutCommand = Omit<WorkerRow, "order" | "patterns">;
 
 /**
  * Returns the caller's workers, most recently seen first. A key with a queue scope sees only the workers of its queues.
@@ -32,10 +35,16 @@ export async function workerRows(
   const who = principalOf(call);
   const reported = deps.workers.all();
   const rows: WorkerRow[] = [];
+  const described = new Map<QueueSelection, Pick<WorkerRow, "queues" | "patterns">>();
   const add = (row: RowWithoutCommand): void => {
     const inScope = who?.identity.inScope;
-    const queues = inScope === undefined ? row.queues : row.queues.filter(inScope);
-    if (queues.length > 0) rows.push({ ...row, queues, order: deps.replica.engine.workerOrder(row.namespace, row.id) });
+    const selection = row.registered?.selection?.deref();
+    if (selection && !described.has(selection)) described.set(selection, describe(selection, row.registered!, who));
+    const { queues, patterns } = selection
+      ? described.get(selection)!
+      : { queues: inScope === undefined ? row.queues : row.queues.filter(inScope), patterns: [] };
+    if (queues.length + patterns.length > 0)
+      rows.push({ ...row, queues, patterns, order: deps.replica.engine.workerOrder(row.namespace, row.id) });
   };
   for (const w of readsOf(deps, call).eachWorker(withJobs)) {
     const key = workerKey(w.namespace === defaultNamespace ? "" : w.namespace, w.id, w.hostname);
@@ -49,6 +58,16 @@ export async function workerRows(
     await read.end();
   }
   return rows.sort((a, b) => b.lastHeartbeatMs - a.lastHeartbeatMs);
+}
+
+/** Returns the queues and patterns of a queue set that the caller may see. */
+function describe(selection: QueueSelection, { namespace }: ReportedWorker, who: Principal | undefined) {
+  const queues = selection.names().filter((name) => mayKnowQueue(who, name));
+  const seesWorker = who === undefined || who.seesAll || who.namespace === (namespace || defaultNamespace);
+  return {
+    queues: queues.map((name) => ownName(who, name)),
+    patterns: selection.patterns.filter((one) => seesWorker && overlapsScope(one, who?.identity.queueScope ?? "")),
+  };
 }
 
 /** Returns the row for a worker that has only sent heartbeats. It lists only the queues that the caller may see. */
@@ -76,6 +95,7 @@ export function workerMessage({ registered, ...w }: WorkerRow): MessageInitShape
     capabilities: registered?.facts.capabilities,
     version: registered?.facts.version,
     jobIds: [...w.jobIds],
+    patterns: [...w.patterns],
   };
 }
 

@@ -3,7 +3,7 @@
 // Throughout this file, an empty namespace means `default`.
 
 import { create } from "@bufbuild/protobuf";
-import type { SlotsOf } from "@corvo/engine";
+import type { QueueSelection, SlotsOf } from "@corvo/engine";
 import { type WorkerFacts, WorkerFactsSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { decodeUtf8, namespaceIn } from "@corvo/protocol";
 import { SharedLimit } from "@corvo/transport";
@@ -19,6 +19,8 @@ export interface ReportedWorker {
   lastSeenMs: number;
   /** The number of its fetches that are waiting for a job. */
   waiting: number;
+  /** Its queue set, if it uses one. The reference is weak, because `QueueSets` limits the memory of all sets. */
+  selection?: WeakRef<QueueSelection>;
 }
 
 /** The fields of a fetch request that describe the worker. */
@@ -26,6 +28,7 @@ export interface FetchingWorker {
   workerId: string;
   hostname: string;
   queues: readonly string[];
+  selection?: QueueSelection;
 }
 
 /** A worker that has sent no request for this long is forgotten. */
@@ -54,17 +57,30 @@ export class WorkerRegistry {
   }
 
   /** A fetch of this worker waits for jobs. The worker counts as present until the returned function is called. */
-  waits(namespace: string, { workerId, hostname, queues }: FetchingWorker): () => void {
-    const owner = namespace || namespaceOf(queues);
-    const facts =
-      this.reported.get(owner)?.get(workerKey(owner, workerId, hostname))?.facts ??
-      create(WorkerFactsSchema, { workerId, hostname, queues: [...queues] });
-    const worker = this.observe(owner, facts);
+  waits(namespace: string, fetching: FetchingWorker): () => void {
+    const worker = this.observeFetch(namespace, fetching);
+    // A worker with this name may have used a queue set before it was restarted with other handlers.
+    if (fetching.selection === undefined) worker.selection = undefined;
     worker.waiting++;
     return () => {
       worker.waiting--;
       worker.lastSeenMs = Math.max(worker.lastSeenMs, this.nowMs());
     };
+  }
+
+  /** Records a fetch from a queue set. The log has only the few queues that were chosen for it. */
+  selects(namespace: string, fetching: FetchingWorker, selection: QueueSelection): void {
+    if (fetching.workerId === "") return;
+    const worker = this.observeFetch(namespace, fetching);
+    if (worker.selection?.deref() !== selection) worker.selection = new WeakRef(selection);
+  }
+
+  private observeFetch(namespace: string, { workerId, hostname, queues }: FetchingWorker): ReportedWorker {
+    const owner = namespace || namespaceOf(queues);
+    const facts =
+      this.reported.get(owner)?.get(workerKey(owner, workerId, hostname))?.facts ??
+      create(WorkerFactsSchema, { workerId, hostname, queues: [...queues] });
+    return this.observe(owner, facts);
   }
 
   private observe(namespace: string, facts: WorkerFacts): ReportedWorker {
@@ -110,9 +126,10 @@ export class WorkerRegistry {
     this.remove(owner, workerKey(owner, facts.workerId, facts.hostname));
   }
 
-  readonly slotsOf: SlotsOf = ({ id, host }, namespace) => {
+  readonly slotsOf: SlotsOf = ({ id, host }, namespace, queue) => {
     const owner = namespace === defaultNamespace ? "" : namespace;
-    return this.reported.get(owner)?.get(workerKey(owner, decodeUtf8(id), decodeUtf8(host)))?.facts.slots ?? 0;
+    const worker = this.reported.get(owner)?.get(workerKey(owner, decodeUtf8(id), decodeUtf8(host)));
+    return worker && (queue === undefined || worker.selection?.deref()?.includes(queue)) ? worker.facts.slots : 0;
   };
 
   /** Reports whether a worker with this ID, on any host, has sent a request within the last hour. */

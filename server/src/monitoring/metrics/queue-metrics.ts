@@ -235,7 +235,8 @@ async function countWorkers({ replica: { engine, serving }, workers }: MeasuredS
     counted.add(key);
     const { queues = [], slots = 0 } = reported.get(key)?.facts ?? {};
     const prefix = namespace && `${namespace}::`;
-    const names = [...fetched, ...queues].map((name) => (name.startsWith(prefix) ? name : prefix + name));
+    const selected = reported.get(key)?.selection?.deref()?.names() ?? [];
+    const names = [...fetched, ...queues, ...selected].map((name) => (name.startsWith(prefix) ? name : prefix + name));
     for (const name of new Set(names)) {
       const sum = byQueue.get(name) ?? { count: 0, slots: 0 };
       byQueue.set(name, { count: sum.count + 1, slots: sum.slots + slots });

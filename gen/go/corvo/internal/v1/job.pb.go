@@ -1233,6 +1233,61 @@ func (x *OwnedRecord) GetContent() []byte {
 	return nil
 }
 
+// The details of a paused pattern of queues.
+type PausedPattern struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Who paused the pattern.
+	Actor string `protobuf:"bytes,1,opt,name=actor,proto3" json:"actor,omitempty"`
+	// The note that came with the pause.
+	Reason        string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PausedPattern) Reset() {
+	*x = PausedPattern{}
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PausedPattern) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PausedPattern) ProtoMessage() {}
+
+func (x *PausedPattern) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PausedPattern.ProtoReflect.Descriptor instead.
+func (*PausedPattern) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *PausedPattern) GetActor() string {
+	if x != nil {
+		return x.Actor
+	}
+	return ""
+}
+
+func (x *PausedPattern) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 var File_corvo_internal_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_proto_rawDesc = "" +
@@ -1355,7 +1410,10 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\arecords\x18\x14 \x03(\v2\x1e.corvo.internal.v1.OwnedRecordR\arecords:\x06\x9a\xb5\x18\x02\b\x01\";\n" +
 	"\vOwnedRecord\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\rR\x04kind\x12\x18\n" +
-	"\acontent\x18\x02 \x01(\fR\acontentB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\acontent\x18\x02 \x01(\fR\acontent\"=\n" +
+	"\rPausedPattern\x12\x14\n" +
+	"\x05actor\x18\x01 \x01(\tR\x05actor\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reasonB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_job_proto_rawDescOnce sync.Once
@@ -1369,7 +1427,7 @@ func file_corvo_internal_v1_job_proto_rawDescGZIP() []byte {
 	return file_corvo_internal_v1_job_proto_rawDescData
 }
 
-var file_corvo_internal_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_corvo_internal_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_corvo_internal_v1_job_proto_goTypes = []any{
 	(*JobDocument)(nil),     // 0: corvo.internal.v1.JobDocument
 	(*StepCarryOver)(nil),   // 1: corvo.internal.v1.StepCarryOver
@@ -1382,11 +1440,12 @@ var file_corvo_internal_v1_job_proto_goTypes = []any{
 	(*JobFailure)(nil),      // 8: corvo.internal.v1.JobFailure
 	(*ArchivedJob)(nil),     // 9: corvo.internal.v1.ArchivedJob
 	(*OwnedRecord)(nil),     // 10: corvo.internal.v1.OwnedRecord
-	(*v1.Hold)(nil),         // 11: corvo.v1.Hold
+	(*PausedPattern)(nil),   // 11: corvo.internal.v1.PausedPattern
+	(*v1.Hold)(nil),         // 12: corvo.v1.Hold
 }
 var file_corvo_internal_v1_job_proto_depIdxs = []int32{
 	8,  // 0: corvo.internal.v1.JobDocument.failures:type_name -> corvo.internal.v1.JobFailure
-	11, // 1: corvo.internal.v1.HoldList.holds:type_name -> corvo.v1.Hold
+	12, // 1: corvo.internal.v1.HoldList.holds:type_name -> corvo.v1.Hold
 	10, // 2: corvo.internal.v1.ArchivedJob.records:type_name -> corvo.internal.v1.OwnedRecord
 	3,  // [3:3] is the sub-list for method output_type
 	3,  // [3:3] is the sub-list for method input_type
@@ -1406,7 +1465,7 @@ func file_corvo_internal_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_job_proto_rawDesc), len(file_corvo_internal_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   11,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

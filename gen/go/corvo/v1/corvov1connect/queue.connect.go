@@ -66,14 +66,29 @@ const (
 	// QueueServiceRemoveThrottleProcedure is the fully-qualified name of the QueueService's
 	// RemoveThrottle RPC.
 	QueueServiceRemoveThrottleProcedure = "/corvo.v1.QueueService/RemoveThrottle"
+	// QueueServiceCountQueuesProcedure is the fully-qualified name of the QueueService's CountQueues
+	// RPC.
+	QueueServiceCountQueuesProcedure = "/corvo.v1.QueueService/CountQueues"
+	// QueueServicePauseQueuesProcedure is the fully-qualified name of the QueueService's PauseQueues
+	// RPC.
+	QueueServicePauseQueuesProcedure = "/corvo.v1.QueueService/PauseQueues"
+	// QueueServiceResumeQueuesProcedure is the fully-qualified name of the QueueService's ResumeQueues
+	// RPC.
+	QueueServiceResumeQueuesProcedure = "/corvo.v1.QueueService/ResumeQueues"
+	// QueueServiceClearQueuesProcedure is the fully-qualified name of the QueueService's ClearQueues
+	// RPC.
+	QueueServiceClearQueuesProcedure = "/corvo.v1.QueueService/ClearQueues"
+	// QueueServiceDestroyQueuesProcedure is the fully-qualified name of the QueueService's
+	// DestroyQueues RPC.
+	QueueServiceDestroyQueuesProcedure = "/corvo.v1.QueueService/DestroyQueues"
 )
 
 // QueueServiceClient is a client for the corvo.v1.QueueService service.
 type QueueServiceClient interface {
 	// Returns all queues with their settings and job counts, sorted by name.
 	ListQueues(context.Context, *connect.Request[v1.ListQueuesRequest]) (*connect.Response[v1.ListQueuesResponse], error)
-	// Returns a queue with its settings and job counts. The request fails with `NOT_FOUND` if the queue has never been
-	// used or has been deleted.
+	// Returns a queue with its settings and job counts. If the queue has never been used or has been deleted, its counts
+	// are zero and it has no creation time.
 	GetQueue(context.Context, *connect.Request[v1.GetQueueRequest]) (*connect.Response[v1.GetQueueResponse], error)
 	// Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
 	// with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
@@ -82,7 +97,8 @@ type QueueServiceClient interface {
 	// Pauses a queue, so that workers receive no jobs from it. You can still enqueue jobs, and running jobs continue.
 	// Corvo creates the queue if it does not exist.
 	PauseQueue(context.Context, *connect.Request[v1.PauseQueueRequest]) (*connect.Response[v1.PauseQueueResponse], error)
-	// Resumes a paused queue, so that workers receive its jobs again.
+	// Resumes a paused queue, so that workers receive its jobs again. The request fails with `WRONG_STATE` while a
+	// pattern that matches the queue is paused.
 	ResumeQueue(context.Context, *connect.Request[v1.ResumeQueueRequest]) (*connect.Response[v1.ResumeQueueResponse], error)
 	// Lets a queue's running jobs finish without starting new jobs. This has the same effect as `PauseQueue`, but emits a
 	// `queue_drained` event.
@@ -104,6 +120,17 @@ type QueueServiceClient interface {
 	SetThrottle(context.Context, *connect.Request[v1.SetThrottleRequest]) (*connect.Response[v1.SetThrottleResponse], error)
 	// Removes a queue's rate limit.
 	RemoveThrottle(context.Context, *connect.Request[v1.RemoveThrottleRequest]) (*connect.Response[v1.RemoveThrottleResponse], error)
+	// Adds up the job counts of all queues that match a pattern. Queues outside your API key's scope are not counted.
+	CountQueues(context.Context, *connect.Request[v1.CountQueuesRequest]) (*connect.Response[v1.CountQueuesResponse], error)
+	// Pauses all queues that match a pattern, including those that are created later, until you resume the same pattern.
+	PauseQueues(context.Context, *connect.Request[v1.PauseQueuesRequest]) (*connect.Response[v1.PauseQueuesResponse], error)
+	// Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern. If this
+	// pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+	ResumeQueues(context.Context, *connect.Request[v1.ResumeQueuesRequest]) (*connect.Response[v1.ResumeQueuesResponse], error)
+	// Works like `ClearQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+	ClearQueues(context.Context, *connect.Request[v1.ClearQueuesRequest]) (*connect.Response[v1.ClearQueuesResponse], error)
+	// Works like `DestroyQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+	DestroyQueues(context.Context, *connect.Request[v1.DestroyQueuesRequest]) (*connect.Response[v1.DestroyQueuesResponse], error)
 }
 
 // NewQueueServiceClient constructs a client for the corvo.v1.QueueService service. By default, it
@@ -192,6 +219,37 @@ func NewQueueServiceClient(httpClient connect.HTTPClient, baseURL string, opts .
 			connect.WithSchema(queueServiceMethods.ByName("RemoveThrottle")),
 			connect.WithClientOptions(opts...),
 		),
+		countQueues: connect.NewClient[v1.CountQueuesRequest, v1.CountQueuesResponse](
+			httpClient,
+			baseURL+QueueServiceCountQueuesProcedure,
+			connect.WithSchema(queueServiceMethods.ByName("CountQueues")),
+			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+			connect.WithClientOptions(opts...),
+		),
+		pauseQueues: connect.NewClient[v1.PauseQueuesRequest, v1.PauseQueuesResponse](
+			httpClient,
+			baseURL+QueueServicePauseQueuesProcedure,
+			connect.WithSchema(queueServiceMethods.ByName("PauseQueues")),
+			connect.WithClientOptions(opts...),
+		),
+		resumeQueues: connect.NewClient[v1.ResumeQueuesRequest, v1.ResumeQueuesResponse](
+			httpClient,
+			baseURL+QueueServiceResumeQueuesProcedure,
+			connect.WithSchema(queueServiceMethods.ByName("ResumeQueues")),
+			connect.WithClientOptions(opts...),
+		),
+		clearQueues: connect.NewClient[v1.ClearQueuesRequest, v1.ClearQueuesResponse](
+			httpClient,
+			baseURL+QueueServiceClearQueuesProcedure,
+			connect.WithSchema(queueServiceMethods.ByName("ClearQueues")),
+			connect.WithClientOptions(opts...),
+		),
+		destroyQueues: connect.NewClient[v1.DestroyQueuesRequest, v1.DestroyQueuesResponse](
+			httpClient,
+			baseURL+QueueServiceDestroyQueuesProcedure,
+			connect.WithSchema(queueServiceMethods.ByName("DestroyQueues")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
@@ -209,6 +267,11 @@ type queueServiceClient struct {
 	setDepthLimit    *connect.Client[v1.SetDepthLimitRequest, v1.SetDepthLimitResponse]
 	setThrottle      *connect.Client[v1.SetThrottleRequest, v1.SetThrottleResponse]
 	removeThrottle   *connect.Client[v1.RemoveThrottleRequest, v1.RemoveThrottleResponse]
+	countQueues      *connect.Client[v1.CountQueuesRequest, v1.CountQueuesResponse]
+	pauseQueues      *connect.Client[v1.PauseQueuesRequest, v1.PauseQueuesResponse]
+	resumeQueues     *connect.Client[v1.ResumeQueuesRequest, v1.ResumeQueuesResponse]
+	clearQueues      *connect.Client[v1.ClearQueuesRequest, v1.ClearQueuesResponse]
+	destroyQueues    *connect.Client[v1.DestroyQueuesRequest, v1.DestroyQueuesResponse]
 }
 
 // ListQueues calls corvo.v1.QueueService.ListQueues.
@@ -271,12 +334,37 @@ func (c *queueServiceClient) RemoveThrottle(ctx context.Context, req *connect.Re
 	return c.removeThrottle.CallUnary(ctx, req)
 }
 
+// CountQueues calls corvo.v1.QueueService.CountQueues.
+func (c *queueServiceClient) CountQueues(ctx context.Context, req *connect.Request[v1.CountQueuesRequest]) (*connect.Response[v1.CountQueuesResponse], error) {
+	return c.countQueues.CallUnary(ctx, req)
+}
+
+// PauseQueues calls corvo.v1.QueueService.PauseQueues.
+func (c *queueServiceClient) PauseQueues(ctx context.Context, req *connect.Request[v1.PauseQueuesRequest]) (*connect.Response[v1.PauseQueuesResponse], error) {
+	return c.pauseQueues.CallUnary(ctx, req)
+}
+
+// ResumeQueues calls corvo.v1.QueueService.ResumeQueues.
+func (c *queueServiceClient) ResumeQueues(ctx context.Context, req *connect.Request[v1.ResumeQueuesRequest]) (*connect.Response[v1.ResumeQueuesResponse], error) {
+	return c.resumeQueues.CallUnary(ctx, req)
+}
+
+// ClearQueues calls corvo.v1.QueueService.ClearQueues.
+func (c *queueServiceClient) ClearQueues(ctx context.Context, req *connect.Request[v1.ClearQueuesRequest]) (*connect.Response[v1.ClearQueuesResponse], error) {
+	return c.clearQueues.CallUnary(ctx, req)
+}
+
+// DestroyQueues calls corvo.v1.QueueService.DestroyQueues.
+func (c *queueServiceClient) DestroyQueues(ctx context.Context, req *connect.Request[v1.DestroyQueuesRequest]) (*connect.Response[v1.DestroyQueuesResponse], error) {
+	return c.destroyQueues.CallUnary(ctx, req)
+}
+
 // QueueServiceHandler is an implementation of the corvo.v1.QueueService service.
 type QueueServiceHandler interface {
 	// Returns all queues with their settings and job counts, sorted by name.
 	ListQueues(context.Context, *connect.Request[v1.ListQueuesRequest]) (*connect.Response[v1.ListQueuesResponse], error)
-	// Returns a queue with its settings and job counts. The request fails with `NOT_FOUND` if the queue has never been
-	// used or has been deleted.
+	// Returns a queue with its settings and job counts. If the queue has never been used or has been deleted, its counts
+	// are zero and it has no creation time.
 	GetQueue(context.Context, *connect.Request[v1.GetQueueRequest]) (*connect.Response[v1.GetQueueResponse], error)
 	// Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
 	// with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
@@ -285,7 +373,8 @@ type QueueServiceHandler interface {
 	// Pauses a queue, so that workers receive no jobs from it. You can still enqueue jobs, and running jobs continue.
 	// Corvo creates the queue if it does not exist.
 	PauseQueue(context.Context, *connect.Request[v1.PauseQueueRequest]) (*connect.Response[v1.PauseQueueResponse], error)
-	// Resumes a paused queue, so that workers receive its jobs again.
+	// Resumes a paused queue, so that workers receive its jobs again. The request fails with `WRONG_STATE` while a
+	// pattern that matches the queue is paused.
 	ResumeQueue(context.Context, *connect.Request[v1.ResumeQueueRequest]) (*connect.Response[v1.ResumeQueueResponse], error)
 	// Lets a queue's running jobs finish without starting new jobs. This has the same effect as `PauseQueue`, but emits a
 	// `queue_drained` event.
@@ -307,6 +396,17 @@ type QueueServiceHandler interface {
 	SetThrottle(context.Context, *connect.Request[v1.SetThrottleRequest]) (*connect.Response[v1.SetThrottleResponse], error)
 	// Removes a queue's rate limit.
 	RemoveThrottle(context.Context, *connect.Request[v1.RemoveThrottleRequest]) (*connect.Response[v1.RemoveThrottleResponse], error)
+	// Adds up the job counts of all queues that match a pattern. Queues outside your API key's scope are not counted.
+	CountQueues(context.Context, *connect.Request[v1.CountQueuesRequest]) (*connect.Response[v1.CountQueuesResponse], error)
+	// Pauses all queues that match a pattern, including those that are created later, until you resume the same pattern.
+	PauseQueues(context.Context, *connect.Request[v1.PauseQueuesRequest]) (*connect.Response[v1.PauseQueuesResponse], error)
+	// Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern. If this
+	// pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+	ResumeQueues(context.Context, *connect.Request[v1.ResumeQueuesRequest]) (*connect.Response[v1.ResumeQueuesResponse], error)
+	// Works like `ClearQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+	ClearQueues(context.Context, *connect.Request[v1.ClearQueuesRequest]) (*connect.Response[v1.ClearQueuesResponse], error)
+	// Works like `DestroyQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+	DestroyQueues(context.Context, *connect.Request[v1.DestroyQueuesRequest]) (*connect.Response[v1.DestroyQueuesResponse], error)
 }
 
 // NewQueueServiceHandler builds an HTTP handler from the service implementation. It returns the
@@ -391,6 +491,37 @@ func NewQueueServiceHandler(svc QueueServiceHandler, opts ...connect.HandlerOpti
 		connect.WithSchema(queueServiceMethods.ByName("RemoveThrottle")),
 		connect.WithHandlerOptions(opts...),
 	)
+	queueServiceCountQueuesHandler := connect.NewUnaryHandler(
+		QueueServiceCountQueuesProcedure,
+		svc.CountQueues,
+		connect.WithSchema(queueServiceMethods.ByName("CountQueues")),
+		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+		connect.WithHandlerOptions(opts...),
+	)
+	queueServicePauseQueuesHandler := connect.NewUnaryHandler(
+		QueueServicePauseQueuesProcedure,
+		svc.PauseQueues,
+		connect.WithSchema(queueServiceMethods.ByName("PauseQueues")),
+		connect.WithHandlerOptions(opts...),
+	)
+	queueServiceResumeQueuesHandler := connect.NewUnaryHandler(
+		QueueServiceResumeQueuesProcedure,
+		svc.ResumeQueues,
+		connect.WithSchema(queueServiceMethods.ByName("ResumeQueues")),
+		connect.WithHandlerOptions(opts...),
+	)
+	queueServiceClearQueuesHandler := connect.NewUnaryHandler(
+		QueueServiceClearQueuesProcedure,
+		svc.ClearQueues,
+		connect.WithSchema(queueServiceMethods.ByName("ClearQueues")),
+		connect.WithHandlerOptions(opts...),
+	)
+	queueServiceDestroyQueuesHandler := connect.NewUnaryHandler(
+		QueueServiceDestroyQueuesProcedure,
+		svc.DestroyQueues,
+		connect.WithSchema(queueServiceMethods.ByName("DestroyQueues")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/corvo.v1.QueueService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case QueueServiceListQueuesProcedure:
@@ -417,6 +548,16 @@ func NewQueueServiceHandler(svc QueueServiceHandler, opts ...connect.HandlerOpti
 			queueServiceSetThrottleHandler.ServeHTTP(w, r)
 		case QueueServiceRemoveThrottleProcedure:
 			queueServiceRemoveThrottleHandler.ServeHTTP(w, r)
+		case QueueServiceCountQueuesProcedure:
+			queueServiceCountQueuesHandler.ServeHTTP(w, r)
+		case QueueServicePauseQueuesProcedure:
+			queueServicePauseQueuesHandler.ServeHTTP(w, r)
+		case QueueServiceResumeQueuesProcedure:
+			queueServiceResumeQueuesHandler.ServeHTTP(w, r)
+		case QueueServiceClearQueuesProcedure:
+			queueServiceClearQueuesHandler.ServeHTTP(w, r)
+		case QueueServiceDestroyQueuesProcedure:
+			queueServiceDestroyQueuesHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -472,4 +613,24 @@ func (UnimplementedQueueServiceHandler) SetThrottle(context.Context, *connect.Re
 
 func (UnimplementedQueueServiceHandler) RemoveThrottle(context.Context, *connect.Request[v1.RemoveThrottleRequest]) (*connect.Response[v1.RemoveThrottleResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.QueueService.RemoveThrottle is not implemented"))
+}
+
+func (UnimplementedQueueServiceHandler) CountQueues(context.Context, *connect.Request[v1.CountQueuesRequest]) (*connect.Response[v1.CountQueuesResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.QueueService.CountQueues is not implemented"))
+}
+
+func (UnimplementedQueueServiceHandler) PauseQueues(context.Context, *connect.Request[v1.PauseQueuesRequest]) (*connect.Response[v1.PauseQueuesResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.QueueService.PauseQueues is not implemented"))
+}
+
+func (UnimplementedQueueServiceHandler) ResumeQueues(context.Context, *connect.Request[v1.ResumeQueuesRequest]) (*connect.Response[v1.ResumeQueuesResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.QueueService.ResumeQueues is not implemented"))
+}
+
+func (UnimplementedQueueServiceHandler) ClearQueues(context.Context, *connect.Request[v1.ClearQueuesRequest]) (*connect.Response[v1.ClearQueuesResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.QueueService.ClearQueues is not implemented"))
+}
+
+func (UnimplementedQueueServiceHandler) DestroyQueues(context.Context, *connect.Request[v1.DestroyQueuesRequest]) (*connect.Response[v1.DestroyQueuesResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.QueueService.DestroyQueues is not implemented"))
 }

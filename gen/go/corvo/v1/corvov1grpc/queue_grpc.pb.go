@@ -35,6 +35,11 @@ const (
 	QueueService_SetDepthLimit_FullMethodName    = "/corvo.v1.QueueService/SetDepthLimit"
 	QueueService_SetThrottle_FullMethodName      = "/corvo.v1.QueueService/SetThrottle"
 	QueueService_RemoveThrottle_FullMethodName   = "/corvo.v1.QueueService/RemoveThrottle"
+	QueueService_CountQueues_FullMethodName      = "/corvo.v1.QueueService/CountQueues"
+	QueueService_PauseQueues_FullMethodName      = "/corvo.v1.QueueService/PauseQueues"
+	QueueService_ResumeQueues_FullMethodName     = "/corvo.v1.QueueService/ResumeQueues"
+	QueueService_ClearQueues_FullMethodName      = "/corvo.v1.QueueService/ClearQueues"
+	QueueService_DestroyQueues_FullMethodName    = "/corvo.v1.QueueService/DestroyQueues"
 )
 
 // QueueServiceClient is the client API for QueueService service.
@@ -46,8 +51,8 @@ const (
 type QueueServiceClient interface {
 	// Returns all queues with their settings and job counts, sorted by name.
 	ListQueues(ctx context.Context, in *ListQueuesRequest, opts ...grpc.CallOption) (*ListQueuesResponse, error)
-	// Returns a queue with its settings and job counts. The request fails with `NOT_FOUND` if the queue has never been
-	// used or has been deleted.
+	// Returns a queue with its settings and job counts. If the queue has never been used or has been deleted, its counts
+	// are zero and it has no creation time.
 	GetQueue(ctx context.Context, in *GetQueueRequest, opts ...grpc.CallOption) (*GetQueueResponse, error)
 	// Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
 	// with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
@@ -56,7 +61,8 @@ type QueueServiceClient interface {
 	// Pauses a queue, so that workers receive no jobs from it. You can still enqueue jobs, and running jobs continue.
 	// Corvo creates the queue if it does not exist.
 	PauseQueue(ctx context.Context, in *PauseQueueRequest, opts ...grpc.CallOption) (*PauseQueueResponse, error)
-	// Resumes a paused queue, so that workers receive its jobs again.
+	// Resumes a paused queue, so that workers receive its jobs again. The request fails with `WRONG_STATE` while a
+	// pattern that matches the queue is paused.
 	ResumeQueue(ctx context.Context, in *ResumeQueueRequest, opts ...grpc.CallOption) (*ResumeQueueResponse, error)
 	// Lets a queue's running jobs finish without starting new jobs. This has the same effect as `PauseQueue`, but emits a
 	// `queue_drained` event.
@@ -78,6 +84,17 @@ type QueueServiceClient interface {
 	SetThrottle(ctx context.Context, in *SetThrottleRequest, opts ...grpc.CallOption) (*SetThrottleResponse, error)
 	// Removes a queue's rate limit.
 	RemoveThrottle(ctx context.Context, in *RemoveThrottleRequest, opts ...grpc.CallOption) (*RemoveThrottleResponse, error)
+	// Adds up the job counts of all queues that match a pattern. Queues outside your API key's scope are not counted.
+	CountQueues(ctx context.Context, in *CountQueuesRequest, opts ...grpc.CallOption) (*CountQueuesResponse, error)
+	// Pauses all queues that match a pattern, including those that are created later, until you resume the same pattern.
+	PauseQueues(ctx context.Context, in *PauseQueuesRequest, opts ...grpc.CallOption) (*PauseQueuesResponse, error)
+	// Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern. If this
+	// pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+	ResumeQueues(ctx context.Context, in *ResumeQueuesRequest, opts ...grpc.CallOption) (*ResumeQueuesResponse, error)
+	// Works like `ClearQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+	ClearQueues(ctx context.Context, in *ClearQueuesRequest, opts ...grpc.CallOption) (*ClearQueuesResponse, error)
+	// Works like `DestroyQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+	DestroyQueues(ctx context.Context, in *DestroyQueuesRequest, opts ...grpc.CallOption) (*DestroyQueuesResponse, error)
 }
 
 type queueServiceClient struct {
@@ -208,6 +225,56 @@ func (c *queueServiceClient) RemoveThrottle(ctx context.Context, in *RemoveThrot
 	return out, nil
 }
 
+func (c *queueServiceClient) CountQueues(ctx context.Context, in *CountQueuesRequest, opts ...grpc.CallOption) (*CountQueuesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CountQueuesResponse)
+	err := c.cc.Invoke(ctx, QueueService_CountQueues_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *queueServiceClient) PauseQueues(ctx context.Context, in *PauseQueuesRequest, opts ...grpc.CallOption) (*PauseQueuesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PauseQueuesResponse)
+	err := c.cc.Invoke(ctx, QueueService_PauseQueues_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *queueServiceClient) ResumeQueues(ctx context.Context, in *ResumeQueuesRequest, opts ...grpc.CallOption) (*ResumeQueuesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ResumeQueuesResponse)
+	err := c.cc.Invoke(ctx, QueueService_ResumeQueues_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *queueServiceClient) ClearQueues(ctx context.Context, in *ClearQueuesRequest, opts ...grpc.CallOption) (*ClearQueuesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ClearQueuesResponse)
+	err := c.cc.Invoke(ctx, QueueService_ClearQueues_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *queueServiceClient) DestroyQueues(ctx context.Context, in *DestroyQueuesRequest, opts ...grpc.CallOption) (*DestroyQueuesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DestroyQueuesResponse)
+	err := c.cc.Invoke(ctx, QueueService_DestroyQueues_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // QueueServiceServer is the server API for QueueService service.
 // All implementations must embed UnimplementedQueueServiceServer
 // for forward compatibility.
@@ -217,8 +284,8 @@ func (c *queueServiceClient) RemoveThrottle(ctx context.Context, in *RemoveThrot
 type QueueServiceServer interface {
 	// Returns all queues with their settings and job counts, sorted by name.
 	ListQueues(context.Context, *ListQueuesRequest) (*ListQueuesResponse, error)
-	// Returns a queue with its settings and job counts. The request fails with `NOT_FOUND` if the queue has never been
-	// used or has been deleted.
+	// Returns a queue with its settings and job counts. If the queue has never been used or has been deleted, its counts
+	// are zero and it has no creation time.
 	GetQueue(context.Context, *GetQueueRequest) (*GetQueueResponse, error)
 	// Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
 	// with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
@@ -227,7 +294,8 @@ type QueueServiceServer interface {
 	// Pauses a queue, so that workers receive no jobs from it. You can still enqueue jobs, and running jobs continue.
 	// Corvo creates the queue if it does not exist.
 	PauseQueue(context.Context, *PauseQueueRequest) (*PauseQueueResponse, error)
-	// Resumes a paused queue, so that workers receive its jobs again.
+	// Resumes a paused queue, so that workers receive its jobs again. The request fails with `WRONG_STATE` while a
+	// pattern that matches the queue is paused.
 	ResumeQueue(context.Context, *ResumeQueueRequest) (*ResumeQueueResponse, error)
 	// Lets a queue's running jobs finish without starting new jobs. This has the same effect as `PauseQueue`, but emits a
 	// `queue_drained` event.
@@ -249,6 +317,17 @@ type QueueServiceServer interface {
 	SetThrottle(context.Context, *SetThrottleRequest) (*SetThrottleResponse, error)
 	// Removes a queue's rate limit.
 	RemoveThrottle(context.Context, *RemoveThrottleRequest) (*RemoveThrottleResponse, error)
+	// Adds up the job counts of all queues that match a pattern. Queues outside your API key's scope are not counted.
+	CountQueues(context.Context, *CountQueuesRequest) (*CountQueuesResponse, error)
+	// Pauses all queues that match a pattern, including those that are created later, until you resume the same pattern.
+	PauseQueues(context.Context, *PauseQueuesRequest) (*PauseQueuesResponse, error)
+	// Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern. If this
+	// pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+	ResumeQueues(context.Context, *ResumeQueuesRequest) (*ResumeQueuesResponse, error)
+	// Works like `ClearQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+	ClearQueues(context.Context, *ClearQueuesRequest) (*ClearQueuesResponse, error)
+	// Works like `DestroyQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+	DestroyQueues(context.Context, *DestroyQueuesRequest) (*DestroyQueuesResponse, error)
 	mustEmbedUnimplementedQueueServiceServer()
 }
 
@@ -294,6 +373,21 @@ func (UnimplementedQueueServiceServer) SetThrottle(context.Context, *SetThrottle
 }
 func (UnimplementedQueueServiceServer) RemoveThrottle(context.Context, *RemoveThrottleRequest) (*RemoveThrottleResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveThrottle not implemented")
+}
+func (UnimplementedQueueServiceServer) CountQueues(context.Context, *CountQueuesRequest) (*CountQueuesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CountQueues not implemented")
+}
+func (UnimplementedQueueServiceServer) PauseQueues(context.Context, *PauseQueuesRequest) (*PauseQueuesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PauseQueues not implemented")
+}
+func (UnimplementedQueueServiceServer) ResumeQueues(context.Context, *ResumeQueuesRequest) (*ResumeQueuesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ResumeQueues not implemented")
+}
+func (UnimplementedQueueServiceServer) ClearQueues(context.Context, *ClearQueuesRequest) (*ClearQueuesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ClearQueues not implemented")
+}
+func (UnimplementedQueueServiceServer) DestroyQueues(context.Context, *DestroyQueuesRequest) (*DestroyQueuesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DestroyQueues not implemented")
 }
 func (UnimplementedQueueServiceServer) mustEmbedUnimplementedQueueServiceServer() {}
 func (UnimplementedQueueServiceServer) testEmbeddedByValue()                      {}
@@ -532,6 +626,96 @@ func _QueueService_RemoveThrottle_Handler(srv interface{}, ctx context.Context, 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _QueueService_CountQueues_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CountQueuesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(QueueServiceServer).CountQueues(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: QueueService_CountQueues_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(QueueServiceServer).CountQueues(ctx, req.(*CountQueuesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _QueueService_PauseQueues_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PauseQueuesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(QueueServiceServer).PauseQueues(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: QueueService_PauseQueues_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(QueueServiceServer).PauseQueues(ctx, req.(*PauseQueuesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _QueueService_ResumeQueues_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ResumeQueuesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(QueueServiceServer).ResumeQueues(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: QueueService_ResumeQueues_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(QueueServiceServer).ResumeQueues(ctx, req.(*ResumeQueuesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _QueueService_ClearQueues_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ClearQueuesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(QueueServiceServer).ClearQueues(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: QueueService_ClearQueues_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(QueueServiceServer).ClearQueues(ctx, req.(*ClearQueuesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _QueueService_DestroyQueues_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DestroyQueuesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(QueueServiceServer).DestroyQueues(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: QueueService_DestroyQueues_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(QueueServiceServer).DestroyQueues(ctx, req.(*DestroyQueuesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // QueueService_ServiceDesc is the grpc.ServiceDesc for QueueService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -586,6 +770,26 @@ var QueueService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RemoveThrottle",
 			Handler:    _QueueService_RemoveThrottle_Handler,
+		},
+		{
+			MethodName: "CountQueues",
+			Handler:    _QueueService_CountQueues_Handler,
+		},
+		{
+			MethodName: "PauseQueues",
+			Handler:    _QueueService_PauseQueues_Handler,
+		},
+		{
+			MethodName: "ResumeQueues",
+			Handler:    _QueueService_ResumeQueues_Handler,
+		},
+		{
+			MethodName: "ClearQueues",
+			Handler:    _QueueService_ClearQueues_Handler,
+		},
+		{
+			MethodName: "DestroyQueues",
+			Handler:    _QueueService_DestroyQueues_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -229,3 +229,11 @@ class OwnedRecord(_message.Message):
     kind: int
     content: bytes
     def __init__(self, kind: _Optional[int] = ..., content: _Optional[bytes] = ...) -> None: ...
+
+class PausedPattern(_message.Message):
+    __slots__ = ()
+    ACTOR_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    actor: str
+    reason: str
+    def __init__(self, actor: _Optional[str] = ..., reason: _Optional[str] = ...) -> None: ...

@@ -109,7 +109,7 @@ export type ExplainReason = Message<"corvo.v1.ExplainReason"> & {
   remedy: string;
 
   /**
-   * The key of the limit or sequence, the group, or the signal that is involved.
+   * The key of the limit or sequence, the group, the signal, or the paused pattern that is involved.
    *
    * @generated from field: string key = 13;
    */

@@ -3106,6 +3106,8 @@ export class FetchRequestReader extends Reader {
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
+  patternStart = 0;
+  patternEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -3121,6 +3123,8 @@ export class FetchRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    this.patternStart = 0;
+    this.patternEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -3234,6 +3238,24 @@ export class FetchRequestReader extends Reader {
           this.requestIdEnd = pos += n;
           break;
         }
+        case 113: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.patternEnd !== 0) this.hasUnknown = true;
+          this.patternStart = pos;
+          this.patternEnd = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
@@ -3267,6 +3289,7 @@ export const FetchRequestTag = {
   leaseDuration: 32,
   requestId: 882,
   validateOnly: 1520,
+  pattern: 906,
 } as const;
 
 /** What `encodeFetchRequest` writes. What is absent or zero is not written. */
@@ -3277,6 +3300,7 @@ export interface FetchRequestInit {
   leaseDuration?: number;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
+  pattern?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.v1.FetchRequest, without a length before them. */
@@ -3286,6 +3310,7 @@ export function encodeFetchRequest(w: Writer, init: FetchRequestInit): void {
   if (init.hostname !== undefined && init.hostname.length > 0) putStringOrBytes(w, 26, init.hostname);
   if (init.leaseDuration !== undefined && init.leaseDuration !== 0) putInt32(w, 32, init.leaseDuration);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.pattern !== undefined && init.pattern.length > 0) putStringOrBytes(w, 906, init.pattern);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -3824,6 +3849,8 @@ export class FetchBatchRequestReader extends Reader {
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
+  patternStart = 0;
+  patternEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -3842,6 +3869,8 @@ export class FetchBatchRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    this.patternStart = 0;
+    this.patternEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -3986,6 +4015,24 @@ export class FetchBatchRequestReader extends Reader {
           this.requestIdEnd = pos += n;
           break;
         }
+        case 113: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.patternEnd !== 0) this.hasUnknown = true;
+          this.patternStart = pos;
+          this.patternEnd = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
@@ -4021,6 +4068,7 @@ export const FetchBatchRequestTag = {
   freeSlots: 808,
   requestId: 882,
   validateOnly: 1520,
+  pattern: 906,
 } as const;
 
 /** What `encodeFetchBatchRequest` writes. What is absent or zero is not written. */
@@ -4033,6 +4081,7 @@ export interface FetchBatchRequestInit {
   freeSlots?: number;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
+  pattern?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.v1.FetchBatchRequest, without a length before them. */
@@ -4044,6 +4093,7 @@ export function encodeFetchBatchRequest(w: Writer, init: FetchBatchRequestInit):
   if (init.count !== undefined && init.count !== 0) putInt32(w, 40, init.count);
   if (init.freeSlots !== undefined) putUint32(w, 808, init.freeSlots);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.pattern !== undefined && init.pattern.length > 0) putStringOrBytes(w, 906, init.pattern);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -6238,6 +6288,11 @@ export class LifecycleStreamRequestReader extends Reader {
   watchLeasesLo = -0;
   watchLeasesHi = -0;
   hasWatchLeases = false;
+  queueSetStart = 0;
+  queueSetEnd = 0;
+  hasQueueSet = false;
+  queueSetIdStart = 0;
+  queueSetIdEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -6267,6 +6322,11 @@ export class LifecycleStreamRequestReader extends Reader {
     this.watchLeasesLo = 0;
     this.watchLeasesHi = 0;
     this.hasWatchLeases = false;
+    this.queueSetStart = 0;
+    this.queueSetEnd = 0;
+    this.hasQueueSet = false;
+    this.queueSetIdStart = 0;
+    this.queueSetIdEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -6527,6 +6587,43 @@ export class LifecycleStreamRequestReader extends Reader {
           this.hasWatchLeases = true;
           break;
         }
+        case 113: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.queueSetEnd !== 0) this.hasUnknown = true;
+          this.queueSetStart = pos;
+          this.queueSetEnd = pos += n;
+          this.hasQueueSet = true;
+          break;
+        }
+        case 114: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.queueSetIdEnd !== 0) this.hasUnknown = true;
+          this.queueSetIdStart = pos;
+          this.queueSetIdEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -6551,6 +6648,8 @@ export const LifecycleStreamRequestTag = {
   retryId: 882,
   cancelFetch: 890,
   watchLeases: 896,
+  queueSet: 906,
+  queueSetId: 914,
 } as const;
 
 /** What `encodeLifecycleStreamRequest` writes. What is absent or zero is not written. */
@@ -6568,10 +6667,13 @@ export interface LifecycleStreamRequestInit {
   retryId?: string | Uint8Array;
   cancelFetch?: string | Uint8Array;
   watchLeases?: number | bigint;
+  queueSet?: QueueSetInit;
+  queueSetId?: string | Uint8Array;
 }
 
 let acksOfLifecycleStreamRequest = 0;
 let enqueuesOfLifecycleStreamRequest = 0;
+let queueSetOfLifecycleStreamRequest = 0;
 /** Writes the fields of corvo.v1.LifecycleStreamRequest, without a length before them. */
 export function encodeLifecycleStreamRequest(w: Writer, init: LifecycleStreamRequestInit): void {
   if (init.requestId !== undefined && init.requestId != 0) putInt64OrBigInt(w, 8, init.requestId);
@@ -6599,6 +6701,227 @@ export function encodeLifecycleStreamRequest(w: Writer, init: LifecycleStreamReq
   if (init.retryId !== undefined && init.retryId.length > 0) putStringOrBytes(w, 882, init.retryId);
   if (init.cancelFetch !== undefined && init.cancelFetch.length > 0) putStringOrBytes(w, 890, init.cancelFetch);
   if (init.watchLeases !== undefined) putInt64OrBigInt(w, 896, init.watchLeases);
+  if (init.queueSet !== undefined) {
+    const at = beginMessage(w, 906, queueSetOfLifecycleStreamRequest);
+    encodeQueueSet(w, init.queueSet);
+    queueSetOfLifecycleStreamRequest = endMessage(w, at);
+  }
+  if (init.queueSetId !== undefined && init.queueSetId.length > 0) putStringOrBytes(w, 914, init.queueSetId);
+}
+
+/** Reads corvo.v1.QueueSet. */
+export class QueueSetReader extends Reader {
+  selectorsCount = 0;
+  selectorsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  selectorsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  strict = false;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.selectorsCount = 0;
+    this.strict = false;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.selectorsCount++;
+          if (i === this.selectorsStart.length) {
+            this.selectorsStart = grown(this.selectorsStart);
+            this.selectorsEnd = grown(this.selectorsEnd);
+          }
+          this.selectorsStart[i] = pos;
+          this.selectorsEnd[i] = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.strict = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.strict = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.v1.QueueSet for the put functions. */
+export const QueueSetTag = {
+  selectors: 10,
+  strict: 16,
+} as const;
+
+/** What `encodeQueueSet` writes. What is absent or zero is not written. */
+export interface QueueSetInit {
+  selectors?: readonly QueueSelectorInit[];
+  strict?: boolean;
+}
+
+let selectorsOfQueueSet = 0;
+/** Writes the fields of corvo.v1.QueueSet, without a length before them. */
+export function encodeQueueSet(w: Writer, init: QueueSetInit): void {
+  if (init.selectors !== undefined) {
+    for (const one of init.selectors) {
+      const at = beginMessage(w, 10, selectorsOfQueueSet);
+      encodeQueueSelector(w, one);
+      selectorsOfQueueSet = endMessage(w, at);
+    }
+  }
+  if (init.strict !== undefined && init.strict) putBool(w, 16, init.strict);
+}
+
+/** Reads corvo.v1.QueueSelector. */
+export class QueueSelectorReader extends Reader {
+  queueStart = 0;
+  queueEnd = 0;
+  patternStart = 0;
+  patternEnd = 0;
+  weight = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.queueStart = 0;
+    this.queueEnd = 0;
+    this.patternStart = 0;
+    this.patternEnd = 0;
+    this.weight = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.queueEnd !== 0) this.hasUnknown = true;
+          this.queueStart = pos;
+          this.queueEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.patternEnd !== 0) this.hasUnknown = true;
+          this.patternStart = pos;
+          this.patternEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.weight = b;
+          } else {
+            this.pos = pos;
+            this.weight = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.v1.QueueSelector for the put functions. */
+export const QueueSelectorTag = {
+  queue: 10,
+  pattern: 18,
+  weight: 24,
+} as const;
+
+/** What `encodeQueueSelector` writes. What is absent or zero is not written. */
+export interface QueueSelectorInit {
+  queue?: string | Uint8Array;
+  pattern?: string | Uint8Array;
+  weight?: number;
+}
+
+/** Writes the fields of corvo.v1.QueueSelector, without a length before them. */
+export function encodeQueueSelector(w: Writer, init: QueueSelectorInit): void {
+  if (init.queue !== undefined && init.queue.length > 0) putStringOrBytes(w, 10, init.queue);
+  if (init.pattern !== undefined && init.pattern.length > 0) putStringOrBytes(w, 18, init.pattern);
+  if (init.weight !== undefined && init.weight !== 0) putUint32(w, 24, init.weight);
 }
 
 /** Reads corvo.v1.LifecycleEnqueueItem. */
@@ -7744,6 +8067,8 @@ export class LifecycleStreamResponseReader extends Reader {
   leaseRevisionLo = -0;
   leaseRevisionHi = -0;
   hasLeaseRevision = false;
+  queueSetIdStart = 0;
+  queueSetIdEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -7777,6 +8102,8 @@ export class LifecycleStreamResponseReader extends Reader {
     this.leaseRevisionLo = 0;
     this.leaseRevisionHi = 0;
     this.hasLeaseRevision = false;
+    this.queueSetIdStart = 0;
+    this.queueSetIdEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -8126,6 +8453,24 @@ export class LifecycleStreamResponseReader extends Reader {
           this.hasLeaseRevision = true;
           break;
         }
+        case 113: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.queueSetIdEnd !== 0) this.hasUnknown = true;
+          this.queueSetIdStart = pos;
+          this.queueSetIdEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -8151,6 +8496,7 @@ export const LifecycleStreamResponseTag = {
   frameError: 850,
   logIndex: 856,
   leaseRevision: 864,
+  queueSetId: 906,
 } as const;
 
 /** What `encodeLifecycleStreamResponse` writes. What is absent or zero is not written. */
@@ -8169,6 +8515,7 @@ export interface LifecycleStreamResponseInit {
   frameError?: FrameErrorInit;
   logIndex?: number | bigint;
   leaseRevision?: number | bigint;
+  queueSetId?: string | Uint8Array;
 }
 
 let jobsOfLifecycleStreamResponse = 0;
@@ -8218,6 +8565,7 @@ export function encodeLifecycleStreamResponse(w: Writer, init: LifecycleStreamRe
   }
   if (init.logIndex !== undefined && init.logIndex != 0) putInt64OrBigInt(w, 856, init.logIndex);
   if (init.leaseRevision !== undefined) putInt64OrBigInt(w, 864, init.leaseRevision);
+  if (init.queueSetId !== undefined && init.queueSetId.length > 0) putStringOrBytes(w, 906, init.queueSetId);
 }
 
 /** Reads corvo.v1.FrameError. */

@@ -33,12 +33,23 @@ const capacityFlags = ({ concurrency, rate, periodMs, burst }: CapacityValues) =
 /** `flag` would leave out the empty key, and the command would then change the whole limit. */
 const keyFlag = (key: string) => (key === "" ? [{ words: ["--key="] }] : flag("key", key));
 
-export function putLimit(name: string, queues: string[], values: CapacityValues) {
+export function putLimit(name: string, queues: string[], values: CapacityValues, patterns: string[] = []) {
   // The command keeps the values that it is not given, so it names the empty values too.
   const { concurrency = 0, rate = 0 } = values;
   const all = { concurrency, rate, ...(rate > 0 && { periodMs: values.periodMs ?? 1000n, burst: values.burst ?? 0 }) };
-  const command = corvo("limit", "set", name || "NAME", ...flag("queues", queues.join(",")), ...capacityFlags(all));
-  return call(method.putLimit, { name, queues, ...values }, queues.some((queue) => queue.includes(",")) ? "" : command);
+  const command = corvo(
+    "limit",
+    "set",
+    name || "NAME",
+    ...flag("queues", queues.join(",")),
+    ...flag("pattern", patterns.join(",")),
+    ...capacityFlags(all),
+  );
+  return call(
+    method.putLimit,
+    { name, queues, patterns, ...values },
+    queues.some((queue) => queue.includes(",")) ? "" : command,
+  );
 }
 
 export const deleteLimit = (name: string): Call => call(method.deleteLimit, { name }, corvo("limit", "delete", name));

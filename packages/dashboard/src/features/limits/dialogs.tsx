@@ -54,12 +54,14 @@ function useCapacityFields(first: calls.CapacityValues, empty: Record<CapacityFi
   return { fields, values: { concurrency, rate, periodMs, burst }, fault: names.map(faultOf).find(Boolean) };
 }
 
-const limitFields = ["queues", "concurrency", "rate", "periodMs", "burst", "burstIsSet"] as const;
+const limitFields = ["queues", "patterns", "concurrency", "rate", "periodMs", "burst", "burstIsSet"] as const;
 
 /** Edits the limit `edited`, or adds a new limit. */
 export function LimitDialog({ edited, onClose }: { edited?: Limit; onClose(): void }) {
   const [typedName, setName] = useState(edited?.name ?? "");
   const firstQueues = edited?.queues.join(", ") ?? "";
+  const [typedPatterns, setPatterns] = useState(edited?.patterns.join(", ") ?? "");
+  const patterns = typedPatterns.split(",").flatMap((pattern) => pattern.trim() || []);
   const [typedQueues, setQueues] = useState(firstQueues);
   const { fields, values, fault } = useCapacityFields(
     {
@@ -78,12 +80,14 @@ export function LimitDialog({ edited, onClose }: { edited?: Limit; onClose(): vo
   const nameError = isTaken ? "A limit with this name already exists" : undefined;
   // Removing the rate of an existing limit also removes the values that belong to the rate.
   const removesRate = edited !== undefined && edited.rate > 0 && !values.rate;
-  const put = calls.putLimit(name, queues, removesRate ? { concurrency: values.concurrency } : values);
+  const put = calls.putLimit(name, queues, removesRate ? { concurrency: values.concurrency } : values, patterns);
   return (
     <Dialog
       title={edited ? `Edit ${name}` : "Add limit"}
       action={edited ? "Save limit" : "Add limit"}
-      blocked={name && queues.length > 0 ? (nameError ?? fault) : "Enter a name and at least one queue first"}
+      blocked={
+        name && queues.length + patterns.length > 0 ? (nameError ?? fault) : "Enter a name and at least one queue first"
+      }
       call={put}
       onAct={() => (edited ? edit(edited, put, { done: `Saved ${name}` }) : add(put, { done: `Added ${name}` }))}
       onClose={onClose}
@@ -99,6 +103,12 @@ export function LimitDialog({ edited, onClose }: { edited?: Limit; onClose(): vo
         />
         <TextField label="Queues (separated by commas)" spellCheck={false} value={typedQueues} onText={setQueues} />
       </div>
+      <TextField
+        label="Patterns, such as thumbnails.* (optional)"
+        spellCheck={false}
+        value={typedPatterns}
+        onText={setPatterns}
+      />
       {fields}
       <p className="t-12 muted">
         Each key, such as a customer, gets this whole capacity. A job counts as one unit unless it sets a cost. The

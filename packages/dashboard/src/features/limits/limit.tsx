@@ -89,10 +89,13 @@ function Summary({ limit }: { limit: Limit }) {
   return (
     <span>
       <b>Capacity of each key: {capacityText(limit)}.</b> Used in{" "}
-      {limit.queues.map((queue, i) => (
+      {[...limit.queues, ...limit.patterns].map((queue, i) => (
         <span key={queue}>
           {i > 0 && ", "}
-          <Link className="link" to={at("queues", queue)}>
+          <Link
+            className="link"
+            to={i < limit.queues.length ? at("queues", queue) : `queues?name=${encodeURIComponent(queue)}`}
+          >
             {queue}
           </Link>
         </span>

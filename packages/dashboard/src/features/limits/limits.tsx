@@ -114,7 +114,10 @@ const columns: Column<Limit>[] = [
   {
     title: "Queues",
     className: "muted",
-    cell: ({ queues }) => <span title={queues.join(", ")}>{queues.join(", ")}</span>,
+    cell: ({ queues, patterns }) => {
+      const text = [...queues, ...patterns].join(", ");
+      return <span title={text}>{text}</span>;
+    },
   },
   { title: "In use", number: true, cell: ({ unitsUsed }) => <Amount value={unitsUsed} /> },
   { title: "Pending", number: true, phone: 3, cell: ({ pending }) => <Amount value={pending} /> },

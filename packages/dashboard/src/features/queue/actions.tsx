@@ -8,6 +8,9 @@ import { NoteDialog } from "../../components/note-dialog.js";
 import { count } from "../../words/numbers.js";
 import * as calls from "./calls.js";
 
+/** An admin also sees the queues of other namespaces, such as `acme::mail`, which a pattern does not reach. */
+export const isInOwnNamespace = (name: string): boolean => !/^[a-z0-9-]+::/.test(name);
+
 /** Returns the actions for a queue, and the dialog that is currently open for one of them. */
 export function useQueueActions(onDestroyed?: () => void) {
   const act = useAct();
@@ -28,6 +31,31 @@ export function useQueueActions(onDestroyed?: () => void) {
         onClose={close}
       />,
     );
+
+  const resumePattern = (pattern: string) => ({
+    label: `Resume ${pattern}`,
+    icon: "resume" as const,
+    call: calls.resumePattern(pattern),
+    act: (): void =>
+      void act(calls.resumePattern(pattern), { done: `Resumed ${pattern}`, undo: pausePattern(pattern).act }),
+  });
+  const pausePattern = (pattern: string) => ({
+    label: `Pause ${pattern}`,
+    icon: "pause" as const,
+    call: calls.pausePattern(pattern),
+    hint: "including new queues",
+    act: (): void =>
+      void act(calls.pausePattern(pattern), { done: `Paused ${pattern}`, undo: resumePattern(pattern).act }),
+  });
+  /** A queue that a pattern has paused can be resumed only together with the pattern's other queues. */
+  const resumeItem = ({ name, pausedByPattern }: Queue) =>
+    pausedByPattern && isInOwnNamespace(name)
+      ? resumePattern(pausedByPattern)
+      : { label: "Resume", icon: "resume" as const, call: calls.resume(name), act: () => resume(name) };
+  const groupMenu = (pattern: string, queues: readonly Queue[]): MenuItem[] => {
+    const paused = new Set(queues.flatMap(({ pausedByPattern }) => pausedByPattern || []));
+    return [...(paused.has(pattern) ? [] : [pausePattern(pattern)]), ...[...paused].map(resumePattern)];
+  };
 
   const clear = (queue: Queue): void => setDialog(<ClearDialog queue={queue} onClose={close} />);
   const destroy = ({ name, enqueued }: Queue): void =>
@@ -56,7 +84,7 @@ export function useQueueActions(onDestroyed?: () => void) {
     const { name } = queue;
     return [
       queue.paused
-        ? { label: "Resume", icon: "resume", call: calls.resume(name), act: () => resume(name) }
+        ? resumeItem(queue)
         : { label: "Pause", icon: "pause", call: calls.pause(name), hint: "start no new jobs", act: () => pause(name) },
       ...(queue.paused
         ? []
@@ -85,7 +113,7 @@ export function useQueueActions(onDestroyed?: () => void) {
       },
     ];
   };
-  return { menu, pause, resume, dialog };
+  return { menu, groupMenu, pause, resumeItem, dialog };
 }
 
 function ClearDialog({ queue: { name, pending, scheduled }, onClose }: { queue: Queue; onClose(): void }) {

@@ -1,4 +1,4 @@
-// The API calls that change one queue.
+// The API calls that change queues.
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { SchedulingService } from "@corvo/gen/corvo/v1/scheduling_pb.js";
 import { StorageService } from "@corvo/gen/corvo/v1/storage_pb.js";
@@ -13,6 +13,10 @@ const { method } = QueueService;
 export const pause = (name: string, note = "") =>
   call(method.pauseQueue, { name, note }, corvo("pause", name, ...flag("note", note)));
 export const resume = (name: string) => call(method.resumeQueue, { name }, corvo("resume", name));
+export const pausePattern = (pattern: string) =>
+  call(method.pauseQueues, { pattern }, corvo("pause", ...flag("pattern", pattern)));
+export const resumePattern = (pattern: string) =>
+  call(method.resumeQueues, { pattern }, corvo("resume", ...flag("pattern", pattern)));
 export const drain = (name: string) =>
   call(method.drainQueue, { name }, corvo("drain", name, ...flag("no-wait", true)));
 export const clear = (name: string, includeWorkflows = false) =>

@@ -1,8 +1,10 @@
 // The parts of a queue's page that show flow control: its busiest groups, the limits that its jobs can use, and its
 // demand for workers.
+
 import { skipToken } from "@connectrpc/connect-query";
 import { type Limit, LimitService } from "@corvo/gen/corvo/v1/limit_pb.js";
 import { type Group, SchedulingService } from "@corvo/gen/corvo/v1/scheduling_pb.js";
+import { matchesPattern } from "@corvo/sdk/where";
 import { useState } from "react";
 import { describeError } from "../../api/errors.js";
 import { useSession } from "../../api/session.js";
@@ -33,7 +35,10 @@ export function FlowControl({ queue }: { queue: string }) {
     everyMs,
   });
   const allLimits = useLive(listLimits, session.may(listLimits) ? {} : skipToken, { everyMs });
-  const limits = allLimits.data?.limits.filter(({ queues }) => queues.includes(queue)) ?? [];
+  const limits =
+    allLimits.data?.limits.filter(
+      ({ queues, patterns }) => queues.includes(queue) || patterns.some((pattern) => matchesPattern(pattern, queue)),
+    ) ?? [];
   const groups = useStableOrder(found.data?.groups ?? [], ({ group }) => group, `${found.isPlaceholderData} ${queue}`);
   if (groups.length + limits.length === 0 && !found.error) return null;
   return (

@@ -47,7 +47,7 @@ export default function QueuePage({ params: { name } }: PageProps) {
   const workers = useWatched("workers") ?? [];
   const [adds, setAdds] = useState(false);
   const now = useNow();
-  const { menu, pause, resume, dialog } = useQueueActions(() => navigate("queues"));
+  const { menu, pause, resumeItem, dialog } = useQueueActions(() => navigate("queues"));
   const queue = queues?.find((each) => each.name === name);
   const own = workers.filter((worker) => queuesOf(worker).includes(name));
   const heading = (
@@ -71,8 +71,8 @@ export default function QueuePage({ params: { name } }: PageProps) {
           <>
             <RangeMenu />
             {queue.paused ? (
-              <ActionButton call={calls.resume(name)} kind="main" icon="resume" onClick={() => resume(name)}>
-                Resume
+              <ActionButton call={resumeItem(queue).call} kind="main" icon="resume" onClick={resumeItem(queue).act}>
+                {resumeItem(queue).label}
               </ActionButton>
             ) : (
               <ActionButton call={calls.pause(name)} icon="pause" onClick={() => pause(name)}>

@@ -16,7 +16,8 @@ export function byPrefix(rows: readonly Row[]): Row[] {
   for (const row of rows) {
     const { name } = row.queue;
     const prefix = name.slice(0, name.indexOf(".") + 1) || name;
-    groups.set(prefix, [...(groups.get(prefix) ?? []), row]);
+    if (groups.has(prefix)) groups.get(prefix)!.push(row);
+    else groups.set(prefix, [row]);
   }
   return [...groups].map(([prefix, members]) => (members.length === 1 ? members[0] : together(`${prefix}*`, members)));
 }
@@ -36,5 +37,10 @@ function together(name: string, members: readonly Row[]): Row {
     outPerSecond: sum((one) => one.outPerSecond),
   };
   const { status } = members.reduce((a, b) => (b.status.rank > a.status.rank ? b : a));
-  return { queue, status, members };
+  // The group has the status of its worst queue, which must not look like the status of them all.
+  const affected = members.filter((row) => row.status.rank === status.rank && row.status.icon === status.icon).length;
+  const text =
+    status.rank > 0 && affected < members.length ? `${affected} of ${members.length}: ${status.text}` : status.text;
+  const isBusy = status.rank === 0 && members.some((row) => row.status.text === "healthy");
+  return { queue, status: { ...status, text: isBusy ? "healthy" : text }, members };
 }

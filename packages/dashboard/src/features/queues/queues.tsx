@@ -1,5 +1,7 @@
 // The page that lists queues.
+
 import { type Queue, QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
+import { matchesPattern } from "@corvo/sdk/where";
 import { useState } from "react";
 import { call } from "../../api/call.js";
 import { useNow } from "../../api/server-status.js";
@@ -17,15 +19,19 @@ import { Link } from "../../router/link.js";
 import { at, useQueryParameter } from "../../router/location.js";
 import { count } from "../../words/numbers.js";
 import { msOf } from "../../words/time.js";
-import { useQueueActions } from "../queue/actions.js";
+import { isInOwnNamespace, useQueueActions } from "../queue/actions.js";
 import { byPrefix, type Row } from "./groups.js";
+
+/** A longer list is grouped by default, unless the user is searching it. */
+const ungroupedMax = 30;
 
 export default function QueuesPage() {
   const queues = useWatched("queues");
   const now = useNow();
   const [filter, setFilter] = useQueryParameter("name");
   const [group, setGroup] = useQueryParameter("group");
-  const grouped = group === "prefix";
+  const isLong = (queues?.length ?? 0) > ungroupedMax;
+  const grouped = group === "prefix" || (group === "" && filter === "" && isLong);
   const alerts = useWatched("attention");
   const rows = queues?.map((queue): Row => ({ queue, status: queueStatus(queue, now, alerts) }));
   return (
@@ -49,7 +55,11 @@ export default function QueuesPage() {
           />
           <kbd aria-hidden>/</kbd>
         </label>
-        <Button className="desk" aria-pressed={grouped} onClick={() => setGroup(grouped ? "" : "prefix")}>
+        <Button
+          className="desk"
+          aria-pressed={grouped}
+          onClick={() => setGroup(grouped ? (isLong ? "none" : "") : "prefix")}
+        >
           Group by prefix
         </Button>
       </PageHead>
@@ -61,7 +71,7 @@ export default function QueuesPage() {
 function QueueTable({ all, filter, grouped }: { all: readonly Row[]; filter: string; grouped: boolean }) {
   const [sorting, setSorting] = useState<Sorting>({ title: "Status", down: true });
   const [opened, setOpened] = useState<readonly string[]>([]);
-  const { menu, dialog } = useQueueActions();
+  const { menu, groupMenu, dialog } = useQueueActions();
   const steady = useStableOrder(sortRows(all, facts, sorting), nameOf, `${sorting.title}${sorting.down}`);
   if (all.length === 0)
     return (
@@ -69,7 +79,10 @@ function QueueTable({ all, filter, grouped }: { all: readonly Row[]; filter: str
         Enqueue a job and its queue will appear here.
       </Empty>
     );
-  const matching = steady.filter(({ queue }) => queue.name.toLowerCase().includes(filter.trim().toLowerCase()));
+  const wanted = filter.trim();
+  const matching = steady.filter(({ queue: { name } }) =>
+    wanted.includes("*") ? matchesPattern(wanted, name) : name.toLowerCase().includes(wanted.toLowerCase()),
+  );
   if (matching.length === 0) return <Empty title="No matching queues">Clear the filter to see all queues.</Empty>;
   const isOpen = (row: Row): boolean => opened.includes(nameOf(row));
   const toggle = (row: Row): void =>
@@ -97,7 +110,21 @@ function QueueTable({ all, filter, grouped }: { all: readonly Row[]; filter: str
       quiet: true,
       className: "row-more",
       cell: ({ queue, members }) =>
-        !members && <Menu kind="quiet" icon="more" label={`Actions for ${queue.name}`} items={menu(queue)} />,
+        (!members || isInOwnNamespace(queue.name)) && (
+          <Menu
+            kind="quiet"
+            icon="more"
+            label={`Actions for ${queue.name}`}
+            items={
+              members
+                ? groupMenu(
+                    queue.name,
+                    members.map((row) => row.queue),
+                  )
+                : menu(queue)
+            }
+          />
+        ),
     },
   ];
   return (

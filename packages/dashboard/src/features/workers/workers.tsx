@@ -1,5 +1,7 @@
 // The page that lists workers.
+
 import { ClusterService, type Worker } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import { shortQueueList } from "@corvo/sdk/where";
 import { call } from "../../api/call.js";
 import { useNow } from "../../api/server-status.js";
 import { corvo } from "../../api/shell.js";
@@ -73,7 +75,7 @@ const columns: Column<Worker>[] = [
   { title: "Status", phone: 3, cell: (worker) => <Status worker={worker} /> },
   { title: "Host", className: "muted", cell: ({ hostname }) => hostname || "–" },
   { title: "SDK", className: "muted", low: true, cell: ({ sdk, sdkVersion }) => `${sdk} ${sdkVersion}`.trim() || "–" },
-  { title: "Queues", phone: 2, cell: (worker) => queuesOf(worker).join(", ") },
+  { title: "Queues", phone: 2, cell: (worker) => shortQueueList(queuesOf(worker), worker.patterns, ", ") },
   {
     title: "Running",
     number: true,

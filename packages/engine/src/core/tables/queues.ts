@@ -100,6 +100,15 @@ export function listOf(jobs: JobTable, row: number, state: number): number {
   }
 }
 
+/** A pattern whose queues are paused, with who paused it, when and why. */
+export interface PausedPattern {
+  readonly pattern: string;
+  matches(ownName: string): boolean;
+  readonly actor: string;
+  readonly atMs: number;
+  readonly reason: string;
+}
+
 /**
  * A queue with its settings, lists and counters. Queues are plain objects, because there are far fewer queues than
  * jobs.
@@ -120,7 +129,10 @@ export class Queue {
   /** The log time at which the queue was first used, in Unix milliseconds. */
   readonly createdMs: number;
 
+  /** Whether the queue was paused by its name. Use `isPaused` to find out whether it gives jobs. */
   paused = false;
+  /** The oldest paused pattern that matches the queue. The feature `queue-patterns` stores it. */
+  pausedBy: PausedPattern | undefined = undefined;
   /** Whether the search index should index the text of the queue's jobs. The feature `text-index` stores and sets it. */
   hasTextIndex = false;
   /** Empty for most queues. Change it with `Queues.setGates`. */
@@ -171,6 +183,8 @@ export class Queue {
   askedMs = 0;
   /** Whether the queue is in `State.ready`. */
   ready = false;
+  /** False only if no job is pending. A `QueueSelection` resets it, and then skips the queue cheaply. */
+  mayHaveJobs = true;
   /** Shifts the stored times after the system clock was set. */
   moveTimes(ms: number): void {
     for (const gate of this.gates) gate.moveTimes(ms);
@@ -214,6 +228,10 @@ export class Queue {
     return this.measured !== undefined;
   }
 
+  get isPaused(): boolean {
+    return this.paused || this.pausedBy !== undefined;
+  }
+
   order(priority: number): QueuePositions {
     return (this.orders[priority] ??= new QueuePositions());
   }
@@ -249,7 +267,7 @@ export class Queue {
 
   /** Returns how many jobs a fetch could lease now at most. If the result is not 0, the queue has a next job. */
   grantable(nowMs: number): number {
-    if (this.paused) return 0;
+    if (this.isPaused) return 0;
     const { gates } = this;
     let jobs = this.pending;
     for (let i = 0; i < gates.length; i++) jobs = Math.min(jobs, gates[i].room(this, nowMs));
@@ -328,6 +346,8 @@ export class Queues {
   readonly byName = new Map<string, Queue>();
   /** The queues that have gates. While there are none, enqueues skip their checks. */
   readonly withGates = new Set<Queue>();
+  /** The paused patterns of each namespace, oldest first. */
+  readonly pausedPatterns = new Map<number, PausedPattern[]>();
   /** The numbers that can be reused, starting with the last one. */
   freeNumbers: number[] = [];
   lastSerial = 0;
@@ -384,8 +404,13 @@ export class Queues {
     const number = this.freeNumbers.pop() ?? this.byNumber.length;
     const serial = ++this.lastSerial;
     const queue = new Queue({ number, serial, namespace, nameBytes, createdMs });
+    this.applyPausedPatterns(queue);
     this.put(queue);
     return queue;
+  }
+
+  applyPausedPatterns(queue: Queue): void {
+    queue.pausedBy = this.pausedPatterns.get(queue.namespace)?.find(({ matches }) => matches(queue.ownName));
   }
 
   /** Adds a new or restored queue to the indexes. */

@@ -88,7 +88,7 @@ function findLimits(flow: FlowState, f: FlowReader, namespace: number, queue: st
     const use = readUse(f, i);
     const name = flow.names.of(f.buf, use.nameStart, use.nameEnd);
     const limit = flow.findLimit(namespace, name);
-    if (limit === undefined || !limit.queues.has(queue))
+    if (limit === undefined || !limit.covers(queue))
       return refuse(
         "NOT_FOUND",
         `Queue ${quoted(queue)} has no limit ${quoted(name)}. Create the limit, or add the queue to the limit's queues.`,

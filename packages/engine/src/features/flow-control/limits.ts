@@ -13,7 +13,7 @@ import { command, query } from "../../core/feature.js";
 import { memoryRefusal } from "../../core/memory.js";
 import { quotaExceeded } from "../../core/quotas.js";
 import { listedMax } from "../../core/reasons.js";
-import { canAccess, isVisible, nameRefusal, qualifierEnd } from "../../core/resolve.js";
+import { canAccess, findQueueNamed, isVisible, nameRefusal, patternRefusal, qualifierEnd } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { encode, encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { noNamespace } from "../../core/tables/entities.js";
@@ -109,7 +109,10 @@ export const limitQueries = [
 ];
 
 function isInScope({ inScope }: Tenant, limit: Limit): boolean {
-  return inScope === undefined || [...limit.queues, ...limit.jobsByQueue.keys()].every((queue) => inScope(queue));
+  return (
+    inScope === undefined ||
+    [...limit.queues, ...limit.settings.patterns, ...limit.jobsByQueue.keys()].every((queue) => inScope(queue))
+  );
 }
 
 function findLimit(s: State, tenant: Tenant, name: string): Limit | Refusal {
@@ -131,11 +134,17 @@ function putLimit(s: State, request: PutLimitRequest) {
   const known = flow.findLimit(namespace, name);
   const queues = ownQueueNames(s, request.queues);
   if (isRefusal(queues)) return queues;
-  const refusal = capacityRefusal(request) ?? (known ? scopeRefusal(s.tenant, known) : limitsRefusal(s, namespace));
+  const patterns = [...new Set(request.patterns)];
+  const refusal =
+    coverageRefusal(s, request, known) ??
+    capacityRefusal(request) ??
+    (known ? scopeRefusal(s.tenant, known) : limitsRefusal(s, namespace));
   if (refusal !== undefined) return refusal;
-  const value = encode(PutLimitRequestSchema, { queues, concurrency, rate, periodMs, burst });
+  const value = encode(PutLimitRequestSchema, { queues, patterns, concurrency, rate, periodMs, burst });
   // Only the names of queues take much room, and operators must be able to change a capacity when memory is full.
-  const grows = queues.some((queue) => !known?.queues.has(queue));
+  const grows =
+    queues.some((queue) => !known?.queues.has(queue)) ||
+    patterns.some((one) => !known?.settings.patterns.includes(one));
   const full = grows ? memoryRefusal(s, namespace) : undefined;
   if (full !== undefined) return full;
   if (known === undefined) {
@@ -150,6 +159,24 @@ function putLimit(s: State, request: PutLimitRequest) {
     applyChanges(flow, known);
   }
   return { limit: describeLimit(known) };
+}
+
+/** Rejects a limit that no job could use, or that reaches beyond the key's scope. */
+function coverageRefusal(
+  s: State,
+  { queues, patterns }: PutLimitRequest,
+  known: Limit | undefined,
+): Refusal | undefined {
+  if (queues.length + patterns.length === 0)
+    return refuse("REQUIRED", 'A limit needs at least one entry in "queues" or "patterns".', { field: "queues" });
+  const at = queues.findIndex(
+    (name) => name.includes("*") && !known?.queues.has(name) && !findQueueNamed(s, s.tenant, name),
+  );
+  if (at !== -1) {
+    const message = `There is no queue named ${quoted(queues[at])}. To select queues by a wildcard, list it in "patterns".`;
+    return refuse("NOT_FOUND", message, { field: `queues[${at}]` });
+  }
+  return patterns.map((pattern, i) => patternRefusal(s.tenant, pattern, "change", `patterns[${i}]`)).find(isRefusal);
 }
 
 /** Returns the names of a limit's queues without their namespace prefix and without duplicates. */
@@ -213,6 +240,7 @@ function describeLimit(limit: Limit) {
   return {
     name: limit.name,
     queues: limit.settings.queues,
+    patterns: limit.settings.patterns,
     ...describeCapacity(limit.capacity),
     burstIsSet: limit.settings.burst > 0,
     unitsUsed: BigInt(limit.unitsUsed),

@@ -1,6 +1,7 @@
 // The state of flow control in one engine: its tables, and the indexes and counters that are derived from them.
 
 import type { PutLimitRequest } from "@corvo/gen/corvo/v1/limit_pb.js";
+import { readQueuePattern } from "@corvo/protocol";
 import { perEngine } from "../../core/feature.js";
 import type { State } from "../../core/state.js";
 import type { RowIn } from "../../core/table.js";
@@ -47,6 +48,7 @@ export class Limit {
   /** The latest `PutLimit`, with the names of its queues as the limit's namespace sees them. */
   settings!: PutLimitRequest;
   queues!: ReadonlySet<string>;
+  private patterns!: ((queue: string) => boolean)[];
   capacity!: Capacity;
   version = 0;
 
@@ -66,6 +68,11 @@ export class Limit {
     this.reload();
   }
 
+  /** Reports whether the jobs of a queue can use the limit. */
+  covers(queue: string): boolean {
+    return this.queues.has(queue) || this.patterns.some((matches) => matches(queue));
+  }
+
   countJob({ ownName }: Queue, added: 1 | -1): void {
     this.jobs += added;
     const count = (this.jobsByQueue.get(ownName) ?? 0) + added;
@@ -77,6 +84,7 @@ export class Limit {
   reload(): void {
     const { concurrency, rate, periodMs, burst, queues } = (this.settings = this.row.load());
     this.queues = new Set(queues);
+    this.patterns = this.settings.patterns.map(readQueuePattern);
     this.capacity = capacityWithDefaults(concurrency, rate, Number(periodMs), burst);
     this.version = this.row.version;
   }

@@ -110,7 +110,7 @@ function finalCosts(s: State, row: number): DocumentEdit {
 
 export function restrictionsOf(s: State, queue: Queue): number {
   const { maxConcurrency, rateLimit } = settingsOf(s, queue);
-  return Number(queue.paused) | (maxConcurrency > 0 ? 2 : 0) | (rateLimit > 0 ? 4 : 0);
+  return Number(queue.isPaused) | (maxConcurrency > 0 ? 2 : 0) | (rateLimit > 0 ? 4 : 0);
 }
 
 /** A copy starts with the engine level of the program that has made it, and a checksum. Each takes four bytes. */

@@ -1,0 +1,108 @@
+// Adds --pattern to the commands that pause, resume, clear and destroy a queue.
+
+import { type CommandSpec, type Flags, flagValue } from "../core/command.js";
+import { exitCodes, usageFailure } from "../core/failure.js";
+import type { Session } from "../core/session.js";
+import { plural } from "../text/format.js";
+
+type PatternAction = (session: Session, pattern: string, flags: Flags) => ReturnType<CommandSpec["run"]>;
+
+/** Returns a function that lets a command take a pattern instead of its queue. */
+function byPattern(description: string, exampleFlags: string, act: PatternAction) {
+  return (spec: CommandSpec): CommandSpec => ({
+    ...spec,
+    args: "[queue]",
+    usage: "[options] (<queue> | --pattern <pattern>)",
+    examples: [...spec.examples, `corvo ${spec.name} --pattern 'thumbnails.*'${exampleFlags}`],
+    flags: [{ flags: "--pattern <pattern>", description }, ...(spec.flags ?? [])],
+    async run(session, args, flags) {
+      const pattern = flagValue(flags, "pattern");
+      if (pattern === undefined && args[0] === undefined)
+        throw usageFailure('missing required argument "queue"', `corvo ${spec.name} --help`);
+      if (pattern === undefined) return await spec.run(session, args, flags);
+      if (args[0] !== undefined)
+        throw usageFailure(
+          "pass either a queue or --pattern",
+          "put the pattern in quotes, so that the shell does not expand it",
+        );
+      return await act(session, pattern, flags);
+    },
+  });
+}
+
+/** The response to a dry run has no count. */
+const matching = (pattern: string, matched = 0): string => `${plural(matched, "queue")} matching ${pattern}`;
+
+export const pausingPatterns = byPattern(
+  "pause all matching queues, including those that are created later",
+  "",
+  async (session, pattern, flags) => {
+    const response = await session.client.call("pauseQueues", {
+      pattern,
+      note: flags.note,
+      request_id: flags.requestId,
+    });
+    session.printChange(
+      response,
+      pattern,
+      `Paused ${matching(pattern, response.body.matched)}. New queues that match will be paused too.`,
+    );
+  },
+);
+
+export const resumingPatterns = byPattern("end the pause of this pattern", "", async (session, pattern, flags) => {
+  const response = await session.client.call("resumeQueues", { pattern, request_id: flags.requestId });
+  const { matched = 0, still_paused = 0 } = response.body;
+  const rest = still_paused
+    ? `. ${plural(still_paused, "queue stays", "queues stay")} paused by name or by another pattern.`
+    : "";
+  session.printChange(response, pattern, `Resumed ${matching(pattern, matched - still_paused)}${rest}`);
+});
+
+export const clearingPatterns = byPattern(
+  "clear all matching queues; scripts must also pass --yes",
+  " --yes",
+  async (session, pattern, flags) => {
+    const totals = session.canAsk ? (await session.client.call("countQueues", { pattern })).body : undefined;
+    const jobs = totals
+      ? `${totals.pending} pending and ${totals.scheduled} scheduled jobs of ${matching(pattern, totals.matched)}`
+      : `pending and scheduled jobs of all queues matching ${pattern}`;
+    const include_workflows = flags.includeWorkflows === true;
+    if (
+      !(await session.confirm(
+        `Delete the ${jobs}, ${include_workflows ? "including" : "except for"} started workflows?`,
+      ))
+    )
+      return exitCodes.failed;
+    const request = { pattern, confirm: pattern, include_workflows, request_id: flags.requestId };
+    const response = await session.client.call("clearQueues", request);
+    session.printChange(
+      response,
+      pattern,
+      `Cleared ${matching(pattern, response.body.matched)}${keptText(response.body.kept)}`,
+    );
+    return exitCodes.ok;
+  },
+);
+
+export function keptText(kept: number | undefined): string {
+  return kept ? `. Kept ${plural(kept, "job")} of started workflows, which --include-workflows would delete.` : "";
+}
+
+export const destroyingPatterns = byPattern(
+  "delete all matching queues",
+  " --confirm",
+  async (session, pattern, flags) => {
+    if (flags.confirm !== true && !session.yes && !session.dryRun)
+      throw usageFailure(
+        `use --confirm to delete all queues matching ${pattern} and all their jobs`,
+        "list them first with corvo queues --pattern",
+      );
+    const response = await session.client.call("destroyQueues", {
+      pattern,
+      confirm: pattern,
+      request_id: flags.requestId,
+    });
+    session.printChange(response, pattern, `Destroyed ${matching(pattern, response.body.matched)}`);
+  },
+);

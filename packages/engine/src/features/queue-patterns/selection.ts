@@ -1,0 +1,208 @@
+// Chooses the queues for the fetches of workers that have patterns or many queues. This happens on the leader before a
+// fetch is logged, so the log gets an ordinary fetch that names only a few queues with jobs. Nothing here is replicated.
+//
+// The queues share the workers by start-time fair queuing. Each job moves its queue's virtual time forward by the inverse
+// of the queue's weight, and the queue with the earliest time goes first.
+
+import { limits, namespaceIn, type Refusal, readQueuePattern } from "@corvo/protocol";
+import { always } from "../../core/hooks.js";
+import { patternRefusal } from "../../core/resolve.js";
+import type { State } from "../../core/state.js";
+import type { Queue } from "../../core/tables/queues.js";
+import { isOther, type Tenant, tenantName } from "../../core/tenant.js";
+
+/** A valid `QueueSet`. Its queues have their full names, and the caller may access them. */
+export interface QueueSetSpec {
+  readonly selectors: readonly { readonly queue: string; readonly pattern: string; readonly weight: number }[];
+  readonly strict: boolean;
+}
+
+/** The queues for one fetch, in order. */
+export interface QueueChoice {
+  readonly queues: readonly string[];
+  /** Call it once, when the fetch has ended. `leased` has the number of jobs from each queue, by the name in the response. */
+  finish(leased: ReadonlyMap<string, number>): void;
+}
+
+interface Rule {
+  /** A lower rank always goes first. Ranks differ only in a strict order. */
+  readonly rank: number;
+  readonly weight: number;
+}
+
+interface Member extends Rule {
+  readonly name: string;
+  virtualTime: number;
+  /** How many of the queue's jobs are expected to go to fetches that are still in flight. */
+  claimed: number;
+}
+
+/** A fetch names this many more queues than it seems to need, because other workers may take jobs first. */
+const spareQueues = 4;
+const askedEveryMs = 1000;
+
+export function selectQueues(s: State, tenant: Tenant, set: QueueSetSpec): QueueSelection | Refusal {
+  for (const { pattern } of set.selectors) {
+    const refusal = pattern === "" ? undefined : patternRefusal(tenant, pattern, "read");
+    if (refusal !== undefined) return refusal;
+  }
+  return new QueueSelection(s, tenant, set);
+}
+
+/** The queues of one queue set, by their full names. Workers with the same set and the same access share a selection. */
+export class QueueSelection {
+  private readonly byName = new Map<string, Rule>();
+  /** The longest pattern comes first. */
+  private readonly byPattern: (Rule & { pattern: string; matches(name: string): boolean })[] = [];
+  private readonly prefix: string;
+  /** The selected queues that exist. Those with a serial above `lastSerial` have not been looked at yet. */
+  private queues: Queue[] = [];
+  private readonly members = new WeakMap<Queue, Member>();
+  private lastSerial = 0;
+  /** For each rank, the virtual time at which its latest fetch started. */
+  private readonly virtualNow: number[] = [];
+  private askedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    private readonly s: State,
+    private readonly tenant: Tenant,
+    { selectors, strict }: QueueSetSpec,
+  ) {
+    const namespace = tenantName(s, tenant);
+    this.prefix = isOther(namespace) ? `${namespace}::` : "";
+    for (const [i, { queue, pattern, weight }] of selectors.entries()) {
+      const rule = { rank: strict ? i : 0, weight: weight || 1 };
+      this.virtualNow[rule.rank] = 0;
+      if (pattern !== "") this.byPattern.push({ ...rule, pattern, matches: readQueuePattern(pattern) });
+      else if (!this.byName.has(queue)) this.byName.set(queue, rule);
+    }
+    this.byPattern.sort((a, b) => [...b.pattern].length - [...a.pattern].length);
+    this.addNewQueues();
+  }
+
+  get patterns(): string[] {
+    return this.byPattern.map(({ pattern }) => pattern);
+  }
+
+  /** The number of existing queues that the selection keeps track of. */
+  get size(): number {
+    return this.queues.length;
+  }
+
+  /** Returns the named queues, and the existing queues that match a pattern. */
+  names(): string[] {
+    this.addNewQueues();
+    const matched = this.queues.filter(({ name, destroyed }) => !destroyed && !this.byName.has(name));
+    return [...this.byName.keys(), ...matched.map(({ name }) => name)];
+  }
+
+  includes(name: string): boolean {
+    return this.ruleFor(name) !== undefined;
+  }
+
+  /** Returns the queues that have pending jobs, even if a limit holds those jobs back. */
+  backlogged(): string[] {
+    return this.withJobs().map(({ name }) => name);
+  }
+
+  /** Chooses queues for a fetch of `count` jobs. `arriving` counts the jobs that the fetch's own log entry will add. */
+  choose(count: number, clockMs: number, arriving?: ReadonlyMap<string, number>): QueueChoice {
+    const { s } = this;
+    const nowMs = Math.max(clockMs, s.logTimeMs);
+    const jobs = new Map<Member, number>();
+    for (const queue of this.withJobs()) {
+      queue.askedMs = nowMs;
+      const grantable = queue.grantable(nowMs);
+      if (grantable > 0 && !s.hooks.blocksQueue.first(always, s, queue, nowMs))
+        jobs.set(this.memberOf(queue), grantable);
+    }
+    for (const [name, added] of arriving ?? []) {
+      if (!this.includes(name)) continue;
+      const queue = s.queues.byName.get(name);
+      const member = queue ? this.memberOf(queue) : this.newMember(name);
+      jobs.set(member, (jobs.get(member) ?? 0) + added);
+    }
+    this.markAsked(nowMs);
+
+    const line = [...jobs].map(([member, all]) => ({ member, free: Math.max(0, all - member.claimed) }));
+    line.sort(({ member: a }, { member: b }) => a.rank - b.rank || a.virtualTime - b.virtualTime);
+    // The fetches in flight will probably empty some queues, so only the first few of those are worth naming.
+    const claims = new Map<Member, number>();
+    let [left, spares] = [count, spareQueues];
+    for (const { member, free } of line) {
+      const claim = Math.min(left, free);
+      if (claim === 0 && spares-- <= 0) continue;
+      member.claimed += claim;
+      left -= claim;
+      if (claims.set(member, claim).size === limits.fetchQueuesMax) break;
+    }
+    return { queues: Array.from(claims.keys(), ({ name }) => name), finish: (leased) => this.charge(claims, leased) };
+  }
+
+  private charge(claims: ReadonlyMap<Member, number>, leased: ReadonlyMap<string, number>): void {
+    let lastRank = -1;
+    for (const [member, claim] of claims) {
+      member.claimed -= claim;
+      const jobs = leased.get(member.name.slice(this.prefix.length));
+      if (jobs === undefined) continue;
+      // A queue that was empty starts from the present, so that it cannot save up its share.
+      const start = Math.max(member.virtualTime, this.virtualNow[member.rank]);
+      if (member.rank !== lastRank) this.virtualNow[(lastRank = member.rank)] = start;
+      member.virtualTime = start + jobs / member.weight;
+    }
+  }
+
+  private ruleFor(name: string): Rule | undefined {
+    const rule = this.byName.get(name);
+    if (rule !== undefined || this.byPattern.length === 0) return rule;
+    if (this.prefix === "" ? namespaceIn(name) !== "" : !name.startsWith(this.prefix) || name === this.prefix)
+      return undefined;
+    const own = name.slice(this.prefix.length);
+    return this.tenant.inScope?.(own) === false ? undefined : this.byPattern.find(({ matches }) => matches(own));
+  }
+
+  private memberOf(queue: Queue): Member {
+    let member = this.members.get(queue);
+    if (member === undefined) this.members.set(queue, (member = this.newMember(queue.name)));
+    return member;
+  }
+
+  /** A new queue starts one job late. Otherwise an endless series of new queues would stop the virtual time. */
+  private newMember(name: string): Member {
+    const { rank, weight } = this.ruleFor(name)!;
+    return { name, rank, weight, virtualTime: this.virtualNow[rank] + 1 / weight, claimed: 0 };
+  }
+
+  private withJobs(): Queue[] {
+    this.addNewQueues();
+    const found: Queue[] = [];
+    for (const queue of this.queues) {
+      if (!queue.mayHaveJobs) continue;
+      if (queue.destroyed || queue.pending === 0) queue.mayHaveJobs = false;
+      else if (!queue.isPaused) found.push(queue);
+    }
+    return found;
+  }
+
+  private addNewQueues(): void {
+    const { bySerial, lastSerial } = this.s.queues;
+    const known = this.lastSerial;
+    if (known === lastSerial) return;
+    this.lastSerial = lastSerial;
+    const created = lastSerial - known;
+    const candidates =
+      created < bySerial.size
+        ? Array.from({ length: created }, (_, i) => bySerial.get(known + i + 1))
+        : bySerial.values();
+    for (const queue of candidates)
+      if (queue && queue.serial > known && this.includes(queue.name)) this.queues.push(queue);
+  }
+
+  /** Records that the empty queues have a worker too, and forgets the deleted ones. */
+  private markAsked(nowMs: number): void {
+    if (Math.abs(nowMs - this.askedMs) < askedEveryMs) return;
+    this.askedMs = nowMs;
+    this.queues = this.queues.filter(({ destroyed }) => !destroyed);
+    for (const queue of this.queues) queue.askedMs = nowMs;
+  }
+}

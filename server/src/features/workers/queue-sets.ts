@@ -1,0 +1,103 @@
+// Remembers the queue sets of workers, so that a worker with a thousand queues sends their names only once. The sets are
+// only in this node's memory. If one is missing, the response says so and the worker sends it again.
+
+import { hash } from "node:crypto";
+import type { QueueSelection, QueueSetSpec } from "@corvo/engine";
+import { isRefusal } from "@corvo/protocol";
+import type { Replica } from "@corvo/replica";
+import { rejected, SharedLimit } from "@corvo/transport";
+import { toRpcError } from "../../util/messages.js";
+
+type Caller = Parameters<Replica["engine"]["reads"]>[0];
+
+export interface KnownQueueSet {
+  /** It is empty for a set that this node does not know. Such a set selects no queues. */
+  readonly id: string;
+  readonly selection: QueueSelection;
+  /** The first queue that the set names, if any. It decides which namespace an admin's worker belongs to. */
+  readonly firstQueue: readonly string[];
+}
+
+interface Entry extends KnownQueueSet {
+  readonly namespace: string;
+  readonly textBytes: number;
+  chargedBytes: number;
+}
+
+/** One namespace can use half of this. */
+const allBytesMax = 256 * 1024 * 1024;
+/** Each set is charged at least this much, which also bounds the number of sets that a new job is compared with. */
+const setBytes = 64 * 1024;
+const queueBytes = 128;
+
+export class QueueSets {
+  /** The least recently used set comes first. */
+  private readonly entries = new Map<string, Entry>();
+  private readonly memory: SharedLimit;
+
+  constructor(
+    private readonly replica: Pick<Replica, "engine" | "waiters">,
+    bytesMax = allBytesMax,
+  ) {
+    this.memory = new SharedLimit(bytesMax);
+  }
+
+  /** Returns the set with this content, and adds it if necessary. Throws if the caller cannot use one of its patterns. */
+  add(caller: Caller, set: QueueSetSpec): KnownQueueSet {
+    const text = JSON.stringify(set);
+    const id = hash("sha256", text, "base64url").slice(0, 22);
+    const key = keyOf(caller, id);
+    const entry = this.entries.get(key) ?? {
+      id,
+      selection: this.select(caller, set),
+      firstQueue: set.selectors.flatMap(({ queue }) => queue || []).slice(0, 1),
+      namespace: caller.namespace,
+      textBytes: 2 * text.length,
+      chargedBytes: 0,
+    };
+    if (this.keep(key, entry)) return entry;
+    throw rejected(
+      "OVERLOADED",
+      "Too many workers with different sets of queues are waiting for jobs. Give more workers the same handlers.",
+    );
+  }
+
+  find(caller: Caller, id: string): KnownQueueSet {
+    const key = keyOf(caller, id);
+    const entry = this.entries.get(key);
+    if (entry !== undefined && this.keep(key, entry)) return entry;
+    return { id: "", selection: this.select(caller, { selectors: [], strict: false }), firstQueue: [] };
+  }
+
+  private select(caller: Caller, set: QueueSetSpec): QueueSelection {
+    const selection = this.replica.engine.reads(caller).selectQueues(set);
+    if (isRefusal(selection)) throw toRpcError(selection);
+    return selection;
+  }
+
+  /** Marks a set as used, and makes room for its current size by removing sets that no fetch is waiting for. */
+  private keep(key: string, entry: Entry): boolean {
+    this.remove(key, entry);
+    const bytes = setBytes + entry.textBytes + queueBytes * entry.selection.size;
+    const others = this.entries.entries();
+    while (!this.memory.add([entry.namespace], bytes)) {
+      const { done, value } = others.next();
+      if (done) return false;
+      const { namespace, selection } = value[1];
+      const hasMore = this.memory.heldBy(namespace) >= this.memory.heldBy(entry.namespace);
+      if (hasMore && !this.replica.waiters.has(selection)) this.remove(...value);
+    }
+    entry.chargedBytes = bytes;
+    this.entries.set(key, entry);
+    return true;
+  }
+
+  private remove(key: string, { namespace, chargedBytes }: Entry): void {
+    if (this.entries.delete(key)) this.memory.add([namespace], -chargedBytes);
+  }
+}
+
+/** A selection applies its caller's access, so only callers with the same access can share it. */
+function keyOf({ flags, namespace, queueScope }: Caller, id: string): string {
+  return JSON.stringify([flags, namespace, queueScope, id]);
+}
