@@ -24,6 +24,7 @@ STATE = re.compile(r"not found|not active|cannot be \w+ from|is not an agent job
 BETWEEN_FIELDS = re.compile(
     r'the first step of a chain is the job itself|is required when you set "callback_options"|Set either `name`'
     r"|Name each limit only once|Send fewer items, or raise the size|cannot cover all namespaces"
+    r"|repeat the pattern in|cannot start with a namespace"
 )
 # Names are limited in bytes of UTF-8, and JSON Schema counts characters.
 BYTES = re.compile(r"(has \d+ bytes, but the limit|longer than (the limit of )?\d+ bytes)")
@@ -106,6 +107,11 @@ def before_call(context, case, kwargs):
     for values in (case.query, case.body):
         if isinstance(values, dict) and re.fullmatch(r"[1-9]\d{0,5}", str(values.get("min_index"))):
             values["min_index"] = 1
+    # A paused pattern such as `*` would stop the queues of all later cases.
+    if case.path.endswith("/{pattern}/pause") and isinstance(case.path_parameters, dict):
+        pattern = case.path_parameters.get("pattern")
+        if isinstance(pattern, str) and 0 < len(pattern) < 200:
+            case.path_parameters["pattern"] = f"paused.{pattern}"
     if not case.path.startswith("/api/v1/fetch") or not isinstance(case.body, dict):
         return
     if isinstance(case.body.get("timeout", 0), int | float | None):

@@ -5,6 +5,7 @@ import { deliveryRows } from "./rows-deliveries.js";
 import { flowRows } from "./rows-flow.js";
 import { jobControlRows } from "./rows-job-control.js";
 import { liveRows } from "./rows-live.js";
+import { patternRows } from "./rows-patterns.js";
 import { scheduleRows } from "./rows-schedules.js";
 import { subscriptionRows } from "./rows-subscriptions.js";
 import { workflowRows } from "./rows-workflows.js";
@@ -89,6 +90,7 @@ export const oursRows: readonly Row[] = [
   ...subscriptionRows,
   ...bulkTaskRows,
   ...flowRows,
+  ...patternRows,
   {
     method: "POST",
     path: "/queues/{name}/depth",

@@ -54,9 +54,8 @@ export const queueRows: readonly Row[] = [
       {
         what: "unknown",
         at: "/queues/never-used",
-        status: 404,
-        code: "NOT_FOUND",
-        error: 'queue "never-used" not found',
+        status: 200,
+        answers: { name: "never-used", pending: 0 },
       },
     ],
   },

@@ -1,4 +1,5 @@
 // Runs the rows of the benchmark table, and formats and compares the reports.
+
 import { execFileSync } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,6 +15,7 @@ import { dashboardGroup } from "./rows-of-dashboards.js";
 import { flowControlGroup } from "./rows-of-flow-control.js";
 import { historyGroup } from "./rows-of-history.js";
 import { scrapeGroup } from "./rows-of-metrics.js";
+import { queueRows } from "./rows-of-queues.js";
 import { scheduleGroup } from "./rows-of-schedules.js";
 import { sdkRows } from "./rows-of-sdks.js";
 import { shardGroup } from "./rows-of-shards.js";
@@ -107,6 +109,7 @@ export function aloneRows(bed: TestBed, installer: Installer): RowPlan<string>[]
   return [
     ...sizeRows(bed),
     ...stepRows(bed),
+    ...queueRows(bed),
     ...sdkRows(bed, installer),
     ...workerRows(bed),
     backupCostRow(bed, installer),

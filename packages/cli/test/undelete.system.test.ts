@@ -189,3 +189,21 @@ test("a job just below 12 MiB comes back, and a larger or expired one is left ou
     err: expect.stringContaining("all missing jobs finished longer ago"),
   });
 });
+
+test("queues that were cleared or destroyed by a pattern come back", async () => {
+  const { url, live } = await serveWithBackup();
+  const corvo = (line: string) => runCli([...line.split(" "), "--server", live.url]);
+  for (const queue of ["t.a", "t.b", "u.a"]) await live.rest.add(queue);
+  for (const line of ["clear --pattern t.*", "destroy --pattern u.*", "clear t.a --pattern t.* --yes"])
+    expect(await corvo(line)).toMatchObject({ code: 2 });
+  expect((await corvo("clear --pattern t.* --yes")).out).toContain("Cleared 2 queues");
+  expect((await corvo("destroy --pattern u.* --confirm")).out).toContain("Destroyed 1 queue");
+  await corvo("pause --pattern t.*");
+  expect(await undelete(live, `${url} --queue t.a --queue t.b --queue u.a --since 1h --yes`)).toMatchObject({
+    code: 0,
+  });
+  expect((await corvo("queues --pattern *")).out).toMatch(
+    /t\.a .* t\.\* .*3 queues: 3 pending.*Paused patterns: t\.\*/s,
+  );
+  expect((await corvo("fetch --pattern * --wait 0")).out).toContain("u.a");
+});

@@ -68,3 +68,23 @@ it("opens queues whose names are dots, which browsers remove from addresses", as
     await page.goBack();
   }
 });
+
+it("groups a thousand queues by default, and pauses a group with its future queues", async () => {
+  for (let group = 0; group < 10; group++)
+    await server.rest.post("enqueue/batch", {
+      jobs: Array.from({ length: 100 }, (_, i) => ({ queue: `kinds${group}.k${i}` })),
+    });
+  const { page } = await open(`${server.ui}queues`);
+  await page.getByRole("button", { name: "Actions for kinds3.*" }).click();
+  await page.getByRole("menuitem", { name: /^Pause kinds3/ }).click();
+  await page
+    .getByRole("row", { name: /^kinds3\.\*/ })
+    .getByText("paused with kinds3.*")
+    .waitFor();
+  await page.screenshot({ path: "/tmp/w/patterns-shot.png" });
+  await server.rest.add("kinds3.new");
+  await page.goto(`${server.ui}queues/kinds3.new`);
+  await page.getByRole("button", { name: "Resume kinds3.*" }).click();
+  await page.getByRole("button", { name: "Pause", exact: true }).waitFor();
+  expect(await server.rpc.queue.countQueues({ pattern: "kinds3.*" })).toMatchObject({ matched: 101, paused: 0 });
+});

@@ -16,6 +16,7 @@ import type {
   StepUpdate,
 } from "./model/command.js";
 import { durationMs } from "./model/duration.js";
+import { matches } from "./model/patterns.js";
 import { RequestInvariants } from "./request-invariants.js";
 import { WorkflowInvariants } from "./workflow-invariants.js";
 
@@ -454,14 +455,15 @@ export class Invariants {
       Object.assign(queue, { rate: command.rate, windowMs: command.windowMs, grantsMs });
     } else if (command.verb === "removeThrottle")
       Object.assign(this.#queue(command.name), { rate: 0, windowMs: 0, grantsMs: [] });
-    else if (command.verb === "destroyQueue") {
-      this.#queues.delete(command.name);
+    else if (command.verb === "destroyQueue" || command.verb === "destroyQueues") {
+      const isDeleted = (queue: string) => ("name" in command ? queue === command.name : matches(command, queue));
+      for (const queue of this.#queues.keys()) if (isDeleted(queue)) this.#queues.delete(queue);
       for (const job of this.#jobs.values())
-        if (job.queue === command.name) Object.assign(job, { active: false, done: true });
+        if (isDeleted(job.queue)) Object.assign(job, { active: false, done: true });
       // The keys of the queue are removed with it. A job that was moved elsewhere takes its key again only if it is
       // retried after the queue has been created again.
-      for (const job of this.#jobs.values()) if (job.key?.startsWith(`${command.name} `)) job.mayLackKey = true;
-      for (const key of this.#held.keys()) if (key.startsWith(`${command.name} `)) this.#held.delete(key);
+      for (const job of this.#jobs.values()) if (job.key && isDeleted(job.key.split(" ")[0])) job.mayLackKey = true;
+      for (const key of this.#held.keys()) if (isDeleted(key.split(" ")[0])) this.#held.delete(key);
     }
   }
 

@@ -151,7 +151,15 @@ class Flows {
 
   limit(name: string, listed: string[]): Command {
     const rate = !this.rng.oneIn(3) ? this.#rate() : { rate: 0, periodMs: 0, burst: 0 };
-    return { verb: "putLimit", name, queues: listed, concurrency: this.rng.pick([0, 1, 2, 2, 3, 3]), ...rate };
+    const patterns = listed.slice(1).map((queue) => `${queue}*`);
+    return {
+      verb: "putLimit",
+      name,
+      queues: listed.slice(0, 1),
+      patterns,
+      concurrency: this.rng.pick([0, 1, 2, 2, 3, 3]),
+      ...rate,
+    };
   }
 
   /** Returns a command that changes a limit, one of its keys, or how a queue shares its workers. */

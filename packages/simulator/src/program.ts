@@ -46,6 +46,16 @@ export function randomProgram(seed: number, steps: number, otherWeights: Partial
   });
 }
 
+/** This pattern matches the queues `a` and `mail`. */
+const twoQueues = { pattern: "*a*", confirm: "*a*" };
+const patternPauses = [
+  ["pauseQueues", "m*"],
+  ["pauseQueues", "*a*"],
+  ["resumeQueues", "m*"],
+  ["resumeQueues", "*a*"],
+  ["resumeQueues", "*a*"],
+] as const;
+
 /** Gives a command a caller in this namespace, unless it is an approval policy or one of the leader's commands. */
 function ofNamespace(spec: Spec, namespace: string): Spec {
   const shared = spec.do === "command" && spec.command.verb === "setPolicy";
@@ -259,6 +269,10 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
     case "bulkTask":
       return randomBulkTask(rng, queue);
     case "pause":
+      if (queue === "mail") {
+        const [verb, pattern] = rng.pick(patternPauses);
+        return { do: "command", command: verb === "pauseQueues" ? { verb, pattern, note: "" } : { verb, pattern } };
+      }
       return {
         do: "command",
         command: {
@@ -267,8 +281,11 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
         },
       };
     case "clear":
+      if (queue === "mail")
+        return { do: "command", command: { verb: "clearQueues", ...twoQueues, includeWorkflows: false } };
       return { do: "command", command: { verb: "clearQueue", name: queue, includeWorkflows: queue === queues[0] } };
     case "destroy":
+      if (queue === "mail") return { do: "command", command: { verb: "destroyQueues", ...twoQueues } };
       return { do: "command", command: { verb: "destroyQueue", name: queue } };
     case "limit":
       return { do: "command", command: randomLimit(rng, queue) };

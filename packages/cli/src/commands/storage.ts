@@ -3,7 +3,7 @@
 import type { Queue, Retention } from "@corvo/gen/corvo/rest-types.js";
 import { parsePeriodMs, parseSize, periodText, retentionLosses, sizeText } from "@corvo/sdk/where";
 import { type CommandGroup, type CommandSpec, type Flags, flagValue, requestIdFlag } from "../core/command.js";
-import { ServerError, usageFailure } from "../core/failure.js";
+import { exitCodes, Failure, ServerError, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { guardQueueName, listQueues, rejectWildcard } from "../input/queues.js";
 import { parseChoice } from "../input/values.js";
@@ -80,6 +80,8 @@ const show: CommandSpec = {
       session.client.call("getQueue", { name }),
       defaultRetention(session),
     ]);
+    if (!response.body.created_at)
+      throw new Failure(exitCodes.notFound, `queue "${name}" not found`, { hint: "list queues: corvo queues" });
     const { retention = {}, text_index, unfinished_bytes = 0, finished_bytes = 0 } = response.body;
     const periods = states.map((state) => {
       const [ms, defaultMs] = [retention[`${state}_ms`], defaults[`${state}_ms`]];

@@ -11,7 +11,7 @@ type Call = (command: Command) => Promise<Outcome | undefined>;
 /** The two queues share the limit. The first one has the sequences. */
 const queues = ["flow-1", "flow-2"];
 const capacity = { concurrency: 3, rate: 8, periodMs: 1_000, burst: 3 };
-export const flowLimit = { verb: "putLimit", name: "api", queues, ...capacity } as const;
+export const flowLimit = { verb: "putLimit", name: "api", queues, patterns: [] as string[], ...capacity } as const;
 const leaseMs = 2_000;
 const pauseMs = 600;
 const workers = 2;

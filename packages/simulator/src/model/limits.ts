@@ -2,6 +2,7 @@
 
 import type { Refused } from "./admit.js";
 import type { CommandOf, Flow, LimitKeyRecord, LimitRecord, LimitReport, Outcome } from "./command.js";
+import { matches } from "./patterns.js";
 import type { Handlers, Job, State } from "./state.js";
 import { namespaceOf, ownNameOf } from "./workflows.js";
 
@@ -55,7 +56,11 @@ const notFound: Refused = { kind: "refused", code: "not_found", reason: "NOT_FOU
 
 /** Returns an error if one of a job's limits does not exist or does not list its queue. */
 export function unknownLimit(state: State, { queue, flow }: { queue: string; flow?: Flow }): Refused | undefined {
-  const isKnown = (name: string) => limitNamed(state, namespaceOf(queue), name)?.settings.queues.includes(queue);
+  const isKnown = (name: string) => {
+    const namespace = namespaceOf(queue);
+    const { queues, patterns } = limitNamed(state, namespace, name)?.settings ?? {};
+    return queues?.includes(queue) || patterns?.some((pattern) => matches({ pattern, namespace }, queue));
+  };
   const use = flow?.limits.find(({ name }) => !isKnown(name));
   if (!use) return undefined;
   const remedy = "Create the limit, or add the queue to the limit's queues.";
@@ -260,6 +265,7 @@ export function limitRecord(state: State, limit: Limit): LimitRecord {
   return {
     name: limit.settings.name,
     queues: limit.settings.queues.map(ownNameOf),
+    patterns: limit.settings.patterns,
     ...capacityOf({ limit }),
     unitsUsed: sum(keys.map((key) => key.unitsUsed)),
     pending: sum(keys.map((key) => key.pending)),

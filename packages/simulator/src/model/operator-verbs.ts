@@ -10,6 +10,7 @@ import { deadlock, firstWaiter, goAhead, retryWouldDeadlock } from "./deadlocks.
 import { groupOf, groupRecords, joinGroup } from "./groups.js";
 import { type Hold, hold, needsDecision, noteIntervention, repetitionHold, restoreHolds } from "./holds.js";
 import { joinLimits, unknownLimit } from "./limits.js";
+import { matches } from "./patterns.js";
 import { undosAllowRetry } from "./rollback.js";
 import { freed } from "./schedules.js";
 import { joinSequence, leaveSequence } from "./sequences.js";
@@ -23,6 +24,10 @@ export const operatorCommands: Handlers = {
   ...Object.fromEntries(jobVerbs.map((verb) => [verb, jobVerb])),
   ...Object.fromEntries(queueVerbs.map((verb) => [verb, queueVerb])),
   clearQueue,
+  pauseQueues,
+  resumeQueues,
+  clearQueues,
+  destroyQueues,
   move,
   changePriority,
   setConcurrency,
@@ -222,6 +227,8 @@ function move(state: State, command: CommandOf<"move">): Outcome {
 }
 
 function queueVerb(state: State, command: CommandOf<QueueVerb>): Outcome {
+  if (command.verb === "resumeQueue" && state.queues.has(command.name) && state.isPausedByPattern(command.name))
+    return stillPausedError;
   return { kind: "done", status: queueSteps[command.verb](state, command.name) };
 }
 
@@ -255,11 +262,46 @@ const queueSteps: Record<QueueVerb, (state: State, name: string) => string> = {
 };
 
 function clearQueue(state: State, { name, includeWorkflows }: CommandOf<"clearQueue">): Outcome {
+  return { kind: "done", status: "cleared", fields: { kept: clear(state, name, includeWorkflows) } };
+}
+
+function clear(state: State, name: string, includeWorkflows = false): number {
   let kept = 0;
   for (const job of state.jobsOf(name, "pending", "scheduled"))
     if (job.inStartedWorkflow && !includeWorkflows) kept++;
     else state.remove(job, true);
-  return { kind: "done", status: "cleared", fields: { kept } };
+  return kept;
+}
+
+const stillPausedError: Outcome = { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
+
+function matching(state: State, pattern: string): string[] {
+  return [...state.queues.keys()].filter((name) => matches({ pattern, namespace: state.namespace }, name));
+}
+
+function pauseQueues(state: State, { pattern }: CommandOf<"pauseQueues">): Outcome {
+  state.pausedPatterns.set(`${state.namespace} ${pattern}`, { pattern, namespace: state.namespace });
+  return { kind: "done", status: "", fields: { matched: matching(state, pattern).length } };
+}
+
+function resumeQueues(state: State, { pattern }: CommandOf<"resumeQueues">): Outcome {
+  const wasPaused = state.pausedPatterns.delete(`${state.namespace} ${pattern}`);
+  const names = matching(state, pattern);
+  const stillPaused = names.filter((name) => state.queue(name).paused || state.isPausedByPattern(name)).length;
+  if (!wasPaused && stillPaused > 0) return stillPausedError;
+  return { kind: "done", status: "", fields: { matched: names.length, stillPaused } };
+}
+
+function clearQueues(state: State, { pattern, includeWorkflows }: CommandOf<"clearQueues">): Outcome {
+  const names = matching(state, pattern);
+  const kept = names.reduce((sum, name) => sum + clear(state, name, includeWorkflows), 0);
+  return { kind: "done", status: "", fields: { matched: names.length, kept } };
+}
+
+function destroyQueues(state: State, { pattern }: CommandOf<"destroyQueues">): Outcome {
+  const names = matching(state, pattern);
+  for (const name of names) queueSteps.destroyQueue(state, name);
+  return { kind: "done", status: "", fields: { matched: names.length } };
 }
 
 function setConcurrency(state: State, command: CommandOf<"setConcurrency">): Outcome {

@@ -65,7 +65,7 @@ export function queueRecord(state: State, queue: Queue): QueueRecord {
   const { name, paused, maxConcurrency, maxDepth, rateLimit, rateWindowMs, createdMs, failed } = queue;
   return {
     name,
-    paused,
+    paused: paused || state.isPausedByPattern(name),
     maxConcurrency,
     maxDepth,
     maxGroupDepth: queue.maxGroupDepth,

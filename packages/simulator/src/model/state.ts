@@ -22,6 +22,7 @@ import type { Hold } from "./holds.js";
 import type { Lineage } from "./inheritance.js";
 import { type Limit, stopSaving, type Use } from "./limits.js";
 import { addOutput } from "./output.js";
+import { matches, type Pattern } from "./patterns.js";
 import { freed, type Schedule } from "./schedules.js";
 import { leaveSequence } from "./sequences.js";
 import { closeSteps, forfeitReservations, reportToParent, type Signal, type Step } from "./steps.js";
@@ -255,6 +256,7 @@ export class State {
   fences = 0;
   readonly jobs = new Map<string, Job>();
   readonly queues = new Map<string, Queue>();
+  readonly pausedPatterns = new Map<string, Pattern>();
   /** The workers by `workerKey`. */
   readonly workers = new Map<string, Worker>();
   /**
@@ -317,6 +319,10 @@ export class State {
     return this.nowMs - this.pausedMs;
   }
 
+  isPausedByPattern(queue: string): boolean {
+    return [...this.pausedPatterns.values()].some((pattern) => matches(pattern, queue));
+  }
+
   /** Returns the queue and creates it on first use. */
   queue(name: string): Queue {
     let queue = this.queues.get(name);
@@ -360,7 +366,7 @@ export class State {
     const byConcurrency = maxConcurrency > 0 ? maxConcurrency - this.jobsOf(name, "active").length : Infinity;
     const recent = grantsMs.filter((at) => at >= this.nowMs - rateWindowMs);
     const byRate = rateLimit > 0 && !job?.resumes ? rateLimit - recent.length : Infinity;
-    return paused ? 0 : Math.max(0, Math.min(byConcurrency, byRate));
+    return paused || this.isPausedByPattern(name) ? 0 : Math.max(0, Math.min(byConcurrency, byRate));
   }
 
   /** Makes a job pending, behind the other jobs of its priority or in front of them. */

@@ -1,12 +1,14 @@
-// Describes queues by combining the engine's counters with what this node knows about workers. The commands that change
-// a queue need no code here.
+// Describes queues by combining the engine's counters with what this node knows about workers. The engine has the commands
+// that change a queue.
 
 import { create, type UnknownField } from "@bufbuild/protobuf";
+import type { HandlerContext } from "@connectrpc/connect";
 import type { QueueActivity } from "@corvo/engine";
-import { ListQueuesResponseSchema, type Queue, QueueSchema, type QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
+import { ListQueuesResponseSchema, type Queue, QueueSchema, QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { namespaceIn, toMessage } from "@corvo/protocol";
 import { type Call, rejected } from "@corvo/transport";
 import { principalOf } from "../../auth/principal.js";
+import { commands } from "../../rpc/commands.js";
 import { readsOf } from "../../rpc/context.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
@@ -17,6 +19,7 @@ import { reasonMessage } from "./explain.js";
 import { workersByQueue } from "./worker-list.js";
 
 export const queueService = (deps: ServiceDeps): Handlers<typeof QueueService> => ({
+  ...warningAboutWildcards(deps),
   getQueue({ name, trend }, context) {
     const call = callOf(context);
     return longRead(deps, call, async (read) => {
@@ -45,6 +48,31 @@ export const queueService = (deps: ServiceDeps): Handlers<typeof QueueService> =
     });
   },
 });
+
+/** These commands must accept a name with `*`, as in Corvo 0.3, although the caller has probably meant a pattern. */
+function warningAboutWildcards(deps: ServiceDeps) {
+  const plain = commands(deps, QueueService);
+  const warning =
+    <Request extends { name: string }, Response>(run: (request: Request, context: HandlerContext) => Response) =>
+    (request: Request, context: HandlerContext): Response => {
+      if (request.name.includes("*"))
+        callOf(context).addHeader(
+          "corvo-warning",
+          "A * in a queue's name is not a wildcard, so this request applies to only one queue.",
+        );
+      return run(request, context);
+    };
+  return {
+    pauseQueue: warning(plain.pauseQueue),
+    resumeQueue: warning(plain.resumeQueue),
+    drainQueue: warning(plain.drainQueue),
+    clearQueue: warning(plain.clearQueue),
+    destroyQueue: warning(plain.destroyQueue),
+    setConcurrency: warning(plain.setConcurrency),
+    setDepthLimit: warning(plain.setDepthLimit),
+    setThrottle: warning(plain.setThrottle),
+  };
+}
 
 /** How many minutes `Queue.trend` covers. */
 const trendMinutes = 30;
