@@ -96,6 +96,8 @@ function samples({ name, fences }: Known, id: string): Record<string, JsonValue 
   return {
     ...Object.fromEntries([
       ...all("name queue queues callback_queue target SetGroupWeightRequest.group error text q", name),
+      ...["Count", "Pause", "Resume", "Clear", "Destroy"].map((verb) => [`${verb}QueuesRequest.pattern`, `${name}*`]),
+      ...all("ClearQueuesRequest.confirm DestroyQueuesRequest.confirm", `${name}*`),
       ...all("id job_id job_ids bulk_ids key_hash", id),
       ...all("GetBatchRequest.batch_id SealBatchRequest.batch_id GetChainRequest.chain_id", id),
       ...all("job jobs items updates chunks entries watch WatchRequest.events PreviewBulkRequest.filter", true),

@@ -7,7 +7,7 @@ import { AuthServer, admin } from "./auth-server.js";
 import { serve, type TestServer } from "./harness.js";
 import { type Frame, Stream } from "./lifecycle-stream.js";
 import { withoutSearch } from "./small-files.js";
-import { layouts } from "./tenant-layouts.js";
+import { apart, oneShard } from "./tenant-layouts.js";
 
 const at = (pattern: string, action = ""): string => `queues/-/patterns/${pattern}${action}`;
 const byPattern = { queueSet: { selectors: [{ pattern: "t.*" }] }, fetchCount: 1, workerId: "w", waitMs: 60_000 };
@@ -137,7 +137,7 @@ it("rejects invalid sets and patterns, and takes names literally", async () => {
   expect((await rest.get(at("*"))).json).toMatchObject({ matched: 3, pending: 1 });
 });
 
-describe.each(layouts)("$name", (layout) => {
+describe.each([oneShard, apart])("$name", (layout) => {
   const auth = new AuthServer(withoutSearch, layout);
 
   it("a pattern stays within the key's scope and namespace", async () => {

@@ -45,6 +45,7 @@ const needed: Record<string, object> = {
   PreviewRetry: { jobId: "none" },
   CreateJobToken: { jobId: "none" },
   GetQueue: { name: "seen" },
+  CountQueues: { pattern: "seen*" },
   ListGroups: { name: "seen" },
   GetDemand: { queues: ["seen"] },
   GetLimit: { name: "none" },

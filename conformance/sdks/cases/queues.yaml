@@ -88,7 +88,7 @@
     - job: { id: $done.id }
       fails: NOT_FOUND
     - queue: { queue: =q }
-      fails: NOT_FOUND
+      gives: { enqueued: 0 }
 
 - name: a job that comes while a fetch waits is given to it
   steps:

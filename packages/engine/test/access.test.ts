@@ -13,6 +13,7 @@ test("only these features look up a name without checking access", () => {
   expect(files.sort()).toEqual([
     "budgets/enforcement.ts", // It finds the queue of a stored budget.
     "chains/admission.ts", // A chain's ID is taken even if the caller cannot see the chain.
+    "queue-patterns/selection.ts", // It looks up only the names that its caller's queue set includes.
     "schedules/put.ts", // So is a schedule's name.
     "webhooks/index.ts", // All namespaces share the IDs of webhooks.
   ]);

@@ -103,7 +103,7 @@ export function buildCommands(declarations: readonly DeclaredCommand[]): AnyComm
   const all = Object.entries(layout).flatMap(([heading, listed]) => listed.map((one) => copy(one, { heading })));
   const listed = leaves(Object.values(layout).flat());
   for (const { path, spec, declaration } of declarations) {
-    if (listed.some((one) => one.spec === spec)) continue;
+    if (listed.some((one) => (one.spec.extends ?? one.spec) === spec)) continue;
     const heading = Object.keys(layout).find((one) => one.toLowerCase() === declaration.resource) ?? "Operations";
     const at = all.findIndex(({ name, aliases }) => name === path[0] || aliases?.includes(path[0]));
     const found = all[at] ?? { name: path[0], summary: declaration.groupSummary, heading, subcommands: [] };

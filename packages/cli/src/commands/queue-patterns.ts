@@ -11,6 +11,7 @@ type PatternAction = (session: Session, pattern: string, flags: Flags) => Return
 function byPattern(description: string, exampleFlags: string, act: PatternAction) {
   return (spec: CommandSpec): CommandSpec => ({
     ...spec,
+    extends: spec,
     args: "[queue]",
     usage: "[options] (<queue> | --pattern <pattern>)",
     examples: [...spec.examples, `corvo ${spec.name} --pattern 'thumbnails.*'${exampleFlags}`],

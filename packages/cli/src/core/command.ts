@@ -29,6 +29,8 @@ interface Named {
 }
 
 export interface CommandSpec extends Named {
+  /** The command that this one adds flags to, and replaces. */
+  extends?: CommandSpec;
   /** The positional arguments, for example `<queue> [payload]`. */
   args?: string;
   /** The names of the arguments for which an empty value has a meaning. For all others, it is a usage error. */

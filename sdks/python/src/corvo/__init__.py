@@ -40,7 +40,6 @@ from .errors import (
 )
 from .fetched_job import FetchedJob as FetchedJob
 from .flow import Collect as Collect, Flow as Flow, LimitReport as LimitReport, Sequence as Sequence, Use as Use
-from .pattern import Pattern as Pattern
 from .job import (
     Enqueued as Enqueued,
     JobDefinition as JobDefinition,
@@ -69,6 +68,7 @@ from .outcome import (
     Snooze as Snooze,
     Usage as Usage,
 )
+from .pattern import Pattern as Pattern
 from .servers import Tls as Tls
 from .step_calls import (
     JobSteps as JobSteps,

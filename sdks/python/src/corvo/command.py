@@ -30,8 +30,8 @@ from .command_log import WorkerLog, configure_logging, queue_and_id
 from .connection import SDK_VERSION
 from .errors import CorvoError
 from .fetched_job import FetchedJob
-from .pattern import Pattern
 from .job import JobDefinition
+from .pattern import Pattern
 from .signals import handling, stopping_signals
 from .worker import Worker
 from .worker_options import WorkerEvent, reject_async
@@ -386,7 +386,9 @@ class _WorkerProcess:
         return None
 
 
-def _chosen(jobs: Sequence[JobDefinition[Any, Any]], queues: list[str] | None, patterns: list[Pattern]) -> Sequence[JobDefinition[Any, Any]]:
+def _chosen(
+    jobs: Sequence[JobDefinition[Any, Any]], queues: list[str] | None, patterns: list[Pattern]
+) -> Sequence[JobDefinition[Any, Any]]:
     """Returns the jobs of `--queues` and then those of `--pattern`, in that order."""
     if queues is None and not patterns:
         return jobs
