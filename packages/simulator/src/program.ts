@@ -46,15 +46,8 @@ export function randomProgram(seed: number, steps: number, otherWeights: Partial
   });
 }
 
-/** This pattern matches the queues `a` and `mail`. */
-const twoQueues = { pattern: "*a*", confirm: "*a*" };
-const patternPauses = [
-  ["pauseQueues", "m*"],
-  ["pauseQueues", "*a*"],
-  ["resumeQueues", "m*"],
-  ["resumeQueues", "*a*"],
-  ["resumeQueues", "*a*"],
-] as const;
+/** The queue `mail` is paused, cleared and deleted by a pattern, and the other queues by their names. */
+const pattern = "m*";
 
 /** Gives a command a caller in this namespace, unless it is an approval policy or one of the leader's commands. */
 function ofNamespace(spec: Spec, namespace: string): Spec {
@@ -270,7 +263,7 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
       return randomBulkTask(rng, queue);
     case "pause":
       if (queue === "mail") {
-        const [verb, pattern] = rng.pick(patternPauses);
+        const verb = rng.pick(["pauseQueues", "pauseQueues", "resumeQueues", "resumeQueues", "resumeQueues"] as const);
         return { do: "command", command: verb === "pauseQueues" ? { verb, pattern, note: "" } : { verb, pattern } };
       }
       return {
@@ -282,10 +275,10 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
       };
     case "clear":
       if (queue === "mail")
-        return { do: "command", command: { verb: "clearQueues", ...twoQueues, includeWorkflows: false } };
+        return { do: "command", command: { verb: "clearQueues", pattern, confirm: pattern, includeWorkflows: false } };
       return { do: "command", command: { verb: "clearQueue", name: queue, includeWorkflows: queue === queues[0] } };
     case "destroy":
-      if (queue === "mail") return { do: "command", command: { verb: "destroyQueues", ...twoQueues } };
+      if (queue === "mail") return { do: "command", command: { verb: "destroyQueues", pattern, confirm: pattern } };
       return { do: "command", command: { verb: "destroyQueue", name: queue } };
     case "limit":
       return { do: "command", command: randomLimit(rng, queue) };

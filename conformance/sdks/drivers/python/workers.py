@@ -57,7 +57,7 @@ def verbs(
     numbers = count(1)
 
     def handler(worker: str, words: Args) -> corvo.JobDefinition[Any, Any]:
-        own = ("queue", "echo", "program", "ask", "schedules")
+        own = ("queue", "pattern", "echo", "program", "ask", "schedules")
         given = keywords({name: value for name, value in words.items() if name not in own})
         given["schedule"] = [
             corvo.Cron(one["cron"], one.get("payload", {}), name=one.get("name", ""))
