@@ -52,7 +52,7 @@ it("joins queues of one prefix to a row with their sums, which opens", async () 
   await expect.poll(sorted).toEqual(["shop.* 2", "shopping"]);
   const group = page.getByRole("row", { name: /^shop\.\*/ });
   expect(await group.getByRole("cell").nth(2).textContent()).toBe("3");
-  await group.getByRole("button").click();
+  await group.getByRole("button", { name: "shop.* 2" }).click();
   await expect.poll(sorted).toEqual(["shop.* 2", "shop.orders", "shop.returns", "shopping"]);
 });
 
@@ -81,7 +81,6 @@ it("groups a thousand queues by default, and pauses a group with its future queu
     .getByRole("row", { name: /^kinds3\.\*/ })
     .getByText("paused with kinds3.*")
     .waitFor();
-  await page.screenshot({ path: "/tmp/w/patterns-shot.png" });
   await server.rest.add("kinds3.new");
   await page.goto(`${server.ui}queues/kinds3.new`);
   await page.getByRole("button", { name: "Resume kinds3.*" }).click();

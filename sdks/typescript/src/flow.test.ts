@@ -1,8 +1,12 @@
 // Flow control as far as the SDK decides it. What the server does with these options is in conformance/sdks/cases.
+
 import type { LimitReport } from "@corvo/gen/corvo/v1/flow_pb.js";
 import { AckOutcome, EnqueueOutcome, type LifecycleStreamRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
 import { z } from "../type-tests/zod.js";
+import type { Handling } from "./attempt.js";
+import type { FrameRequest, FrameResponse } from "./frames.js";
+import { Handlers } from "./handlers.js";
 import {
   type CorvoClient,
   connect,
@@ -232,15 +236,16 @@ test("a slow handler hears of a cancellation long before the next heartbeat", as
 });
 
 test.each([1, 7, 100])("queues share fetches of %i jobs by weight, and an empty queue saves up nothing", (count) => {
-  const handlings = new Map([
-    ["a", { weight: undefined }],
-    ["b", { weight: 3 }],
-  ]);
+  const handlings = new Handlers();
+  handlings.add("a", {} as Handling);
+  handlings.add("b", { weight: 3 } as Handling);
   const order = new QueueOrder(handlings, "fair");
   const fetchesOfA = (fetches: number, full: string[]) =>
     Array.from({ length: fetches }, () => {
-      const queue = order.next().find((name) => full.includes(name))!;
-      order.record(Array.from({ length: count }, () => ({ queue })));
+      const request: FrameRequest = { requestId: 1 };
+      order.fill(request);
+      const queue = request.queues!.find((name) => full.includes(name))!;
+      order.record(request, { jobs: Array.from({ length: count }, () => ({ queue })) } as FrameResponse);
       return queue;
     }).filter((queue) => queue === "a").length;
   expect(fetchesOfA(400, ["a", "b"])).toBe(100);
