@@ -52,7 +52,7 @@ it("joins queues of one prefix to a row with their sums, which opens", async () 
   await expect.poll(sorted).toEqual(["shop.* 2", "shopping"]);
   const group = page.getByRole("row", { name: /^shop\.\*/ });
   expect(await group.getByRole("cell").nth(2).textContent()).toBe("3");
-  await group.getByRole("button").click();
+  await group.getByRole("button", { name: "shop.* 2" }).click();
   await expect.poll(sorted).toEqual(["shop.* 2", "shop.orders", "shop.returns", "shopping"]);
 });
 
@@ -67,4 +67,23 @@ it("opens queues whose names are dots, which browsers remove from addresses", as
     await page.getByRole("button", { name: "Resume" }).first().waitFor();
     await page.goBack();
   }
+});
+
+it("groups a thousand queues by default, and pauses a group with its future queues", async () => {
+  for (let group = 0; group < 10; group++)
+    await server.rest.post("enqueue/batch", {
+      jobs: Array.from({ length: 100 }, (_, i) => ({ queue: `kinds${group}.k${i}` })),
+    });
+  const { page } = await open(`${server.ui}queues`);
+  await page.getByRole("button", { name: "Actions for kinds3.*" }).click();
+  await page.getByRole("menuitem", { name: /^Pause kinds3/ }).click();
+  await page
+    .getByRole("row", { name: /^kinds3\.\*/ })
+    .getByText("paused with kinds3.*")
+    .waitFor();
+  await server.rest.add("kinds3.new");
+  await page.goto(`${server.ui}queues/kinds3.new`);
+  await page.getByRole("button", { name: "Resume kinds3.*" }).click();
+  await page.getByRole("button", { name: "Pause", exact: true }).waitFor();
+  expect(await server.rpc.queue.countQueues({ pattern: "kinds3.*" })).toMatchObject({ matched: 101, paused: 0 });
 });

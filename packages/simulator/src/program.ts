@@ -46,6 +46,9 @@ export function randomProgram(seed: number, steps: number, otherWeights: Partial
   });
 }
 
+/** The queue `mail` is paused, cleared and deleted by a pattern, and the other queues by their names. */
+const pattern = "m*";
+
 /** Gives a command a caller in this namespace, unless it is an approval policy or one of the leader's commands. */
 function ofNamespace(spec: Spec, namespace: string): Spec {
   const shared = spec.do === "command" && spec.command.verb === "setPolicy";
@@ -259,6 +262,10 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
     case "bulkTask":
       return randomBulkTask(rng, queue);
     case "pause":
+      if (queue === "mail") {
+        const verb = rng.pick(["pauseQueues", "pauseQueues", "resumeQueues", "resumeQueues", "resumeQueues"] as const);
+        return { do: "command", command: verb === "pauseQueues" ? { verb, pattern, note: "" } : { verb, pattern } };
+      }
       return {
         do: "command",
         command: {
@@ -267,6 +274,8 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
         },
       };
     case "clear":
+      if (queue === "mail")
+        return { do: "command", command: { verb: "clearQueues", pattern, confirm: pattern, includeWorkflows: false, keepDelayed: false } };
       return {
         do: "command",
         command: {
@@ -277,6 +286,7 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
         },
       };
     case "destroy":
+      if (queue === "mail") return { do: "command", command: { verb: "destroyQueues", pattern, confirm: pattern } };
       return { do: "command", command: { verb: "destroyQueue", name: queue } };
     case "limit":
       return { do: "command", command: randomLimit(rng, queue) };

@@ -92,7 +92,7 @@ export class CorvoWorkers {
     if (!this.isRegistered) throw new Error("The workers cannot start yet. Await app.init() or app.listen() first.");
     for (const each of name === undefined ? this.workers.keys() : [name]) {
       const worker = this.get(each);
-      if (this.isStopped || !this.hasServer || this.runs.has(worker) || worker.handlings.size === 0) continue;
+      if (this.isStopped || !this.hasServer || this.runs.has(worker) || worker.handlings.all.size === 0) continue;
       this.runs.set(
         worker,
         worker.run().catch((error) => void this.fail(error, each)),

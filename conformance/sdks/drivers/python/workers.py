@@ -57,7 +57,7 @@ def verbs(
     numbers = count(1)
 
     def handler(worker: str, words: Args) -> corvo.JobDefinition[Any, Any]:
-        own = ("queue", "echo", "program", "ask", "schedules")
+        own = ("queue", "pattern", "echo", "program", "ask", "schedules")
         given = keywords({name: value for name, value in words.items() if name not in own})
         given["schedule"] = [
             corvo.Cron(one["cron"], one.get("payload", {}), name=one.get("name", ""))
@@ -89,8 +89,10 @@ def verbs(
             finally:
                 tell({"event": "ended"})
 
-        @corvo.job(words["queue"], **given)
+        @corvo.job(corvo.Pattern(words["pattern"]) if "pattern" in words else words["queue"], **given)
         async def handle(payload: Any, job: corvo.Job[Any]) -> Any:
+            if "pattern" in words:
+                return words["pattern"]
             name = announce(job, event="started", job=delivery(job))
             if words.get("ask"):
                 return await ask_for_program(job, name)

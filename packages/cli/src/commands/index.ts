@@ -34,6 +34,7 @@ import { mcp } from "./mcp.js";
 import { namespacesGroup } from "./namespaces.js";
 import { outboxGroup } from "./outbox.js";
 import { purge } from "./purge.js";
+import { clearingPatterns, destroyingPatterns, pausingPatterns, resumingPatterns } from "./queue-patterns.js";
 import { clear, destroy, drain, queues, throttle } from "./queues.js";
 import { rolesGroup } from "./roles.js";
 import { type DeclaredCommand, declared, declaredCommands } from "./rpc-command.js";
@@ -77,10 +78,11 @@ const layout: Readonly<Record<string, readonly AnyCommand[]>> = {
   Workers: [fetch, ack, fail, release, step, run, workerGroup],
   Queues: [
     queues,
-    ...["pause", "resume"].map(declared),
+    pausingPatterns(declared("pause")),
+    resumingPatterns(declared("resume")),
     drain,
-    clear,
-    destroy,
+    clearingPatterns(clear),
+    destroyingPatterns(destroy),
     ...["concurrency", "depth"].map(declared),
     throttle,
     retentionGroup,
@@ -101,7 +103,7 @@ export function buildCommands(declarations: readonly DeclaredCommand[]): AnyComm
   const all = Object.entries(layout).flatMap(([heading, listed]) => listed.map((one) => copy(one, { heading })));
   const listed = leaves(Object.values(layout).flat());
   for (const { path, spec, declaration } of declarations) {
-    if (listed.some((one) => one.spec === spec)) continue;
+    if (listed.some((one) => (one.spec.extends ?? one.spec) === spec)) continue;
     const heading = Object.keys(layout).find((one) => one.toLowerCase() === declaration.resource) ?? "Operations";
     const at = all.findIndex(({ name, aliases }) => name === path[0] || aliases?.includes(path[0]));
     const found = all[at] ?? { name: path[0], summary: declaration.groupSummary, heading, subcommands: [] };

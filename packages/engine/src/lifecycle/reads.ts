@@ -20,6 +20,8 @@ import {
   jobIdOfKey,
   liveJobRow,
   notLive,
+  queuesMatching,
+  unusedQueue,
 } from "../core/resolve.js";
 import type { State, UndeliveredJob } from "../core/state.js";
 import type { ArchivePlace, SegmentUsage } from "../core/tables/archive.js";
@@ -264,7 +266,7 @@ export class JobReads {
     const queue = this.queueNamed(name);
     if (queue === undefined) return Infinity;
     const atMs = Math.max(nowMs, this.state.logTimeMs);
-    if (queue.paused || queue.scheduler !== undefined) return 0;
+    if (queue.isPaused || queue.scheduler !== undefined) return 0;
     if (this.state.hooks.blocksQueue.first(always, this.state, queue, atMs)) return 0;
     return Math.max(0, Math.min(...queue.gates.map((gate) => gate.room(queue, atMs))) - queue.pending);
   }
@@ -764,16 +766,19 @@ export class JobReads {
   }
 
   /**
-   * Yields the tenant's queues with their current rates, or only the queue called `name`. `fetchWaits` tells whether a
-   * fetch is waiting for the queue with a full name.
+   * Yields the tenant's queues with their current rates, or only those with a name or a pattern. A named queue need not
+   * exist. `fetchWaits` tells whether a fetch is waiting for the queue with a full name.
    */
   queueActivity(
     nowMs: number,
     fetchWaits: (queue: string) => boolean,
     slotsOf: SlotsOf = () => 0,
-    name?: string,
+    wanted?: string | { pattern: string },
   ): Iterable<QueueActivity> {
-    const only = name === undefined ? undefined : [this.queueNamed(name) ?? []].flat();
+    const only =
+      typeof wanted === "string"
+        ? [this.queueNamed(wanted) ?? unusedQueue(this.state, this.tenant, wanted)]
+        : wanted && queuesMatching(this.state, this.tenant, wanted.pattern);
     return queueActivity(this.state, this.tenant, nowMs, fetchWaits, slotsOf, only);
   }
 

@@ -70,6 +70,7 @@ from .outcome import (
     Snooze as Snooze,
     Usage as Usage,
 )
+from .pattern import Pattern as Pattern
 from .payload import Bytes as Bytes
 from .servers import Tls as Tls
 from .step_calls import (

@@ -244,7 +244,7 @@ class Deliveries:
         post(self._loop, self._take, deliveries)
 
     def _delivery(self, message: pb.FetchBatchJob) -> _Delivery:
-        definition = self._handling.definitions[message.queue]
+        definition = self._handling.definitions.get(message.queue) or self._handling.queues.by_pattern(message.queue)
         if definition._variant:
             definition = definition._variant(message.payload_json)
         lease_state = LeaseState()
