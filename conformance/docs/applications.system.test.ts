@@ -10,6 +10,7 @@ import { serveInRealTime, temporaryDirectory } from "../../server/test/harness.j
 import { longProof, proving } from "../../tools/scale.js";
 import { installCorvo } from "../corvo-command.js";
 import { documentedWithoutSearch, leaderOf, threeVoters, until } from "../test/cluster/nodes.js";
+import { signIn, withAuthentication } from "./keys.js";
 import { type Block, readPage, root } from "./pages.js";
 import { writeGoModule } from "./programs.js";
 import { Terminal } from "./terminal.js";
@@ -44,7 +45,7 @@ async function isListening(port: number): Promise<boolean> {
 }
 
 async function startServer(): Promise<string> {
-  const server = await serveInRealTime({ "read-view": "false" });
+  const server = await serveInRealTime({ "read-view": "false", ...withAuthentication });
   onTestFinished(server.stop);
   return server.url;
 }
@@ -57,19 +58,21 @@ async function openTerminal(page: string, folder: string, serverUrls?: string) {
   const bin = temporaryDirectory();
   await installCorvo(join(bin, "corvo"));
   const port = await unusedPort();
+  const url = serverUrls ?? (await startServer());
   const terminal = new Terminal(page, folder, {
     ...process.env,
     PATH: [bin, `${root}node_modules/.bin`, process.env.PATH].join(":"),
     XDG_CONFIG_HOME: bin,
     XDG_STATE_HOME: bin,
-    CORVO_SERVER: serverUrls ?? (await startServer()),
+    CORVO_SERVER: url,
     PORT: String(port),
     NO_COLOR: "1",
     NEXT_TELEMETRY_DISABLED: "1",
   });
   async function runBlock(block: Block): Promise<void> {
     if (block.code.includes("localhost:3000")) await expect.poll(() => isListening(port)).toBe(true);
-    await terminal.run(block, block.code.replaceAll("localhost:3000", `127.0.0.1:${port}`));
+    const credentials = serverUrls === undefined ? await signIn(url, block.introduction) : "";
+    await terminal.run(block, credentials + block.code.replaceAll("localhost:3000", `127.0.0.1:${port}`));
   }
   const run = (code: string, output?: string, mode: Block["mode"] = "run"): Promise<void> =>
     runBlock({ language: "sh", line: 0, mode, code, output });

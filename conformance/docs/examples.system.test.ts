@@ -1,5 +1,5 @@
 // Runs the examples of the README and the documentation. Each page runs once for each of its languages, against a new
-// server, and must print what it shows.
+// server, and must print what it shows. Application code runs with a key of the role `app`.
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, type RunnerTestCase, test } from "vitest";
@@ -12,6 +12,7 @@ import {
 import { serverFlags } from "../../server/src/index.js";
 import { serveInRealTime } from "../../server/test/harness.js";
 import { installCorvo } from "../corvo-command.js";
+import { signIn, withAuthentication } from "./keys.js";
 import { allPages, type Block, isSdkLanguage, type Page, root, sdkLanguages } from "./pages.js";
 import {
   buildGoPrograms,
@@ -68,8 +69,13 @@ for (const { name, page, language } of runs)
       expect(errors.filter((error) => !isOfOtherPage(error))).toEqual([]);
     }
 
+    const hasApplication = language !== "sh" || page.blocks.some(({ code }) => /^corvo run /m.test(code));
     // The search index takes half of a server's start, so pages that search turn it on.
-    const server = await serveInRealTime({ "read-view": "false", ...readFlags(serverFlags, page.serverArgs) });
+    const server = await serveInRealTime({
+      "read-view": "false",
+      ...(hasApplication && withAuthentication),
+      ...readFlags(serverFlags, page.serverArgs),
+    });
     onTestFinished(server.stop);
     const address = `127.0.0.1:${server.port}`;
     const terminal = new Terminal(page.path, here, environment(here, server.url), address);
@@ -77,7 +83,10 @@ for (const { name, page, language } of runs)
       if (isSdkLanguage(shown.language) && shown.language !== language) continue;
       const block = { ...shown, code: shown.code.replaceAll("localhost:8080", address) };
       if (block.mode === "file") writeFile(join(here, block.file!), block.code);
-      else await terminal.run(block, await commandFor(page, block, here));
+      else {
+        const credentials = hasApplication ? await signIn(server.url, block.introduction) : "";
+        await terminal.run(block, credentials + (await commandFor(page, block, here)));
+      }
     }
   });
 

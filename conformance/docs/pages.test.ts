@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { matchesOutput, parsePage } from "./pages.js";
+import { namedPermissions } from "./keys.js";
+import { allPages, matchesOutput, parsePage, readPage } from "./pages.js";
 
 const fenced = (info: string, code: string): string => `\`\`\`${info}\n${code}\n\`\`\`\n`;
 
@@ -15,6 +16,27 @@ test("an output block applies to the same example in every language, and not to 
 test("a misspelled word after the language, and output that nothing prints, are errors", () => {
   expect(() => parsePage("page.md", fenced("sh skipp", "true"))).toThrow("page.md:2");
   expect(() => parsePage("page.md", fenced("sh skip", "true") + fenced("text output", "x"))).toThrow("no block");
+});
+
+test("a permission applies to the example that follows its paragraph, in every language", () => {
+  const needs = "It needs the permissions `queues:pause` and\n`queues:resume`, but not `jobs:delete`.\n";
+  const text = [needs, fenced("ts", "1"), fenced("go", "2"), needs, "Another example:\n", fenced("ts", "3")];
+  const named = parsePage("page.md", text.join("\n")).blocks.map((block) => namedPermissions(block.introduction!));
+  expect(named.map(String)).toEqual(["queues:pause,queues:resume", "queues:pause,queues:resume", ""]);
+});
+
+test("a page that mentions a call which the role app cannot make names its permission", () => {
+  const table = readPage("gen/access/permissions.md").text;
+  const forbidden = [...table.matchAll(/^\| `\w+\/(\w+)` \| `\w+ \/api.*?\| `(\S+)` (?:\| \S+ ){3}\| – /gm)];
+  expect(forbidden.map(([, method]) => method)).toContain("SetThrottle");
+  const pages = allPages().filter(({ path }) => !path.startsWith("docs/reference/"));
+  const unnamed = forbidden.flatMap(([, method, permission]) => {
+    const call = new RegExp(`(\`|\\b(corvo|client|search)\\.)${method.replaceAll(/\B[A-Z]/g, "_?$&")}[\`(]`, "i");
+    return pages
+      .filter(({ text }) => call.test(text) && !namedPermissions(text).includes(permission))
+      .map(({ path }) => `${path}: ${method} needs ${permission}`);
+  });
+  expect(unnamed).toEqual([]);
 });
 
 test.each([

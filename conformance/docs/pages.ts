@@ -19,6 +19,8 @@ export interface Block {
   file?: string;
   /** What the block must print on standard output, if the page shows that. */
   output?: string;
+  /** The paragraph before the example, which names any permission that the role `app` lacks. */
+  introduction?: string;
 }
 
 export interface Page {
@@ -48,11 +50,14 @@ export function parsePage(path: string, text: string): Page {
   // An output block applies to the block before it, and to the same example in the other languages.
   let alternatives: Block[] = [];
   let previousEnd = 0;
+  let introduction = "";
   for (const match of text.matchAll(/^(`{3,})(.*)\n([\s\S]*?)^\1$/gm)) {
     const [whole, , info, code] = match;
     const [language, word = "", ...others] = info.trim().split(/\s+/);
     const line = text.slice(0, match.index).split("\n").length + 1;
-    const followsDirectly = text.slice(previousEnd, match.index).trim() === "";
+    const prose = text.slice(previousEnd, match.index).trim();
+    const followsDirectly = prose === "";
+    if (!followsDirectly) introduction = prose.split("\n\n").at(-1)!;
     previousEnd = match.index + whole.length;
     if (others.length > 0 || !/^(|skip|output|background|file=.+)$/.test(word))
       throw new Error(
@@ -67,7 +72,7 @@ export function parsePage(path: string, text: string): Page {
       blocks.push({ language, line, code, mode: "file", file: word.slice("file=".length) });
       alternatives = [];
     } else if (word !== "skip" && (language === "sh" || isSdkLanguage(language))) {
-      const block: Block = { language, line, code, mode: word === "background" ? word : "run" };
+      const block: Block = { language, line, code, mode: word === "background" ? word : "run", introduction };
       const isAlternative =
         followsDirectly &&
         language !== "sh" &&

@@ -6,7 +6,9 @@ import { type Block, matchesOutput } from "./pages.js";
 
 /** A reader would notice a failed request, so it must fail its block. */
 const prelude = `set -aeuo pipefail
+curl_flags=()
 curl() {
+  set -- "\${curl_flags[@]}" "$@"
   for arg; do case "$arg" in -f | -[a-zA-Z]f | --fail* | -i | -[a-zA-Z]i) command curl "$@"; return ;; esac; done
   command curl --fail-with-body "$@"
 }

@@ -34,6 +34,20 @@ async def client(server: RealServer) -> AsyncIterator[corvo.Client]:
 
 
 @pytest.fixture
+def app_key(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    """Points clients and programs at a server with authentication, and gives them a key with the role `app`."""
+    password = uuid.uuid4().hex
+    server = RealServer("--admin-password", password)
+    try:
+        with corvo.connect_sync(server.url, api_key=password) as admin:
+            monkeypatch.setenv("CORVO_API_KEY", admin.access.create_key("app", role="app").key)
+        monkeypatch.setenv("CORVO_SERVER", server.url)
+        yield
+    finally:
+        server.stop()
+
+
+@pytest.fixture
 async def idle_clock(monkeypatch: pytest.MonkeyPatch) -> IdleClock:
     return IdleClock(monkeypatch)
 

@@ -198,10 +198,10 @@ def test_every_option_of_a_worker_has_a_flag(monkeypatch, capsys) -> None:
     assert [name for name in options if f"--{name.replace('_', '-')} " not in text] == []
 
 
-async def test_the_guide_for_fastapi(server: RealServer, client: corvo.Client, monkeypatch) -> None:
+async def test_the_guide_for_fastapi(app_key: None) -> None:
     folder = EXAMPLES / "fastapi"
-    monkeypatch.setenv("CORVO_SERVER", server.url)
     async with (
+        corvo.connect() as client,
         python(folder, "-m", "corvo", "tasks") as worker,
         python(folder, "-m", "uvicorn", "main:app", "--port", "0") as web,
     ):

@@ -263,11 +263,8 @@ async def test_a_project_without_the_tasks_framework(server: RealServer, client:
         assert await client.call(queue, None) == 1
 
 
-async def test_the_guide(server: RealServer, client: corvo.Client, tmp_path: Path, monkeypatch) -> None:
+async def test_the_guide(app_key: None, tmp_path: Path, monkeypatch) -> None:
     folder = Path(shutil.copytree(EXAMPLES / "django", tmp_path / "shop"))
-    await client.access.create_namespace("shop")
-    monkeypatch.setenv("CORVO_SERVER", server.url)
-    monkeypatch.setenv("CORVO_NAMESPACE", "shop")
     monkeypatch.delenv("DJANGO_SETTINGS_MODULE", raising=False)
 
     def cli(*arguments: str) -> str:
