@@ -1,28 +1,21 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { createInterface } from "node:readline";
 import { expect, test } from "vitest";
 import { tasksOf } from "../../packages/cli/src/codeq/import.js";
 import { RedisConnection } from "../../packages/cli/src/codeq/redis.js";
 import { cleanUps } from "../../server/test/clean-up.js";
 import { serveCodeq, testTokens } from "../../server/test/codeq-server.js";
-import { temporaryDirectory } from "../../server/test/harness.js";
 import { corvo } from "../../server/test/process.js";
 import { redisServer } from "../deploy/programs.js";
-import { freePort, until } from "./cluster/nodes.js";
+import { serveRedis } from "../deploy/redis.js";
+import { until } from "./cluster/nodes.js";
 
 const tasks = 3000;
 
 /** Starts Redis without files, and resolves with a connection and its address. */
 async function startRedis(program: string): Promise<[RedisConnection, string]> {
-  const port = await freePort();
-  const options = ["--port", String(port), "--bind", "127.0.0.1", "--save", "", "--dir", temporaryDirectory()];
-  const redis = spawn(program, options, { stdio: ["ignore", "pipe", "inherit"] });
-  cleanUps.push(() => ended(redis, "SIGKILL"));
-  for await (const line of createInterface(redis.stdout)) if (line.includes("Ready to accept connections")) break;
-  redis.stdout.resume();
-  const address = `127.0.0.1:${port}`;
+  const address = `127.0.0.1:${await serveRedis(program)}`;
   const connection = await RedisConnection.open(address);
   cleanUps.push(() => connection.close());
   return [connection, address];
