@@ -42,7 +42,7 @@ export const generatedCalls = {
   "countQueues": { method: queue.QueueService.method.countQueues, ...{"args":["pattern"],"fields":{"pattern":"pattern"}} },
   "pauseQueues": { method: queue.QueueService.method.pauseQueues, ...{"args":["pattern"],"fields":{"pattern":"pattern","note":"note"},"result":"matched"} },
   "resumeQueues": { method: queue.QueueService.method.resumeQueues, ...{"args":["pattern"],"fields":{"pattern":"pattern"}} },
-  "clearQueues": { method: queue.QueueService.method.clearQueues, ...{"args":["pattern"],"fields":{"pattern":"pattern","confirm":"confirm","includeWorkflows":"include_workflows"}} },
+  "clearQueues": { method: queue.QueueService.method.clearQueues, ...{"args":["pattern"],"fields":{"pattern":"pattern","confirm":"confirm","includeWorkflows":"include_workflows","keepDelayed":"keep_delayed"}} },
   "destroyQueues": { method: queue.QueueService.method.destroyQueues, ...{"args":["pattern"],"fields":{"pattern":"pattern","confirm":"confirm"},"result":"matched"} },
   "status": { method: cluster.ClusterService.method.getClusterStatus, ...{"args":[],"fields":{}} },
   "workers": { method: cluster.ClusterService.method.listWorkers, ...{"args":[],"fields":{},"result":"workers"} },

@@ -429,6 +429,9 @@ type ClearQueuesOptions struct {
 	// Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded
 	// steps.
 	IncludeWorkflows bool
+
+	// KeepDelayed keeps the jobs that are delayed until a later time, so that only the backlog is deleted.
+	KeepDelayed bool
 }
 
 // ClearQueues works like `ClearQueue` for all queues that match a pattern. You must repeat the pattern in
@@ -440,6 +443,7 @@ func (c *Client) ClearQueues(ctx context.Context, pattern string, o ClearQueuesO
 	request.Pattern = pattern
 	request.Confirm = o.Confirm
 	request.IncludeWorkflows = o.IncludeWorkflows
+	request.KeepDelayed = o.KeepDelayed
 	response, err := checkedCall(ctx, c, check, c.rpc.queue.ClearQueues, request, options...)
 	return decodeClearQueuesResult(response), err
 }
@@ -2639,8 +2643,8 @@ type ClearQueuesResult struct {
 	// Matched is the number of existing queues that match the pattern.
 	Matched int
 
-	// Kept is the number of pending and scheduled jobs that were kept because they belong to workflows that have
-	// started.
+	// Kept is the number of pending and scheduled jobs that were kept because of `keep_delayed`, or because their
+	// workflows have started.
 	Kept int
 }
 

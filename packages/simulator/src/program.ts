@@ -275,7 +275,10 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
       };
     case "clear":
       if (queue === "mail")
-        return { do: "command", command: { verb: "clearQueues", pattern, confirm: pattern, includeWorkflows: false, keepDelayed: false } };
+        return {
+          do: "command",
+          command: { verb: "clearQueues", pattern, confirm: pattern, includeWorkflows: false, keepDelayed: false },
+        };
       return {
         do: "command",
         command: {

@@ -1553,11 +1553,12 @@ export class ClientBase extends WorkCalls {
    * @param pattern A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
    */
   async clearQueues(pattern: string, options: ClearQueuesOptions = {}): Promise<ClearQueuesResult> {
-    checkOptions("clearQueues", options, { ...changeOptionNames, confirm: true, includeWorkflows: true });
+    checkOptions("clearQueues", options, { ...changeOptionNames, confirm: true, includeWorkflows: true, keepDelayed: true });
     const request = {
       pattern: convert.checkedType("pattern", pattern, "string"),
       confirm: options.confirm === undefined ? undefined : convert.checkedType("confirm", options.confirm, "string"),
       includeWorkflows: options.includeWorkflows === undefined ? undefined : convert.checkedType("includeWorkflows", options.includeWorkflows, "boolean"),
+      keepDelayed: options.keepDelayed === undefined ? undefined : convert.checkedType("keepDelayed", options.keepDelayed, "boolean"),
     };
     const response = await this.caller.change(options, (call, requestId) => this.caller.stub(queuePb.QueueService).clearQueues({ ...request, requestId }, call));
     return decodeClearQueuesResult(response);

@@ -27,7 +27,7 @@ import * as convert from "./conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "./option-names.js";
-import type { StepKind, StepState, WaitCode, WaitKind, JobState, SequenceMode, HoldKind, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, ServerInfo, PreviewRetryResult, PreviewedStep, Explanation, WaitReason, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Artifact, JobBatch, BatchCounts, Restored, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
+import type { StepKind, StepState, WaitCode, WaitKind, JobState, SequenceMode, HoldKind, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, ServerInfo, PreviewRetryResult, PreviewedStep, Explanation, WaitReason, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Artifact, JobBatch, BatchCounts, Restored, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
 
 export function decodeServerInfo(message: workerPb.GetServerInfoResponse): ServerInfo {
   return {
@@ -128,6 +128,7 @@ export function decodeQueueInfo(message: queuePb.Queue): QueueInfo {
     finishedBytes: Number(message.finishedBytes),
     suspended: Number(message.suspended),
     delayed: Number(message.delayed),
+    pausedByPattern: message.pausedByPattern,
   };
 }
 
@@ -161,6 +162,37 @@ export function decodeWaitingStep(message: queuePb.WaitingStep): WaitingStep {
 
 export function decodeClearResult(message: queuePb.ClearQueueResponse): ClearResult {
   return {
+    kept: message.kept,
+  };
+}
+
+export function decodeQueueTotals(message: queuePb.CountQueuesResponse): QueueTotals {
+  return {
+    matched: message.matched,
+    paused: message.paused,
+    pausedPatterns: message.pausedPatterns.map((item) => item),
+    pending: Number(message.pending),
+    active: Number(message.active),
+    held: Number(message.held),
+    scheduled: Number(message.scheduled),
+    retrying: Number(message.retrying),
+    completed: Number(message.completed),
+    dead: Number(message.dead),
+    cancelled: Number(message.cancelled),
+    suspended: Number(message.suspended),
+  };
+}
+
+export function decodeResumeQueuesResult(message: queuePb.ResumeQueuesResponse): ResumeQueuesResult {
+  return {
+    matched: message.matched,
+    stillPaused: message.stillPaused,
+  };
+}
+
+export function decodeClearQueuesResult(message: queuePb.ClearQueuesResponse): ClearQueuesResult {
+  return {
+    matched: message.matched,
     kept: message.kept,
   };
 }
@@ -343,6 +375,7 @@ export function decodeWorkerInfo(message: clusterPb.Worker): WorkerInfo {
     capabilities: message.capabilities.map((item) => item),
     version: message.version,
     jobIds: message.jobIds.map((item) => item),
+    patterns: message.patterns.map((item) => item),
   };
 }
 
@@ -888,6 +921,7 @@ export function decodeLimitInfo(message: limitPb.Limit): LimitInfo {
     pausedKeys: Number(message.pausedKeys),
     starts: Number(message.starts),
     burstIsSet: message.burstIsSet,
+    patterns: message.patterns.map((item) => item),
   };
 }
 

@@ -364,7 +364,10 @@ export interface ResumeQueuesResult {
 export interface ClearQueuesResult {
   /** The number of existing queues that match the pattern. */
   matched: number;
-  /** The number of pending and scheduled jobs that were kept because they belong to workflows that have started. */
+  /**
+   * The number of pending and scheduled jobs that were kept because of `keep_delayed`, or because their
+   * workflows have started.
+   */
   kept: number;
 }
 
@@ -2624,6 +2627,8 @@ export interface ClearQueuesOptions extends ChangeOptions {
    * steps.
    */
   includeWorkflows?: boolean;
+  /** Keeps the jobs that are delayed until a later time, so that only the backlog is deleted. */
+  keepDelayed?: boolean;
 }
 
 /** The options of `client.destroyQueues`. */

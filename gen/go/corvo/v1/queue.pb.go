@@ -2514,8 +2514,10 @@ type ClearQueuesRequest struct {
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps.
 	IncludeWorkflows bool `protobuf:"varint,120,opt,name=include_workflows,json=includeWorkflows,proto3" json:"include_workflows,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// Keeps the jobs that are delayed until a later time, so that only the backlog is deleted.
+	KeepDelayed   bool `protobuf:"varint,125,opt,name=keep_delayed,json=keepDelayed,proto3" json:"keep_delayed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClearQueuesRequest) Reset() {
@@ -2583,12 +2585,19 @@ func (x *ClearQueuesRequest) GetIncludeWorkflows() bool {
 	return false
 }
 
+func (x *ClearQueuesRequest) GetKeepDelayed() bool {
+	if x != nil {
+		return x.KeepDelayed
+	}
+	return false
+}
+
 // The result of `ClearQueues`.
 type ClearQueuesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of existing queues that match the pattern.
 	Matched int32 `protobuf:"varint,1,opt,name=matched,proto3" json:"matched,omitempty"`
-	// The number of pending and scheduled jobs that were kept because they belong to workflows that have started.
+	// The number of pending and scheduled jobs that were kept because of `keep_delayed`, or because their workflows have started.
 	Kept          int32 `protobuf:"varint,2,opt,name=kept,proto3" json:"kept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2947,14 +2956,15 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"c\n" +
 	"\x14ResumeQueuesResponse\x12 \n" +
 	"\amatched\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\amatched\x12)\n" +
-	"\fstill_paused\x18\x02 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\vstillPaused\"\xd0\x02\n" +
+	"\fstill_paused\x18\x02 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\vstillPaused\"\xf3\x02\n" +
 	"\x12ClearQueuesRequest\x12\x99\x01\n" +
 	"\apattern\x18\x01 \x01(\tB\x7f\x8a\xb5\x18{@\x02X\x01`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12#\n" +
 	"\aconfirm\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\aconfirm\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12+\n" +
-	"\x11include_workflows\x18x \x01(\bR\x10includeWorkflows\"S\n" +
+	"\x11include_workflows\x18x \x01(\bR\x10includeWorkflows\x12!\n" +
+	"\fkeep_delayed\x18} \x01(\bR\vkeepDelayed\"S\n" +
 	"\x13ClearQueuesResponse\x12 \n" +
 	"\amatched\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\amatched\x12\x1a\n" +
 	"\x04kept\x18\x02 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x04kept\"\xa5\x02\n" +

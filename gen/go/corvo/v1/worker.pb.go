@@ -1771,6 +1771,7 @@ func (x *EnqueueWebhookResponse) GetLogIndex() uint64 {
 type FetchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The queues to fetch from, in order of preference. Corvo takes jobs from the first queue that has any available.
+	// You must send either this field or `pattern`.
 	Queues []string `protobuf:"bytes,1,rep,name=queues,proto3" json:"queues,omitempty"`
 	// A name that identifies the worker. It appears in the list of workers and on the jobs that the worker runs.
 	WorkerId string `protobuf:"bytes,2,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
@@ -1785,7 +1786,9 @@ type FetchRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Fetches from all queues that match this pattern, for example `thumbnails.*`. The queues take turns.
+	Pattern       string `protobuf:"bytes,113,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1860,6 +1863,13 @@ func (x *FetchRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *FetchRequest) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
 }
 
 // The result of `Fetch`.
@@ -2118,6 +2128,7 @@ func (x *FetchResponse) GetDueMs() uint64 {
 type FetchBatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The queues to fetch from, in order of preference. Corvo takes jobs from the first queue that has any available.
+	// You must send either this field or `pattern`.
 	Queues []string `protobuf:"bytes,1,rep,name=queues,proto3" json:"queues,omitempty"`
 	// A name that identifies the worker. It appears in the list of workers and on the jobs that the worker runs.
 	WorkerId string `protobuf:"bytes,2,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
@@ -2139,7 +2150,9 @@ type FetchBatchRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Fetches from all queues that match this pattern, for example `thumbnails.*`. The queues take turns.
+	Pattern       string `protobuf:"bytes,113,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2228,6 +2241,13 @@ func (x *FetchBatchRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *FetchBatchRequest) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
 }
 
 // A job that has been leased to a worker.
@@ -3233,7 +3253,8 @@ type LifecycleStreamRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A number of your choice that the server copies into its response, so that you can match responses to frames.
 	RequestId uint64 `protobuf:"varint,1,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// Up to 100 queues to fetch from, in order of preference. This field is required if `fetch_count` is above 0.
+	// Up to 100 queues to fetch from, in order of preference. A frame that fetches needs exactly one of `queues`,
+	// `queue_set` and `queue_set_id`.
 	Queues []string `protobuf:"bytes,2,rep,name=queues,proto3" json:"queues,omitempty"`
 	// A name that identifies the worker. It appears in the list of workers and on the jobs that the worker runs.
 	WorkerId string `protobuf:"bytes,3,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
@@ -3265,7 +3286,11 @@ type LifecycleStreamRequest struct {
 	// Waits until the server takes a job away from the worker `worker_id`, for example because the job was cancelled.
 	// Send 0 at first, and then the `lease_revision` of the previous response. The frame must not acknowledge, fetch or
 	// enqueue jobs. It waits for up to `wait_ms`.
-	WatchLeases   *uint64 `protobuf:"varint,112,opt,name=watch_leases,json=watchLeases,proto3,oneof" json:"watch_leases,omitempty"`
+	WatchLeases *uint64 `protobuf:"varint,112,opt,name=watch_leases,json=watchLeases,proto3,oneof" json:"watch_leases,omitempty"`
+	// The queues and patterns to fetch from, in up to 1 MiB. The response has a `queue_set_id` for later frames.
+	QueueSet *QueueSet `protobuf:"bytes,113,opt,name=queue_set,json=queueSet,proto3" json:"queue_set,omitempty"`
+	// Fetches from the queue set of an earlier frame.
+	QueueSetId    string `protobuf:"bytes,114,opt,name=queue_set_id,json=queueSetId,proto3" json:"queue_set_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3387,6 +3412,140 @@ func (x *LifecycleStreamRequest) GetCancelFetch() string {
 func (x *LifecycleStreamRequest) GetWatchLeases() uint64 {
 	if x != nil && x.WatchLeases != nil {
 		return *x.WatchLeases
+	}
+	return 0
+}
+
+func (x *LifecycleStreamRequest) GetQueueSet() *QueueSet {
+	if x != nil {
+		return x.QueueSet
+	}
+	return nil
+}
+
+func (x *LifecycleStreamRequest) GetQueueSetId() string {
+	if x != nil {
+		return x.QueueSetId
+	}
+	return ""
+}
+
+// The queues of a worker that has many queues or uses patterns. The server decides which of them to fetch from.
+type QueueSet struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Up to 10,000 queues and patterns, of which 100 can be patterns. If several select the same queue, its own name
+	// applies, or else the longest pattern, or else the first of the longest.
+	Selectors []*QueueSelector `protobuf:"bytes,1,rep,name=selectors,proto3" json:"selectors,omitempty"`
+	// Serves a queue only when those of all earlier selectors are empty. By default, queues share the worker by weight.
+	Strict        bool `protobuf:"varint,2,opt,name=strict,proto3" json:"strict,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueueSet) Reset() {
+	*x = QueueSet{}
+	mi := &file_corvo_v1_worker_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueueSet) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueueSet) ProtoMessage() {}
+
+func (x *QueueSet) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_worker_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueueSet.ProtoReflect.Descriptor instead.
+func (*QueueSet) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *QueueSet) GetSelectors() []*QueueSelector {
+	if x != nil {
+		return x.Selectors
+	}
+	return nil
+}
+
+func (x *QueueSet) GetStrict() bool {
+	if x != nil {
+		return x.Strict
+	}
+	return false
+}
+
+// One queue, or all queues that match a pattern.
+type QueueSelector struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of a queue. Set either this field or `pattern`.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// A pattern of queue names in which `*` matches any text.
+	Pattern string `protobuf:"bytes,2,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	// Each selected queue's share of the jobs, up to 1,000. The default is 1.
+	Weight        uint32 `protobuf:"varint,3,opt,name=weight,proto3" json:"weight,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueueSelector) Reset() {
+	*x = QueueSelector{}
+	mi := &file_corvo_v1_worker_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueueSelector) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueueSelector) ProtoMessage() {}
+
+func (x *QueueSelector) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_worker_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueueSelector.ProtoReflect.Descriptor instead.
+func (*QueueSelector) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *QueueSelector) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *QueueSelector) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *QueueSelector) GetWeight() uint32 {
+	if x != nil {
+		return x.Weight
 	}
 	return 0
 }
@@ -3525,7 +3684,7 @@ type LifecycleEnqueueItem struct {
 
 func (x *LifecycleEnqueueItem) Reset() {
 	*x = LifecycleEnqueueItem{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[27]
+	mi := &file_corvo_v1_worker_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3537,7 +3696,7 @@ func (x *LifecycleEnqueueItem) String() string {
 func (*LifecycleEnqueueItem) ProtoMessage() {}
 
 func (x *LifecycleEnqueueItem) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[27]
+	mi := &file_corvo_v1_worker_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3550,7 +3709,7 @@ func (x *LifecycleEnqueueItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LifecycleEnqueueItem.ProtoReflect.Descriptor instead.
 func (*LifecycleEnqueueItem) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{27}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *LifecycleEnqueueItem) GetQueue() string {
@@ -3882,13 +4041,16 @@ type LifecycleStreamResponse struct {
 	// The response to `watch_leases`. If it differs from the value that you sent, send a heartbeat now to find out which
 	// jobs to stop.
 	LeaseRevision *uint64 `protobuf:"varint,108,opt,name=lease_revision,json=leaseRevision,proto3,oneof" json:"lease_revision,omitempty"`
+	// The ID of the frame's queue set. It is empty if the server does not know the ID that you sent, for example after a
+	// restart. The rest of the frame was executed then, and your next fetch must contain `queue_set` again.
+	QueueSetId    string `protobuf:"bytes,113,opt,name=queue_set_id,json=queueSetId,proto3" json:"queue_set_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LifecycleStreamResponse) Reset() {
 	*x = LifecycleStreamResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[28]
+	mi := &file_corvo_v1_worker_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3900,7 +4062,7 @@ func (x *LifecycleStreamResponse) String() string {
 func (*LifecycleStreamResponse) ProtoMessage() {}
 
 func (x *LifecycleStreamResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[28]
+	mi := &file_corvo_v1_worker_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3913,7 +4075,7 @@ func (x *LifecycleStreamResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LifecycleStreamResponse.ProtoReflect.Descriptor instead.
 func (*LifecycleStreamResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{28}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *LifecycleStreamResponse) GetRequestId() uint64 {
@@ -4014,6 +4176,13 @@ func (x *LifecycleStreamResponse) GetLeaseRevision() uint64 {
 	return 0
 }
 
+func (x *LifecycleStreamResponse) GetQueueSetId() string {
+	if x != nil {
+		return x.QueueSetId
+	}
+	return ""
+}
+
 // An error in the response to a frame. It carries the same information as the error of an ordinary request.
 type FrameError struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4035,7 +4204,7 @@ type FrameError struct {
 
 func (x *FrameError) Reset() {
 	*x = FrameError{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[29]
+	mi := &file_corvo_v1_worker_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4047,7 +4216,7 @@ func (x *FrameError) String() string {
 func (*FrameError) ProtoMessage() {}
 
 func (x *FrameError) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[29]
+	mi := &file_corvo_v1_worker_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4060,7 +4229,7 @@ func (x *FrameError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrameError.ProtoReflect.Descriptor instead.
 func (*FrameError) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{29}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *FrameError) GetCode() string {
@@ -4135,7 +4304,7 @@ type FailRequest struct {
 
 func (x *FailRequest) Reset() {
 	*x = FailRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[30]
+	mi := &file_corvo_v1_worker_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4147,7 +4316,7 @@ func (x *FailRequest) String() string {
 func (*FailRequest) ProtoMessage() {}
 
 func (x *FailRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[30]
+	mi := &file_corvo_v1_worker_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4160,7 +4329,7 @@ func (x *FailRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailRequest.ProtoReflect.Descriptor instead.
 func (*FailRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{30}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *FailRequest) GetJobId() string {
@@ -4257,7 +4426,7 @@ type FailResponse struct {
 
 func (x *FailResponse) Reset() {
 	*x = FailResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[31]
+	mi := &file_corvo_v1_worker_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4269,7 +4438,7 @@ func (x *FailResponse) String() string {
 func (*FailResponse) ProtoMessage() {}
 
 func (x *FailResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[31]
+	mi := &file_corvo_v1_worker_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4282,7 +4451,7 @@ func (x *FailResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailResponse.ProtoReflect.Descriptor instead.
 func (*FailResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{31}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *FailResponse) GetStatus() string {
@@ -4356,7 +4525,7 @@ type StepRequest struct {
 
 func (x *StepRequest) Reset() {
 	*x = StepRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[32]
+	mi := &file_corvo_v1_worker_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4368,7 +4537,7 @@ func (x *StepRequest) String() string {
 func (*StepRequest) ProtoMessage() {}
 
 func (x *StepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[32]
+	mi := &file_corvo_v1_worker_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4381,7 +4550,7 @@ func (x *StepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepRequest.ProtoReflect.Descriptor instead.
 func (*StepRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{32}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *StepRequest) GetJobId() string {
@@ -4513,7 +4682,7 @@ type StepResponse struct {
 
 func (x *StepResponse) Reset() {
 	*x = StepResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[33]
+	mi := &file_corvo_v1_worker_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4525,7 +4694,7 @@ func (x *StepResponse) String() string {
 func (*StepResponse) ProtoMessage() {}
 
 func (x *StepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[33]
+	mi := &file_corvo_v1_worker_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4538,7 +4707,7 @@ func (x *StepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepResponse.ProtoReflect.Descriptor instead.
 func (*StepResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{33}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *StepResponse) GetState() string {
@@ -4630,7 +4799,7 @@ type ReleaseRequest struct {
 
 func (x *ReleaseRequest) Reset() {
 	*x = ReleaseRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[34]
+	mi := &file_corvo_v1_worker_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4642,7 +4811,7 @@ func (x *ReleaseRequest) String() string {
 func (*ReleaseRequest) ProtoMessage() {}
 
 func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[34]
+	mi := &file_corvo_v1_worker_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4655,7 +4824,7 @@ func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{34}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ReleaseRequest) GetJobId() string {
@@ -4767,7 +4936,7 @@ type ReleaseResponse struct {
 
 func (x *ReleaseResponse) Reset() {
 	*x = ReleaseResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[35]
+	mi := &file_corvo_v1_worker_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4779,7 +4948,7 @@ func (x *ReleaseResponse) String() string {
 func (*ReleaseResponse) ProtoMessage() {}
 
 func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[35]
+	mi := &file_corvo_v1_worker_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4792,7 +4961,7 @@ func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{35}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ReleaseResponse) GetStatus() string {
@@ -4834,7 +5003,7 @@ type HeartbeatJobUpdate struct {
 
 func (x *HeartbeatJobUpdate) Reset() {
 	*x = HeartbeatJobUpdate{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[36]
+	mi := &file_corvo_v1_worker_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4846,7 +5015,7 @@ func (x *HeartbeatJobUpdate) String() string {
 func (*HeartbeatJobUpdate) ProtoMessage() {}
 
 func (x *HeartbeatJobUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[36]
+	mi := &file_corvo_v1_worker_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4859,7 +5028,7 @@ func (x *HeartbeatJobUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatJobUpdate.ProtoReflect.Descriptor instead.
 func (*HeartbeatJobUpdate) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{36}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *HeartbeatJobUpdate) GetProgressJson() string {
@@ -4951,7 +5120,7 @@ type WorkerFacts struct {
 
 func (x *WorkerFacts) Reset() {
 	*x = WorkerFacts{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[37]
+	mi := &file_corvo_v1_worker_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4963,7 +5132,7 @@ func (x *WorkerFacts) String() string {
 func (*WorkerFacts) ProtoMessage() {}
 
 func (x *WorkerFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[37]
+	mi := &file_corvo_v1_worker_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4976,7 +5145,7 @@ func (x *WorkerFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerFacts.ProtoReflect.Descriptor instead.
 func (*WorkerFacts) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{37}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *WorkerFacts) GetWorkerId() string {
@@ -5060,7 +5229,7 @@ type HeartbeatRequest struct {
 
 func (x *HeartbeatRequest) Reset() {
 	*x = HeartbeatRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[38]
+	mi := &file_corvo_v1_worker_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5072,7 +5241,7 @@ func (x *HeartbeatRequest) String() string {
 func (*HeartbeatRequest) ProtoMessage() {}
 
 func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[38]
+	mi := &file_corvo_v1_worker_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5085,7 +5254,7 @@ func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatRequest.ProtoReflect.Descriptor instead.
 func (*HeartbeatRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{38}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *HeartbeatRequest) GetJobs() map[string]*HeartbeatJobUpdate {
@@ -5132,7 +5301,7 @@ type HeartbeatJobResponse struct {
 
 func (x *HeartbeatJobResponse) Reset() {
 	*x = HeartbeatJobResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[39]
+	mi := &file_corvo_v1_worker_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5144,7 +5313,7 @@ func (x *HeartbeatJobResponse) String() string {
 func (*HeartbeatJobResponse) ProtoMessage() {}
 
 func (x *HeartbeatJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[39]
+	mi := &file_corvo_v1_worker_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5157,7 +5326,7 @@ func (x *HeartbeatJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatJobResponse.ProtoReflect.Descriptor instead.
 func (*HeartbeatJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{39}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *HeartbeatJobResponse) GetStatus() string {
@@ -5212,7 +5381,7 @@ type HeartbeatResponse struct {
 
 func (x *HeartbeatResponse) Reset() {
 	*x = HeartbeatResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[40]
+	mi := &file_corvo_v1_worker_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5224,7 +5393,7 @@ func (x *HeartbeatResponse) String() string {
 func (*HeartbeatResponse) ProtoMessage() {}
 
 func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[40]
+	mi := &file_corvo_v1_worker_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5237,7 +5406,7 @@ func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatResponse.ProtoReflect.Descriptor instead.
 func (*HeartbeatResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{40}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *HeartbeatResponse) GetJobs() map[string]*HeartbeatJobResponse {
@@ -5281,7 +5450,7 @@ type SubscribeRequest struct {
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[41]
+	mi := &file_corvo_v1_worker_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5293,7 +5462,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[41]
+	mi := &file_corvo_v1_worker_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5306,7 +5475,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{41}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SubscribeRequest) GetQueues() []string {
@@ -5381,7 +5550,7 @@ type SubscribeEvent struct {
 
 func (x *SubscribeEvent) Reset() {
 	*x = SubscribeEvent{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[42]
+	mi := &file_corvo_v1_worker_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5393,7 +5562,7 @@ func (x *SubscribeEvent) String() string {
 func (*SubscribeEvent) ProtoMessage() {}
 
 func (x *SubscribeEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[42]
+	mi := &file_corvo_v1_worker_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5406,7 +5575,7 @@ func (x *SubscribeEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeEvent.ProtoReflect.Descriptor instead.
 func (*SubscribeEvent) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{42}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *SubscribeEvent) GetSeq() uint64 {
@@ -5495,7 +5664,7 @@ type GetServerInfoRequest struct {
 
 func (x *GetServerInfoRequest) Reset() {
 	*x = GetServerInfoRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[43]
+	mi := &file_corvo_v1_worker_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5507,7 +5676,7 @@ func (x *GetServerInfoRequest) String() string {
 func (*GetServerInfoRequest) ProtoMessage() {}
 
 func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[43]
+	mi := &file_corvo_v1_worker_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5520,7 +5689,7 @@ func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetServerInfoRequest.ProtoReflect.Descriptor instead.
 func (*GetServerInfoRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{43}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{45}
 }
 
 // A server's version and limits.
@@ -5545,7 +5714,7 @@ type GetServerInfoResponse struct {
 
 func (x *GetServerInfoResponse) Reset() {
 	*x = GetServerInfoResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[44]
+	mi := &file_corvo_v1_worker_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5557,7 +5726,7 @@ func (x *GetServerInfoResponse) String() string {
 func (*GetServerInfoResponse) ProtoMessage() {}
 
 func (x *GetServerInfoResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[44]
+	mi := &file_corvo_v1_worker_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5570,7 +5739,7 @@ func (x *GetServerInfoResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetServerInfoResponse.ProtoReflect.Descriptor instead.
 func (*GetServerInfoResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{44}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *GetServerInfoResponse) GetServerVersion() string {
@@ -5625,7 +5794,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[45]
+	mi := &file_corvo_v1_worker_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5637,7 +5806,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[45]
+	mi := &file_corvo_v1_worker_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5650,7 +5819,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{45}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ErrorDetail) GetReason() string {
@@ -5687,7 +5856,7 @@ type JobBatch struct {
 
 func (x *JobBatch) Reset() {
 	*x = JobBatch{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[46]
+	mi := &file_corvo_v1_worker_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5699,7 +5868,7 @@ func (x *JobBatch) String() string {
 func (*JobBatch) ProtoMessage() {}
 
 func (x *JobBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[46]
+	mi := &file_corvo_v1_worker_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5712,7 +5881,7 @@ func (x *JobBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobBatch.ProtoReflect.Descriptor instead.
 func (*JobBatch) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{46}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *JobBatch) GetId() string {
@@ -5748,7 +5917,7 @@ type BatchCounts struct {
 
 func (x *BatchCounts) Reset() {
 	*x = BatchCounts{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[47]
+	mi := &file_corvo_v1_worker_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5760,7 +5929,7 @@ func (x *BatchCounts) String() string {
 func (*BatchCounts) ProtoMessage() {}
 
 func (x *BatchCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[47]
+	mi := &file_corvo_v1_worker_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5773,7 +5942,7 @@ func (x *BatchCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchCounts.ProtoReflect.Descriptor instead.
 func (*BatchCounts) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{47}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *BatchCounts) GetTotal() uint32 {
@@ -5968,15 +6137,17 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1e\n" +
 	"\x06status\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12/\n" +
 	"\x0funique_existing\x18\x03 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x0euniqueExisting\x12#\n" +
-	"\tlog_index\x18d \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x9d\x02\n" +
-	"\fFetchRequest\x12(\n" +
-	"\x06queues\x18\x01 \x03(\tB\x10\x8a\xb5\x18\fX\x01hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12$\n" +
+	"\tlog_index\x18d \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xb3\x03\n" +
+	"\fFetchRequest\x12&\n" +
+	"\x06queues\x18\x01 \x03(\tB\x0e\x8a\xb5\x18\n" +
+	"hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12$\n" +
 	"\tworker_id\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\bworkerId\x12%\n" +
 	"\bhostname\x18\x03 \x01(\tB\t\x8a\xb5\x18\x05@\t`\xff\x01R\bhostname\x12@\n" +
 	"\x0elease_duration\x18\x04 \x01(\x05B\x19\x8a\xb5\x18\x15\x12\atimeout2\x01sy\x00\x00\x00\x00\x00\x18\xf5@R\rleaseDuration\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\x91\a\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x95\x01\n" +
+	"\apattern\x18q \x01(\tB{\x8a\xb5\x18w`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern:\x06\x9a\xb5\x18\x02\b\x01\"\x91\a\n" +
 	"\rFetchResponse\x12\x1c\n" +
 	"\x05found\x18\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x05found\x12\x1d\n" +
 	"\x06job_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
@@ -6003,9 +6174,10 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\n" +
 	"unique_key\x18\x97\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\tuniqueKey\x121\n" +
 	"\x05batch\x18\x98\x01 \x01(\v2\x12.corvo.v1.JobBatchB\x06\x8a\xb5\x18\x02 \x01R\x05batch\x12\x1e\n" +
-	"\x06due_ms\x18\x99\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\x05dueMs:\x06\x9a\xb5\x18\x02\b\x01\"\xeb\x02\n" +
-	"\x11FetchBatchRequest\x12(\n" +
-	"\x06queues\x18\x01 \x03(\tB\x10\x8a\xb5\x18\fX\x01hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12$\n" +
+	"\x06due_ms\x18\x99\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\x05dueMs:\x06\x9a\xb5\x18\x02\b\x01\"\x81\x04\n" +
+	"\x11FetchBatchRequest\x12&\n" +
+	"\x06queues\x18\x01 \x03(\tB\x0e\x8a\xb5\x18\n" +
+	"hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12$\n" +
 	"\tworker_id\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\bworkerId\x12%\n" +
 	"\bhostname\x18\x03 \x01(\tB\t\x8a\xb5\x18\x05@\t`\xff\x01R\bhostname\x12@\n" +
 	"\x0elease_duration\x18\x04 \x01(\x05B\x19\x8a\xb5\x18\x15\x12\atimeout2\x01sy\x00\x00\x00\x00\x00\x18\xf5@R\rleaseDuration\x12\x14\n" +
@@ -6014,7 +6186,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"free_slots\x18e \x01(\rH\x00R\tfreeSlots\x88\x01\x01\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x95\x01\n" +
+	"\apattern\x18q \x01(\tB{\x8a\xb5\x18w`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
 	"\v_free_slots\"\x91\a\n" +
 	"\rFetchBatchJob\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
@@ -6109,7 +6282,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"r\n" +
 	"\x10AckBatchResponse\x12\x1c\n" +
 	"\x05acked\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05acked\x128\n" +
-	"\boutcomes\x18e \x03(\x0e2\x14.corvo.v1.AckOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\xb0\x04\n" +
+	"\boutcomes\x18e \x03(\x0e2\x14.corvo.v1.AckOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\x8b\x05\n" +
 	"\x16LifecycleStreamRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\x04R\trequestId\x12\x16\n" +
@@ -6126,9 +6299,19 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"free_slots\x18e \x01(\rH\x00R\tfreeSlots\x88\x01\x01\x12\"\n" +
 	"\bretry_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\aretryId\x12*\n" +
 	"\fcancel_fetch\x18o \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\vcancelFetch\x12&\n" +
-	"\fwatch_leases\x18p \x01(\x04H\x01R\vwatchLeases\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
+	"\fwatch_leases\x18p \x01(\x04H\x01R\vwatchLeases\x88\x01\x01\x12/\n" +
+	"\tqueue_set\x18q \x01(\v2\x12.corvo.v1.QueueSetR\bqueueSet\x12(\n" +
+	"\fqueue_set_id\x18r \x01(\tB\x06\x8a\xb5\x18\x02`@R\n" +
+	"queueSetId:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
 	"\v_free_slotsB\x0f\n" +
-	"\r_watch_leases\"\xd0\x0e\n" +
+	"\r_watch_leases\"a\n" +
+	"\bQueueSet\x125\n" +
+	"\tselectors\x18\x01 \x03(\v2\x17.corvo.v1.QueueSelectorR\tselectors\x12\x16\n" +
+	"\x06strict\x18\x02 \x01(\bR\x06strict:\x06\x9a\xb5\x18\x02\b\x01\"_\n" +
+	"\rQueueSelector\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x18\n" +
+	"\apattern\x18\x02 \x01(\tR\apattern\x12\x16\n" +
+	"\x06weight\x18\x03 \x01(\rR\x06weight:\x06\x9a\xb5\x18\x02\b\x01\"\xd0\x0e\n" +
 	"\x14LifecycleEnqueueItem\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson\x12+\n" +
@@ -6182,7 +6365,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x06\x8a\xb5\x18\x02P\x01R\x04flow\x12-\n" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\vtimeLimitMs:\x06\x9a\xb5\x18\x02\b\x01B\x0e\n" +
 	"\f_max_retriesB\r\n" +
-	"\v_chain_step\"\x9f\x05\n" +
+	"\v_chain_step\"\xc1\x05\n" +
 	"\x17LifecycleStreamResponse\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\x04R\trequestId\x12+\n" +
@@ -6202,7 +6385,9 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\vframe_error\x18j \x01(\v2\x14.corvo.v1.FrameErrorR\n" +
 	"frameError\x12#\n" +
 	"\tlog_index\x18k \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\x12*\n" +
-	"\x0elease_revision\x18l \x01(\x04H\x00R\rleaseRevision\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\x11\n" +
+	"\x0elease_revision\x18l \x01(\x04H\x00R\rleaseRevision\x88\x01\x01\x12 \n" +
+	"\fqueue_set_id\x18q \x01(\tR\n" +
+	"queueSetId:\x06\x9a\xb5\x18\x02\b\x01B\x11\n" +
 	"\x0f_lease_revision\"\x96\x01\n" +
 	"\n" +
 	"FrameError\x12\x12\n" +
@@ -6421,7 +6606,7 @@ func file_corvo_v1_worker_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_corvo_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
+var file_corvo_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
 var file_corvo_v1_worker_proto_goTypes = []any{
 	(EnqueueOutcome)(0),             // 0: corvo.v1.EnqueueOutcome
 	(AckOutcome)(0),                 // 1: corvo.v1.AckOutcome
@@ -6452,32 +6637,34 @@ var file_corvo_v1_worker_proto_goTypes = []any{
 	(*AckBatchRequest)(nil),         // 26: corvo.v1.AckBatchRequest
 	(*AckBatchResponse)(nil),        // 27: corvo.v1.AckBatchResponse
 	(*LifecycleStreamRequest)(nil),  // 28: corvo.v1.LifecycleStreamRequest
-	(*LifecycleEnqueueItem)(nil),    // 29: corvo.v1.LifecycleEnqueueItem
-	(*LifecycleStreamResponse)(nil), // 30: corvo.v1.LifecycleStreamResponse
-	(*FrameError)(nil),              // 31: corvo.v1.FrameError
-	(*FailRequest)(nil),             // 32: corvo.v1.FailRequest
-	(*FailResponse)(nil),            // 33: corvo.v1.FailResponse
-	(*StepRequest)(nil),             // 34: corvo.v1.StepRequest
-	(*StepResponse)(nil),            // 35: corvo.v1.StepResponse
-	(*ReleaseRequest)(nil),          // 36: corvo.v1.ReleaseRequest
-	(*ReleaseResponse)(nil),         // 37: corvo.v1.ReleaseResponse
-	(*HeartbeatJobUpdate)(nil),      // 38: corvo.v1.HeartbeatJobUpdate
-	(*WorkerFacts)(nil),             // 39: corvo.v1.WorkerFacts
-	(*HeartbeatRequest)(nil),        // 40: corvo.v1.HeartbeatRequest
-	(*HeartbeatJobResponse)(nil),    // 41: corvo.v1.HeartbeatJobResponse
-	(*HeartbeatResponse)(nil),       // 42: corvo.v1.HeartbeatResponse
-	(*SubscribeRequest)(nil),        // 43: corvo.v1.SubscribeRequest
-	(*SubscribeEvent)(nil),          // 44: corvo.v1.SubscribeEvent
-	(*GetServerInfoRequest)(nil),    // 45: corvo.v1.GetServerInfoRequest
-	(*GetServerInfoResponse)(nil),   // 46: corvo.v1.GetServerInfoResponse
-	(*ErrorDetail)(nil),             // 47: corvo.v1.ErrorDetail
-	(*JobBatch)(nil),                // 48: corvo.v1.JobBatch
-	(*BatchCounts)(nil),             // 49: corvo.v1.BatchCounts
-	nil,                             // 50: corvo.v1.HeartbeatRequest.JobsEntry
-	nil,                             // 51: corvo.v1.HeartbeatResponse.JobsEntry
-	(*Flow)(nil),                    // 52: corvo.v1.Flow
-	(*timestamppb.Timestamp)(nil),   // 53: google.protobuf.Timestamp
-	(*LimitReport)(nil),             // 54: corvo.v1.LimitReport
+	(*QueueSet)(nil),                // 29: corvo.v1.QueueSet
+	(*QueueSelector)(nil),           // 30: corvo.v1.QueueSelector
+	(*LifecycleEnqueueItem)(nil),    // 31: corvo.v1.LifecycleEnqueueItem
+	(*LifecycleStreamResponse)(nil), // 32: corvo.v1.LifecycleStreamResponse
+	(*FrameError)(nil),              // 33: corvo.v1.FrameError
+	(*FailRequest)(nil),             // 34: corvo.v1.FailRequest
+	(*FailResponse)(nil),            // 35: corvo.v1.FailResponse
+	(*StepRequest)(nil),             // 36: corvo.v1.StepRequest
+	(*StepResponse)(nil),            // 37: corvo.v1.StepResponse
+	(*ReleaseRequest)(nil),          // 38: corvo.v1.ReleaseRequest
+	(*ReleaseResponse)(nil),         // 39: corvo.v1.ReleaseResponse
+	(*HeartbeatJobUpdate)(nil),      // 40: corvo.v1.HeartbeatJobUpdate
+	(*WorkerFacts)(nil),             // 41: corvo.v1.WorkerFacts
+	(*HeartbeatRequest)(nil),        // 42: corvo.v1.HeartbeatRequest
+	(*HeartbeatJobResponse)(nil),    // 43: corvo.v1.HeartbeatJobResponse
+	(*HeartbeatResponse)(nil),       // 44: corvo.v1.HeartbeatResponse
+	(*SubscribeRequest)(nil),        // 45: corvo.v1.SubscribeRequest
+	(*SubscribeEvent)(nil),          // 46: corvo.v1.SubscribeEvent
+	(*GetServerInfoRequest)(nil),    // 47: corvo.v1.GetServerInfoRequest
+	(*GetServerInfoResponse)(nil),   // 48: corvo.v1.GetServerInfoResponse
+	(*ErrorDetail)(nil),             // 49: corvo.v1.ErrorDetail
+	(*JobBatch)(nil),                // 50: corvo.v1.JobBatch
+	(*BatchCounts)(nil),             // 51: corvo.v1.BatchCounts
+	nil,                             // 52: corvo.v1.HeartbeatRequest.JobsEntry
+	nil,                             // 53: corvo.v1.HeartbeatResponse.JobsEntry
+	(*Flow)(nil),                    // 54: corvo.v1.Flow
+	(*timestamppb.Timestamp)(nil),   // 55: google.protobuf.Timestamp
+	(*LimitReport)(nil),             // 56: corvo.v1.LimitReport
 }
 var file_corvo_v1_worker_proto_depIdxs = []int32{
 	5,  // 0: corvo.v1.Chain.steps:type_name -> corvo.v1.ChainStep
@@ -6485,99 +6672,101 @@ var file_corvo_v1_worker_proto_depIdxs = []int32{
 	5,  // 2: corvo.v1.Chain.on_exit:type_name -> corvo.v1.ChainStep
 	6,  // 3: corvo.v1.ChainStep.options:type_name -> corvo.v1.JobOptions
 	2,  // 4: corvo.v1.JobOptions.agent:type_name -> corvo.v1.AgentConfig
-	52, // 5: corvo.v1.JobOptions.flow:type_name -> corvo.v1.Flow
+	54, // 5: corvo.v1.JobOptions.flow:type_name -> corvo.v1.Flow
 	2,  // 6: corvo.v1.EnqueueRequest.agent:type_name -> corvo.v1.AgentConfig
-	53, // 7: corvo.v1.EnqueueRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	48, // 8: corvo.v1.EnqueueRequest.callback_of:type_name -> corvo.v1.JobBatch
+	55, // 7: corvo.v1.EnqueueRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	50, // 8: corvo.v1.EnqueueRequest.callback_of:type_name -> corvo.v1.JobBatch
 	4,  // 9: corvo.v1.EnqueueRequest.chain:type_name -> corvo.v1.Chain
 	8,  // 10: corvo.v1.EnqueueRequest.ending:type_name -> corvo.v1.JobEnding
-	52, // 11: corvo.v1.EnqueueRequest.flow:type_name -> corvo.v1.Flow
+	54, // 11: corvo.v1.EnqueueRequest.flow:type_name -> corvo.v1.Flow
 	13, // 12: corvo.v1.EnqueueResponse.job:type_name -> corvo.v1.EnqueuedJob
 	7,  // 13: corvo.v1.EnqueueBatchRequest.jobs:type_name -> corvo.v1.EnqueueRequest
 	11, // 14: corvo.v1.EnqueueBatchRequest.batch:type_name -> corvo.v1.BatchCallback
 	6,  // 15: corvo.v1.BatchCallback.callback_options:type_name -> corvo.v1.JobOptions
 	13, // 16: corvo.v1.EnqueueBatchResponse.jobs:type_name -> corvo.v1.EnqueuedJob
 	0,  // 17: corvo.v1.EnqueueBatchResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
-	53, // 18: corvo.v1.EnqueueWebhookRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	55, // 18: corvo.v1.EnqueueWebhookRequest.scheduled_at:type_name -> google.protobuf.Timestamp
 	3,  // 19: corvo.v1.FetchResponse.agent:type_name -> corvo.v1.AgentState
-	52, // 20: corvo.v1.FetchResponse.flow:type_name -> corvo.v1.Flow
-	48, // 21: corvo.v1.FetchResponse.batch:type_name -> corvo.v1.JobBatch
+	54, // 20: corvo.v1.FetchResponse.flow:type_name -> corvo.v1.Flow
+	50, // 21: corvo.v1.FetchResponse.batch:type_name -> corvo.v1.JobBatch
 	3,  // 22: corvo.v1.FetchBatchJob.agent:type_name -> corvo.v1.AgentState
-	52, // 23: corvo.v1.FetchBatchJob.flow:type_name -> corvo.v1.Flow
-	48, // 24: corvo.v1.FetchBatchJob.batch:type_name -> corvo.v1.JobBatch
+	54, // 23: corvo.v1.FetchBatchJob.flow:type_name -> corvo.v1.Flow
+	50, // 24: corvo.v1.FetchBatchJob.batch:type_name -> corvo.v1.JobBatch
 	19, // 25: corvo.v1.FetchBatchResponse.jobs:type_name -> corvo.v1.FetchBatchJob
 	21, // 26: corvo.v1.AckRequest.usage:type_name -> corvo.v1.UsageReport
 	23, // 27: corvo.v1.AckRequest.artifacts:type_name -> corvo.v1.JobArtifact
-	54, // 28: corvo.v1.AckRequest.limits:type_name -> corvo.v1.LimitReport
+	56, // 28: corvo.v1.AckRequest.limits:type_name -> corvo.v1.LimitReport
 	21, // 29: corvo.v1.AckBatchItem.usage:type_name -> corvo.v1.UsageReport
 	23, // 30: corvo.v1.AckBatchItem.artifacts:type_name -> corvo.v1.JobArtifact
-	54, // 31: corvo.v1.AckBatchItem.limits:type_name -> corvo.v1.LimitReport
+	56, // 31: corvo.v1.AckBatchItem.limits:type_name -> corvo.v1.LimitReport
 	25, // 32: corvo.v1.AckBatchRequest.items:type_name -> corvo.v1.AckBatchItem
 	1,  // 33: corvo.v1.AckBatchResponse.outcomes:type_name -> corvo.v1.AckOutcome
 	25, // 34: corvo.v1.LifecycleStreamRequest.acks:type_name -> corvo.v1.AckBatchItem
-	29, // 35: corvo.v1.LifecycleStreamRequest.enqueues:type_name -> corvo.v1.LifecycleEnqueueItem
-	2,  // 36: corvo.v1.LifecycleEnqueueItem.agent:type_name -> corvo.v1.AgentConfig
-	53, // 37: corvo.v1.LifecycleEnqueueItem.scheduled_at:type_name -> google.protobuf.Timestamp
-	48, // 38: corvo.v1.LifecycleEnqueueItem.callback_of:type_name -> corvo.v1.JobBatch
-	4,  // 39: corvo.v1.LifecycleEnqueueItem.chain:type_name -> corvo.v1.Chain
-	8,  // 40: corvo.v1.LifecycleEnqueueItem.ending:type_name -> corvo.v1.JobEnding
-	52, // 41: corvo.v1.LifecycleEnqueueItem.flow:type_name -> corvo.v1.Flow
-	19, // 42: corvo.v1.LifecycleStreamResponse.jobs:type_name -> corvo.v1.FetchBatchJob
-	1,  // 43: corvo.v1.LifecycleStreamResponse.outcomes:type_name -> corvo.v1.AckOutcome
-	0,  // 44: corvo.v1.LifecycleStreamResponse.enqueue_outcomes:type_name -> corvo.v1.EnqueueOutcome
-	31, // 45: corvo.v1.LifecycleStreamResponse.enqueue_errors:type_name -> corvo.v1.FrameError
-	31, // 46: corvo.v1.LifecycleStreamResponse.ack_errors:type_name -> corvo.v1.FrameError
-	31, // 47: corvo.v1.LifecycleStreamResponse.fetch_error:type_name -> corvo.v1.FrameError
-	31, // 48: corvo.v1.LifecycleStreamResponse.frame_error:type_name -> corvo.v1.FrameError
-	54, // 49: corvo.v1.FailRequest.limits:type_name -> corvo.v1.LimitReport
-	53, // 50: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
-	21, // 51: corvo.v1.StepRequest.usage:type_name -> corvo.v1.UsageReport
-	7,  // 52: corvo.v1.StepRequest.jobs:type_name -> corvo.v1.EnqueueRequest
-	54, // 53: corvo.v1.StepRequest.limits:type_name -> corvo.v1.LimitReport
-	0,  // 54: corvo.v1.StepResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
-	54, // 55: corvo.v1.ReleaseRequest.limits:type_name -> corvo.v1.LimitReport
-	21, // 56: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
-	50, // 57: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
-	39, // 58: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
-	53, // 59: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	51, // 60: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
-	53, // 61: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	49, // 62: corvo.v1.JobBatch.counts:type_name -> corvo.v1.BatchCounts
-	38, // 63: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
-	41, // 64: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
-	7,  // 65: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
-	10, // 66: corvo.v1.WorkerService.EnqueueBatch:input_type -> corvo.v1.EnqueueBatchRequest
-	14, // 67: corvo.v1.WorkerService.EnqueueWebhook:input_type -> corvo.v1.EnqueueWebhookRequest
-	16, // 68: corvo.v1.WorkerService.Fetch:input_type -> corvo.v1.FetchRequest
-	18, // 69: corvo.v1.WorkerService.FetchBatch:input_type -> corvo.v1.FetchBatchRequest
-	22, // 70: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
-	26, // 71: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
-	32, // 72: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
-	34, // 73: corvo.v1.WorkerService.Step:input_type -> corvo.v1.StepRequest
-	36, // 74: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
-	40, // 75: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
-	28, // 76: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
-	43, // 77: corvo.v1.WorkerService.Subscribe:input_type -> corvo.v1.SubscribeRequest
-	45, // 78: corvo.v1.WorkerService.GetServerInfo:input_type -> corvo.v1.GetServerInfoRequest
-	9,  // 79: corvo.v1.WorkerService.Enqueue:output_type -> corvo.v1.EnqueueResponse
-	12, // 80: corvo.v1.WorkerService.EnqueueBatch:output_type -> corvo.v1.EnqueueBatchResponse
-	15, // 81: corvo.v1.WorkerService.EnqueueWebhook:output_type -> corvo.v1.EnqueueWebhookResponse
-	17, // 82: corvo.v1.WorkerService.Fetch:output_type -> corvo.v1.FetchResponse
-	20, // 83: corvo.v1.WorkerService.FetchBatch:output_type -> corvo.v1.FetchBatchResponse
-	24, // 84: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
-	27, // 85: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
-	33, // 86: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
-	35, // 87: corvo.v1.WorkerService.Step:output_type -> corvo.v1.StepResponse
-	37, // 88: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
-	42, // 89: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
-	30, // 90: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse
-	44, // 91: corvo.v1.WorkerService.Subscribe:output_type -> corvo.v1.SubscribeEvent
-	46, // 92: corvo.v1.WorkerService.GetServerInfo:output_type -> corvo.v1.GetServerInfoResponse
-	79, // [79:93] is the sub-list for method output_type
-	65, // [65:79] is the sub-list for method input_type
-	65, // [65:65] is the sub-list for extension type_name
-	65, // [65:65] is the sub-list for extension extendee
-	0,  // [0:65] is the sub-list for field type_name
+	31, // 35: corvo.v1.LifecycleStreamRequest.enqueues:type_name -> corvo.v1.LifecycleEnqueueItem
+	29, // 36: corvo.v1.LifecycleStreamRequest.queue_set:type_name -> corvo.v1.QueueSet
+	30, // 37: corvo.v1.QueueSet.selectors:type_name -> corvo.v1.QueueSelector
+	2,  // 38: corvo.v1.LifecycleEnqueueItem.agent:type_name -> corvo.v1.AgentConfig
+	55, // 39: corvo.v1.LifecycleEnqueueItem.scheduled_at:type_name -> google.protobuf.Timestamp
+	50, // 40: corvo.v1.LifecycleEnqueueItem.callback_of:type_name -> corvo.v1.JobBatch
+	4,  // 41: corvo.v1.LifecycleEnqueueItem.chain:type_name -> corvo.v1.Chain
+	8,  // 42: corvo.v1.LifecycleEnqueueItem.ending:type_name -> corvo.v1.JobEnding
+	54, // 43: corvo.v1.LifecycleEnqueueItem.flow:type_name -> corvo.v1.Flow
+	19, // 44: corvo.v1.LifecycleStreamResponse.jobs:type_name -> corvo.v1.FetchBatchJob
+	1,  // 45: corvo.v1.LifecycleStreamResponse.outcomes:type_name -> corvo.v1.AckOutcome
+	0,  // 46: corvo.v1.LifecycleStreamResponse.enqueue_outcomes:type_name -> corvo.v1.EnqueueOutcome
+	33, // 47: corvo.v1.LifecycleStreamResponse.enqueue_errors:type_name -> corvo.v1.FrameError
+	33, // 48: corvo.v1.LifecycleStreamResponse.ack_errors:type_name -> corvo.v1.FrameError
+	33, // 49: corvo.v1.LifecycleStreamResponse.fetch_error:type_name -> corvo.v1.FrameError
+	33, // 50: corvo.v1.LifecycleStreamResponse.frame_error:type_name -> corvo.v1.FrameError
+	56, // 51: corvo.v1.FailRequest.limits:type_name -> corvo.v1.LimitReport
+	55, // 52: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
+	21, // 53: corvo.v1.StepRequest.usage:type_name -> corvo.v1.UsageReport
+	7,  // 54: corvo.v1.StepRequest.jobs:type_name -> corvo.v1.EnqueueRequest
+	56, // 55: corvo.v1.StepRequest.limits:type_name -> corvo.v1.LimitReport
+	0,  // 56: corvo.v1.StepResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
+	56, // 57: corvo.v1.ReleaseRequest.limits:type_name -> corvo.v1.LimitReport
+	21, // 58: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
+	52, // 59: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
+	41, // 60: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
+	55, // 61: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	53, // 62: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
+	55, // 63: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	51, // 64: corvo.v1.JobBatch.counts:type_name -> corvo.v1.BatchCounts
+	40, // 65: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
+	43, // 66: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
+	7,  // 67: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
+	10, // 68: corvo.v1.WorkerService.EnqueueBatch:input_type -> corvo.v1.EnqueueBatchRequest
+	14, // 69: corvo.v1.WorkerService.EnqueueWebhook:input_type -> corvo.v1.EnqueueWebhookRequest
+	16, // 70: corvo.v1.WorkerService.Fetch:input_type -> corvo.v1.FetchRequest
+	18, // 71: corvo.v1.WorkerService.FetchBatch:input_type -> corvo.v1.FetchBatchRequest
+	22, // 72: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
+	26, // 73: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
+	34, // 74: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
+	36, // 75: corvo.v1.WorkerService.Step:input_type -> corvo.v1.StepRequest
+	38, // 76: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
+	42, // 77: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
+	28, // 78: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
+	45, // 79: corvo.v1.WorkerService.Subscribe:input_type -> corvo.v1.SubscribeRequest
+	47, // 80: corvo.v1.WorkerService.GetServerInfo:input_type -> corvo.v1.GetServerInfoRequest
+	9,  // 81: corvo.v1.WorkerService.Enqueue:output_type -> corvo.v1.EnqueueResponse
+	12, // 82: corvo.v1.WorkerService.EnqueueBatch:output_type -> corvo.v1.EnqueueBatchResponse
+	15, // 83: corvo.v1.WorkerService.EnqueueWebhook:output_type -> corvo.v1.EnqueueWebhookResponse
+	17, // 84: corvo.v1.WorkerService.Fetch:output_type -> corvo.v1.FetchResponse
+	20, // 85: corvo.v1.WorkerService.FetchBatch:output_type -> corvo.v1.FetchBatchResponse
+	24, // 86: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
+	27, // 87: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
+	35, // 88: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
+	37, // 89: corvo.v1.WorkerService.Step:output_type -> corvo.v1.StepResponse
+	39, // 90: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
+	44, // 91: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
+	32, // 92: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse
+	46, // 93: corvo.v1.WorkerService.Subscribe:output_type -> corvo.v1.SubscribeEvent
+	48, // 94: corvo.v1.WorkerService.GetServerInfo:output_type -> corvo.v1.GetServerInfoResponse
+	81, // [81:95] is the sub-list for method output_type
+	67, // [67:81] is the sub-list for method input_type
+	67, // [67:67] is the sub-list for extension type_name
+	67, // [67:67] is the sub-list for extension extendee
+	0,  // [0:67] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_worker_proto_init() }
@@ -6591,16 +6780,16 @@ func file_corvo_v1_worker_proto_init() {
 	file_corvo_v1_worker_proto_msgTypes[12].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[16].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[26].OneofWrappers = []any{}
-	file_corvo_v1_worker_proto_msgTypes[27].OneofWrappers = []any{}
-	file_corvo_v1_worker_proto_msgTypes[28].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[29].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[30].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[32].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_worker_proto_rawDesc), len(file_corvo_v1_worker_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   50,
+			NumMessages:   52,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -423,12 +423,14 @@ class ClearQueuesRequest(_message.Message):
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     INCLUDE_WORKFLOWS_FIELD_NUMBER: _ClassVar[int]
+    KEEP_DELAYED_FIELD_NUMBER: _ClassVar[int]
     pattern: str
     confirm: str
     request_id: str
     validate_only: bool
     include_workflows: bool
-    def __init__(self, pattern: _Optional[str] = ..., confirm: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., include_workflows: _Optional[bool] = ...) -> None: ...
+    keep_delayed: bool
+    def __init__(self, pattern: _Optional[str] = ..., confirm: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., include_workflows: _Optional[bool] = ..., keep_delayed: _Optional[bool] = ...) -> None: ...
 
 class ClearQueuesResponse(_message.Message):
     __slots__ = ()

@@ -219,6 +219,7 @@ export const methods = {
     {"name":"pattern","kind":"text","required":true,"help":["A pattern of queue names in which * matches any text, for example thumbnails.*."]},
     {"name":"confirm","kind":"text","required":true,"help":["The same text as {pattern}.","It confirms that you mean to delete from every matching queue."]},
     {"name":"include_workflows","kind":"bool","help":["Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps."]},
+    {"name":"keep_delayed","kind":"bool","help":["Keeps the jobs that are delayed until a later time, so that only the backlog is deleted."]},
   ]},
   destroyQueues: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/-/patterns/{pattern}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"pattern","kind":"text","required":true,"help":["A pattern of queue names in which * matches any text, for example thumbnails.*."]},

@@ -1,7 +1,7 @@
 import type { DescMessage } from "@bufbuild/protobuf";
 import type { Rules } from "./field-rules.js";
 import { AckBatchItemRules, AckBatchRequestRules, AckRequestRules, AgentConfigRules, BatchCallbackRules, ChainRules, ChainStepRules, EnqueueBatchRequestRules, EnqueueRequestRules, FailRequestRules, FetchBatchRequestRules, FetchRequestRules, FlowRules, HeartbeatJobUpdateRules, HeartbeatRequestRules, JobArtifactRules, JobEndingRules, JobOptionsRules, LifecycleEnqueueItemRules, LifecycleStreamRequestRules, LimitReportRules, LimitUseRules, noRules, ReleaseRequestRules, SequenceRules, StepCallRules, StepOutcomeRules, StepRequestRules, StepUpdateRules, StepWaitRules, StepWriteRules, SuspensionRules, UsageReportRules, WorkerFactsRules, WriteStepsRequestRules } from "./field-rules.js";
-import { AckBatchItemReader, AckBatchRequestReader, AckRequestReader, AgentConfigReader, BatchCallbackReader, BatchCountsReader, ChainReader, ChainStepReader, EnqueueBatchRequestReader, EnqueueRequestReader, FailRequestReader, FetchBatchRequestReader, FetchRequestReader, HeartbeatJobUpdateReader, HeartbeatRequestReader, JobArtifactReader, JobBatchReader, JobEndingReader, JobOptionsReader, LifecycleEnqueueItemReader, LifecycleStreamRequestReader, ReleaseRequestReader, StepRequestReader, UsageReportReader, WorkerFactsReader } from "./v1/worker_fast.js";
+import { AckBatchItemReader, AckBatchRequestReader, AckRequestReader, AgentConfigReader, BatchCallbackReader, BatchCountsReader, ChainReader, ChainStepReader, EnqueueBatchRequestReader, EnqueueRequestReader, FailRequestReader, FetchBatchRequestReader, FetchRequestReader, HeartbeatJobUpdateReader, HeartbeatRequestReader, JobArtifactReader, JobBatchReader, JobEndingReader, JobOptionsReader, LifecycleEnqueueItemReader, LifecycleStreamRequestReader, QueueSelectorReader, QueueSetReader, ReleaseRequestReader, StepRequestReader, UsageReportReader, WorkerFactsReader } from "./v1/worker_fast.js";
 import { StepCallReader, StepOutcomeReader, StepUpdateReader, StepWaitReader, StepWriteReader, SuspensionReader, WriteStepsRequestReader } from "./v1/step_fast.js";
 import { FlowReader, LimitReportReader, LimitUseReader, SequenceReader } from "./v1/flow_fast.js";
 import { FlowSchema, LimitReportSchema, LimitUseSchema, SequenceSchema } from "./v1/flow_pb.js";
@@ -83,7 +83,6 @@ export function checkFetchRequest<O, V>(r: FetchRequestReader, c: FieldChecker<O
   if (r.hasUnknown) return c.notCanonical;
   const { buf } = r;
   let v: V | undefined;
-  if (r.queuesCount === 0) return c.missing("queues");
   if (r.queuesCount > 0 && (v = c.list(r.queuesCount, 0, "queues", FetchRequestRules.queues)) !== undefined) return v;
   for (let i = 0; i < r.queuesCount; i++)
   if ((v = c.text(buf, r.queuesStart[i], r.queuesEnd[i], "", FetchRequestRules.queues.items, o)) !== undefined) return c.within(`queues[${i}]`, v);
@@ -91,6 +90,7 @@ export function checkFetchRequest<O, V>(r: FetchRequestReader, c: FieldChecker<O
   if (r.hostnameEnd > r.hostnameStart && (v = c.text(buf, r.hostnameStart, r.hostnameEnd, "hostname", FetchRequestRules.hostname, o)) !== undefined) return v;
   if (r.leaseDuration !== 0 && (v = c.number(r.leaseDuration, "lease_duration", FetchRequestRules.leaseDuration)) !== undefined) return v;
   if (r.requestIdEnd > r.requestIdStart && (v = c.text(buf, r.requestIdStart, r.requestIdEnd, "request_id", FetchRequestRules.requestId, o)) !== undefined) return v;
+  if (r.patternEnd > r.patternStart && (v = c.text(buf, r.patternStart, r.patternEnd, "pattern", FetchRequestRules.pattern, o)) !== undefined) return v;
   return undefined;
 }
 
@@ -98,7 +98,6 @@ export function checkFetchBatchRequest<O, V>(r: FetchBatchRequestReader, c: Fiel
   if (r.hasUnknown) return c.notCanonical;
   const { buf } = r;
   let v: V | undefined;
-  if (r.queuesCount === 0) return c.missing("queues");
   if (r.queuesCount > 0 && (v = c.list(r.queuesCount, 0, "queues", FetchBatchRequestRules.queues)) !== undefined) return v;
   for (let i = 0; i < r.queuesCount; i++)
   if ((v = c.text(buf, r.queuesStart[i], r.queuesEnd[i], "", FetchBatchRequestRules.queues.items, o)) !== undefined) return c.within(`queues[${i}]`, v);
@@ -106,6 +105,7 @@ export function checkFetchBatchRequest<O, V>(r: FetchBatchRequestReader, c: Fiel
   if (r.hostnameEnd > r.hostnameStart && (v = c.text(buf, r.hostnameStart, r.hostnameEnd, "hostname", FetchBatchRequestRules.hostname, o)) !== undefined) return v;
   if (r.leaseDuration !== 0 && (v = c.number(r.leaseDuration, "lease_duration", FetchBatchRequestRules.leaseDuration)) !== undefined) return v;
   if (r.requestIdEnd > r.requestIdStart && (v = c.text(buf, r.requestIdStart, r.requestIdEnd, "request_id", FetchBatchRequestRules.requestId, o)) !== undefined) return v;
+  if (r.patternEnd > r.patternStart && (v = c.text(buf, r.patternStart, r.patternEnd, "pattern", FetchBatchRequestRules.pattern, o)) !== undefined) return v;
   return undefined;
 }
 
@@ -210,6 +210,8 @@ export function checkLifecycleStreamRequest<O, V>(r: LifecycleStreamRequestReade
   if (r.enqueuesCount > 0 && (v = c.list(r.enqueuesCount, 0, "enqueues", noRules)) !== undefined) return v;
   if (r.retryIdEnd > r.retryIdStart && (v = c.text(buf, r.retryIdStart, r.retryIdEnd, "retry_id", LifecycleStreamRequestRules.retryId, o)) !== undefined) return v;
   if (r.cancelFetchEnd > r.cancelFetchStart && (v = c.text(buf, r.cancelFetchStart, r.cancelFetchEnd, "cancel_fetch", LifecycleStreamRequestRules.cancelFetch, o)) !== undefined) return v;
+  if (r.hasQueueSet && (v = checkQueueSet(sharedQueueSet.read(buf, r.queueSetStart, r.queueSetEnd), c, o)) !== undefined) return c.within("queue_set", v);
+  if (r.queueSetIdEnd > r.queueSetIdStart && (v = c.text(buf, r.queueSetIdStart, r.queueSetIdEnd, "queue_set_id", LifecycleStreamRequestRules.queueSetId, o)) !== undefined) return v;
   return undefined;
 }
 
@@ -371,6 +373,16 @@ export function checkLifecycleEnqueueItem<O, V>(r: LifecycleEnqueueItemReader, c
   return undefined;
 }
 
+const sharedQueueSet = new QueueSetReader();
+
+export function checkQueueSet<O, V>(r: QueueSetReader, c: FieldChecker<O, V>, o: O): V | undefined {
+  if (r.hasUnknown) return c.notCanonical;
+  const { buf } = r;
+  let v: V | undefined;
+  if (r.selectorsCount > 0 && (v = c.list(r.selectorsCount, 0, "selectors", noRules)) !== undefined) return v;
+  return undefined;
+}
+
 const sharedBatchCounts = new BatchCountsReader();
 
 export function checkBatchCounts<O, V>(r: BatchCountsReader, c: FieldChecker<O, V>, o: O): V | undefined {
@@ -389,6 +401,15 @@ export function checkChainStep<O, V>(r: ChainStepReader, c: FieldChecker<O, V>, 
   if ((v = c.text(buf, r.queueStart, r.queueEnd, "queue", ChainStepRules.queue, o)) !== undefined) return v;
   if (r.payloadJsonEnd > r.payloadJsonStart && (v = c.text(buf, r.payloadJsonStart, r.payloadJsonEnd, "payload_json", ChainStepRules.payloadJson, o)) !== undefined) return v;
   if (r.hasOptions && (v = checkJobOptions(sharedJobOptions.read(buf, r.optionsStart, r.optionsEnd), c, o)) !== undefined) return c.within("options", v);
+  return undefined;
+}
+
+export function checkQueueSelector<O, V>(r: QueueSelectorReader, c: FieldChecker<O, V>, o: O): V | undefined {
+  if (r.hasUnknown) return c.notCanonical;
+  const { buf } = r;
+  let v: V | undefined;
+  if (r.queueEnd > r.queueStart && (v = c.text(buf, r.queueStart, r.queueEnd, "queue", noRules, o)) !== undefined) return v;
+  if (r.patternEnd > r.patternStart && (v = c.text(buf, r.patternStart, r.patternEnd, "pattern", noRules, o)) !== undefined) return v;
   return undefined;
 }
 

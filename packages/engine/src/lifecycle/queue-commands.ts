@@ -34,7 +34,9 @@ export const queueCommands = [
   ),
   command(method.clearQueue, (s, { name, includeWorkflows, keepDelayed }) => {
     const queue = existingQueue(s, name);
-    return isRefusal(queue) ? queue : { status: "cleared", kept: queue && clear(s, [queue], includeWorkflows, keepDelayed) };
+    return isRefusal(queue)
+      ? queue
+      : { status: "cleared", kept: queue && clear(s, [queue], includeWorkflows, keepDelayed) };
   }),
   command(method.destroyQueue, (s, { name }) => changeIfExists(s, name, destroy) ?? { status: "deleted" }),
 ];

@@ -1865,7 +1865,7 @@ class ClientBase(Calls):
         result: ResumeQueuesResult = decode_resume_queues_result(response)
         return result
 
-    async def clear_queues(self, pattern: str, *, confirm: str | None = None, include_workflows: bool | None = None, request_id: str | None = None) -> ClearQueuesResult:
+    async def clear_queues(self, pattern: str, *, confirm: str | None = None, include_workflows: bool | None = None, keep_delayed: bool | None = None, request_id: str | None = None) -> ClearQueuesResult:
         """Works like `clear_queue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
 
         Args:
@@ -1874,6 +1874,8 @@ class ClientBase(Calls):
                 queue.
             include_workflows: Also deletes the pending and scheduled jobs of workflows that have started,
                 together with their recorded steps.
+            keep_delayed: Keeps the jobs that are delayed until a later time, so that only the backlog is
+                deleted.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -1881,6 +1883,7 @@ class ClientBase(Calls):
             pattern=pattern,
             confirm=confirm,
             include_workflows=include_workflows,
+            keep_delayed=keep_delayed,
         )
         response = await self._change(request, queue_pb2.ClearQueuesResponse, request_id)
         result: ClearQueuesResult = decode_clear_queues_result(response)
@@ -3547,7 +3550,7 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.resume_queues(pattern, request_id=request_id))
 
-    def clear_queues(self, pattern: str, *, confirm: str | None = None, include_workflows: bool | None = None, request_id: str | None = None) -> ClearQueuesResult:
+    def clear_queues(self, pattern: str, *, confirm: str | None = None, include_workflows: bool | None = None, keep_delayed: bool | None = None, request_id: str | None = None) -> ClearQueuesResult:
         """Works like `clear_queue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
 
         Args:
@@ -3556,10 +3559,12 @@ class SyncClientBase(SyncCalls):
                 queue.
             include_workflows: Also deletes the pending and scheduled jobs of workflows that have started,
                 together with their recorded steps.
+            keep_delayed: Keeps the jobs that are delayed until a later time, so that only the backlog is
+                deleted.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
-        return run(self._calls.clear_queues(pattern, confirm=confirm, include_workflows=include_workflows, request_id=request_id))
+        return run(self._calls.clear_queues(pattern, confirm=confirm, include_workflows=include_workflows, keep_delayed=keep_delayed, request_id=request_id))
 
     def destroy_queues(self, pattern: str, *, confirm: str | None = None, request_id: str | None = None) -> int:
         """Works like `destroy_queue` for all queues that match a pattern. You must repeat the pattern in `confirm`.

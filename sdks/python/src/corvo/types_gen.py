@@ -694,8 +694,8 @@ class ClearQueuesResult:
 
     Attributes:
         matched: The number of existing queues that match the pattern.
-        kept: The number of pending and scheduled jobs that were kept because they belong to workflows that
-            have started.
+        kept: The number of pending and scheduled jobs that were kept because of `keep_delayed`, or because
+            their workflows have started.
     """
 
     matched: int

@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/queue.proto.
  */
 export const file_corvo_v1_queue: GenFile = /*@__PURE__*/
-  fileDesc("ChRjb3J2by92MS9xdWV1ZS5wcm90bxIIY29ydm8udjEizQYKBVF1ZXVlEhYKBG5hbWUYASABKAlCCIq1GAQYAUACEhYKBnBhdXNlZBgCIAEoCEIGirUYAhgBEhcKD21heF9jb25jdXJyZW5jeRgDIAEoBRISCgpyYXRlX2xpbWl0GAQgASgFEiAKDnJhdGVfd2luZG93X21zGAUgASgFQgiKtRgEMgJtcxI2CgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEIGirUYAhgBEhcKB3BlbmRpbmcYByABKANCBoq1GAIYARIWCgZhY3RpdmUYCCABKANCBoq1GAIYARIUCgRoZWxkGAkgASgDQgaKtRgCGAESGQoJY29tcGxldGVkGAogASgDQgaKtRgCGAESFAoEZGVhZBgLIAEoA0IGirUYAhgBEhkKCXNjaGVkdWxlZBgMIAEoA0IGirUYAhgBEhgKCHJldHJ5aW5nGA0gASgDQgaKtRgCGAESGQoJY2FuY2VsbGVkGA4gASgDQgaKtRgCGAESGAoIZW5xdWV1ZWQYDyABKANCBoq1GAIYARIWCgZmYWlsZWQYECABKANCBoq1GAIYARI1ChFvbGRlc3RfcGVuZGluZ19hdBgRIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEgoJbWF4X2RlcHRoGJYBIAEoBRIWCg1pbl9wZXJfc2Vjb25kGJcBIAEoARIXCg5vdXRfcGVyX3NlY29uZBiYASABKAESEAoHd29ya2VycxiZASABKAUSJQoDd2h5GJoBIAEoCzIXLmNvcnZvLnYxLkV4cGxhaW5SZWFzb24SDgoFdHJlbmQYmwEgAygDEhgKD21heF9ncm91cF9kZXB0aBicASABKAUSHAoJYWdlaW5nX21zGJ0BIAEoA0IIirUYBDICbXMSJwoJcmV0ZW50aW9uGJ4BIAEoCzITLmNvcnZvLnYxLlJldGVudGlvbhITCgp0ZXh0X2luZGV4GJ8BIAEoCBIZChB1bmZpbmlzaGVkX2J5dGVzGKABIAEoAxIXCg5maW5pc2hlZF9ieXRlcxihASABKAMSEgoJc3VzcGVuZGVkGLQBIAEoAxIQCgdkZWxheWVkGLUBIAEoAyLMAQoLV2FpdGluZ1N0ZXASFwoFcXVldWUYASABKAlCCIq1GAQYAUACEhQKBHN0ZXAYAiABKAlCBoq1GAIYARIvCgt3YWl0aW5nX2ZvchgDIAEoDjISLmNvcnZvLnYxLldhaXRLaW5kQgaKtRgCGAESFAoEam9icxgEIAEoA0IGirUYAhgBEiMKD2xvbmdlc3Rfd2FpdF9tcxgFIAEoA0IKirUYBhgBMgJtcxIiCg5tZWRpYW5fd2FpdF9tcxgGIAEoA0IKirUYBhgBMgJtcyJuChdMaXN0V2FpdGluZ1N0ZXBzUmVxdWVzdBIYCgVxdWV1ZRgBIAEoCUIJirUYBUACYP8BEiUKBWxpbWl0GAIgASgFQhaKtRgScQAAAAAAAAAAeQAAAAAAQI9AEhIKCW1pbl9pbmRleBi/ASABKAQiiAEKGExpc3RXYWl0aW5nU3RlcHNSZXNwb25zZRIsCgVzdGVwcxgBIAMoCzIVLmNvcnZvLnYxLldhaXRpbmdTdGVwQgaKtRgCGAESGQoJc3VzcGVuZGVkGAIgASgDQgaKtRgCGAESDwoHb21pdHRlZBgDIAEoBRISCglsb2dfaW5kZXgYwAEgASgEIrYBCglSZXRlbnRpb24SIwoMY29tcGxldGVkX21zGAEgASgDQgiKtRgEMgJtc0gAiAEBEh4KB2RlYWRfbXMYAiABKANCCIq1GAQyAm1zSAGIAQESIwoMY2FuY2VsbGVkX21zGAMgASgDQgiKtRgEMgJtc0gCiAEBEhEKCW1heF9ieXRlcxgEIAEoA0IPCg1fY29tcGxldGVkX21zQgoKCF9kZWFkX21zQg8KDV9jYW5jZWxsZWRfbXMiNgoRTGlzdFF1ZXVlc1JlcXVlc3QSDQoFdHJlbmQYZCABKAgSEgoJbWluX2luZGV4GL8BIAEoBCJZChJMaXN0UXVldWVzUmVzcG9uc2USJwoGcXVldWVzGAEgAygLMg8uY29ydm8udjEuUXVldWVCBoq1GAIYARIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiTwoPR2V0UXVldWVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEg0KBXRyZW5kGGQgASgIEhIKCW1pbl9pbmRleBi/ASABKAQiTgoQR2V0UXVldWVSZXNwb25zZRIeCgVxdWV1ZRgBIAEoCzIPLmNvcnZvLnYxLlF1ZXVlEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASKEAQoRUGF1c2VRdWV1ZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIXCgRub3RlGHsgASgJQgmKtRgFQAFggCA6Bpq1GAIIASIsChJQYXVzZVF1ZXVlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiZAoSUmVzdW1lUXVldWVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiLQoTUmVzdW1lUXVldWVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJjChFEcmFpblF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIiwKEkRyYWluUXVldWVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASKUAQoRQ2xlYXJRdWV1ZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIZChFpbmNsdWRlX3dvcmtmbG93cxh4IAEoCBIUCgxrZWVwX2RlbGF5ZWQYfSABKAgiOgoSQ2xlYXJRdWV1ZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEgwKBGtlcHQYZCABKAUiZQoTRGVzdHJveVF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIi4KFERlc3Ryb3lRdWV1ZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIosBChVTZXRDb25jdXJyZW5jeVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGgoDbWF4GAIgASgFQg2KtRgJeQAAAACAhC5BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIwChZTZXRDb25jdXJyZW5jeVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIoIBChRTZXREZXB0aExpbWl0UmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIaCgNtYXgYAiABKAVCDYq1GAl5AAAAAGXNzUESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCIvChVTZXREZXB0aExpbWl0UmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEijQIKElNldFRocm90dGxlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARJKCgRyYXRlGAIgASgFQjyKtRg4cQAAAAAAAPA/eQAAAACAhC5BqgEjcmF0ZSBhbmQgd2luZG93X21zIG11c3QgYmUgcG9zaXRpdmUSUwoJd2luZG93X21zGAMgASgFQkCKtRg8MgJtc3EAAAAAAADwP3kAAAAAcJmUQaoBI3JhdGUgYW5kIHdpbmRvd19tcyBtdXN0IGJlIHBvc2l0aXZlEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASItChNTZXRUaHJvdHRsZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBImcKFVJlbW92ZVRocm90dGxlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIjAKFlJlbW92ZVRocm90dGxlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEqkQEKCFdhaXRLaW5kEhkKFVdBSVRfS0lORF9VTlNQRUNJRklFRBAAEhQKEFdBSVRfS0lORF9TSUdOQUwQARITCg9XQUlUX0tJTkRfU0xFRVAQAhIWChJXQUlUX0tJTkRfUVVFU1RJT04QAxITCg9XQUlUX0tJTkRfQ0hJTEQQBBISCg5XQUlUX0tJTkRfUkFDRRAFMqMPCgxRdWV1ZVNlcnZpY2USggEKCkxpc3RRdWV1ZXMSGy5jb3J2by52MS5MaXN0UXVldWVzUmVxdWVzdBocLmNvcnZvLnYxLkxpc3RRdWV1ZXNSZXNwb25zZSI5kAIBorUYFAoGcXVldWVzEgRyZWFkGAMgBEABgtPkkwIYYgZxdWV1ZXMSDi9hcGkvdjEvcXVldWVzEoIBCghHZXRRdWV1ZRIZLmNvcnZvLnYxLkdldFF1ZXVlUmVxdWVzdBoaLmNvcnZvLnYxLkdldFF1ZXVlUmVzcG9uc2UiP5ACAaK1GBQKBnF1ZXVlcxIEcmVhZBgDIAJAAYLT5JMCHmIFcXVldWUSFS9hcGkvdjEvcXVldWVzL3tuYW1lfRKnAQoQTGlzdFdhaXRpbmdTdGVwcxIhLmNvcnZvLnYxLkxpc3RXYWl0aW5nU3RlcHNSZXF1ZXN0GiIuY29ydm8udjEuTGlzdFdhaXRpbmdTdGVwc1Jlc3BvbnNlIkyQAgGStRgNMgtRVUVVRV9FUlJPUqK1GBIKBGpvYnMSBHJlYWQYAyAEQAGC0+STAhwSGi9hcGkvdjEvam9icy93YWl0aW5nLXN0ZXBzEp8BCgpQYXVzZVF1ZXVlEhsuY29ydm8udjEuUGF1c2VRdWV1ZVJlcXVlc3QaHC5jb3J2by52MS5QYXVzZVF1ZXVlUmVzcG9uc2UiVpK1GA8yC1FVRVVFX0VSUk9SQAGitRgTCgZxdWV1ZXMSBXBhdXNlGAYgAqq1GAIIEYLT5JMCIDoBKiIbL2FwaS92MS9xdWV1ZXMve25hbWV9L3BhdXNlEqIBCgtSZXN1bWVRdWV1ZRIcLmNvcnZvLnYxLlJlc3VtZVF1ZXVlUmVxdWVzdBodLmNvcnZvLnYxLlJlc3VtZVF1ZXVlUmVzcG9uc2UiVpK1GA0yC1FVRVVFX0VSUk9SorUYFAoGcXVldWVzEgZyZXN1bWUYBiACqrUYAggSgtPkkwIhOgEqIhwvYXBpL3YxL3F1ZXVlcy97bmFtZX0vcmVzdW1lEp0BCgpEcmFpblF1ZXVlEhsuY29ydm8udjEuRHJhaW5RdWV1ZVJlcXVlc3QaHC5jb3J2by52MS5EcmFpblF1ZXVlUmVzcG9uc2UiVJK1GA0yC1FVRVVFX0VSUk9SorUYEwoGcXVldWVzEgVkcmFpbhgGIAKqtRgCCBOC0+STAiA6ASoiGy9hcGkvdjEvcXVldWVzL3tuYW1lfS9kcmFpbhKfAQoKQ2xlYXJRdWV1ZRIbLmNvcnZvLnYxLkNsZWFyUXVldWVSZXF1ZXN0GhwuY29ydm8udjEuQ2xlYXJRdWV1ZVJlc3BvbnNlIlaStRgPMgtRVUVVRV9FUlJPUkABorUYEwoGcXVldWVzEgVjbGVhchgGIAKqtRgCCBSC0+STAiA6ASoiGy9hcGkvdjEvcXVldWVzL3tuYW1lfS9jbGVhchKbAQoMRGVzdHJveVF1ZXVlEh0uY29ydm8udjEuRGVzdHJveVF1ZXVlUmVxdWVzdBoeLmNvcnZvLnYxLkRlc3Ryb3lRdWV1ZVJlc3BvbnNlIkyStRgNMgtRVUVVRV9FUlJPUqK1GBQKBnF1ZXVlcxIGZGVsZXRlGAYgAqq1GAIIFYLT5JMCFyoVL2FwaS92MS9xdWV1ZXMve25hbWV9ErMBCg5TZXRDb25jdXJyZW5jeRIfLmNvcnZvLnYxLlNldENvbmN1cnJlbmN5UmVxdWVzdBogLmNvcnZvLnYxLlNldENvbmN1cnJlbmN5UmVzcG9uc2UiXpK1GA0yC1FVRVVFX0VSUk9SorUYFwoGcXVldWVzEgljb25maWd1cmUYBiACqrUYAggWgtPkkwImOgEqIiEvYXBpL3YxL3F1ZXVlcy97bmFtZX0vY29uY3VycmVuY3kSqgEKDVNldERlcHRoTGltaXQSHi5jb3J2by52MS5TZXREZXB0aExpbWl0UmVxdWVzdBofLmNvcnZvLnYxLlNldERlcHRoTGltaXRSZXNwb25zZSJYkrUYDTILUVVFVUVfRVJST1KitRgXCgZxdWV1ZXMSCWNvbmZpZ3VyZRgGIAKqtRgCCCeC0+STAiA6ASoiGy9hcGkvdjEvcXVldWVzL3tuYW1lfS9kZXB0aBKnAQoLU2V0VGhyb3R0bGUSHC5jb3J2by52MS5TZXRUaHJvdHRsZVJlcXVlc3QaHS5jb3J2by52MS5TZXRUaHJvdHRsZVJlc3BvbnNlIluStRgNMgtRVUVVRV9FUlJPUqK1GBcKBnF1ZXVlcxIJY29uZmlndXJlGAYgAqq1GAIIF4LT5JMCIzoBKiIeL2FwaS92MS9xdWV1ZXMve25hbWV9L3Rocm90dGxlEqoBCg5SZW1vdmVUaHJvdHRsZRIfLmNvcnZvLnYxLlJlbW92ZVRocm90dGxlUmVxdWVzdBogLmNvcnZvLnYxLlJlbW92ZVRocm90dGxlUmVzcG9uc2UiVZK1GA0yC1FVRVVFX0VSUk9SorUYFAoGcXVldWVzEgZkZWxldGUYBiACqrUYAggYgtPkkwIgKh4vYXBpL3YxL3F1ZXVlcy97bmFtZX0vdGhyb3R0bGVCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_explain, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChRjb3J2by92MS9xdWV1ZS5wcm90bxIIY29ydm8udjEi4QYKBVF1ZXVlEhYKBG5hbWUYASABKAlCCIq1GAQYAUACEhYKBnBhdXNlZBgCIAEoCEIGirUYAhgBEhcKD21heF9jb25jdXJyZW5jeRgDIAEoBRISCgpyYXRlX2xpbWl0GAQgASgFEiAKDnJhdGVfd2luZG93X21zGAUgASgFQgiKtRgEMgJtcxIuCgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIXCgdwZW5kaW5nGAcgASgDQgaKtRgCGAESFgoGYWN0aXZlGAggASgDQgaKtRgCGAESFAoEaGVsZBgJIAEoA0IGirUYAhgBEhkKCWNvbXBsZXRlZBgKIAEoA0IGirUYAhgBEhQKBGRlYWQYCyABKANCBoq1GAIYARIZCglzY2hlZHVsZWQYDCABKANCBoq1GAIYARIYCghyZXRyeWluZxgNIAEoA0IGirUYAhgBEhkKCWNhbmNlbGxlZBgOIAEoA0IGirUYAhgBEhgKCGVucXVldWVkGA8gASgDQgaKtRgCGAESFgoGZmFpbGVkGBAgASgDQgaKtRgCGAESNQoRb2xkZXN0X3BlbmRpbmdfYXQYESABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhIKCW1heF9kZXB0aBiWASABKAUSFgoNaW5fcGVyX3NlY29uZBiXASABKAESFwoOb3V0X3Blcl9zZWNvbmQYmAEgASgBEhAKB3dvcmtlcnMYmQEgASgFEiUKA3doeRiaASABKAsyFy5jb3J2by52MS5FeHBsYWluUmVhc29uEg4KBXRyZW5kGJsBIAMoAxIYCg9tYXhfZ3JvdXBfZGVwdGgYnAEgASgFEhwKCWFnZWluZ19tcxidASABKANCCIq1GAQyAm1zEicKCXJldGVudGlvbhieASABKAsyEy5jb3J2by52MS5SZXRlbnRpb24SEwoKdGV4dF9pbmRleBifASABKAgSGQoQdW5maW5pc2hlZF9ieXRlcxigASABKAMSFwoOZmluaXNoZWRfYnl0ZXMYoQEgASgDEhIKCXN1c3BlbmRlZBi0ASABKAMSEAoHZGVsYXllZBi1ASABKAMSGgoRcGF1c2VkX2J5X3BhdHRlcm4YtgEgASgJIswBCgtXYWl0aW5nU3RlcBIXCgVxdWV1ZRgBIAEoCUIIirUYBBgBQAISFAoEc3RlcBgCIAEoCUIGirUYAhgBEi8KC3dhaXRpbmdfZm9yGAMgASgOMhIuY29ydm8udjEuV2FpdEtpbmRCBoq1GAIYARIUCgRqb2JzGAQgASgDQgaKtRgCGAESIwoPbG9uZ2VzdF93YWl0X21zGAUgASgDQgqKtRgGGAEyAm1zEiIKDm1lZGlhbl93YWl0X21zGAYgASgDQgqKtRgGGAEyAm1zIm4KF0xpc3RXYWl0aW5nU3RlcHNSZXF1ZXN0EhgKBXF1ZXVlGAEgASgJQgmKtRgFQAJg/wESJQoFbGltaXQYAiABKAVCFoq1GBJxAAAAAAAAAAB5AAAAAABAj0ASEgoJbWluX2luZGV4GL8BIAEoBCKIAQoYTGlzdFdhaXRpbmdTdGVwc1Jlc3BvbnNlEiwKBXN0ZXBzGAEgAygLMhUuY29ydm8udjEuV2FpdGluZ1N0ZXBCBoq1GAIYARIZCglzdXNwZW5kZWQYAiABKANCBoq1GAIYARIPCgdvbWl0dGVkGAMgASgFEhIKCWxvZ19pbmRleBjAASABKAQitgEKCVJldGVudGlvbhIjCgxjb21wbGV0ZWRfbXMYASABKANCCIq1GAQyAm1zSACIAQESHgoHZGVhZF9tcxgCIAEoA0IIirUYBDICbXNIAYgBARIjCgxjYW5jZWxsZWRfbXMYAyABKANCCIq1GAQyAm1zSAKIAQESEQoJbWF4X2J5dGVzGAQgASgDQg8KDV9jb21wbGV0ZWRfbXNCCgoIX2RlYWRfbXNCDwoNX2NhbmNlbGxlZF9tcyLIAQoRTGlzdFF1ZXVlc1JlcXVlc3QSDQoFdHJlbmQYZCABKAgSEgoJbWluX2luZGV4GL8BIAEoBBKPAQoHcGF0dGVybhhlIAEoCUJ+irUYemD/AZIBFlteLCpdKihbKl1bXiwqXSopezEsNX2qAVhBIHF1ZXVlIHBhdHRlcm4gbXVzdCBjb250YWluIDEgdG8gNSB3aWxkY2FyZHMgKCopIGFuZCBubyBjb21tYSwgZm9yIGV4YW1wbGUgdGh1bWJuYWlscy4q6AEBIlkKEkxpc3RRdWV1ZXNSZXNwb25zZRInCgZxdWV1ZXMYASADKAsyDy5jb3J2by52MS5RdWV1ZUIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASJPCg9HZXRRdWV1ZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESDQoFdHJlbmQYZCABKAgSEgoJbWluX2luZGV4GL8BIAEoBCJOChBHZXRRdWV1ZVJlc3BvbnNlEh4KBXF1ZXVlGAEgASgLMg8uY29ydm8udjEuUXVldWUSGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIoQBChFQYXVzZVF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEhcKBG5vdGUYeyABKAlCCYq1GAVAAWCAIDoGmrUYAggBIiwKElBhdXNlUXVldWVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJkChJSZXN1bWVRdWV1ZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCItChNSZXN1bWVRdWV1ZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBImMKEURyYWluUXVldWVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiLAoSRHJhaW5RdWV1ZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIpQBChFDbGVhclF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEhkKEWluY2x1ZGVfd29ya2Zsb3dzGHggASgIEhQKDGtlZXBfZGVsYXllZBh9IAEoCCI6ChJDbGVhclF1ZXVlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESDAoEa2VwdBhkIAEoBSJlChNEZXN0cm95UXVldWVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiLgoURGVzdHJveVF1ZXVlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiiwEKFVNldENvbmN1cnJlbmN5UmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIaCgNtYXgYAiABKAVCDYq1GAl5AAAAAICELkESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIjAKFlNldENvbmN1cnJlbmN5UmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiggEKFFNldERlcHRoTGltaXRSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhoKA21heBgCIAEoBUINirUYCXkAAAAAZc3NQRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIi8KFVNldERlcHRoTGltaXRSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASKNAgoSU2V0VGhyb3R0bGVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEkoKBHJhdGUYAiABKAVCPIq1GDhxAAAAAAAA8D95AAAAAICELkGqASNyYXRlIGFuZCB3aW5kb3dfbXMgbXVzdCBiZSBwb3NpdGl2ZRJTCgl3aW5kb3dfbXMYAyABKAVCQIq1GDwyAm1zcQAAAAAAAPA/eQAAAABwmZRBqgEjcmF0ZSBhbmQgd2luZG93X21zIG11c3QgYmUgcG9zaXRpdmUSGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIi0KE1NldFRocm90dGxlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiZwoVUmVtb3ZlVGhyb3R0bGVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiMAoWUmVtb3ZlVGhyb3R0bGVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASK7AQoSQ291bnRRdWV1ZXNSZXF1ZXN0EpABCgdwYXR0ZXJuGAEgASgJQn+KtRh7QAJYAWD/AZIBFlteLCpdKihbKl1bXiwqXSopezEsNX2qAVhBIHF1ZXVlIHBhdHRlcm4gbXVzdCBjb250YWluIDEgdG8gNSB3aWxkY2FyZHMgKCopIGFuZCBubyBjb21tYSwgZm9yIGV4YW1wbGUgdGh1bWJuYWlscy4qEhIKCW1pbl9pbmRleBi/ASABKAQi3gIKE0NvdW50UXVldWVzUmVzcG9uc2USFwoHbWF0Y2hlZBgBIAEoBUIGirUYAhgBEhYKBnBhdXNlZBgCIAEoBUIGirUYAhgBEh8KD3BhdXNlZF9wYXR0ZXJucxgDIAMoCUIGirUYAhgBEhcKB3BlbmRpbmcYBCABKANCBoq1GAIYARIWCgZhY3RpdmUYBSABKANCBoq1GAIYARIUCgRoZWxkGAYgASgDQgaKtRgCGAESGQoJc2NoZWR1bGVkGAcgASgDQgaKtRgCGAESGAoIcmV0cnlpbmcYCCABKANCBoq1GAIYARIZCgljb21wbGV0ZWQYCSABKANCBoq1GAIYARIUCgRkZWFkGAogASgDQgaKtRgCGAESGQoJY2FuY2VsbGVkGAsgASgDQgaKtRgCGAESGQoJc3VzcGVuZGVkGAwgASgDQgaKtRgCGAESEgoJbG9nX2luZGV4GMABIAEoBCL1AQoSUGF1c2VRdWV1ZXNSZXF1ZXN0EpABCgdwYXR0ZXJuGAEgASgJQn+KtRh7QAJYAWD/AZIBFlteLCpdKihbKl1bXiwqXSopezEsNX2qAVhBIHF1ZXVlIHBhdHRlcm4gbXVzdCBjb250YWluIDEgdG8gNSB3aWxkY2FyZHMgKCopIGFuZCBubyBjb21tYSwgZm9yIGV4YW1wbGUgdGh1bWJuYWlscy4qEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSFwoEbm90ZRh7IAEoCUIJirUYBUABYIACIi4KE1BhdXNlUXVldWVzUmVzcG9uc2USFwoHbWF0Y2hlZBgBIAEoBUIGirUYAhgBIt0BChNSZXN1bWVRdWV1ZXNSZXF1ZXN0EpABCgdwYXR0ZXJuGAEgASgJQn+KtRh7QAJYAWD/AZIBFlteLCpdKihbKl1bXiwqXSopezEsNX2qAVhBIHF1ZXVlIHBhdHRlcm4gbXVzdCBjb250YWluIDEgdG8gNSB3aWxkY2FyZHMgKCopIGFuZCBubyBjb21tYSwgZm9yIGV4YW1wbGUgdGh1bWJuYWlscy4qEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiTQoUUmVzdW1lUXVldWVzUmVzcG9uc2USFwoHbWF0Y2hlZBgBIAEoBUIGirUYAhgBEhwKDHN0aWxsX3BhdXNlZBgCIAEoBUIGirUYAhgBIqkCChJDbGVhclF1ZXVlc1JlcXVlc3QSkAEKB3BhdHRlcm4YASABKAlCf4q1GHtAAlgBYP8BkgEWW14sKl0qKFsqXVteLCpdKil7MSw1faoBWEEgcXVldWUgcGF0dGVybiBtdXN0IGNvbnRhaW4gMSB0byA1IHdpbGRjYXJkcyAoKikgYW5kIG5vIGNvbW1hLCBmb3IgZXhhbXBsZSB0aHVtYm5haWxzLioSGgoHY29uZmlybRgCIAEoCUIJirUYBVgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSGQoRaW5jbHVkZV93b3JrZmxvd3MYeCABKAgSFAoMa2VlcF9kZWxheWVkGH0gASgIIkQKE0NsZWFyUXVldWVzUmVzcG9uc2USFwoHbWF0Y2hlZBgBIAEoBUIGirUYAhgBEhQKBGtlcHQYAiABKAVCBoq1GAIYASL6AQoURGVzdHJveVF1ZXVlc1JlcXVlc3QSkAEKB3BhdHRlcm4YASABKAlCf4q1GHtAAlgBYP8BkgEWW14sKl0qKFsqXVteLCpdKil7MSw1faoBWEEgcXVldWUgcGF0dGVybiBtdXN0IGNvbnRhaW4gMSB0byA1IHdpbGRjYXJkcyAoKikgYW5kIG5vIGNvbW1hLCBmb3IgZXhhbXBsZSB0aHVtYm5haWxzLioSGgoHY29uZmlybRgCIAEoCUIJirUYBVgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiMAoVRGVzdHJveVF1ZXVlc1Jlc3BvbnNlEhcKB21hdGNoZWQYASABKAVCBoq1GAIYASqRAQoIV2FpdEtpbmQSGQoVV0FJVF9LSU5EX1VOU1BFQ0lGSUVEEAASFAoQV0FJVF9LSU5EX1NJR05BTBABEhMKD1dBSVRfS0lORF9TTEVFUBACEhYKEldBSVRfS0lORF9RVUVTVElPThADEhMKD1dBSVRfS0lORF9DSElMRBAEEhIKDldBSVRfS0lORF9SQUNFEAUykhYKDFF1ZXVlU2VydmljZRKCAQoKTGlzdFF1ZXVlcxIbLmNvcnZvLnYxLkxpc3RRdWV1ZXNSZXF1ZXN0GhwuY29ydm8udjEuTGlzdFF1ZXVlc1Jlc3BvbnNlIjmQAgGitRgUCgZxdWV1ZXMSBHJlYWQYAyAEQAGC0+STAhhiBnF1ZXVlcxIOL2FwaS92MS9xdWV1ZXMSggEKCEdldFF1ZXVlEhkuY29ydm8udjEuR2V0UXVldWVSZXF1ZXN0GhouY29ydm8udjEuR2V0UXVldWVSZXNwb25zZSI/kAIBorUYFAoGcXVldWVzEgRyZWFkGAMgAkABgtPkkwIeYgVxdWV1ZRIVL2FwaS92MS9xdWV1ZXMve25hbWV9EqcBChBMaXN0V2FpdGluZ1N0ZXBzEiEuY29ydm8udjEuTGlzdFdhaXRpbmdTdGVwc1JlcXVlc3QaIi5jb3J2by52MS5MaXN0V2FpdGluZ1N0ZXBzUmVzcG9uc2UiTJACAZK1GA0yC1FVRVVFX0VSUk9SorUYEgoEam9icxIEcmVhZBgDIARAAYLT5JMCHBIaL2FwaS92MS9qb2JzL3dhaXRpbmctc3RlcHMSnwEKClBhdXNlUXVldWUSGy5jb3J2by52MS5QYXVzZVF1ZXVlUmVxdWVzdBocLmNvcnZvLnYxLlBhdXNlUXVldWVSZXNwb25zZSJWkrUYDzILUVVFVUVfRVJST1JAAaK1GBMKBnF1ZXVlcxIFcGF1c2UYBiACqrUYAggRgtPkkwIgOgEqIhsvYXBpL3YxL3F1ZXVlcy97bmFtZX0vcGF1c2USogEKC1Jlc3VtZVF1ZXVlEhwuY29ydm8udjEuUmVzdW1lUXVldWVSZXF1ZXN0Gh0uY29ydm8udjEuUmVzdW1lUXVldWVSZXNwb25zZSJWkrUYDTILUVVFVUVfRVJST1KitRgUCgZxdWV1ZXMSBnJlc3VtZRgGIAKqtRgCCBKC0+STAiE6ASoiHC9hcGkvdjEvcXVldWVzL3tuYW1lfS9yZXN1bWUSnQEKCkRyYWluUXVldWUSGy5jb3J2by52MS5EcmFpblF1ZXVlUmVxdWVzdBocLmNvcnZvLnYxLkRyYWluUXVldWVSZXNwb25zZSJUkrUYDTILUVVFVUVfRVJST1KitRgTCgZxdWV1ZXMSBWRyYWluGAYgAqq1GAIIE4LT5JMCIDoBKiIbL2FwaS92MS9xdWV1ZXMve25hbWV9L2RyYWluEp8BCgpDbGVhclF1ZXVlEhsuY29ydm8udjEuQ2xlYXJRdWV1ZVJlcXVlc3QaHC5jb3J2by52MS5DbGVhclF1ZXVlUmVzcG9uc2UiVpK1GA8yC1FVRVVFX0VSUk9SQAGitRgTCgZxdWV1ZXMSBWNsZWFyGAYgAqq1GAIIFILT5JMCIDoBKiIbL2FwaS92MS9xdWV1ZXMve25hbWV9L2NsZWFyEpsBCgxEZXN0cm95UXVldWUSHS5jb3J2by52MS5EZXN0cm95UXVldWVSZXF1ZXN0Gh4uY29ydm8udjEuRGVzdHJveVF1ZXVlUmVzcG9uc2UiTJK1GA0yC1FVRVVFX0VSUk9SorUYFAoGcXVldWVzEgZkZWxldGUYBiACqrUYAggVgtPkkwIXKhUvYXBpL3YxL3F1ZXVlcy97bmFtZX0SswEKDlNldENvbmN1cnJlbmN5Eh8uY29ydm8udjEuU2V0Q29uY3VycmVuY3lSZXF1ZXN0GiAuY29ydm8udjEuU2V0Q29uY3VycmVuY3lSZXNwb25zZSJekrUYDTILUVVFVUVfRVJST1KitRgXCgZxdWV1ZXMSCWNvbmZpZ3VyZRgGIAKqtRgCCBaC0+STAiY6ASoiIS9hcGkvdjEvcXVldWVzL3tuYW1lfS9jb25jdXJyZW5jeRKqAQoNU2V0RGVwdGhMaW1pdBIeLmNvcnZvLnYxLlNldERlcHRoTGltaXRSZXF1ZXN0Gh8uY29ydm8udjEuU2V0RGVwdGhMaW1pdFJlc3BvbnNlIliStRgNMgtRVUVVRV9FUlJPUqK1GBcKBnF1ZXVlcxIJY29uZmlndXJlGAYgAqq1GAIIJ4LT5JMCIDoBKiIbL2FwaS92MS9xdWV1ZXMve25hbWV9L2RlcHRoEqcBCgtTZXRUaHJvdHRsZRIcLmNvcnZvLnYxLlNldFRocm90dGxlUmVxdWVzdBodLmNvcnZvLnYxLlNldFRocm90dGxlUmVzcG9uc2UiW5K1GA0yC1FVRVVFX0VSUk9SorUYFwoGcXVldWVzEgljb25maWd1cmUYBiACqrUYAggXgtPkkwIjOgEqIh4vYXBpL3YxL3F1ZXVlcy97bmFtZX0vdGhyb3R0bGUSqgEKDlJlbW92ZVRocm90dGxlEh8uY29ydm8udjEuUmVtb3ZlVGhyb3R0bGVSZXF1ZXN0GiAuY29ydm8udjEuUmVtb3ZlVGhyb3R0bGVSZXNwb25zZSJVkrUYDTILUVVFVUVfRVJST1KitRgUCgZxdWV1ZXMSBmRlbGV0ZRgGIAKqtRgCCBiC0+STAiAqHi9hcGkvdjEvcXVldWVzL3tuYW1lfS90aHJvdHRsZRKjAQoLQ291bnRRdWV1ZXMSHC5jb3J2by52MS5Db3VudFF1ZXVlc1JlcXVlc3QaHS5jb3J2by52MS5Db3VudFF1ZXVlc1Jlc3BvbnNlIleQAgGStRgNMgtRVUVVRV9FUlJPUqK1GBQKBnF1ZXVlcxIEcmVhZBgDIARAAYLT5JMCJRIjL2FwaS92MS9xdWV1ZXMvLS9wYXR0ZXJucy97cGF0dGVybn0SsAEKC1BhdXNlUXVldWVzEhwuY29ydm8udjEuUGF1c2VRdWV1ZXNSZXF1ZXN0Gh0uY29ydm8udjEuUGF1c2VRdWV1ZXNSZXNwb25zZSJkkrUYDzILUVVFVUVfRVJST1JAAaK1GBMKBnF1ZXVlcxIFcGF1c2UYBiACqrUYAghLgtPkkwIuOgEqIikvYXBpL3YxL3F1ZXVlcy8tL3BhdHRlcm5zL3twYXR0ZXJufS9wYXVzZRKzAQoMUmVzdW1lUXVldWVzEh0uY29ydm8udjEuUmVzdW1lUXVldWVzUmVxdWVzdBoeLmNvcnZvLnYxLlJlc3VtZVF1ZXVlc1Jlc3BvbnNlImSStRgNMgtRVUVVRV9FUlJPUqK1GBQKBnF1ZXVlcxIGcmVzdW1lGAYgAqq1GAIITYLT5JMCLzoBKiIqL2FwaS92MS9xdWV1ZXMvLS9wYXR0ZXJucy97cGF0dGVybn0vcmVzdW1lEq4BCgtDbGVhclF1ZXVlcxIcLmNvcnZvLnYxLkNsZWFyUXVldWVzUmVxdWVzdBodLmNvcnZvLnYxLkNsZWFyUXVldWVzUmVzcG9uc2UiYpK1GA0yC1FVRVVFX0VSUk9SorUYEwoGcXVldWVzEgVjbGVhchgGIAKqtRgCCE6C0+STAi46ASoiKS9hcGkvdjEvcXVldWVzLy0vcGF0dGVybnMve3BhdHRlcm59L2NsZWFyEqwBCg1EZXN0cm95UXVldWVzEh4uY29ydm8udjEuRGVzdHJveVF1ZXVlc1JlcXVlc3QaHy5jb3J2by52MS5EZXN0cm95UXVldWVzUmVzcG9uc2UiWpK1GA0yC1FVRVVFX0VSUk9SorUYFAoGcXVldWVzEgZkZWxldGUYBiACqrUYAghPgtPkkwIlKiMvYXBpL3YxL3F1ZXVlcy8tL3BhdHRlcm5zL3twYXR0ZXJufUIpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_explain, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * A queue with its settings and job counts.
@@ -64,7 +64,7 @@ export type Queue = Message<"corvo.v1.Queue"> & {
   rateWindowMs: number;
 
   /**
-   * When the queue was first used.
+   * When the queue was first used. It is not set if the queue does not exist yet.
    *
    * @generated from field: google.protobuf.Timestamp created_at = 6;
    */
@@ -247,6 +247,13 @@ export type Queue = Message<"corvo.v1.Queue"> & {
    * @generated from field: int64 delayed = 181;
    */
   delayed: bigint;
+
+  /**
+   * The paused pattern that matches the queue, if there is one. The queue stays paused until you resume that pattern.
+   *
+   * @generated from field: string paused_by_pattern = 182;
+   */
+  pausedByPattern: string;
 };
 
 /**
@@ -454,6 +461,13 @@ export type ListQueuesRequest = Message<"corvo.v1.ListQueuesRequest"> & {
    * @generated from field: uint64 min_index = 191;
    */
   minIndex: bigint;
+
+  /**
+   * Lists only the queues that match this pattern, for example `thumbnails.*`.
+   *
+   * @generated from field: string pattern = 101;
+   */
+  pattern: string;
 };
 
 /**
@@ -1136,6 +1150,421 @@ export const RemoveThrottleResponseSchema: GenMessage<RemoveThrottleResponse> = 
   messageDesc(file_corvo_v1_queue, 26);
 
 /**
+ * The parameters of `CountQueues`.
+ *
+ * @generated from message corvo.v1.CountQueuesRequest
+ */
+export type CountQueuesRequest = Message<"corvo.v1.CountQueuesRequest"> & {
+  /**
+   * A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+   *
+   * @generated from field: string pattern = 1;
+   */
+  pattern: string;
+
+  /**
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
+   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   *
+   * @generated from field: uint64 min_index = 191;
+   */
+  minIndex: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.CountQueuesRequest.
+ * Use `create(CountQueuesRequestSchema)` to create a new message.
+ */
+export const CountQueuesRequestSchema: GenMessage<CountQueuesRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_queue, 27);
+
+/**
+ * The result of `CountQueues`.
+ *
+ * @generated from message corvo.v1.CountQueuesResponse
+ */
+export type CountQueuesResponse = Message<"corvo.v1.CountQueuesResponse"> & {
+  /**
+   * The number of existing queues that match the pattern.
+   *
+   * @generated from field: int32 matched = 1;
+   */
+  matched: number;
+
+  /**
+   * The number of matching queues that are paused.
+   *
+   * @generated from field: int32 paused = 2;
+   */
+  paused: number;
+
+  /**
+   * The paused patterns that overlap this pattern, even if they match no queue yet.
+   *
+   * @generated from field: repeated string paused_patterns = 3;
+   */
+  pausedPatterns: string[];
+
+  /**
+   * The number of jobs that are waiting for a worker.
+   *
+   * @generated from field: int64 pending = 4;
+   */
+  pending: bigint;
+
+  /**
+   * The number of jobs that are running.
+   *
+   * @generated from field: int64 active = 5;
+   */
+  active: bigint;
+
+  /**
+   * The number of jobs that are held for approval.
+   *
+   * @generated from field: int64 held = 6;
+   */
+  held: bigint;
+
+  /**
+   * The number of jobs in the state `scheduled`.
+   *
+   * @generated from field: int64 scheduled = 7;
+   */
+  scheduled: bigint;
+
+  /**
+   * The number of jobs that are waiting to be retried.
+   *
+   * @generated from field: int64 retrying = 8;
+   */
+  retrying: bigint;
+
+  /**
+   * The number of completed jobs that are still stored.
+   *
+   * @generated from field: int64 completed = 9;
+   */
+  completed: bigint;
+
+  /**
+   * The number of dead jobs that are still stored.
+   *
+   * @generated from field: int64 dead = 10;
+   */
+  dead: bigint;
+
+  /**
+   * The number of cancelled jobs that are still stored.
+   *
+   * @generated from field: int64 cancelled = 11;
+   */
+  cancelled: bigint;
+
+  /**
+   * The number of jobs that are suspended until a step finishes. Each of them also counts as `scheduled` or `held`.
+   *
+   * @generated from field: int64 suspended = 12;
+   */
+  suspended: bigint;
+
+  /**
+   * The position in the replicated log that this response reflects.
+   *
+   * @generated from field: uint64 log_index = 192;
+   */
+  logIndex: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.CountQueuesResponse.
+ * Use `create(CountQueuesResponseSchema)` to create a new message.
+ */
+export const CountQueuesResponseSchema: GenMessage<CountQueuesResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_queue, 28);
+
+/**
+ * The parameters of `PauseQueues`.
+ *
+ * @generated from message corvo.v1.PauseQueuesRequest
+ */
+export type PauseQueuesRequest = Message<"corvo.v1.PauseQueuesRequest"> & {
+  /**
+   * A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+   *
+   * @generated from field: string pattern = 1;
+   */
+  pattern: string;
+
+  /**
+   * A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
+   * get the original response and the request is not executed again.
+   *
+   * @generated from field: string request_id = 110;
+   */
+  requestId: string;
+
+  /**
+   * Checks the request without executing it. You get the error that the real request would return, or an empty response
+   * if it would succeed.
+   *
+   * @generated from field: bool validate_only = 190;
+   */
+  validateOnly: boolean;
+
+  /**
+   * An explanation of why you are pausing the queues. It appears in the audit log and in the explanations of their jobs.
+   *
+   * @generated from field: string note = 123;
+   */
+  note: string;
+};
+
+/**
+ * Describes the message corvo.v1.PauseQueuesRequest.
+ * Use `create(PauseQueuesRequestSchema)` to create a new message.
+ */
+export const PauseQueuesRequestSchema: GenMessage<PauseQueuesRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_queue, 29);
+
+/**
+ * The result of `PauseQueues`.
+ *
+ * @generated from message corvo.v1.PauseQueuesResponse
+ */
+export type PauseQueuesResponse = Message<"corvo.v1.PauseQueuesResponse"> & {
+  /**
+   * The number of existing queues that match the pattern.
+   *
+   * @generated from field: int32 matched = 1;
+   */
+  matched: number;
+};
+
+/**
+ * Describes the message corvo.v1.PauseQueuesResponse.
+ * Use `create(PauseQueuesResponseSchema)` to create a new message.
+ */
+export const PauseQueuesResponseSchema: GenMessage<PauseQueuesResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_queue, 30);
+
+/**
+ * The parameters of `ResumeQueues`.
+ *
+ * @generated from message corvo.v1.ResumeQueuesRequest
+ */
+export type ResumeQueuesRequest = Message<"corvo.v1.ResumeQueuesRequest"> & {
+  /**
+   * A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+   *
+   * @generated from field: string pattern = 1;
+   */
+  pattern: string;
+
+  /**
+   * A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
+   * get the original response and the request is not executed again.
+   *
+   * @generated from field: string request_id = 110;
+   */
+  requestId: string;
+
+  /**
+   * Checks the request without executing it. You get the error that the real request would return, or an empty response
+   * if it would succeed.
+   *
+   * @generated from field: bool validate_only = 190;
+   */
+  validateOnly: boolean;
+};
+
+/**
+ * Describes the message corvo.v1.ResumeQueuesRequest.
+ * Use `create(ResumeQueuesRequestSchema)` to create a new message.
+ */
+export const ResumeQueuesRequestSchema: GenMessage<ResumeQueuesRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_queue, 31);
+
+/**
+ * The result of `ResumeQueues`.
+ *
+ * @generated from message corvo.v1.ResumeQueuesResponse
+ */
+export type ResumeQueuesResponse = Message<"corvo.v1.ResumeQueuesResponse"> & {
+  /**
+   * The number of existing queues that match the pattern.
+   *
+   * @generated from field: int32 matched = 1;
+   */
+  matched: number;
+
+  /**
+   * The number of matching queues that stay paused, by their name or by another pattern.
+   *
+   * @generated from field: int32 still_paused = 2;
+   */
+  stillPaused: number;
+};
+
+/**
+ * Describes the message corvo.v1.ResumeQueuesResponse.
+ * Use `create(ResumeQueuesResponseSchema)` to create a new message.
+ */
+export const ResumeQueuesResponseSchema: GenMessage<ResumeQueuesResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_queue, 32);
+
+/**
+ * The parameters of `ClearQueues`.
+ *
+ * @generated from message corvo.v1.ClearQueuesRequest
+ */
+export type ClearQueuesRequest = Message<"corvo.v1.ClearQueuesRequest"> & {
+  /**
+   * A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+   *
+   * @generated from field: string pattern = 1;
+   */
+  pattern: string;
+
+  /**
+   * The same text as `pattern`. It confirms that you mean to delete from every matching queue.
+   *
+   * @generated from field: string confirm = 2;
+   */
+  confirm: string;
+
+  /**
+   * A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
+   * get the original response and the request is not executed again.
+   *
+   * @generated from field: string request_id = 110;
+   */
+  requestId: string;
+
+  /**
+   * Checks the request without executing it. You get the error that the real request would return, or an empty response
+   * if it would succeed.
+   *
+   * @generated from field: bool validate_only = 190;
+   */
+  validateOnly: boolean;
+
+  /**
+   * Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps.
+   *
+   * @generated from field: bool include_workflows = 120;
+   */
+  includeWorkflows: boolean;
+
+  /**
+   * Keeps the jobs that are delayed until a later time, so that only the backlog is deleted.
+   *
+   * @generated from field: bool keep_delayed = 125;
+   */
+  keepDelayed: boolean;
+};
+
+/**
+ * Describes the message corvo.v1.ClearQueuesRequest.
+ * Use `create(ClearQueuesRequestSchema)` to create a new message.
+ */
+export const ClearQueuesRequestSchema: GenMessage<ClearQueuesRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_queue, 33);
+
+/**
+ * The result of `ClearQueues`.
+ *
+ * @generated from message corvo.v1.ClearQueuesResponse
+ */
+export type ClearQueuesResponse = Message<"corvo.v1.ClearQueuesResponse"> & {
+  /**
+   * The number of existing queues that match the pattern.
+   *
+   * @generated from field: int32 matched = 1;
+   */
+  matched: number;
+
+  /**
+   * The number of pending and scheduled jobs that were kept because of `keep_delayed`, or because their workflows have started.
+   *
+   * @generated from field: int32 kept = 2;
+   */
+  kept: number;
+};
+
+/**
+ * Describes the message corvo.v1.ClearQueuesResponse.
+ * Use `create(ClearQueuesResponseSchema)` to create a new message.
+ */
+export const ClearQueuesResponseSchema: GenMessage<ClearQueuesResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_queue, 34);
+
+/**
+ * The parameters of `DestroyQueues`.
+ *
+ * @generated from message corvo.v1.DestroyQueuesRequest
+ */
+export type DestroyQueuesRequest = Message<"corvo.v1.DestroyQueuesRequest"> & {
+  /**
+   * A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
+   *
+   * @generated from field: string pattern = 1;
+   */
+  pattern: string;
+
+  /**
+   * The same text as `pattern`. It confirms that you mean to delete from every matching queue.
+   *
+   * @generated from field: string confirm = 2;
+   */
+  confirm: string;
+
+  /**
+   * A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
+   * get the original response and the request is not executed again.
+   *
+   * @generated from field: string request_id = 110;
+   */
+  requestId: string;
+
+  /**
+   * Checks the request without executing it. You get the error that the real request would return, or an empty response
+   * if it would succeed.
+   *
+   * @generated from field: bool validate_only = 190;
+   */
+  validateOnly: boolean;
+};
+
+/**
+ * Describes the message corvo.v1.DestroyQueuesRequest.
+ * Use `create(DestroyQueuesRequestSchema)` to create a new message.
+ */
+export const DestroyQueuesRequestSchema: GenMessage<DestroyQueuesRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_queue, 35);
+
+/**
+ * The result of `DestroyQueues`.
+ *
+ * @generated from message corvo.v1.DestroyQueuesResponse
+ */
+export type DestroyQueuesResponse = Message<"corvo.v1.DestroyQueuesResponse"> & {
+  /**
+   * The number of existing queues that match the pattern.
+   *
+   * @generated from field: int32 matched = 1;
+   */
+  matched: number;
+};
+
+/**
+ * Describes the message corvo.v1.DestroyQueuesResponse.
+ * Use `create(DestroyQueuesResponseSchema)` to create a new message.
+ */
+export const DestroyQueuesResponseSchema: GenMessage<DestroyQueuesResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_queue, 36);
+
+/**
  * What a suspended job is waiting for at one step.
  *
  * @generated from enum corvo.v1.WaitKind
@@ -1208,8 +1637,8 @@ export const QueueService: GenService<{
     output: typeof ListQueuesResponseSchema;
   },
   /**
-   * Returns a queue with its settings and job counts. The request fails with `NOT_FOUND` if the queue has never been
-   * used or has been deleted.
+   * Returns a queue with its settings and job counts. If the queue has never been used or has been deleted, its counts
+   * are zero and it has no creation time.
    *
    * @generated from rpc corvo.v1.QueueService.GetQueue
    */
@@ -1242,7 +1671,8 @@ export const QueueService: GenService<{
     output: typeof PauseQueueResponseSchema;
   },
   /**
-   * Resumes a paused queue, so that workers receive its jobs again.
+   * Resumes a paused queue, so that workers receive its jobs again. The request fails with `WRONG_STATE` while a
+   * pattern that matches the queue is paused.
    *
    * @generated from rpc corvo.v1.QueueService.ResumeQueue
    */
@@ -1326,6 +1756,57 @@ export const QueueService: GenService<{
     methodKind: "unary";
     input: typeof RemoveThrottleRequestSchema;
     output: typeof RemoveThrottleResponseSchema;
+  },
+  /**
+   * Adds up the job counts of all queues that match a pattern. Queues outside your API key's scope are not counted.
+   *
+   * @generated from rpc corvo.v1.QueueService.CountQueues
+   */
+  countQueues: {
+    methodKind: "unary";
+    input: typeof CountQueuesRequestSchema;
+    output: typeof CountQueuesResponseSchema;
+  },
+  /**
+   * Pauses all queues that match a pattern, including those that are created later, until you resume the same pattern.
+   *
+   * @generated from rpc corvo.v1.QueueService.PauseQueues
+   */
+  pauseQueues: {
+    methodKind: "unary";
+    input: typeof PauseQueuesRequestSchema;
+    output: typeof PauseQueuesResponseSchema;
+  },
+  /**
+   * Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern. If this
+   * pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+   *
+   * @generated from rpc corvo.v1.QueueService.ResumeQueues
+   */
+  resumeQueues: {
+    methodKind: "unary";
+    input: typeof ResumeQueuesRequestSchema;
+    output: typeof ResumeQueuesResponseSchema;
+  },
+  /**
+   * Works like `ClearQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+   *
+   * @generated from rpc corvo.v1.QueueService.ClearQueues
+   */
+  clearQueues: {
+    methodKind: "unary";
+    input: typeof ClearQueuesRequestSchema;
+    output: typeof ClearQueuesResponseSchema;
+  },
+  /**
+   * Works like `DestroyQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
+   *
+   * @generated from rpc corvo.v1.QueueService.DestroyQueues
+   */
+  destroyQueues: {
+    methodKind: "unary";
+    input: typeof DestroyQueuesRequestSchema;
+    output: typeof DestroyQueuesResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_corvo_v1_queue, 0);

@@ -39,7 +39,9 @@ export const queuePatterns = defineFeature({
     command(method.resumeQueues, (s, { pattern }) => patternRefusal(s.tenant, pattern, "change") ?? resume(s, pattern)),
     command(method.clearQueues, (s, { pattern, confirm, includeWorkflows, keepDelayed }) => {
       const queues = confirmedQueues(s, pattern, confirm);
-      return isRefusal(queues) ? queues : { matched: queues.length, kept: clear(s, queues, includeWorkflows, keepDelayed) };
+      return isRefusal(queues)
+        ? queues
+        : { matched: queues.length, kept: clear(s, queues, includeWorkflows, keepDelayed) };
     }),
     command(method.destroyQueues, (s, { pattern, confirm }) => {
       const queues = confirmedQueues(s, pattern, confirm);
