@@ -244,7 +244,7 @@ test.each([1, 7, 100])("queues share fetches of %i jobs by weight, and an empty 
     Array.from({ length: fetches }, () => {
       const request: FrameRequest = { requestId: 1 };
       order.fill(request);
-      const queue = request.queues!.find((name) => full.includes(name))!;
+      const queue = (request.queues as string[]).find((name) => full.includes(name))!;
       order.record(request, { jobs: Array.from({ length: count }, () => ({ queue })) } as FrameResponse);
       return queue;
     }).filter((queue) => queue === "a").length;

@@ -67,7 +67,7 @@ class QueueOrder:
         if not self._uses_set:
             frame.queues.extend(self.next())
         elif self._set_id:
-            frame.queue_set_id = self._set_id
+            frame.MergeFrom(LifecycleStreamRequest(queue_set_id=self._set_id))
         else:
             frame.queue_set.CopyFrom(self._set)
 
