@@ -171,6 +171,8 @@ describe.each([...oldestNest, newestNest])("NestJS %s", (nest) => {
     ],
     ["finishes its job after SIGTERM without hooks", "plain", { exit: "SIGTERM", stdout: "completed\n" }],
     ["exits if the server rejects its worker", "rejected", { exit: 1, stderr: expect.stringContaining("cron") }],
+    ["exits even if an error tracker catches the rejection", "tracked", { exit: 1, stdout: "tracked\n" }],
+    ["does not wait for ever for a listener that awaits the shutdown", "listener", { exit: 0, stdout: "completed\n" }],
   ])("%s", async (_, mode, expected) => {
     expect(await execute(node, "dist/nestjs-main.js", mode)).toMatchObject(expected);
   });

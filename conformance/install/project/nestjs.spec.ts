@@ -241,5 +241,7 @@ test("a mistake in the configuration keeps the application from starting", async
   await expect(start([], { autoStart: "false" as never })).rejects.toThrow("Invalid autoStart");
   await expect(start([], { connection: {} } as never)).rejects.toThrow('Unknown option "connection"');
   await expect(start([], { worker, workers: { video: worker } })).rejects.toThrow("Two workers");
+  const remote = { ...worker, client: server.client };
+  await expect(start([], { workers: { audio: remote, video: remote } })).rejects.toThrow("Two workers");
   await expect(start([], {}, [CorvoModule.forRoot()])).rejects.toThrow("more than once");
 });

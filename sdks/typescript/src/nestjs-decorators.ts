@@ -57,8 +57,8 @@ export function JobHandler(job: HandledJob, options: JobHandlerOptions = {}): De
 
 /**
  * Calls a provider's method for each event of this type from the application's workers. Pass a job definition or a
- * queue's name to receive only the events of its jobs. The application's shutdown waits for the method, and its errors
- * are logged.
+ * queue's name to receive only the events of its jobs. The application's shutdown waits for the method for up to the
+ * default worker's `shutdownTimeoutMs`. The method's errors are logged.
  */
 export function OnWorkerEvent<Type extends WorkerEvent["type"]>(
   type: Type,

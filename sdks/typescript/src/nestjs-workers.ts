@@ -1,4 +1,5 @@
 // The workers of a NestJS application, with their handlers and event listeners.
+import { clearTimeout, setTimeout } from "node:timers";
 import { Logger } from "@nestjs/common";
 import {
   type ConnectOptions,
@@ -29,10 +30,13 @@ export interface CorvoModuleOptions extends ConnectOptions {
   autoStart?: boolean | readonly string[];
   /**
    * Called if a worker cannot go on, for example because the server rejects its API key. By default, the other workers
-   * finish their jobs, and the error then becomes an unhandled rejection, so that the process does not look healthy.
+   * finish their jobs, the error becomes an unhandled rejection, and the process exits with code 1.
    */
   onFatalError?: (error: unknown, worker: string) => unknown;
 }
+
+/** The time that an error tracker gets to send a fatal error before the process exits. */
+const reportMs = 2_000;
 
 /** Inject this to reach the application's workers, or to start them yourself. */
 export class CorvoWorkers {
@@ -57,20 +61,21 @@ export class CorvoWorkers {
     const sharedClient = injectedClient instanceof CorvoClient ? injectedClient : ownClient;
     this.hasServer = sharedClient === injectedClient && sharedClient.connecting !== undefined;
     if ("default" in workers) throw new TypeError(`Invalid workers.default: put these options in "worker" instead.`);
-    const scheduleSets = new Set<string>();
-    for (const [name, { client, ...given }] of Object.entries({ default: worker, ...workers })) {
-      if (given.scheduleSet && !client) {
+    const setsByClient = new Map<CorvoClient, Set<string>>();
+    for (const [name, { client = sharedClient, ...given }] of Object.entries({ default: worker, ...workers })) {
+      if (given.scheduleSet) {
+        const scheduleSets = setsByClient.get(client) ?? new Set();
         // Each of the two would tell the server to delete the other's schedules.
         if (scheduleSets.has(given.scheduleSet))
           throw new TypeError(`Two workers have the scheduleSet "${given.scheduleSet}". Give "${name}" another one.`);
-        scheduleSets.add(given.scheduleSet);
+        setsByClient.set(client, scheduleSets.add(given.scheduleSet));
       }
       const report = given.onEvent ?? Worker.warnings((text) => this.logger.warn(text));
       const onEvent = (event: WorkerEvent): void => {
         for (const listener of this.listeners) listener(event);
         report(event);
       };
-      this.workers.set(name, new Worker(client ?? sharedClient, { ...given, onEvent }));
+      this.workers.set(name, new Worker(client, { ...given, onEvent }));
     }
     if (Array.isArray(autoStart)) for (const name of autoStart) this.get(name);
     else if (typeof autoStart !== "boolean")
@@ -105,7 +110,19 @@ export class CorvoWorkers {
     this.isStopped = true;
     for (const worker of this.runs.keys()) worker.stop();
     await Promise.all(this.runs.values());
-    await Promise.all(this.listenerCalls);
+    await this.waitForListeners();
+  }
+
+  /** The wait has a time limit, because a listener may hang, or may itself be waiting for the shutdown. */
+  private waitForListeners(): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(() => {
+        this.logger.warn("An @OnWorkerEvent listener is still running after shutdownTimeoutMs. The shutdown goes on.");
+        this.listenerCalls.clear();
+        resolve();
+      }, this.options.worker?.shutdownTimeoutMs ?? 25_000);
+      void Promise.all(this.listenerCalls).then(() => resolve(clearTimeout(timer)));
+    });
   }
 
   /** @internal */
@@ -156,7 +173,11 @@ export class CorvoWorkers {
   private async fail(error: unknown, name: string): Promise<unknown> {
     this.logger.error(`The worker "${name}" has stopped: ${error}`);
     if (this.options.onFatalError) return this.options.onFatalError(error, name);
+    // A crash would cut off the hooks of a shutdown that has already begun.
+    if (this.isStopped) return;
     await this.stop();
+    // A listener for unhandled rejections, as error trackers add, would keep the process alive without any worker.
+    setTimeout(() => process.exit(1), reportMs);
     throw error;
   }
 }
