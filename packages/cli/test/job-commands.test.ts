@@ -145,3 +145,13 @@ test("several jobs: what fails is named, the rest goes on, and the code says par
   });
   expect((await corvo(`retry ${jobA} ${jobB}`)).code).toBe(3);
 });
+
+test("large integers keep their digits in requests and in tables", async () => {
+  const json = '{"id":9007199254740993}';
+  await corvo(["enqueue", "q", json]);
+  expect(calls()[0]).toContain(json);
+  const step = `{"name":"a","kind":"run","state":"completed","result":${json}}`;
+  server.on(`GET /api/v1/jobs/${jobA}/steps`, 200, `{"steps":[${step}],"unread_signals":[]}`);
+  expect((await corvo(`steps ${jobA}`)).out).toContain(json);
+  expect((await corvo(`steps ${jobA} --fields result.id`)).out).toContain("9007199254740993");
+});

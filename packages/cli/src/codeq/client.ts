@@ -1,5 +1,6 @@
 // The HTTP client of the `codeq` command.
 
+import { encodeObject } from "../text/json.js";
 import type { Settings } from "./profile.js";
 
 /** codeQ's command line gives up after this time. */
@@ -29,7 +30,7 @@ export class CodeqApi {
       method,
       headers,
       signal,
-      body: body === undefined ? undefined : JSON.stringify(body),
+      body: body === undefined ? undefined : encodeObject(body as Record<string, unknown>),
     });
   }
 

@@ -1,6 +1,7 @@
 // The `codeq` command, which lets scripts written for codeQ's CLI work with a Corvo server.
 
 import { Command, CommanderError, Option } from "commander";
+import { RawJson } from "../text/json.js";
 import { signIn } from "./auth.js";
 import { CodeqApi, CodeqError } from "./client.js";
 import { type Environment, type GlobalFlags, Profiles, type Settings, settingsOf } from "./profile.js";
@@ -201,15 +202,14 @@ function addAuth(program: Command, io: CodeqIo, context: () => { profiles: Profi
 function taskBody(flags: TaskFlags): Record<string, unknown> {
   const { event: command, payload = "{}", webhook, idempotencyKey, runAt } = flags;
   const number = (text: string | undefined): number | undefined => (text === undefined ? undefined : Number(text));
-  let value: unknown;
   try {
-    value = JSON.parse(payload);
+    JSON.parse(payload);
   } catch {
     throw new CodeqError("invalid payload: not JSON");
   }
   return {
     command,
-    payload: value,
+    payload: new RawJson(payload),
     priority: number(flags.priority),
     webhook,
     maxAttempts: number(flags.maxAttempts),

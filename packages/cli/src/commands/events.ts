@@ -12,7 +12,7 @@ import { printList } from "../output/listing.js";
 import { limitOf, type PagedListing, printPages } from "../output/pages.js";
 import type { Column } from "../output/table.js";
 import { plural } from "../text/format.js";
-import { elements, encodeObject, objectFields, RawJson, rawFields } from "../text/json.js";
+import { elements, encodeObject, objectFields, parseResponse, RawJson, rawFields } from "../text/json.js";
 
 const eventFilterFlags = [
   {
@@ -145,7 +145,7 @@ async function follow(session: Session, flags: Flags): Promise<number> {
       connected = true;
       for await (const { data } of eventsOf(stream)) {
         failures = 0;
-        const event = JSON.parse(data) as SubscribeEvent;
+        const event = parseResponse(data) as SubscribeEvent;
         after = event.seq;
         printEvent(session, event, data);
         if (--left <= 0) {

@@ -10,6 +10,7 @@ import { singleJobId } from "../input/jobs.js";
 import { integerFlag } from "../input/values.js";
 import { approveCommand } from "../output/holds.js";
 import { oneLine } from "../output/table.js";
+import { parseResponse } from "../text/json.js";
 
 const exampleId = "job_18a3f7c2e41b9a000000000c41";
 
@@ -31,7 +32,7 @@ export const logs: CommandSpec = {
     const interrupted = session.io.interruption();
     const printer = new OutputPrinter(session, id);
     for await (const json of entriesOf(session, id, { after, follow: flags.follow === true }, interrupted)) {
-      const entry: OutputEntry = JSON.parse(json);
+      const entry = parseResponse(json) as OutputEntry;
       const isSelected = step === undefined || entry.step === step || entry.kind === "gap";
       if (isSelected && !session.item(json)) printer.print(entry);
     }

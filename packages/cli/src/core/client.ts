@@ -6,7 +6,7 @@ import http, { type ClientRequest, type IncomingMessage } from "node:http";
 import { methods } from "@corvo/gen/corvo/cli.js";
 import type { Responses } from "@corvo/gen/corvo/rest-types.js";
 import { shortDuration } from "../text/format.js";
-import { encodeObject } from "../text/json.js";
+import { encodeObject, parseResponse } from "../text/json.js";
 import { exitCodes, Failure, ServerError, usageFailure } from "./failure.js";
 import { ConnectionFailure, connectionFailure, parseServerError, unknownOutcomeHint } from "./request-errors.js";
 
@@ -411,7 +411,7 @@ export function responseOf(content: Buffer | string, status = 200): ApiResponse 
     bytes: typeof content === "string" ? Buffer.from(content) : content,
     text,
     get body() {
-      return (parsed ??= JSON.parse(text || "{}"));
+      return (parsed ??= parseResponse(text || "{}"));
     },
   };
 }

@@ -1,7 +1,7 @@
 // Reads what a job has done so far: its steps and its output.
 
 import type { OutputEntry, StepRecord, UnreadSignal } from "@corvo/gen/corvo/rest-types.js";
-import { elements, encodeObject, objectFields, RawJson } from "../text/json.js";
+import { elements, encodeObject, objectFields, parseResponse, RawJson } from "../text/json.js";
 import { type ApiResponse, type Client, queryOf, responseOf } from "./client.js";
 import { eventsOf } from "./event-stream.js";
 
@@ -42,6 +42,6 @@ export function openOutput(
 export async function readOutput(client: Client, jobId: string): Promise<OutputEntry[]> {
   const events = eventsOf(await openOutput(client, jobId, { follow: false }));
   const entries: OutputEntry[] = [];
-  for await (const { data } of events) entries.push(JSON.parse(data));
+  for await (const { data } of events) entries.push(parseResponse(data) as OutputEntry);
   return entries;
 }

@@ -2,7 +2,7 @@
 
 import type { ApiResponse } from "../core/client.js";
 import type { Session } from "../core/session.js";
-import { elements, objectFields } from "../text/json.js";
+import { elements, objectFields, parseResponse } from "../text/json.js";
 import { yamlOf } from "../text/yaml.js";
 import { type Column, cellText, printTable } from "./table.js";
 
@@ -41,7 +41,7 @@ export class RowPrinter<Row> {
   /** Prints rows, each given as JSON text. */
   print(texts: readonly string[]): void {
     const { session, listing } = this;
-    const rows = texts.map((text) => JSON.parse(text) as Row);
+    const rows = texts.map((text) => parseResponse(text) as Row);
     const first = this.count === 0;
     if (rows.length === 0) return;
     this.count += rows.length;

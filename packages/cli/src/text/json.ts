@@ -52,6 +52,27 @@ export function objectFields(text: string): Map<string, string> | undefined {
   return found;
 }
 
+const userFields = new Set(["payload", "result", "checkpoint", "progress", "data", "tags"]);
+const { rawJSON } = JSON as unknown as { rawJSON(text: string): object };
+
+/** Parses a response so that `JSON.stringify` prints all digits of the integers in its payloads, results and the like. */
+export function parseResponse(text: string): unknown {
+  if (!/[:,[]\s*-?\d{16}/.test(text)) return JSON.parse(text);
+  const fields = objectFields(text);
+  if (!fields) return elements(text)?.map(parseResponse) ?? JSON.parse(text);
+  return Object.fromEntries(
+    [...fields].map(([name, json]) => [
+      name,
+      userFields.has(name) ? JSON.parse(json, keepDigits) : parseResponse(json),
+    ]),
+  );
+}
+
+function keepDigits(_name: string, value: unknown, context?: { source: string }): unknown {
+  const isLarge = typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER;
+  return isLarge && context ? rawJSON(context.source) : value;
+}
+
 /** Returns the fields of a JSON object as values that `encodeObject` writes back unchanged. */
 export function rawFields(text: string): Record<string, RawJson> {
   return Object.fromEntries([...(objectFields(text) ?? [])].map(([name, value]) => [name, new RawJson(value)]));
