@@ -186,6 +186,7 @@ class Wider(Loose):
         (Loose, Loose(anything=[date(2026, 1, 2)]), r"payload\.anything\[0\] is datetime\.date"),
         (Loose, Loose(anything=float("nan")), r"payload\.anything is nan"),
         (Loose, Loose(hidden=1), r"payload\.hidden is 1, but the handler would receive 0"),
+        (list[int], None, "but the handler would receive"),
         (float, 2**60 + 1, "but the handler would receive"),
         (list[float | None], [math.inf], r"payload\[0\] is inf"),
         (Address, {"city": "x", "flor": 1}, r"payload\.flor would be lost"),
@@ -242,8 +243,22 @@ def test_bytes_have_the_encoding_of_go(kind: Any) -> None:
     assert codec.decode('{"data":null}') == kind(data=b"")
     with pytest.raises(ValueError, match=r"payload\.data"):
         codec.decode('{"data":"not base64!"}')
-    with pytest.raises(ValueError, match=r"payload\.data is binary data.* corvo\.Bytes"):
-        Codec(TextModel, "payload").checked(TextModel(data=b"\xff"))
+    with pytest.raises(ValueError, match=r"result\.data is binary data.* corvo\.Bytes"):
+        Codec(TextModel, "result").checked(TextModel(data=b"\xff"))
+    with pytest.raises(TypeError, match=r"field data .* corvo\.Bytes"):
+        corvo.define_job("q", list[TextModel])
+
+
+@pytest.mark.parametrize(
+    ("declared", "text", "expected"),
+    [
+        (Person, '{"name":"a","size":1,"addresses":null,"labels":null,"more":1}', Person("a", 1.0)),
+        (tuple[dict[str, int], set[int], tuple[int, ...]], "[null,null,null]", ({}, set(), ())),
+        (list[datetime], '["2026-01-02T03:04:05.123456789Z"]', [datetime(2026, 1, 2, 3, 4, 5, 123456, UTC)]),
+    ],
+)
+def test_json_from_go_and_typescript_is_accepted(declared: Any, text: str, expected: Any) -> None:
+    assert Codec(declared, "payload").decode(text) == expected
 
 
 def test_a_result_keeps_what_its_type_lacks() -> None:

@@ -22,6 +22,7 @@ from pydantic_core import (
 _SETTINGS: CoreConfig = {"strict": True, "ser_json_inf_nan": "constants"}
 """By default, pydantic would write NaN as null."""
 _LISTED_ERRORS_MAX = 5
+_COLLECTIONS: dict[str, type] = {"list": list, "dict": dict, "set": set, "frozenset": frozenset}
 
 
 class TypedJson:
@@ -38,6 +39,8 @@ class TypedJson:
         except PydanticUserError as error:
             raise TypeError(f"{what}: {declared} cannot be serialized as JSON. {error.message}") from None
         schema = _with_our_settings(adapter.core_schema)
+        if what == "payload":  # A result is often a library's model, which the application cannot change.
+            _reject_text_bytes(schema)
         self._validator = SchemaValidator(schema, _SETTINGS)
         self._serializer = SchemaSerializer(schema, _SETTINGS)
 
@@ -82,7 +85,32 @@ def _with_our_settings(node: Any) -> Any:
         return base64_schema(node)
     if node["type"] in ("dataclass", "typed-dict"):
         node = {**node, "config": {**_SETTINGS, **node.get("config", {})}}
-    return {key: part if key in ("default", "metadata") else _with_our_settings(part) for key, part in node.items()}
+    node = {key: part if key in ("default", "metadata") else _with_our_settings(part) for key, part in node.items()}
+    kind = tuple if node.get("variadic_item_index") == 0 else _COLLECTIONS.get(node["type"])
+    return _empty_if_null(node, kind) if kind and not node.get("min_length") else node
+
+
+def _empty_if_null(node: Any, kind: type) -> CoreSchema:
+    """Go writes a nil slice or map as null. A validator that ran first would make strict mode reject dates as text."""
+    name = node.pop("ref", None)
+    return core_schema.no_info_after_validator_function(
+        lambda value: kind() if value is None else value, core_schema.nullable_schema(node), ref=name
+    )
+
+
+def _reject_text_bytes(node: Any, field: str = "") -> None:
+    """Rejects plain bytes in a model, because it would take the base64 text from Go for the data itself."""
+    if type(node) in (list, tuple):
+        for part in node:
+            _reject_text_bytes(part, field)
+    elif isinstance(node, dict) and not isinstance(node.get("type"), str):
+        for name, part in node.items():
+            _reject_text_bytes(part, name)
+    elif isinstance(node, dict) and "serialization" not in node and "val_json_bytes" not in node.get("config", {}):
+        if node["type"] == "bytes":
+            remedy = "Declare it as corvo.Bytes, or set val_json_bytes in the model's configuration."
+            raise TypeError(f"payload: pydantic would treat the bytes in the field {field} as UTF-8 text. {remedy}")
+        _reject_text_bytes([part for key, part in node.items() if key not in ("default", "metadata")], field)
 
 
 def base64_schema(of_bytes: Any) -> CoreSchema:
