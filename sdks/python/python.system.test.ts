@@ -113,7 +113,7 @@ test("the built package runs the README's first program in an empty environment"
 test.each([
   ["its oldest dependencies", oldestDependencies().map((one) => one.join("=="))],
   ["protobuf 5 and OpenTelemetry", ["protobuf==5.29.6", "opentelemetry-proto==1.32.1"]],
-  ["its newest dependencies", []],
+  ["protobuf 7", ["protobuf==7.37.1"]],
 ])(
   "the wheel runs jobs beside %s",
   async (_, packages) => {
@@ -123,11 +123,14 @@ test.each([
     const wheel = join(place, readdirSync(place)[0]);
     await run("python3", ["-m", "venv", "--without-pip", place]);
     const own = join(place, "bin", "python");
-    const pytest = readFileSync(join(here, "requirements.txt"), "utf8").match(/^pytest.*/gm)!;
+    const names = [...oldestDependencies().map(([name]) => name), "pytest", "pytest-asyncio"];
+    const pinned = readFileSync(join(here, "requirements.txt"), "utf8").split("\n");
+    // Every version is pinned, so that a new release of a dependency cannot fail this test.
+    const versions = names.map((name) => [...packages, ...pinned].find((one) => one.startsWith(`${name}==`))!);
     const env = { ...environment(), ...smallFilesEnv, PYTHONPATH: "" };
     await run(
       python,
-      ["-m", "pip", "--python", own, "install", "--quiet", "--no-compile", wheel, ...pytest, ...packages],
+      ["-m", "pip", "--python", own, "install", "--quiet", "--no-compile", wheel, ...versions, ...packages],
       { env },
     );
     const files = ["payload", "client", "transport"].map((name) => `tests/test_${name}.py`);
