@@ -2,6 +2,7 @@
 // these functions, as tools/protogen/sdk/codecs.mjs specifies, and so does hand-written code.
 import type { DescEnum } from "@bufbuild/protobuf";
 import type { ApprovalPolicy } from "@corvo/gen/corvo/v1/agent_pb.js";
+import { parseWithBigInts } from "./json.js";
 import { checkedChoice } from "./option-names.js";
 import { closest } from "./similar.js";
 import type { Priority } from "./types.gen.js";
@@ -107,7 +108,7 @@ export function checkedDelayMs(name: string, ms: number): number {
 
 /** Parses JSON text. The API uses an empty string for a missing value, for which this returns `empty`. */
 export function parseJson(text: string, empty?: unknown): unknown {
-  return text === "" ? empty : JSON.parse(text);
+  return text === "" ? empty : parseWithBigInts(text);
 }
 
 /** Returns all tag conditions of an approval policy, including the single tag that REST clients can set separately. */

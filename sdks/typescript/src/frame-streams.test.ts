@@ -73,7 +73,7 @@ test("a frame whose stream breaks is repeated as a call, and adds its jobs once"
     maxAttempts: 0,
     expireAfterMs: 1e10,
   } as const;
-  const added = await Promise.all([client.enqueue("once", 1, options), client.enqueue("once", "\ud800")]);
+  const added = await Promise.all([client.enqueue("once", 1, options), client.enqueue("once", "😀")]);
   expect(seen.calls).toBe(calls + 1);
   expect(await client.jobs(added.map(({ id }) => id))).toHaveLength(2);
   expect(await client.queue("once")).toMatchObject({ enqueued: 2 });

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { parseJson } from "./conversions.js";
 import { jsonText, parseExactly } from "./json.js";
 import { recorder } from "./without-server.js";
 
@@ -15,6 +16,7 @@ test.each([
   [{ id: () => 1 }, 'field "id" is a function'],
   [{ id: Symbol() }, 'field "id" is a symbol'],
   [{ cause: Object.assign(new Error("no"), { code: 1 }) }, "is of type Error"],
+  [{ title: "😀".slice(0, 1) }, 'field "title" contains half of a character'],
   [[1, undefined], "is undefined"],
 ])("a payload that JSON would change is rejected: %o", async (payload, message) => {
   await expect(recorder().enqueue("q", payload)).rejects.toThrow(message);
@@ -34,7 +36,7 @@ test("a misspelled cost is rejected", async () => {
 });
 
 test("null, empty objects, absent fields and valid dates pass", () => {
-  const value = { a: null, b: {}, c: undefined, d: new Date(0), e: Object.create(null), f: [null] };
+  const value = { a: null, b: {}, c: undefined, d: new Date(0), e: Object.create(null), f: [null], g: "😀\\ud83d" };
   expect(jsonText(value, "payload")).toBe(JSON.stringify(value));
 });
 
@@ -48,4 +50,12 @@ test("an integer that would be rounded is found at any position", () => {
   for (const text of ["N", "[123456789012345,N]", '{"a":null,"b":[{"c":"x"},{"c":[N]}]}', '{"__proto__":N}'])
     expect(() => parseExactly(text.replace("N", "9007199254740993"), "payload")).toThrow("integer 9007199254740993");
   expect(() => parseExactly("9".repeat(400), "payload")).toThrow("integer 999");
+});
+
+test("a stored job has a bigint where a number would be rounded", () => {
+  const text = '{"a\\"":["9007199254740993",9007199254740993,1e21],"b":{"c":-9007199254740995}}';
+  expect(parseJson(text)).toEqual({
+    'a"': ["9007199254740993", 9007199254740993n, 1e21],
+    b: { c: -9007199254740995n },
+  });
 });

@@ -18,7 +18,18 @@ export function jsonText(value: unknown, what: string): string {
   }
   if (text === undefined) throw new TypeError(`Invalid ${what}: a ${typeof value} cannot be serialized as JSON.`);
   rejectLoss(value, what);
+  // What a handler reports is exempt, because its work is done, and TypeScript reads such a string back unchanged.
+  if ((what === "payload" || what === "signal's value") && text.includes("\\ud")) rejectSurrogates(text, what);
   return text;
+}
+
+/** `JSON.stringify` escapes half of a surrogate pair, which Go would read as U+FFFD and Python cannot encode. */
+function rejectSurrogates(text: string, what: string): void {
+  JSON.parse(text, (key, part) => {
+    if (!/\p{Surrogate}/u.test(typeof part === "string" ? `${key} ${part}` : key)) return part;
+    const place = key === "" ? what : `${what} field ${JSON.stringify(key)}`;
+    throw new TypeError(`The ${place} contains half of a character, such as a cut emoji. Call toWellFormed() on it.`);
+  });
 }
 
 /** A part of a value that JSON cannot represent. */
@@ -93,13 +104,39 @@ export function objectText(value: unknown, field: string): string {
 export function parseExactly(text: string, what: string): unknown {
   const value: unknown = JSON.parse(text);
   if (!hasLargeNumber(value)) return value;
-  // Remove escape sequences first, so that the pattern can skip each string up to its closing quote.
-  for (const [token] of text.replace(/\\./g, "").matchAll(/"[^"]*"|[\d.eE+-]+/g))
-    if (/^-?\d{16,}$/.test(token) && String(Number(token)) !== token)
-      throw new RangeError(
-        `The ${what} contains the integer ${token.slice(0, 40)}, which JavaScript would round. Send it as a string.`,
-      );
+  for (const [token] of roundedIntegers(text))
+    throw new RangeError(
+      `The ${what} contains the integer ${token.slice(0, 40)}, which JavaScript would round. Send it as a string.`,
+    );
   return value;
+}
+
+/** Parses JSON, and returns a `bigint` for each integer that would be rounded. */
+export function parseWithBigInts(text: string): unknown {
+  const value: unknown = JSON.parse(text);
+  if (!hasLargeNumber(value)) return value;
+  // A reviver cannot see a number's digits in Node.js 20, so the text is parsed again with these integers in quotes.
+  let quoted = "";
+  let end = 0;
+  for (const { 0: token, index } of roundedIntegers(text)) {
+    quoted += `${text.slice(end, index)}"${token}"`;
+    end = index + token.length;
+  }
+  return withBigInts(value, JSON.parse(quoted + text.slice(end)));
+}
+
+function withBigInts(value: unknown, quoted: unknown): unknown {
+  if (typeof value === "number" && typeof quoted === "string") return BigInt(quoted);
+  if (typeof value !== "object" || value === null) return value;
+  const parts = value as Record<string, unknown>;
+  for (const [name, part] of Object.entries(quoted as object)) parts[name] = withBigInts(parts[name], part);
+  return parts;
+}
+
+function* roundedIntegers(text: string): Generator<RegExpExecArray> {
+  // Hide escape sequences first, so that the pattern can skip each string up to its closing quote.
+  for (const match of text.replace(/\\./g, "__").matchAll(/"[^"]*"|[\d.eE+-]+/g))
+    if (/^-?\d{16,}$/.test(match[0]) && String(Number(match[0])) !== match[0]) yield match;
 }
 
 /** Returns whether a parsed value has a number of 16 digits or more. This is much faster than searching its text. */
