@@ -216,6 +216,9 @@ func (d *Delivery) beat(ctx context.Context, beat Beat) (Beaten, error) {
 	}
 	one := beaten[d.ID]
 	d.renewed(one)
+	if one.Lost && one.OverBudget {
+		return one, d.stopForBudget("per-job budget exceeded")
+	}
 	if one.Lost {
 		return one, leaseLost()
 	}
@@ -314,6 +317,15 @@ func (d *Delivery) endedBy(reason Reason) bool {
 func leaseLost() *Error {
 	return &Error{Reason: LeaseLost, Code: "aborted",
 		Message: "this worker no longer holds the job's lease: the job was cancelled, a budget stopped it, or the lease expired"}
+}
+
+// stopForBudget cancels the handler of a job that a budget has held or cancelled, and returns the error that says so.
+func (d *Delivery) stopForBudget(why string) *Error {
+	err := &Error{Reason: LeaseLost, Code: "aborted", Message: "a budget has stopped the job: " + why}
+	if d.worker != nil {
+		d.worker.loseBecause(d, err)
+	}
+	return err
 }
 
 // lossReason says why the worker has lost a job. The server starts to count a time limit a little earlier than the worker,

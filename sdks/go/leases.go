@@ -328,7 +328,9 @@ func (c *Client) Heartbeat(ctx context.Context, jobs map[string]Beat) (map[strin
 func seconds(d time.Duration) int32 { return int32(math.Ceil(d.Seconds())) }
 
 func beatenOf(job *corvov1.HeartbeatJobResponse) Beaten {
-	return Beaten{job.Status != "ok", timeOf(job.LeaseExpiresAt), job.BudgetExceeded}
+	// If a budget has just stopped the job, the server still says "ok", but does not renew the lease.
+	isStopped := job.BudgetExceeded && job.LeaseExpiresAt == nil
+	return Beaten{job.Status != "ok" || isStopped, timeOf(job.LeaseExpiresAt), job.BudgetExceeded}
 }
 
 // fit truncates text to 64 KiB, and replaces invalid UTF-8, which protobuf rejects.

@@ -122,7 +122,9 @@ func (w *Worker) abandon(d *Delivery, reason *Error, err error) {
 
 // lose stops the work on a job that no longer belongs to this worker. If the job has finished, the report of its outcome
 // finds that out by itself.
-func (w *Worker) lose(d *Delivery) {
+func (w *Worker) lose(d *Delivery) { w.loseBecause(d, d.lossReason()) }
+
+func (w *Worker) loseBecause(d *Delivery, reason *Error) {
 	if d.isAcknowledged() {
 		return
 	}
@@ -134,7 +136,6 @@ func (w *Worker) lose(d *Delivery) {
 	}
 	w.mu.Unlock()
 	if isOpen {
-		reason := d.lossReason()
 		event := WorkerEvent{Type: EventLeaseLost, Job: d, Err: reason}
 		if e := d.currentExecution(); e != nil && e.mayBeSuspended.Load() {
 			event = WorkerEvent{Type: EventSuspended, Job: d}

@@ -178,6 +178,9 @@ func (e *execution) send(parts []stepWrites) ([]struct{}, *Error) {
 	result, err := d.worker.updateSteps(e.lease, update)
 	isSuspended := result.GetAction() == actionSuspended
 	e.mayBeSuspended.Store(isSuspended)
+	if why := result.GetStopReason(); why != "" {
+		return nil, d.stopForBudget(why)
+	}
 	if (err != nil && err.stepAction == actionLeaseLost) || result.GetAction() == actionLeaseLost || isSuspended {
 		d.worker.lose(d)
 		err = leaseLost()

@@ -243,3 +243,31 @@ func TestAResultThatTheServerRejectsIsNotRetried(t *testing.T) {
 		t.Errorf("%+v", job)
 	}
 }
+
+func TestABudgetStopsAHandlerAndIsNamed(t *testing.T) {
+	client, queue := connect(t)
+	must(t, client.Budgets.Set(within(t), corvo.QueueBudget(queue), corvo.Budget{PerJobUSD: corvo.Ptr(1.0)}))
+	t.Cleanup(func() { must(t, client.Budgets.Delete(context.Background(), corvo.QueueBudget(queue))) })
+	losses := make(chan error, 10)
+	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithOnEvent(func(e corvo.WorkerEvent) {
+		if e.Type == corvo.EventLeaseLost {
+			losses <- e.Err
+		}
+	}))
+	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[bool]) (err error) {
+		if job.Payload {
+			_, err = corvo.Step(ctx, "ask", func(context.Context, *corvo.StepRun) (int, error) { return 1, nil }, corvo.WithReserveUSD(2))
+		} else {
+			_, err = job.Usage(ctx, corvo.Usage{CostUSD: 2})
+		}
+		return err
+	})
+	start(t, worker)
+	for reserves, budget := range map[bool]string{true: "per-job budget for queue", false: "per-job budget exceeded"} {
+		_, err := client.Enqueue(within(t), corvo.To(queue, reserves))
+		must(t, err)
+		if err := receive(t, losses); !strings.Contains(err.Error(), budget) {
+			t.Error(err)
+		}
+	}
+}

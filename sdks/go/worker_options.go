@@ -230,7 +230,7 @@ var eventMessages = map[WorkerEventType]string{
 	EventFailed:         "a job's attempt failed",
 	EventFailRefused:    "could not report a failed attempt to the server",
 	EventReleaseRefused: "could not release a job; it runs again when its lease expires",
-	EventLeaseLost:      "lost a job's lease, because the job was cancelled, a budget stopped it, or its lease or time limit expired",
+	EventLeaseLost:      "lost a job's lease",
 	EventAckRefused:     "the server rejected a job's result",
 	EventOutputDropped:  "the server rejected a job's output; the job continues without it",
 	EventGivenUp:        "a job did not finish within the shutdown timeout",

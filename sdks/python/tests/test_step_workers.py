@@ -289,15 +289,16 @@ async def test_every_kind_of_handler_rolls_back(
     assert "ROLLED_BACK" not in caplog.text
 
 
-async def test_the_log_mentions_the_budget_that_holds_a_job(
-    client: corvo.Client, queue: str, caplog: pytest.LogCaptureFixture
+@pytest.mark.parametrize("reserves", [True, False])
+async def test_the_log_names_the_budget_that_holds_a_job(
+    client: corvo.Client, queue: str, caplog: pytest.LogCaptureFixture, reserves: bool
 ) -> None:
     @corvo.job(queue)
     async def costly(_: None, job: corvo.Job) -> None:
-        await job.step("ask", lambda: None, reserve_usd=2)
+        await (job.step("ask", lambda: None, reserve_usd=2) if reserves else job.usage(corvo.Usage(cost_usd=2)))
 
     await client.budgets.set(queue=queue, per_job_usd=1, on_exceed="hold")
     async with corvo.Worker(client, [costly]):
         added = await client.enqueue(costly, None)
         await until(lambda: added.id in caplog.text)
-    assert "a budget stopped it" in caplog.text
+    assert (f'per-job budget for queue "{queue}"' if reserves else "per-job budget exceeded") in caplog.text

@@ -350,7 +350,9 @@ export class Deliveries {
       this.loop.wake();
     }
     const { job, timedOut, isSuspendedByServer } = delivery;
-    this.worker.emit(isSuspendedByServer ? { type: "suspended", job } : { type: "lease_lost", job, timedOut });
+    this.worker.emit(
+      isSuspendedByServer ? { type: "suspended", job } : { type: "lease_lost", job, timedOut, error: delivery.lostBy! },
+    );
   };
 
   /** Removes a job that needs no further report to the server. */

@@ -286,11 +286,16 @@ export class Delivery implements JobContext {
     this.interrupt(by);
   }
 
-  /** Marks the lease as lost and aborts the handler, unless the job has already finished. */
-  lose(): void {
+  /**
+   * Marks the lease as lost and aborts the handler, unless the job has already finished. `stopReason` names the budget
+   * that has stopped the job, if any.
+   */
+  lose(stopReason = ""): void {
     if (this.acknowledged || this.state === "finished" || this.state === "lost") return;
     this.state = "lost";
-    this.lostBy = lostLeaseError(this.job, performance.now() - this.fetchedAtMs);
+    this.lostBy = stopReason
+      ? new CorvoError(`A budget has stopped the job: ${stopReason}`, { code: "aborted", reason: "LEASE_LOST" })
+      : lostLeaseError(this.job, performance.now() - this.fetchedAtMs);
     this.execution?.onLeaseLost(this.lostBy);
     this.interrupt(this.lostBy);
     this.onLost(this);
@@ -340,7 +345,7 @@ export class Delivery implements JobContext {
     if (this.lostBy) throw this.lostBy;
     const { id, fence, leaseSeconds } = this.job;
     const { over, status } = await this.backend.client.reportUsage(id, usage, { fence, leaseSeconds });
-    if (status === "cancel") this.lose();
+    if (status === "cancel") this.lose(over ? "per-job budget exceeded" : "");
     if (this.lostBy) throw this.lostBy;
     return over;
   }

@@ -117,10 +117,12 @@ export class Journal {
   }
 
   /** Does what the response to an accepted update says. */
-  private obey({ action, retryAfterMs, attemptsLeft, cancelling, lingerMs }: StepUpdateResult): void {
+  private obey({ action, retryAfterMs, attemptsLeft, cancelling, lingerMs, stopReason }: StepUpdateResult): void {
     const { execution } = this;
-    if (action === StepAction.LEASE_LOST)
+    if (action === StepAction.LEASE_LOST) {
+      execution.delivery.lose(stopReason);
       throw new CorvoError("The server has stopped the job.", { code: "aborted", reason: "WRONG_STATE" });
+    }
     if (action === StepAction.SUSPENDED) {
       execution.delivery.isSuspendedByServer = true;
       throw new CorvoError("The job has to wait for its children.", { code: "aborted", reason: "WRONG_STATE" });

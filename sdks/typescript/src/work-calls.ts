@@ -376,10 +376,10 @@ export class WorkCalls extends Connection {
     checkOptions("reportUsage", options, { ...callOptionNames, fence: true, leaseSeconds: true });
     const leaseDuration = Math.ceil(options.leaseSeconds ?? 0);
     const jobs = { [id]: { usage: usageReport(usage), fence: BigInt(options.fence ?? 0), leaseDuration } };
-    const { status, budgetExceeded } = (await this.repeat(options, (o) => this.rpc.worker.heartbeat({ jobs }, o))).jobs[
-      id
-    ];
-    return { over: budgetExceeded, status: status === "ok" ? "ok" : "cancel" };
+    const job = (await this.repeat(options, (o) => this.rpc.worker.heartbeat({ jobs }, o))).jobs[id];
+    // If a budget has just stopped the job, the server still says `ok`, but does not renew the lease.
+    const isStopped = job.budgetExceeded && !job.leaseExpiresAt;
+    return { over: job.budgetExceeded, status: job.status === "ok" && !isStopped ? "ok" : "cancel" };
   }
 }
 

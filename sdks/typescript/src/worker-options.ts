@@ -114,9 +114,9 @@ export type WorkerEvent =
   | { type: "fail_refused"; job: FetchedJob; error: unknown; cause: CorvoError }
   /**
    * The job was cancelled, its lease expired, or it reached its `timeLimitMs` (then `timedOut` is true). The handler's
-   * signal was aborted.
+   * signal was aborted with `error`, which also says if a budget has stopped the job.
    */
-  | { type: "lease_lost"; job: FetchedJob; timedOut: boolean }
+  | { type: "lease_lost"; job: FetchedJob; timedOut: boolean; error: CorvoError }
   /**
    * The server rejected the result. `outcome` is `NOT_ACTIVE` (the job was cancelled or its lease expired),
    * `STALE_FENCE` (another worker has it) or `NOT_FOUND`.
@@ -214,7 +214,7 @@ function warningOf(event: WorkerEvent): string | undefined {
     case "lease_lost":
       if (event.timedOut)
         return `Job ${event.job.id} in queue "${event.job.queue}" reached its time limit of ${event.job.timeLimitMs} ms, so its attempt fails.`;
-      return `This worker lost the lease of job ${event.job.id}: the job was cancelled, a budget stopped it, or the lease expired.`;
+      return `The handler of job ${event.job.id} was aborted. ${event.error.message}`;
     case "ack_refused":
       return `The server rejected the result of job ${event.job.id}, because this worker no longer holds its lease (${event.outcome}).`;
     case "stuck":

@@ -375,3 +375,15 @@ test("mistakes of the program are named", async () => {
   await worker.run();
   await expect(worker.run()).rejects.toThrow("can run only once");
 });
+
+test.each<[string, (job: JobContext) => Promise<unknown>, string]>([
+  ["reservation", (job) => job.step("ask", () => 1, { reserveUsd: 2 }), 'per-job budget for queue "reservation"'],
+  ["report", (job) => job.usage({ costUsd: 2 }), "per-job budget exceeded"],
+])("a budget stops a handler at its %s, and the worker names that budget", async (queue, spend, budget) => {
+  await client.budgets.set({ queue }, { perJobUsd: 1 });
+  await client.enqueue(queue, {});
+  const { worker, events } = make();
+  worker.handle(queue, (_, job) => spend(job));
+  const [{ error }] = await during(worker, () => events.until("lease_lost"));
+  expect(error.message).toContain(budget);
+});

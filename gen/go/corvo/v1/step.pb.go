@@ -1387,7 +1387,9 @@ type StepUpdateResult struct {
 	// True if the job has been asked to cancel. Send `begin` before you run a function.
 	Cancelling bool `protobuf:"varint,10,opt,name=cancelling,proto3" json:"cancelling,omitempty"`
 	// How many milliseconds to wait for slow branches of the handler before you suspend the job. See `late_ms`.
-	LingerMs      uint32 `protobuf:"varint,11,opt,name=linger_ms,json=lingerMs,proto3" json:"linger_ms,omitempty"`
+	LingerMs uint32 `protobuf:"varint,11,opt,name=linger_ms,json=lingerMs,proto3" json:"linger_ms,omitempty"`
+	// If a budget has stopped the job, this message for the worker's log says which budget it was.
+	StopReason    string `protobuf:"bytes,12,opt,name=stop_reason,json=stopReason,proto3" json:"stop_reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1497,6 +1499,13 @@ func (x *StepUpdateResult) GetLingerMs() uint32 {
 		return x.LingerMs
 	}
 	return 0
+}
+
+func (x *StepUpdateResult) GetStopReason() string {
+	if x != nil {
+		return x.StopReason
+	}
+	return ""
 }
 
 // The result of `WriteSteps`.
@@ -2415,7 +2424,7 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\alate_ms\x18\b \x01(\rB\b\x8a\xb5\x18\x042\x02msR\x06lateMs\"~\n" +
 	"\x11WriteStepsRequest\x12;\n" +
 	"\aupdates\x18\x01 \x03(\v2\x14.corvo.v1.StepUpdateB\v\x8a\xb5\x18\aP\x01X\x01h\xe8\aR\aupdates\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\x97\x03\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\xb8\x03\n" +
 	"\x10StepUpdateResult\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.corvo.v1.FrameErrorR\x05error\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12*\n" +
@@ -2430,7 +2439,9 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"cancelling\x18\n" +
 	" \x01(\bR\n" +
 	"cancelling\x12%\n" +
-	"\tlinger_ms\x18\v \x01(\rB\b\x8a\xb5\x18\x042\x02msR\blingerMs\"Z\n" +
+	"\tlinger_ms\x18\v \x01(\rB\b\x8a\xb5\x18\x042\x02msR\blingerMs\x12\x1f\n" +
+	"\vstop_reason\x18\f \x01(\tR\n" +
+	"stopReason\"Z\n" +
 	"\x12WriteStepsResponse\x12<\n" +
 	"\aresults\x18\x01 \x03(\v2\x1a.corvo.v1.StepUpdateResultB\x06\x8a\xb5\x18\x02\x18\x01R\aresults:\x06\x9a\xb5\x18\x02\b\x01\"p\n" +
 	"\x10ListStepsRequest\x12\x1d\n" +

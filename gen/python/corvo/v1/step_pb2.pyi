@@ -283,6 +283,7 @@ class StepUpdateResult(_message.Message):
     ACTION_FIELD_NUMBER: _ClassVar[int]
     CANCELLING_FIELD_NUMBER: _ClassVar[int]
     LINGER_MS_FIELD_NUMBER: _ClassVar[int]
+    STOP_REASON_FIELD_NUMBER: _ClassVar[int]
     error: _worker_pb2.FrameError
     state: str
     steps: _containers.RepeatedCompositeFieldContainer[StepRecord]
@@ -294,7 +295,8 @@ class StepUpdateResult(_message.Message):
     action: StepAction
     cancelling: bool
     linger_ms: int
-    def __init__(self, error: _Optional[_Union[_worker_pb2.FrameError, _Mapping]] = ..., state: _Optional[str] = ..., steps: _Optional[_Iterable[_Union[StepRecord, _Mapping]]] = ..., cursor: _Optional[str] = ..., version: _Optional[int] = ..., has_more: _Optional[bool] = ..., attempts_left: _Optional[int] = ..., retry_after_ms: _Optional[int] = ..., action: _Optional[_Union[StepAction, str]] = ..., cancelling: _Optional[bool] = ..., linger_ms: _Optional[int] = ...) -> None: ...
+    stop_reason: str
+    def __init__(self, error: _Optional[_Union[_worker_pb2.FrameError, _Mapping]] = ..., state: _Optional[str] = ..., steps: _Optional[_Iterable[_Union[StepRecord, _Mapping]]] = ..., cursor: _Optional[str] = ..., version: _Optional[int] = ..., has_more: _Optional[bool] = ..., attempts_left: _Optional[int] = ..., retry_after_ms: _Optional[int] = ..., action: _Optional[_Union[StepAction, str]] = ..., cancelling: _Optional[bool] = ..., linger_ms: _Optional[int] = ..., stop_reason: _Optional[str] = ...) -> None: ...
 
 class WriteStepsResponse(_message.Message):
     __slots__ = ()

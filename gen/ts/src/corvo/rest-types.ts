@@ -1274,6 +1274,7 @@ export interface StepUpdateResult {
   action?: string;
   cancelling?: boolean;
   linger_ms?: number;
+  stop_reason?: string;
 }
 
 export interface StepRecord {

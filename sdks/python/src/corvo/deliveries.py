@@ -356,7 +356,8 @@ class Deliveries:
         if execution and execution.may_be_suspended and not is_overdue:
             self._options.tell(WorkerEvent("suspended", job=delivery.job, detail=str(Suspend([], 0, ""))))
         else:
-            self._options.tell(WorkerEvent("lease_lost", job=delivery.job, detail=detail))
+            error = None if is_overdue else delivery.lease_state.lost_error()
+            self._options.tell(WorkerEvent("lease_lost", job=delivery.job, detail=detail, error=error))
         self._cancel(delivery, "TIMEOUT" if is_overdue else "LEASE_LOST")
         if delivery in self._ready:
             self._ready.remove(delivery)

@@ -38,6 +38,7 @@ class LeaseState:
         is_stopping: The worker has begun to shut down, so no step's function starts any more.
         lease_expires_at: When the lease expires, by the server's clock. It is None until the first heartbeat.
         charges: The limit and the cost of each call of `charge`.
+        stop_reason: Names the budget that has stopped the job, if any.
         lose: Called when the server says that the lease is lost.
         on_cursor: Called from any thread with the cursor of the job's steps, if a heartbeat has one.
         on_cancel: Called with the reason when the handler is cancelled.
@@ -48,6 +49,7 @@ class LeaseState:
     is_stopping: bool = False
     lease_expires_at: datetime | None = None
     charges: list[tuple[str, int]] = field(default_factory=list)
+    stop_reason: str = ""
     lose: Callable[[], None] = lambda: None
     on_cursor: Callable[[str], None] = lambda _: None
     on_cancel: Callable[[str], None] = lambda _: None
@@ -56,6 +58,19 @@ class LeaseState:
     def is_ours(self) -> bool:
         """Whether the worker still wants the lease."""
         return self.cancelled in (None, "SHUTDOWN") and not self.acknowledged
+
+    def lost_error(self) -> JobCancelledError:
+        """Returns the error that says why the lease is lost."""
+        error = JobCancelledError("LEASE_LOST")
+        if self.stop_reason:
+            error.args = (f"a budget has stopped the job: {self.stop_reason}",)
+        return error
+
+    def report_loss(self, stop_reason: str = "") -> JobCancelledError:
+        """Tells the worker that the lease is lost, and returns the error for the handler."""
+        self.stop_reason = stop_reason
+        self.lose()
+        return self.lost_error()
 
 
 class _Held(FetchedJob[In], Generic[In, State]):
@@ -145,10 +160,6 @@ class _Held(FetchedJob[In], Generic[In, State]):
             self.raise_if_cancelled()
         return WorkCalls(self.connection)
 
-    def _lost(self) -> JobCancelledError:
-        self._lease_state.lose()
-        return JobCancelledError("LEASE_LOST")
-
     async def _commit(self, **words: Any) -> Committed:
         is_halted = self._context.verdict or self._context.rollback
         if (not words["keep"] or words.get("add")) and is_halted and self._lease_state.is_ours:
@@ -161,7 +172,7 @@ class _Held(FetchedJob[In], Generic[In, State]):
         try:
             committed = await self._calls().commit(self.id, fence=self.fence, limits=limits, **words)
         except (StaleFenceError, WrongStateError, NotFoundError) as error:
-            raise self._lost() from error
+            raise self._lease_state.report_loss() from error
         if committed.state != "active":
             self._lease_state.acknowledged = True
         return committed
@@ -174,7 +185,7 @@ class _Held(FetchedJob[In], Generic[In, State]):
     async def _beat(self, heartbeat: Heartbeat) -> bool:
         lease = (await self._calls().heartbeat({self.id: heartbeat}))[self.id]
         if not lease.ok:
-            raise self._lost()
+            raise self._lease_state.report_loss("per-job budget exceeded" if lease.over_budget else "")
         self._lease_state.lease_expires_at = lease.expires_at or self._lease_state.lease_expires_at
         return lease.over_budget
 

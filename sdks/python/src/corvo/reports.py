@@ -10,7 +10,7 @@ from corvo.v1.step_pb2 import STEP_ACTION_LEASE_LOST, StepUpdate, Suspension
 
 from .client import Client
 from .delivery import Job
-from .errors import CorvoError
+from .errors import CorvoError, JobCancelledError, is_lease_lost
 from .failures import described
 from .flow import encode_reports
 from .outcome import Cancel, Discard, Failed, Outcome, Release, Retry, Snooze, Suspend
@@ -43,6 +43,8 @@ async def report(client: Client, job: Job[Any, Any], outcome: Outcome) -> Worker
         except CorvoError as refused:
             if refused.code == "invalid_argument" and getattr(outcome, "checkpoint", MISSING) is not MISSING:
                 return await report(client, job, Failed(refused))
+            if is_lease_lost(refused) and isinstance(cause, JobCancelledError):  # The handler has noticed it first.
+                return WorkerEvent("lease_lost", job=job, error=cause)
             if refused.reason == "CANCELLED" or not (refused.retryable or refused.outcome_unknown):
                 return WorkerEvent("report_refused", job=job, error=refused)
         await asyncio.sleep(Backoff().wait(30))

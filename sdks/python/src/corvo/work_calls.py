@@ -368,7 +368,9 @@ class WorkCalls(EnqueueCalls):
             all_of.order = answer.order
             for job_id, said in answer.jobs.items():
                 until = said.lease_expires_at.ToDatetime(UTC) if said.HasField("lease_expires_at") else None
-                all_of.jobs[job_id] = Lease(said.status == "ok", until, said.budget_exceeded)
+                # If a budget has just stopped the job, the server still says "ok", but does not renew the lease.
+                is_stopped = said.budget_exceeded and not until
+                all_of.jobs[job_id] = Lease(said.status == "ok" and not is_stopped, until, said.budget_exceeded)
                 if said.steps_cursor:
                     all_of.cursors[job_id] = said.steps_cursor
         return all_of

@@ -76,7 +76,7 @@ _EVENT_TEXTS = {
     "failed": "{job} failed",
     "released": "{job} was released",
     "suspended": "{job} was suspended",
-    "lease_lost": "This worker lost the lease of {job}: it was cancelled, a budget stopped it, or the lease expired",
+    "lease_lost": "{job} was interrupted",
     "ack_refused": "The server rejected the result of {job}, because this worker no longer holds its lease",
     "report_refused": "Could not report the outcome of {job} to the server",
     "given_up": "{job} did not finish within the shutdown timeout, so its handler is cancelled",

@@ -2443,6 +2443,8 @@ export class StepUpdateResultReader extends Reader {
   action = 0;
   cancelling = false;
   lingerMs = -0;
+  stopReasonStart = 0;
+  stopReasonEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -2464,6 +2466,8 @@ export class StepUpdateResultReader extends Reader {
     this.action = 0;
     this.cancelling = false;
     this.lingerMs = 0;
+    this.stopReasonStart = 0;
+    this.stopReasonEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -2664,6 +2668,24 @@ export class StepUpdateResultReader extends Reader {
           }
           break;
         }
+        case 12: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.stopReasonEnd !== 0) this.hasUnknown = true;
+          this.stopReasonStart = pos;
+          this.stopReasonEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -2685,6 +2707,7 @@ export const StepUpdateResultTag = {
   action: 72,
   cancelling: 80,
   lingerMs: 88,
+  stopReason: 98,
 } as const;
 
 /** What `encodeStepUpdateResult` writes. What is absent or zero is not written. */
@@ -2700,6 +2723,7 @@ export interface StepUpdateResultInit {
   action?: number;
   cancelling?: boolean;
   lingerMs?: number;
+  stopReason?: string | Uint8Array;
 }
 
 let errorOfStepUpdateResult = 0;
@@ -2727,6 +2751,7 @@ export function encodeStepUpdateResult(w: Writer, init: StepUpdateResultInit): v
   if (init.action !== undefined && init.action !== 0) putInt32(w, 72, init.action);
   if (init.cancelling !== undefined && init.cancelling) putBool(w, 80, init.cancelling);
   if (init.lingerMs !== undefined && init.lingerMs !== 0) putUint32(w, 88, init.lingerMs);
+  if (init.stopReason !== undefined && init.stopReason.length > 0) putStringOrBytes(w, 98, init.stopReason);
 }
 
 /** Reads corvo.v1.WriteStepsResponse. */

@@ -24,6 +24,7 @@ import { textOf } from "../../core/tables/bytes.js";
 import { JobState, jobStateNames } from "../../core/tables/job-table.js";
 import { payersOf } from "../../lifecycle/ancestors.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
+import { holdsOf } from "../../lifecycle/holds.js";
 import { Inheritance } from "../../lifecycle/inheritance.js";
 import { applyReports, staleFence } from "../../lifecycle/leases.js";
 import { suspendActive } from "../../lifecycle/suspension.js";
@@ -467,23 +468,28 @@ export function suspendRun(run: Run, steps: Step[], count = steps.length): void 
   shortenSuspension(run);
 }
 
+/** Only a per-job budget stops a running job without holding it. */
+const overBudget = "per-job budget exceeded";
+
 function putResult(s: State, update: Update | Refusal): void {
   const { jobs, out } = s;
   const at = beginMessage(out, WriteStepsResponseTag.results, 100);
   if (isRefusal(update)) putRejectedUpdate(out, update);
   // The job's row is free if a budget has just cancelled the job.
   else if (jobs.state(update.row) === 0)
-    encodeStepUpdateResult(out, { state: "cancelled", action: StepAction.LEASE_LOST });
+    encodeStepUpdateResult(out, { state: "cancelled", action: StepAction.LEASE_LOST, stopReason: overBudget });
   else {
     const { row, snoozeMs } = update;
     const { attemptsBefore, lingerMs } = readDocument(s, row);
     const counted = jobs.attempt(row) - attemptsBefore;
     const isActive = jobs.state(row) === JobState.active;
     const retryAfterMs = isActive ? snoozeMs : undefined;
+    const action = isActive ? (snoozeMs === undefined ? undefined : StepAction.SNOOZE) : actionWithoutLease(update);
     encodeStepUpdateResult(out, {
       state: jobStateNames[jobs.state(row)],
       attemptsLeft: Math.max(0, jobs.maxRetries(row) - counted),
-      action: isActive ? (snoozeMs === undefined ? undefined : StepAction.SNOOZE) : actionWithoutLease(update),
+      action,
+      stopReason: action === StepAction.LEASE_LOST ? (holdsOf(s, row).at(-1)?.reason ?? overBudget) : undefined,
       retryAfterMs,
       lingerMs,
       cancelling: jobs.hasFlag(row, cancellingFlag),

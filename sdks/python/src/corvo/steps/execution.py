@@ -546,7 +546,7 @@ class Execution:
 
     def on_result(self, result: pb.StepUpdateResult, writes: list[pb.StepWrite]) -> None:
         if result.action == pb.STEP_ACTION_LEASE_LOST:
-            self._lose_lease()
+            self._lose_lease(result.stop_reason)
         elif result.action == pb.STEP_ACTION_SUSPENDED:
             self.verdict = Suspend([], 0, "")
             self._lose_lease()
@@ -620,9 +620,8 @@ class Execution:
         self._is_aborted |= abort
         self._review()
 
-    def _lose_lease(self) -> None:
-        self._lease.lose()
-        self._stop(Failed(JobCancelledError("LEASE_LOST")), abort=True)
+    def _lose_lease(self, stop_reason: str = "") -> None:
+        self._stop(Failed(self._lease.report_loss(stop_reason)), abort=True)
 
     def cancel(self, reason: str) -> None:
         """Interrupts the step calls in progress. During a shutdown, finished functions are still recorded."""
