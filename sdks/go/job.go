@@ -275,6 +275,9 @@ func (d *Delivery) Commit(ctx context.Context, commit Commit) (Committed, error)
 	}
 	committed, err := d.client.Commit(ctx, d.ID, d.Fence, commit)
 	if err == nil && committed.State != StateActive {
+		if commit.Keep {
+			return committed, d.stopForBudget("per-job budget exceeded")
+		}
 		d.mu.Lock()
 		d.acknowledged = true
 		d.mu.Unlock()

@@ -254,17 +254,20 @@ func TestABudgetStopsAHandlerAndIsNamed(t *testing.T) {
 			losses <- e.Err
 		}
 	}))
-	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[bool]) (err error) {
-		if job.Payload {
+	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[string]) (err error) {
+		switch job.Payload {
+		case "step":
 			_, err = corvo.Step(ctx, "ask", func(context.Context, *corvo.StepRun) (int, error) { return 1, nil }, corvo.WithReserveUSD(2))
-		} else {
+		case "commit":
+			_, err = job.Commit(ctx, corvo.Commit{Usage: corvo.Usage{CostUSD: 2}, Keep: true})
+		default:
 			_, err = job.Usage(ctx, corvo.Usage{CostUSD: 2})
 		}
 		return err
 	})
 	start(t, worker)
-	for reserves, budget := range map[bool]string{true: "per-job budget for queue", false: "per-job budget exceeded"} {
-		_, err := client.Enqueue(within(t), corvo.To(queue, reserves))
+	for call, budget := range map[string]string{"step": "per-job budget for queue", "commit": "per-job budget exceeded", "usage": "per-job budget exceeded"} {
+		_, err := client.Enqueue(within(t), corvo.To(queue, call))
 		must(t, err)
 		if err := receive(t, losses); !strings.Contains(err.Error(), budget) {
 			t.Error(err)

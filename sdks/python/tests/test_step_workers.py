@@ -289,16 +289,21 @@ async def test_every_kind_of_handler_rolls_back(
     assert "ROLLED_BACK" not in caplog.text
 
 
-@pytest.mark.parametrize("reserves", [True, False])
+@pytest.mark.parametrize("call", ["step", "usage", "commit"])
 async def test_the_log_names_the_budget_that_holds_a_job(
-    client: corvo.Client, queue: str, caplog: pytest.LogCaptureFixture, reserves: bool
+    client: corvo.Client, queue: str, caplog: pytest.LogCaptureFixture, call: str
 ) -> None:
     @corvo.job(queue)
     async def costly(_: None, job: corvo.Job) -> None:
-        await (job.step("ask", lambda: None, reserve_usd=2) if reserves else job.usage(corvo.Usage(cost_usd=2)))
+        if call == "step":
+            await job.step("ask", lambda: None, reserve_usd=2)
+        elif call == "usage":
+            await job.usage(corvo.Usage(cost_usd=2))
+        else:
+            await job.commit(usage=corvo.Usage(cost_usd=2), keep=True)
 
     await client.budgets.set(queue=queue, per_job_usd=1, on_exceed="hold")
     async with corvo.Worker(client, [costly]):
         added = await client.enqueue(costly, None)
         await until(lambda: added.id in caplog.text)
-    assert (f'per-job budget for queue "{queue}"' if reserves else "per-job budget exceeded") in caplog.text
+    assert (f'per-job budget for queue "{queue}"' if call == "step" else "per-job budget exceeded") in caplog.text

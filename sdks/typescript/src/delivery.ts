@@ -337,7 +337,12 @@ export class Delivery implements JobContext {
     if (!commit?.keep || commit.jobs?.length) this.execution?.checkNotHalted();
     const limits = commit?.keep ? undefined : this.limitReports;
     const committed = await this.backend.client.commit(this.job.id, { ...commit, limits, fence: this.job.fence });
-    if (committed.state !== "active") this.acknowledged = true;
+    if (committed.state === "active") return committed;
+    if (commit?.keep) {
+      this.lose("per-job budget exceeded");
+      if (this.lostBy) throw this.lostBy;
+    }
+    this.acknowledged = true;
     return committed;
   }
 

@@ -378,6 +378,7 @@ test("mistakes of the program are named", async () => {
 
 test.each<[string, (job: JobContext) => Promise<unknown>, string]>([
   ["reservation", (job) => job.step("ask", () => 1, { reserveUsd: 2 }), 'per-job budget for queue "reservation"'],
+  ["commit", (job) => job.commit({ usage: { costUsd: 2 }, keep: true }), "per-job budget exceeded"],
   ["report", (job) => job.usage({ costUsd: 2 }), "per-job budget exceeded"],
 ])("a budget stops a handler at its %s, and the worker names that budget", async (queue, spend, budget) => {
   await client.budgets.set({ queue }, { perJobUsd: 1 });

@@ -174,6 +174,8 @@ class _Held(FetchedJob[In], Generic[In, State]):
         except (StaleFenceError, WrongStateError, NotFoundError) as error:
             raise self._lease_state.report_loss() from error
         if committed.state != "active":
+            if words["keep"]:
+                raise self._lease_state.report_loss("per-job budget exceeded")
             self._lease_state.acknowledged = True
         return committed
 
