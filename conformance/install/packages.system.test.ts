@@ -16,6 +16,7 @@ import { prepareNode20 } from "../../sdks/typescript/node20.mjs";
 import { smallFilesEnv } from "../../server/test/small-files.js";
 import { longProof, proving, scaled } from "../../tools/scale.js";
 import { available } from "../../tools/testing/available.js";
+import { adminPassword, createAppKey } from "../docs/keys.js";
 import { readPage, root } from "../docs/pages.js";
 import { Terminal } from "../docs/terminal.js";
 import { healthCheck, imageCommand } from "./image.js";
@@ -256,6 +257,7 @@ describe.runIf(process.platform === "linux" && process.arch === "x64")("the pack
       const page = readPage(`docs/get-started/${name}.md`);
       const terminal = new Terminal(page.path, folder, env);
       await terminal.run({ language: "sh", line: 0, mode: "run", code: before });
+      let apiKey = "";
       for (const block of page.blocks) {
         if (block.mode === "file") {
           fs.mkdirSync(dirname(join(folder, block.file!)), { recursive: true });
@@ -266,8 +268,11 @@ describe.runIf(process.platform === "linux" && process.arch === "x64")("the pack
           .replaceAll(/(~|\$HOME)\/corvo-packages/g, packages)
           .replace(/^sudo (.*) \/usr\/local\/bin\//, `$1 ${bin}`);
         const isWorker = block.mode === "background" && block.output !== undefined;
-        await terminal.run(block, isWorker ? `exec > >(tee worker.log)\n${code}` : code);
+        const isServer = block.mode === "background" && !isWorker;
+        const setUp = isServer ? `CORVO_ADMIN_PASSWORD=${adminPassword}` : apiKey && `CORVO_API_KEY=${apiKey}`;
+        await terminal.run(block, `${setUp}\n${isWorker ? "exec > >(tee worker.log)" : ""}\n${code}`);
         if (block.mode === "background") await expect.poll(() => statusOf(`${env.CORVO_SERVER}/ui/`)).toBe(200);
+        if (isServer) apiKey = await createAppKey(env.CORVO_SERVER!);
       }
       return page;
     }
@@ -277,7 +282,8 @@ describe.runIf(process.platform === "linux" && process.arch === "x64")("the pack
       const { text } = await follow(name, machine);
       const [, retry] = /^```text\n(.*?)^```$/ms.exec(text)!;
       await expect.poll(() => fs.readFileSync(join(machine.folder, "worker.log"), "utf8")).toContain(retry);
-      const queues = async () => (await fetch(`${machine.env.CORVO_SERVER}/api/v1/queues`)).json();
+      const headers = { "X-API-Key": adminPassword };
+      const queues = async () => (await fetch(`${machine.env.CORVO_SERVER}/api/v1/queues`, { headers })).json();
       await expect.poll(queues).toMatchObject([{ name: "welcome-email", completed: 2 }]);
     }
 
@@ -297,9 +303,10 @@ describe.runIf(process.platform === "linux" && process.arch === "x64")("the pack
         expect(await run([node, launcher, "no-such-command"], env)).toMatchObject({ code: 2, stdout: "" });
 
       // Ctrl-C reaches the whole process group, so the executable gets it twice. The running job must still finish.
-      await succeed([corvo, "enqueue", "slow", "{}"], env);
+      const signedIn = { ...env, CORVO_API_KEY: adminPassword };
+      await succeed([corvo, "enqueue", "slow", "{}"], signedIn);
       const job = "echo started >&2; while [ ! -e finish ]; do /bin/sleep 0.05; done; echo 1";
-      const worker = start([launcher, "run", "-q", "slow", "--", "sh", "-c", job], env, folder);
+      const worker = start([launcher, "run", "-q", "slow", "--", "sh", "-c", job], signedIn, folder);
       await expect.poll(() => worker.output.stderr).toContain("started");
       process.kill(-worker.child.pid!, "SIGINT");
       worker.child.kill("SIGTERM"); // The kernel can merge two equal signals, but not two different ones.

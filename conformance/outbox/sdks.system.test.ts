@@ -20,6 +20,7 @@ import {
 import { serve } from "../../server/test/harness.js";
 import { longProof, proving } from "../../tools/scale.js";
 import { install, root, run } from "../deploy/programs.js";
+import { createAppKey, withAuthentication } from "../docs/keys.js";
 import { readPage } from "../docs/pages.js";
 import { startPostgres } from "./postgres.js";
 import { connectPostgres, createOutbox, type Database, relayOnce, takePayloads } from "./testbed.js";
@@ -242,9 +243,14 @@ function saveExample(name: string): string {
 }
 
 async function expectUserAndJob(db: Database): Promise<void> {
-  await relayAll();
+  const secured = await serve({ ...withAuthentication, "strict-requests": "true", "read-view": "false" });
+  onTestFinished(secured.stop);
+  const key = await createAppKey(secured.url);
+  expect(await relayOnce(db, secured, "--api-key", key)).toMatchObject({ code: 0, err: "" });
   expect(await db.query("SELECT email FROM users")).toEqual([{ email: "ada@example.com" }]);
-  expect(await takePayloads(server.rest, "welcome")).toEqual([{ email: "ada@example.com" }]);
+  expect(await takePayloads(secured.rest.with({ "X-API-Key": key }), "welcome")).toEqual([
+    { email: "ada@example.com" },
+  ]);
 }
 
 const runNode = (file: string) => run(process.execPath, [file], { cwd: folder, env: { ...process.env, ...variables } });

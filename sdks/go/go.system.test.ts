@@ -4,6 +4,7 @@ import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
+import { createAppKey, withAuthentication } from "../../conformance/docs/keys.js";
 import { serveInRealTime, temporaryDirectory } from "../../server/test/harness.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
@@ -64,7 +65,9 @@ it.skipIf(skipped)(
     await go(folder, "mod", "tidy");
     await go(folder, "vet", ".");
     await go(folder, "build", "-o", "article", "./steps");
-    const env = { CORVO_SERVER: (await serveInRealTime()).url };
+    const { url } = await serveInRealTime(withAuthentication);
+    const section = /## Durable steps.*?\n## /s.exec(readme)![0];
+    const env = { CORVO_SERVER: url, CORVO_API_KEY: await createAppKey(url, section) };
     const { stdout } = await promisify(execFile)(join(folder, "article"), { env, timeout: 60_000 });
     expect(stdout).toBe('On crows\n["de: On crows","fr: On crows"]\n');
   },

@@ -34,13 +34,21 @@ async def client(server: RealServer) -> AsyncIterator[corvo.Client]:
 
 
 @pytest.fixture
-def app_key(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    """Points clients and programs at a server with authentication, and gives them a key with the role `app`."""
+def app_key(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    """Points clients and programs at a server with authentication, and gives them a key with the role `app`.
+
+    An indirect parameter lists further permissions for the key.
+    """
     password = uuid.uuid4().hex
     server = RealServer("--admin-password", password)
     try:
         with corvo.connect_sync(server.url, api_key=password) as admin:
-            monkeypatch.setenv("CORVO_API_KEY", admin.access.create_key("app", role="app").key)
+            created = admin.access.create_key("app", role="app")
+            for permission in getattr(request, "param", []):
+                resource, action = permission.split(":")
+                admin.access.set_role(f"{resource}-{action}", [corvo.Permission(resource=resource, actions=[action])])
+                admin.access.assign_role(created.key_hash, f"{resource}-{action}")
+        monkeypatch.setenv("CORVO_API_KEY", created.key)
         monkeypatch.setenv("CORVO_SERVER", server.url)
         yield
     finally:

@@ -9,40 +9,45 @@ from typing import Any
 
 import pytest
 from programs import python
-from real_server import RealServer
 
 import corvo
-from corvo.dev_server import DevServer
 
 README = Path(__file__).parent.parent / "README.md"
 
 
-async def test_the_first_program_of_the_readme(server: RealServer, tmp_path: Path) -> None:
+def with_permissions_of(title: str) -> pytest.MarkDecorator:
+    """Gives `app_key` the permissions that a section names."""
+    section = README.read_text().partition(f"\n## {title}")[2].partition("\n## ")[0]
+    return pytest.mark.parametrize("app_key", [re.findall(r"`([a-z]+:[a-z]+)`", section)], indirect=True)
+
+
+async def test_the_first_program_of_the_readme(app_key: None, tmp_path: Path) -> None:
     blocks = re.findall(r"```python\n(.*?)```", README.read_text(), re.DOTALL)
     for block in blocks:
         compile(block, "README.md", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
-    async with python(tmp_path, "-c", blocks[0], CORVO_SERVER=server.url) as program:
+    async with python(tmp_path, "-c", blocks[0]) as program:
         assert await program.exit_code() == 0
         assert program.output == "64-cat.png\n"
 
 
-async def test_the_calls_of_the_readme(corvo_server: DevServer, capsys: pytest.CaptureFixture[str]) -> None:
+@with_permissions_of("Schedules")
+async def test_the_calls_of_the_readme(app_key: None, capsys: pytest.CaptureFixture[str]) -> None:
     readme = README.read_text()
     first, calls = re.findall(r"(?:Save this as|## Schedules).*?```python\n(.*?)```", readme, re.DOTALL)
     names: dict[str, Any] = {}
     exec(compile(first.removesuffix("asyncio.run(main())\n"), "README.md", "exec", dont_inherit=True), names)
-    async with corvo_server.connect() as names["client"]:
+    async with corvo.connect() as names["client"]:
         await eval(compile(calls, "README.md", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT), names)
     assert "held" in capsys.readouterr().out
 
 
-async def test_the_flow_control_of_the_readme(corvo_server: DevServer) -> None:
+async def test_the_flow_control_of_the_readme(app_key: None) -> None:
     async def ask_model(_: object) -> SimpleNamespace:
         return SimpleNamespace(status=200, tokens=7, text="short")
 
     section = README.read_text().partition("## Flow control")[2].partition("## Errors")[0]
     code = "".join(re.findall(r"```python\n(.*?)```", section, re.DOTALL))
-    async with corvo_server.connect() as client:
+    async with corvo.connect() as client:
         names: dict[str, Any] = {"corvo": corvo, "dataclass": dataclass, "client": client, "ask_model": ask_model}
         await eval(compile(code, "README.md", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT, dont_inherit=True), names)
         async with corvo.Worker(client, [names["summarize"]]):
@@ -50,9 +55,10 @@ async def test_the_flow_control_of_the_readme(corvo_server: DevServer) -> None:
             assert (await client.finished(job.id)).result == "short"
 
 
-async def test_the_steps_of_the_readme(server: RealServer, tmp_path: Path) -> None:
+@with_permissions_of("Durable steps")
+async def test_the_steps_of_the_readme(app_key: None, tmp_path: Path) -> None:
     [code] = re.findall(r"## Durable steps.*?```python\n(.*?)```", README.read_text(), re.DOTALL)
-    async with python(tmp_path, "-c", code, CORVO_SERVER=server.url) as program:
+    async with python(tmp_path, "-c", code) as program:
         assert await program.exit_code() == 0
         assert program.output == "On crows\n['de: On crows', 'fr: On crows']\n"
 

@@ -5,6 +5,7 @@ import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { beforeAll, expect, test } from "vitest";
+import { createAppKey, withAuthentication } from "../../../conformance/docs/keys.js";
 import { freePort } from "../../../packages/bench/src/free-port.js";
 import { serveInRealTime, temporaryDirectory } from "../../../server/test/harness.js";
 import { prepareNode20 } from "../node20.mjs";
@@ -69,14 +70,20 @@ test("the programs of the README compile and run on Node 20", async () => {
     "reload.ts",
     "steps.ts",
   );
-  expect(await run("node", "first.js")).toEqual({ stdout: "64-cat.png\n", stderr: "" });
-  expect(await run("node", "reload.js")).toEqual({ stdout: "64-cat.png\n", stderr: "" });
-  expect((await run("node", "calls.js")).stdout).toContain("held");
-  expect(await run("node", "steps.js")).toEqual({
+  const { url } = await serveInRealTime(withAuthentication);
+  /** Runs a program with the role `app`, and with the permissions that its section names. */
+  async function runAsApp(file: string, title?: string) {
+    const key = await createAppKey(url, title && readme.split("\n## ").find((section) => section.startsWith(title)));
+    return await run("env", `CORVO_SERVER=${url}`, `CORVO_API_KEY=${key}`, "node", file);
+  }
+  expect(await runAsApp("first.js")).toEqual({ stdout: "64-cat.png\n", stderr: "" });
+  expect(await runAsApp("reload.js")).toEqual({ stdout: "64-cat.png\n", stderr: "" });
+  expect((await runAsApp("calls.js", "Schedules")).stdout).toContain("held");
+  expect(await runAsApp("steps.js", "Durable steps")).toEqual({
     stdout: "On crows\n[ 'de: On crows', 'fr: On crows' ]\n",
     stderr: "",
   });
-  expect(await run("node", "flow.js")).toEqual({ stdout: "", stderr: "" });
+  expect(await runAsApp("flow.js", "Flow control")).toEqual({ stdout: "", stderr: "" });
 });
 
 test("on Node 20, a worker finishes its job after SIGTERM, a stream reports it, and the process exits", async () => {
