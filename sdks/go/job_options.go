@@ -107,7 +107,18 @@ func WithBackoff(b Backoff) EnqueueOption {
 	})
 }
 
+// allowLongBackoff turns off the server's default maximum if it would shorten even the first delay.
+func allowLongBackoff(job *corvov1.EnqueueRequest) {
+	if job.RetryBaseDelay == "" || job.RetryMaxDelay != "" {
+		return
+	}
+	if base, err := time.ParseDuration(job.RetryBaseDelay); err == nil && base > 10*time.Minute {
+		job.RetryMaxDelay = "0s"
+	}
+}
+
 // WithBackoffBase sets the delay after the first failed attempt, before jitter, from 0 to 366 days. Default: 5s.
+// Above 10 minutes, the delays have no limit unless you set [WithBackoffMax].
 func WithBackoffBase(d time.Duration) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		job.RetryBaseDelay = durationText(d) // the number in milliseconds knows no 0

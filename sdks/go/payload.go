@@ -88,6 +88,7 @@ func (j NewJob) request() (*corvov1.EnqueueRequest, error) {
 			return nil, err
 		}
 	}
+	allowLongBackoff(request)
 	if request.Flow != nil {
 		return request, finishFlow(request)
 	}

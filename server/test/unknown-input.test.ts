@@ -8,6 +8,7 @@ beforeAll(async () => {
 });
 
 const priorities = "(use critical, high, normal, 3, 4, 5, 6, 7, 8, 9)";
+const shortened = '"retry_base_delay" is shortened to 10m, so also set "retry_max_delay"';
 
 test("an enqueue accepts delay and max_attempts", async () => {
   const { json, headers } = await server.rest.post("enqueue", { queue: "q", delay: "1h", max_attempts: 9 });
@@ -25,6 +26,10 @@ test("an enqueue accepts delay and max_attempts", async () => {
 test.each<[path: string, body: object, warning: string | undefined]>([
   ["enqueue", { queue: "q", priority: "9", retry_backoff: "fixed", payload: { any: 1 } }, undefined],
   ["enqueue", { queue: "q", priority: "" }, undefined],
+  ["enqueue", { queue: "q", retry_base_delay: "1h" }, shortened],
+  ["enqueue/batch", { jobs: [{ queue: "q", retry_base_delay_ms: 600_001 }, { queue: "q" }] }, shortened],
+  ["enqueue", { queue: "q", retry_base_delay: "10m" }, undefined],
+  ["enqueue", { queue: "q", retry_base_delay: "1h", retry_max_delay: "0s" }, undefined],
   ["heartbeat", { worker_id: "w", jobs: [{ job_id: "job_1" }] }, undefined],
   ["queues/q/concurrency", { name: "q", max: 5 }, undefined],
   [

@@ -73,6 +73,9 @@
     - { name: checkpoint, options: { checkpoint: { page: 7 } }, gives: { checkpoint: { page: 7 } } }
     - { name: maxAttempts, options: { maxAttempts: 7 }, gives: { maxAttempts: 7 } }
     - { name: backoff, options: { backoff: linear, backoffBaseMs: 1500, backoffMaxMs: 9000 }, gives: { backoff: linear, backoffBaseMs: 1500, backoffMaxMs: 9000 } }
+    - { name: backoffBaseMs of an hour, options: { backoffBaseMs: 3600000 }, gives: { backoffBaseMs: 3600000, backoffMaxMs: 0 } }
+    - { name: backoffBaseMs of 10 minutes, options: { backoffBaseMs: 600000 }, gives: { backoffMaxMs: 600000 } }
+    - { name: backoffBaseMs with a maximum, options: { backoffBaseMs: 3600000, backoffMaxMs: 7200000 }, gives: { backoffMaxMs: 7200000 } }
     - { name: uniqueKey, options: { uniqueKey: k1 }, gives: { uniqueKey: k1 } }
     - { name: expireAfterMs, options: { expireAfterMs: 5000 }, gives: { expireAt: $now+5000 } }
     - { name: agent, options: { agent: { maxIterations: 4, maxCostUsd: 1.5 } }, gives: { agent: { iteration: 1 } } }

@@ -51,7 +51,7 @@ function newJob({ queue, payload, options = {} }: Args): Args {
     max_retries: maxAttempts,
     retry_backoff: backoff ?? "equal_jitter", // the default of the SDKs
     retry_base_delay: ms(backoffBaseMs),
-    retry_max_delay: ms(backoffMaxMs),
+    retry_max_delay: ms(backoffMaxMs ?? (Number(backoffBaseMs) > 600_000 ? 0 : undefined)), // as in the SDKs
     expire_after: ms(expireAfterMs),
     tags_json: text(tags),
     checkpoint_json: text(checkpoint),

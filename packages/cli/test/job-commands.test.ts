@@ -5,6 +5,21 @@ import { jobA, jobB } from "./support/usual-responses.js";
 
 const { server, corvo, calls } = fakeCli();
 
+test("the default maximum does not shorten a long first delay, of a job or of a chain step", async () => {
+  const step = (options: object) => ({ queue: "q", options });
+  const capped = step({ retry_base_delay: "1h", retry_max_delay: "2h" });
+  const chain = {
+    steps: [{ queue: "q" }, step({ retry_base_delay: "1h" }), capped],
+    on_exit: step({ retry_base_delay_ms: 600_001 }),
+  };
+  await corvo(["enqueue", "q", "{}", "--retry-base-delay", "1h", "--chain", JSON.stringify(chain)]);
+  const unlimited = { retry_max_delay: "0s" };
+  expect(JSON.parse(server.seen.at(-1)!.body)).toMatchObject({
+    ...unlimited,
+    chain: { steps: [{ queue: "q" }, step(unlimited), capped], on_exit: step(unlimited) },
+  });
+});
+
 test("enqueue prints Corvo's line, sends the payload as typed, and every option", async () => {
   const plain = await corvo(["enqueue", "emails.send", '{"n": 1.0}']);
   expect(plain).toMatchObject({ code: 0, out: `Job enqueued: ${jobA} (status: pending)\n`, err: "" });

@@ -36,6 +36,8 @@ export const limits = {
   attemptsMax: rules.EnqueueRequestRules.maxRetries.max,
   /** The longest delay, retry backoff or expiry period that a job can have. */
   delayMsMax: rules.EnqueueRequestRules.delayMs.max,
+  /** The longest delay between two attempts, unless a job sets its own. */
+  retryMaxDelayMsDefault: 600_000,
   /** The maximum length of a duration that is written as text, such as `1h30m`. */
   durationBytesMax: 64,
   /** The maximum length of a queue name. */

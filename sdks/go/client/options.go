@@ -57,6 +57,9 @@ func WithRetryBackoff(strategy, base, longest string) EnqueueOption {
 	options := all{corvo.WithBackoff(corvo.Backoff(strings.ToLower(strategy)))}
 	if d, err := time.ParseDuration(base); err == nil {
 		options = append(options, corvo.WithBackoffBase(d))
+		if d > 10*time.Minute { // In Corvo 0.3, the default maximum also shortens the first delay.
+			options = append(options, corvo.WithBackoffMax(10*time.Minute))
+		}
 	}
 	if d, err := time.ParseDuration(longest); err == nil {
 		options = append(options, corvo.WithBackoffMax(d))

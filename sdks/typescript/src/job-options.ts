@@ -61,7 +61,10 @@ export interface EnqueueOptions {
   backoff?: JobBackoff;
   /** The delay after the first failed attempt, before jitter, in ms. Default: 5,000. */
   backoffBaseMs?: number;
-  /** The longest delay between attempts, in ms. Use `Infinity` for no limit. Default: 600,000 (10 minutes). */
+  /**
+   * The longest delay between attempts, in ms. Use `Infinity` for no limit. Default: 600,000 (10 minutes), or no limit
+   * if `backoffBaseMs` is longer than that.
+   */
   backoffMaxMs?: number;
   /**
    * How long the job waits before it can run, in ms, up to 366 days. You cannot combine it with `scheduledAt`. Default:
@@ -134,6 +137,8 @@ export interface ChainOptions {
 
 /** The server's own default has no jitter, because clients of Corvo 0.3 expect exact delays. */
 const defaultBackoff = "equal_jitter";
+/** For the same clients, the server applies its default maximum even to a longer first delay. */
+const serverBackoffMaxMs = 600_000;
 
 type Field = keyof EnqueueRequest;
 
@@ -241,6 +246,7 @@ export function enqueueRequest(
     if (mapping && value !== undefined && (value !== null || name === "checkpoint"))
       (request as Record<Field, unknown>)[mapping.field] = mapping.encode(value, name);
   }
+  if ((options.backoffBaseMs ?? 0) > serverBackoffMaxMs) request.retryMaxDelay ||= "0s";
   if (request.chain) request.chain.steps[0].queue = request.queue;
   if (request.flow) checkMerge(request, options);
   return request;

@@ -170,6 +170,7 @@ export function validated(
 ): { command: Command; valid: ValidRequest } {
   const valid = validate(deps, call, rule, request, checkedJson);
   if (isRefusal(valid)) throw toRpcError(valid);
+  if (valid.warning !== undefined) call.addHeader("corvo-warning", valid.warning);
   if (tracing.jobs !== undefined && rule.verb === Verb.ACK_BATCH)
     traceAcks(tracing.jobs, call, readsOf(deps, call), valid.body);
   // The trace context is added after hashing, because it changes when a request is retried.

@@ -2,12 +2,13 @@
 // `EnqueueRequest` becomes a flag, unless this file omits it or gives it a friendlier form.
 
 import { methods } from "@corvo/gen/corvo/cli.js";
+import { parseDurationMs } from "@corvo/sdk/where";
 import type { ApiRequest } from "../core/client.js";
 import { type FlagSpec, type Flags, flagValue, flagValues } from "../core/command.js";
 import { usageFailure } from "../core/failure.js";
 import { featuresOfJob } from "../core/job-features.js";
 import type { Session } from "../core/session.js";
-import { encodeObject, RawJson, rawFields } from "../text/json.js";
+import { elements, encodeObject, objectFields, RawJson, rawFields } from "../text/json.js";
 import { flowFlags, readFlow } from "./flow-options.js";
 import { jobIds, lastJob } from "./jobs.js";
 import { readJson, readJsonObject } from "./json-input.js";
@@ -44,6 +45,10 @@ const optionFlags = new RequestFlags(methods.enqueue.fields, {
       flag: "retry-backoff <name>",
       description:
         "how the delay between retries grows: exponential, linear, fixed, none, full_jitter or equal_jitter (default: exponential)",
+    },
+    retry_max_delay: {
+      description:
+        "longest delay between two attempts, or 0s for no limit (default: 10m, or no limit if --retry-base-delay is longer than that)",
     },
     parent_id: {
       flag: "parent-id <job>",
@@ -99,6 +104,7 @@ export async function readJob(session: Session, queue: string, payload: string |
     queue,
     payload: payload === undefined ? undefined : await readJson(session.io, "payload", payload, payloadExample),
     ...options,
+    ...backoffMaxFor(options),
     tags: await readTags(session, flags),
     depends_on: dependencies.length > 0 ? await jobIds(session, dependencies) : undefined,
     chain: await readChain(session, queue, flags),
@@ -106,6 +112,25 @@ export async function readJob(session: Session, queue: string, payload: string |
   };
   await session.client.requireFeatures(featuresOfJob({ ...job, chain: job.chain && JSON.parse(job.chain.text) }));
   return job;
+}
+
+/** Turns off the server's default maximum of 10 minutes if it would shorten even the first delay. */
+function backoffMaxFor(options: Record<string, unknown>): { retry_max_delay: string } | undefined {
+  if (options.retry_max_delay || Number(options.retry_max_delay_ms) > 0) return undefined;
+  const baseMs = Number(options.retry_base_delay_ms) || parseDurationMs(String(options.retry_base_delay));
+  return Number(baseMs) > 600_000 ? { retry_max_delay: "0s" } : undefined;
+}
+
+/** Applies `backoffMaxFor` to each step of a chain. Payloads stay as they were typed. */
+function withBackoffMax(chain: RawJson): RawJson {
+  if (!chain.text.includes("retry_base_delay")) return chain;
+  const step = (text: string) => {
+    const options = objectFields(text)?.get("options") ?? "{}";
+    const max = backoffMaxFor(JSON.parse(options) ?? {});
+    return max ? { ...rawFields(text), options: { ...rawFields(options), ...max } } : new RawJson(text);
+  };
+  const fields = [...objectFields(chain.text)!].map(([name, text]) => [name, elements(text)?.map(step) ?? step(text)]);
+  return new RawJson(encodeObject(Object.fromEntries(fields)));
 }
 
 /** Combines `--tags` and `--tag`. If both set the same key, `--tag` wins. */
@@ -133,7 +158,8 @@ async function readChain(session: Session, queue: string, flags: Flags): Promise
   if (/^\s*[{@-]/.test(given)) {
     if (onFailure || onExit)
       throw usageFailure("when --chain is JSON, set on_failure and on_exit in the JSON instead of using flags");
-    return await readJsonObject(session.io, "--chain", given, `{"steps": [{"queue": "${queue}"}, {"queue": "load"}]}`);
+    const example = `{"steps": [{"queue": "${queue}"}, {"queue": "load"}]}`;
+    return withBackoffMax(await readJsonObject(session.io, "--chain", given, example));
   }
   const then = given.split(",").map((name) => name.trim());
   if (then.includes(""))

@@ -37,7 +37,6 @@ const reader = new FailRequestReader();
 const request = new EnqueueRequestReader();
 
 const baseDelayMsDefault = 5_000;
-const maxDelayMsDefault = 600_000;
 
 /** Handles a worker's report that an attempt has failed. The job must be active and the lease must be current. */
 export function fail(s: State, c: Command): Refusal | undefined {
@@ -233,5 +232,5 @@ export function baseDelayMs(r: EnqueueRequestReader): number {
 export function maxDelayMs(r: EnqueueRequestReader): number {
   if (r.retryMaxDelayMs > 0) return r.retryMaxDelayMs;
   const ms = durationMs(r.buf, r.retryMaxDelayStart, r.retryMaxDelayEnd);
-  return Number.isNaN(ms) ? maxDelayMsDefault : ms;
+  return Number.isNaN(ms) ? limits.retryMaxDelayMsDefault : ms;
 }

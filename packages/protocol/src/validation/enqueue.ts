@@ -14,6 +14,7 @@ import {
   EnqueueRequestSchema,
   EnqueueWebhookRequestSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { durationMs } from "../duration.js";
 import { checkJson } from "../json.js";
 import { limits } from "../limits.js";
 import { isRefusal } from "../refusal.js";
@@ -51,7 +52,9 @@ export const validateEnqueue = hotValidator(
   (r, options, findings) => {
     findings.addsJobs = true;
     findings.dependsOn = r.dependsOnCount > 0;
-    return jobViolation(r, options);
+    const wrong = jobViolation(r, options);
+    if (wrong === undefined) findings.warning = backoffWarning(r);
+    return wrong;
   },
   normalizeRelations,
 );
@@ -69,6 +72,7 @@ export const validateEnqueueBatch = hotValidator(
       dependencies += job.read(r.buf, r.jobsStart[i], r.jobsEnd[i]).dependsOnCount;
       const wrong = listedJobViolation(job, dependencies, options) ?? (r.hasBatch ? newBatchViolation(job) : undefined);
       if (wrong !== undefined) return within(`jobs[${i}]`, withBatchMessage(wrong, i));
+      findings.warning ??= backoffWarning(job);
     }
     findings.addsJobs = true;
     findings.dependsOn = dependencies > 0;
@@ -79,6 +83,16 @@ export const validateEnqueueBatch = hotValidator(
   },
   (message) => message.jobs.forEach(normalizeRelations),
 );
+
+/** As in Corvo 0.3, the default maximum shortens even the first delay. The SDKs and the CLI turn it off in that case. */
+function backoffWarning(r: EnqueueRequestReader): string | undefined {
+  const { retryBaseDelayMs: ms, retryBaseDelayStart: start, retryBaseDelayEnd: end } = r;
+  if ((ms <= 0 && end === start) || r.retryMaxDelayMs > 0 || r.retryMaxDelayEnd > r.retryMaxDelayStart)
+    return undefined;
+  return (ms > 0 ? ms : durationMs(r.buf, start, end)) > limits.retryMaxDelayMsDefault
+    ? '"retry_base_delay" is shortened to 10m, so also set "retry_max_delay"'
+    : undefined;
+}
 
 /** Checks a job of a request that also creates a batch. */
 function newBatchViolation(r: EnqueueRequestReader): Violation | undefined {

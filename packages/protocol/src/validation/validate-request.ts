@@ -56,6 +56,8 @@ export interface Findings {
   addsJobs: boolean;
   /** True if one of the jobs depends on other jobs. */
   dependsOn: boolean;
+  /** Says why the request will probably not do what its sender expects. */
+  warning?: string | undefined;
 }
 
 export type Validator = (bytes: Uint8Array, options?: ValidationOptions) => ValidRequest | Refusal;
@@ -78,7 +80,7 @@ export function hotValidator<R extends RequestReader, Desc extends DescMessage>(
   normalize?: (message: MessageShape<Desc>, options: ValidationOptions) => void,
 ): Validator {
   const validate = (body: Uint8Array, options: ValidationOptions): ValidRequest | Refusal | undefined => {
-    const findings = { addsJobs: false, dependsOn: false };
+    const findings: Findings = { addsJobs: false, dependsOn: false, warning: undefined };
     try {
       reader.read(body, 0, body.length);
       const found = check(reader, options, findings);
@@ -94,6 +96,7 @@ export function hotValidator<R extends RequestReader, Desc extends DescMessage>(
       dryRun: validateOnly,
       addsJobs: findings.addsJobs,
       dependsOn: findings.dependsOn,
+      warning: findings.warning,
     };
   };
   return (bytes, options = defaultOptions) => {

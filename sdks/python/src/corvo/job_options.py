@@ -57,7 +57,8 @@ class JobOptions(TypedDict, Generic[In], total=False):
         backoff: How the delay between attempts grows. The default, `equal_jitter`, waits between half and all of the
             `exponential` delay. `full_jitter` waits between zero and all of it.
         backoff_base: The delay after the first failed attempt, before jitter. Default: 5 seconds.
-        backoff_max: The longest delay between attempts. Use `math.inf` for no limit. Default: 600 seconds.
+        backoff_max: The longest delay between attempts. Use `math.inf` for no limit. Default: 600 seconds, or no
+            limit if `backoff_base` is longer than that.
         delay: How long the job waits before it can run. You cannot combine it with `scheduled_at`.
         scheduled_at: The earliest time at which the job can run. It must have a time zone.
         unique_key: Prevents duplicates. While an unfinished job in the same queue has this key (up to 255 bytes),
@@ -256,6 +257,9 @@ def enqueue_request(job: JobDefinition[Any, Any] | str, payload: Any, given: Job
             field, convert = OPTION_FIELDS[name]
             if value is not None or name == "checkpoint":
                 fields[field] = convert(name, value)
+        # The server would apply its default maximum of 10 minutes even to a longer first delay.
+        if "retry_base_delay" in fields and millis("backoff_base", options["backoff_base"]) > 600_000:
+            fields.setdefault("retry_max_delay", "0s")
         request.MergeFrom(pb.EnqueueRequest(**fields))
         if request.chain.steps:
             request.chain.steps[0].MergeFrom(pb.ChainStep(queue=request.queue))

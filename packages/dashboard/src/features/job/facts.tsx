@@ -24,8 +24,8 @@ export function JobFacts({ job }: { job: Job }) {
   };
   const base = duration(Number(job.retryBaseDelayMs));
   const delays: Record<string, string> = { none: "none", fixed: base };
-  const backoff =
-    job.maxRetries > 1 && (delays[job.retryBackoff] ?? `${base} to ${duration(Number(job.retryMaxDelayMs))}`);
+  const upTo = job.retryMaxDelayMs > 0n ? `to ${duration(Number(job.retryMaxDelayMs))}` : "with no maximum";
+  const backoff = job.maxRetries > 1 && (delays[job.retryBackoff] ?? `${base} ${upTo}`);
   const rows: Fact[] = [
     ["Priority", priorityNames[job.priority] ?? String(job.priority)],
     ["Tags", job.tagsJson.length > 2 && <Tags key="tags" json={job.tagsJson} />],
