@@ -52,7 +52,7 @@ function compare(name: string, rows: string[], body: () => Promise<void>, source
     await redis.flushall();
     queue = closing(new bull.Queue("q", { connection }));
     events = closing(new bull.QueueEvents("q", { connection, lastEventId: "0" }));
-    manual = bullWorker(null);
+    manual = bullWorker(null, { lockDuration: hour }); // Nothing renews its locks.
     await Promise.all([queue, events, manual].map((part) => part.waitUntilReady()));
     await body();
   });
@@ -193,11 +193,11 @@ compare("retries are delayed", ["Delay before", "Longest delay", "`backoff:"], a
   both(await bullDelays(), await corvoDelays({ backoff: "none" }), [0, 0, 0]);
   for (const [n, delay] of (await corvoDelays({})).entries())
     expect(delay / 2 ** n).toSatisfy((ms) => ms >= 2500 && ms <= 5000);
-  both(
-    await bullDelays({ type: "fixed", delay: hour }),
-    await corvoDelays({ backoff: "fixed", backoffBaseMs: hour, backoffMaxMs: hour }),
-    [hour, hour, hour],
-  );
+  both(await bullDelays({ type: "fixed", delay: hour }), await corvoDelays({ backoff: "fixed", backoffBaseMs: hour }), [
+    hour,
+    hour,
+    hour,
+  ]);
   const growing = { backoff: "exponential", backoffBaseMs: 4 * minute };
   both(
     await bullDelays({ type: "exponential", delay: 4 * minute }),
@@ -804,7 +804,8 @@ compare("the guide's script moves each delayed job once, even if it is interrupt
   await bullFail();
   await queue.add("receipt", "other name", { delay: hour });
   await queue.upsertJobScheduler("welcome", { pattern: "0 0 29 2 *" }, { data: "schedule" });
-  await queue.add("welcome", "plain", { delay: day });
+  const plain = await queue.add("welcome", "plain", { delay: day });
+  await corvo.enqueue("other", "the application's own job", { idempotencyKey: `emails:${plain.id}` });
   await (await queue.add("welcome", "changed", { delay: 30 * day, timestamp: Date.now() - 9 * day })).changeDelay(
     2 * day,
   );

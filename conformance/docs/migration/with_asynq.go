@@ -174,7 +174,7 @@ func (c *Case) work(handler func(context.Context, *corvo.Job[Text]) error) {
 // workBoth starts a worker of each product, which fails if the payload is "bad".
 func (c *Case) workBoth() {
 	results := map[string]error{"bad": errBroken}
-	c.serve(asynq.Config{}, func(_ context.Context, t *asynq.Task) error { return results[string(t.Payload())] })
+	c.serve(asynq.Config{RetryDelayFunc: after(day)}, func(_ context.Context, t *asynq.Task) error { return results[string(t.Payload())] })
 	c.work(func(_ context.Context, job *corvo.Job[Text]) error { return results[string(job.Payload)] })
 }
 
@@ -518,9 +518,19 @@ func (c *Case) CheckSchedules() {
 func (c *Case) CheckForwarding() {
 	taskID := c.addTask(`"ada"`, asynq.MaxRetry(1))
 	c.serve(asynq.Config{RetryDelayFunc: after(0)}, func(ctx context.Context, t *asynq.Task) error {
-		c.notes <- forward[Text](c.client)(ctx, t)
+		c.notes <- forward[Text](c.client, false)(ctx, t)
 		return errBroken // This makes Asynq deliver the task again.
 	})
 	becomes(func() any { return c.task(taskID).State }, "archived")
 	same([]any{c.noted(2), c.take()}, "[[<nil> <nil>] [ada]]")
+}
+
+// Row: none
+func (c *Case) CheckForwardingOfReusedIDs() {
+	c.serve(asynq.Config{}, forward[Text](c.client, true))
+	c.work(func(_ context.Context, job *corvo.Job[Text]) error { c.notes <- job.ID; return nil })
+	for range 2 {
+		taskID := c.addTask(`"ada"`, asynq.TaskID("mine"))
+		c.reach(taskID, c.noted(1)[0].(string), "gone completed")
+	}
 }

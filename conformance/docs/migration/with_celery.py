@@ -745,3 +745,6 @@ def check_forwarding(client):
     celery_worker("-Q", "forward", module="forwarder")
     last.get()
     same(take(client, "emails.welcome"), [{"to": "waiting", "language": "en"}, {"to": "delayed", "language": "de"}])
+    # Celery keeps no copy of a task that has run out of retries.
+    rejected = app.send_task("tasks.send_welcome_email", ["x" * 300_000], queue="forward", retries=1000)
+    becomes(lambda: rejected.state, "RETRY")
