@@ -14,13 +14,14 @@ const begin = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transacti
 const closeMs = 2_000;
 const queryMs = 60_000;
 /**
- * An idle relay replaces its connection if a poll takes this long, because the connection may have gone silent. The first
- * poll on the new connection gets `queryMs`, in case the database is only slow.
+ * An idle relay replaces its connection if a poll takes this much longer than the previous one, because the connection
+ * may have gone silent. The first poll on the new connection gets `queryMs`, in case the database is only slow.
  */
 const idleQueryMs = 10_000;
 
 export class PostgresTable implements OutboxTable {
   private client: Client | undefined;
+  private lastPollMs = 0;
 
   constructor(
     private readonly pg: Awaited<ReturnType<Loaders["postgres"]>>,
@@ -31,9 +32,12 @@ export class PostgresTable implements OutboxTable {
     stop?.addEventListener("abort", () => setTimeout(() => void this.close(), closeMs).unref());
   }
 
-  async waitingIds(): Promise<IdRange | undefined> {
-    const timeoutMs = this.client === undefined ? queryMs : idleQueryMs;
+  async waitingIds({ isRetried = false } = {}): Promise<IdRange | undefined> {
+    const mayBeSilent = isRetried && this.client !== undefined;
+    const timeoutMs = mayBeSilent ? Math.min(idleQueryMs + this.lastPollMs, queryMs) : queryMs;
+    const startedMs = performance.now();
     const [{ first, last }] = await this.query(statements.waitingIds, undefined, timeoutMs);
+    this.lastPollMs = performance.now() - startedMs;
     return first === null ? undefined : { first: BigInt(first), last: BigInt(last) };
   }
 

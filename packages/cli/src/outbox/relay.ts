@@ -101,7 +101,7 @@ export class Relay {
   }
 
   private async pass(): Promise<void> {
-    const range = await this.retrying(() => this.table.waitingIds());
+    const range = await this.retrying(() => this.table.waitingIds({ isRetried: !this.options.once }));
     if (range === undefined) return;
     this.order.startPass();
     let first: bigint | undefined = this.lastSkippedId === undefined ? range.first : this.lastSkippedId + 1n;
@@ -182,7 +182,7 @@ export class Relay {
     try {
       await client.requireFeatures(jobs.flatMap(({ features }) => features));
       const request = { jobs: jobs.map(({ json }) => new RawJson(json)) };
-      const { status, text } = await client.call("enqueueBatch", request, { reusedTimeoutMs });
+      const { status, text } = await client.call("enqueueBatch", request, this.options.once ? {} : { reusedTimeoutMs });
       // A redirect or a proxy's login page must never make the relay delete rows.
       if (jobIdsIn(text) === jobs.length) return undefined;
       throw new Failure(exitCodes.failed, `${client.server} responded with status ${status}, but without job IDs`);

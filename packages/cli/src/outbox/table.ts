@@ -62,8 +62,11 @@ export interface TableStatus {
 }
 
 export interface OutboxTable {
-  /** Returns the lowest and highest ID of the rows without an error, or undefined if there are none. */
-  waitingIds(): Promise<IdRange | undefined>;
+  /**
+   * Returns the lowest and highest ID of the rows without an error, or undefined if there are none. If the caller retries
+   * after a failure, it gives up sooner on a connection that does not respond.
+   */
+  waitingIds(options?: { isRetried: boolean }): Promise<IdRange | undefined>;
   /** Passes the first rows of a range to `send`, and applies its changes. Changes nothing if `send` throws. */
   round(range: IdRange, limit: number, send: (rows: Row[]) => Promise<Changes>): Promise<void>;
   /** Runs a query without parameters. It takes no locks, and `send` may call it. */
