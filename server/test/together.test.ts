@@ -240,3 +240,17 @@ test("a job dies when its dependency is deleted, cleared or purged, and waits wh
       });
   expect([(await job(waiting)).state, (await job(held)).state]).toEqual(["pending", "held"]);
 });
+
+test("a retried job does not wait for a dependency that it saw complete, even if that is gone", async () => {
+  const { rest } = await serve({ "read-view": "false" });
+  const [completed, unfinished] = [await rest.add("a"), await rest.add("b")];
+  const blocked = await rest.add("after", { depends_on: [completed, unfinished] });
+  const ready = await rest.add("after", { depends_on: [completed] });
+  await rest.post(`ack/${(await rest.take("a")).job_id}`, {});
+  for (const id of [blocked, ready]) await rest.post(`jobs/${id}/cancel`, {});
+  for (const id of [completed, unfinished]) await rest.delete(`jobs/${id}`);
+  for (const id of [blocked, ready]) await rest.post(`jobs/${id}/retry`, {});
+  const waiting = async (id: string) => (await rest.get(`jobs/${id}/dependencies`)).json.waiting ?? 0;
+  expect(await waiting(ready)).toBe(0);
+  expect(await waiting(blocked)).toBeGreaterThan(0);
+});

@@ -234,11 +234,10 @@ const texts = {
   chainStep: "has no chain_step, so its chain continues with the second step",
   chainOver: "imported without its chain, because the chain has finished or continues after a later job",
   parent: "the parent job was not imported, so parent_id still has the parent's old ID",
-  dependency:
-    "depends on a job that was not imported, and will not run unless a job with that ID completes on this server",
+  dependency: "depends on a job that was not imported, and will become dead unless this server has a job with that ID",
   laterParent: "the parent job can only be imported after this job, so parent_id still has the parent's old ID",
   laterDependency:
-    "depends on a job that has to wait for it, such as a later job of its sequence, so it keeps waiting for that job's old ID",
+    "depends on a job that has to wait for it, such as a later job of its sequence, so it will become dead unless this server has that job under its old ID",
   noId: "a dependency was dropped because it is not a valid job ID",
   incomplete: "follow-up jobs that were created during the export may be missing",
   queue: "the queue's pause state, concurrency limit and rate limit were not imported",

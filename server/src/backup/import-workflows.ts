@@ -66,7 +66,7 @@ export function findOmissions(
     const parent = byId.get(job.parentId);
     if (parent?.children?.get(job.parentStep) === job.id) need(job, parent, "withoutParent");
     else if (job.parentStep !== "" && !job.isDetached) omit(job, "withoutParent");
-    // A dependency that the caller has filtered out may be imported or finish later, so the job can wait for it.
+    // A dependency that the caller has filtered out may still exist on this server, so the job can wait for it.
     for (const other of job.dependencies.map((id) => byId.get(id)))
       if (other !== undefined && other.fate !== "filtered") need(job, other, "withoutDependency");
     if (job.sequence === undefined) continue;

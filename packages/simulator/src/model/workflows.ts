@@ -255,9 +255,10 @@ export function revived(state: State, job: Job): void {
   if (job.startedMs === undefined) checkDependencies(state, job);
 }
 
-/** A dependency is met if it is completed, or if it does not exist and the job ignores such dependencies. */
+/** A dependency is met if it is completed, or if it does not exist and the job ignores such dependencies or had met all. */
 export function checkDependencies(state: State, job: Job): void {
-  const isMet = (other?: Job): boolean => (other ? other.state === "completed" : job.ignoreMissingDependencies);
+  const ignoresMissing = job.ignoreMissingDependencies || job.dependsOn.every((id) => job.met.has(id));
+  const isMet = (other?: Job): boolean => (other ? other.state === "completed" : ignoresMissing);
   job.met = new Set(job.dependsOn.filter((id) => isMet(state.jobs.get(id))));
 }
 

@@ -71,7 +71,7 @@ export const dependencies = defineFeature({
   hooks: {
     admit: (s, r) => parentRefusal(s, r) ?? dependencyRefusal(s, r),
     needsLookup: (s, r) => hasUnknownDependency(s, r) || parentRefusal(s, r) === staleLookup || undefined,
-    created: addDependencies,
+    created: (s, row, r) => addDependencies(s, row, r, r.ignoreMissingDependencies),
     jobEnded(s, row, state) {
       if (s.jobs.hasFlag(row, isWaiting))
         for (const id of dependencyIds(s.readRequest(row, request))) {
@@ -85,7 +85,9 @@ export const dependencies = defineFeature({
     // A job that has been leased had no unmet dependencies, and dependencies stay met.
     admitRetry: (s, job, r) => (job.startedMs === 0 && hasUnknownDependency(s, r) ? staleLookup : undefined),
     revived(s, row, r, job) {
-      if (job.startedMs === 0) addDependencies(s, row, r);
+      // If the job was not waiting when it ended, a dependency that is gone now had been met.
+      const wereMet = (job.jobFlags & isWaiting) === 0;
+      if (job.startedMs === 0) addDependencies(s, row, r, r.ignoreMissingDependencies || wereMet);
       if (targets.find(s, s.tenant.namespace, s.jobId(row)) !== undefined) s.jobs.setFlag(row, isAwaited);
     },
     listWaits: listDependencies,
@@ -156,11 +158,11 @@ function dependencyRefusal(s: State, r: EnqueueRequestReader): Refusal | undefin
 }
 
 /** Parks a new or revived job for each of its dependencies that has not completed. */
-function addDependencies(s: State, row: number, r: EnqueueRequestReader): void {
+function addDependencies(s: State, row: number, r: EnqueueRequestReader, ignoresMissing: boolean): void {
   for (const id of dependencyIds(r)) {
     const other = findJob(s, id, 0, id.length);
     const finished = other === notLive ? stateOfFinished(s) : 0;
-    const isIgnored = r.ignoreMissingDependencies && other < 0 && finished <= 0;
+    const isIgnored = ignoresMissing && other < 0 && finished <= 0;
     if (finished === JobState.completed || isIgnored || !addEdge(s, s.jobs.seq(row), id)) continue;
     park(s, row, unmetDependencies);
     s.jobs.setFlag(row, isWaiting);
