@@ -299,7 +299,10 @@ export const more: readonly CliRow[] = [
         err: /corvo retention set/,
       },
       { line: "purge --older-than 0s", code: 2, err: /Delete all finished jobs.*\n.*pass --yes/ },
-      { line: "purge --older-than 0s --dry-run", out: "would succeed; nothing was changed (dry run)\n" },
+      {
+        line: "purge --older-than 24h --dry-run",
+        out: "would purge 0 completed, 0 dead and 0 cancelled jobs; nothing was changed (dry run)\n",
+      },
     ],
   },
   {

@@ -2456,6 +2456,9 @@ type ClearResult struct {
 	// Kept is the number of pending and scheduled jobs that were kept, either because they belong to workflows that
 	// have started or because of `keep_delayed`.
 	Kept int
+
+	// WouldDelete is the number of jobs that the request would delete. Only a dry run sets it.
+	WouldDelete int
 }
 
 func decodeClearResult(message *corvov1.ClearQueueResponse) (value ClearResult) {
@@ -2463,6 +2466,7 @@ func decodeClearResult(message *corvov1.ClearQueueResponse) (value ClearResult) 
 		return value
 	}
 	value.Kept = int(message.GetKept())
+	value.WouldDelete = int(message.GetWouldDelete())
 	return value
 }
 

@@ -136,7 +136,9 @@ test("a purge frees the space of deleted jobs, and deletes other jobs only if th
   const recent = await finishedJob(rest);
   const pending = await rest.add("q");
   expect(await purge()).toEqual(nothing);
-  await purge({ older_than: "0s", validate_only: true });
+  expect(await purge({ older_than: "0s", validate_only: true })).toEqual({ ...nothing, completed: 2 });
+  expect(await purge({ older_than: "2h", validate_only: true })).toEqual({ ...nothing, completed: 1 });
+  expect((await purge({ validate_only: true })).completed ?? 0).toBe(0);
   expect((await rest.post("admin/purge", { older_than: "-1h" })).status).toBe(400);
   expect(await purge({ older_than: "2h" })).toEqual({ ...nothing, completed: 1 });
   expect(await Promise.all([old, recent, pending].map((id) => exists(rest, id)))).toEqual([false, true, true]);
@@ -147,6 +149,9 @@ test("a purge covers all shards, and is rejected for a single namespace", async 
   for (const namespace of ["default", "acme"]) await finishedJob(within(server, namespace));
   const purge = (headers: Record<string, string>) => server.rest.post("admin/purge", { older_than: "0s" }, headers);
   expect((await purge(adminIn("acme"))).json.error).toMatch(/all namespaces/);
+  expect((await server.rest.post("admin/purge", { older_than: "0s", validate_only: true }, admin)).json.completed).toBe(
+    2,
+  );
   expect((await purge(admin)).json).toEqual({ completed: 2, dead: 0, cancelled: 0 });
 });
 

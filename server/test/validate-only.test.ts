@@ -44,7 +44,6 @@ it("says what would be refused, changes nothing, and can be said in body and que
     ["POST", `jobs/${id}/cancel?validate_only=true`, undefined, 200],
     ["DELETE", `jobs/${id}?validate_only=true`, undefined, 200],
     ["POST", "queues/kept/pause?validate_only=true", undefined, 200],
-    ["POST", "queues/kept/clear", { validate_only: true }, 200],
     ["DELETE", "queues/kept?validate_only=true", undefined, 200],
     ["POST", "queues/kept/throttle", { rate: 0, window_ms: 5, validate_only: true }, 400],
     ["POST", "queues/kept/throttle", { rate: 5, window_ms: 5, validate_only: true }, 200],
@@ -161,4 +160,15 @@ it("a queue that is full refuses new jobs and says when to try again", async () 
   expect((await rest.get("queues")).json.find(({ name }: { name: string }) => name === "full").max_depth).toBe(1);
   await rest.post("queues/full/depth", { max: 0 });
   await rest.add("full");
+});
+
+it("counts the jobs that clearing a queue would delete and keep", async () => {
+  await rest.add("counted", { depends_on: [await rest.add("counted")] });
+  await rest.add("counted", { scheduled_at: "2099-01-01T00:00:00Z" });
+  await rest.post(`jobs/${await rest.add("counted")}/hold`);
+  const clear = async (body: object) => (await rest.post("queues/counted/clear", body)).json;
+  expect(await clear({ validate_only: true })).toMatchObject({ would_delete: 3 });
+  expect(await clear({ validate_only: true, keep_delayed: true })).toMatchObject({ would_delete: 2, kept: 1 });
+  expect(await clear({})).toEqual({ status: "cleared" });
+  expect(await clear({ validate_only: true })).toMatchObject({ would_delete: 0 });
 });

@@ -62,7 +62,7 @@ export class CorvoClient extends ClientBase {
 
   /**
    * Returns a client for dry runs. Its calls reject with the same errors as real ones, but they change nothing and
-   * resolve with empty values. The exception is `search.bulk`, which counts the jobs that it would change.
+   * resolve with empty values. Only `search.bulk` and `clearQueue` count the jobs that they would change.
    * Reads work as usual.
    */
   validateOnly(): CorvoClient {

@@ -162,6 +162,7 @@ export function decodeWaitingStep(message: queuePb.WaitingStep): WaitingStep {
 export function decodeClearResult(message: queuePb.ClearQueueResponse): ClearResult {
   return {
     kept: message.kept,
+    wouldDelete: message.wouldDelete,
   };
 }
 

@@ -314,6 +314,8 @@ export interface ClearResult {
    * started or because of `keep_delayed`.
    */
   kept: number;
+  /** The number of jobs that the request would delete. Only a dry run sets it. */
+  wouldDelete: number | undefined;
 }
 
 /** The health of a cluster, as one of its nodes sees it. */

@@ -521,8 +521,8 @@ type PurgeJobsRequest struct {
 	// to delete all finished jobs. The age applies whatever a queue's own retention is. By default, only jobs whose
 	// retention has expired are deleted.
 	OlderThan string `protobuf:"bytes,1,opt,name=older_than,json=olderThan,proto3" json:"older_than,omitempty"`
-	// Checks the request without executing it. You get the error that the real request would return, or an empty response
-	// if it would succeed.
+	// Checks the request without executing it. You get the error that the real request would return, or else the numbers
+	// of jobs that it would delete because of their age.
 	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1301,8 +1301,8 @@ type ClearQueueRequest struct {
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// Checks the request without executing it. You get the error that the real request would return, or an empty response
-	// if it would succeed.
+	// Checks the request without executing it. You get the error that the real request would return, or else the numbers
+	// of jobs that it would delete and keep.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps.
 	IncludeWorkflows bool `protobuf:"varint,120,opt,name=include_workflows,json=includeWorkflows,proto3" json:"include_workflows,omitempty"`
@@ -1384,7 +1384,9 @@ type ClearQueueResponse struct {
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	// The number of pending and scheduled jobs that were kept, either because they belong to workflows that have started
 	// or because of `keep_delayed`.
-	Kept          int32 `protobuf:"varint,100,opt,name=kept,proto3" json:"kept,omitempty"`
+	Kept int32 `protobuf:"varint,100,opt,name=kept,proto3" json:"kept,omitempty"`
+	// The number of jobs that the request would delete. Only a dry run sets it.
+	WouldDelete   *int32 `protobuf:"varint,101,opt,name=would_delete,json=wouldDelete,proto3,oneof" json:"would_delete,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1429,6 +1431,13 @@ func (x *ClearQueueResponse) GetStatus() string {
 func (x *ClearQueueResponse) GetKept() int32 {
 	if x != nil {
 		return x.Kept
+	}
+	return 0
+}
+
+func (x *ClearQueueResponse) GetWouldDelete() int32 {
+	if x != nil && x.WouldDelete != nil {
+		return *x.WouldDelete
 	}
 	return 0
 }
@@ -2139,10 +2148,12 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12+\n" +
 	"\x11include_workflows\x18x \x01(\bR\x10includeWorkflows\x12!\n" +
-	"\fkeep_delayed\x18} \x01(\bR\vkeepDelayed\"H\n" +
+	"\fkeep_delayed\x18} \x01(\bR\vkeepDelayed\"\x81\x01\n" +
 	"\x12ClearQueueResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x12\n" +
-	"\x04kept\x18d \x01(\x05R\x04kept\"\x84\x01\n" +
+	"\x04kept\x18d \x01(\x05R\x04kept\x12&\n" +
+	"\fwould_delete\x18e \x01(\x05H\x00R\vwouldDelete\x88\x01\x01B\x0f\n" +
+	"\r_would_delete\"\x84\x01\n" +
 	"\x13DestroyQueueRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12&\n" +
 	"\n" +
@@ -2312,6 +2323,7 @@ func file_corvo_v1_queue_proto_init() {
 	}
 	file_corvo_v1_explain_proto_init()
 	file_corvo_v1_queue_proto_msgTypes[4].OneofWrappers = []any{}
+	file_corvo_v1_queue_proto_msgTypes[16].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -246,9 +246,11 @@ class ClearQueueResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
     KEPT_FIELD_NUMBER: _ClassVar[int]
+    WOULD_DELETE_FIELD_NUMBER: _ClassVar[int]
     status: str
     kept: int
-    def __init__(self, status: _Optional[str] = ..., kept: _Optional[int] = ...) -> None: ...
+    would_delete: int
+    def __init__(self, status: _Optional[str] = ..., kept: _Optional[int] = ..., would_delete: _Optional[int] = ...) -> None: ...
 
 class DestroyQueueRequest(_message.Message):
     __slots__ = ()

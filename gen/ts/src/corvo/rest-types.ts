@@ -353,6 +353,7 @@ export interface DrainQueueResponse {
 export interface ClearQueueResponse {
   status: string;
   kept?: number;
+  would_delete?: number;
 }
 
 export interface DestroyQueueResponse {

@@ -17,6 +17,8 @@ export const purge = rpcCommand("purgeJobs", {
     const which = deletesAll(flags) ? "all finished jobs" : `the jobs that finished more than ${flags.olderThan} ago`;
     return flags.olderThan === undefined || session.confirm(`Delete ${which}, including dead ones, in all namespaces?`);
   },
+  forecast: ({ completed = 0, dead = 0, cancelled = 0 }) =>
+    `would purge ${completed} completed, ${dead} dead and ${cancelled} cancelled jobs`,
   success: ({ completed, dead, cancelled }) =>
     `Finished jobs purged: ${completed + dead + cancelled} (${completed} completed, ${dead} dead, ${cancelled} cancelled)`,
   after({ completed, dead, cancelled }, { session, flags }) {

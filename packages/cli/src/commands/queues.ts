@@ -151,6 +151,7 @@ export const clear = rpcCommand("clearQueue", {
       inScripts: true,
     });
   },
+  forecast: ({ would_delete = 0, kept = 0 }) => `would delete ${plural(would_delete, "job")} and keep ${kept}`,
   success: ({ kept }, { request }) =>
     request.keep_delayed
       ? `Queue ${request.name} cleared. Kept ${plural(kept ?? 0, "job")}.`

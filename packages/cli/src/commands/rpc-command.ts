@@ -60,6 +60,8 @@ export interface RpcCommand<M extends MethodName>
   confirm?(invocation: Invocation): Promise<boolean> | boolean;
   /** Returns the line that reports a change. */
   success?(response: Responses[M], invocation: Invocation): string;
+  /** Says what a dry run has found, for a method whose response is not empty then. */
+  forecast?(response: Responses[M]): string;
   /** Returns the output of `-o name`. The default is the first argument. */
   name?(response: Responses[M], invocation: Invocation): string;
   /** Prints the response for people. The default is indented JSON. */
@@ -165,8 +167,7 @@ async function printResponse<M extends MethodName>(
   invocation: Invocation,
 ): Promise<void> {
   const { session } = invocation;
-  // The response to a dry run is empty.
-  if (session.dryRun) return session.printChange(response, subject, "");
+  if (session.dryRun) return session.printChange(response, subject, "", command.forecast?.(response.body));
   const name = command.name?.(response.body, invocation) ?? subject;
   if (!isRead && name !== subject && name.startsWith("job_")) await rememberJob(session, name);
   const print = () => (command.print ? command.print(response.body, session) : session.indented(response.text));

@@ -187,12 +187,12 @@ export class Session {
 
   /**
    * Reports a change in the selected format: as the raw response, as `name`, or as `text`. In a dry run, it reports
-   * that the change would succeed.
+   * `forecast` instead.
    */
-  printChange(response: ApiResponse, name: string, text: string): void {
+  printChange(response: ApiResponse, name: string, text: string, forecast = "would succeed"): void {
     if (this.output === "json" || this.output === "ndjson") this.raw(response);
     else if (this.output === "yaml") this.io.stdout(yamlOf(response.text));
-    else if (this.dryRun) this.success(`${name ? `${name}: ` : ""}would succeed; nothing was changed (dry run)`);
+    else if (this.dryRun) this.success(`${name ? `${name}: ` : ""}${forecast}; nothing was changed (dry run)`);
     // A text that is only the name is data, such as a new key, so --quiet must not hide it.
     else if (this.output === "name" || text === name) this.line(name);
     else this.success(text);

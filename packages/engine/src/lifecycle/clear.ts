@@ -4,11 +4,12 @@
 import { jobFlag, perEngine } from "../core/feature.js";
 import { always } from "../core/hooks.js";
 import { link, rowsInList, unlink } from "../core/lists.js";
-import { isVisible } from "../core/resolve.js";
+import { findQueueNamed, isVisible } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { EventType } from "../core/tables/event-types.js";
 import { List, listOf, parkedList, priorities, type Queue, schedulerList } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
+import type { Tenant } from "../core/tenant.js";
 
 /** Marks a job that has recorded a step, or that a step has enqueued, until the job finishes. */
 export const inStartedWorkflow = jobFlag(24);
@@ -38,12 +39,7 @@ export function restoreMarkedRows(s: State): void {
 
 /** Deletes a queue's pending and scheduled jobs, and returns how many of them it has kept. */
 export function clear(s: State, queue: Queue, includeWorkflows: boolean, keepDelayed: boolean): number {
-  const byList = includeWorkflows ? [] : workflowJobsByList(s, queue);
-  if (keepDelayed) {
-    const delayed = [...rowsInList(s, queue, List.scheduled)].filter((row) => s.jobs.dueMs(row) !== 0);
-    const suspended = byList[List.scheduled]?.filter((row) => s.jobs.dueMs(row) === 0) ?? [];
-    byList[List.scheduled] = delayed.concat(suspended);
-  }
+  const byList = keptJobsByList(s, queue, includeWorkflows, keepDelayed);
   const kept: number[] = [];
   for (const list of clearedLists) {
     const rankOf = orderOf(s, queue, list);
@@ -67,6 +63,30 @@ export function clear(s: State, queue: Queue, includeWorkflows: boolean, keepDel
   s.hash.mix(Hashed.cleared, queue.serial, queue.epoch);
   if (queue.pending > 0) s.wake(queue);
   return kept.length;
+}
+
+/** Counts the jobs that `clear` would keep and delete. */
+export function previewClear(s: State, tenant: Tenant, name: string, includeWorkflows: boolean, keepDelayed: boolean) {
+  const counts = { kept: 0, wouldDelete: 0 };
+  const queue = findQueueNamed(s, tenant, name);
+  if (queue === undefined) return counts;
+  const byList = keptJobsByList(s, queue, includeWorkflows, keepDelayed);
+  for (const list of clearedLists) {
+    const kept = byList[list]?.length ?? 0;
+    counts.kept += kept;
+    counts.wouldDelete += queue.count[list] - kept;
+  }
+  return counts;
+}
+
+function keptJobsByList(s: State, queue: Queue, includeWorkflows: boolean, keepDelayed: boolean) {
+  const byList = includeWorkflows ? [] : workflowJobsByList(s, queue);
+  if (keepDelayed) {
+    const delayed = [...rowsInList(s, queue, List.scheduled)].filter((row) => s.jobs.dueMs(row) !== 0);
+    const suspended = byList[List.scheduled]?.filter((row) => s.jobs.dueMs(row) === 0) ?? [];
+    byList[List.scheduled] = delayed.concat(suspended);
+  }
+  return byList;
 }
 
 function workflowJobsByList(s: State, queue: Queue): (number[] | undefined)[] {

@@ -7,7 +7,7 @@ import { hasRecordsFlag } from "../core/owned-records.js";
 import { namespaceNumbers } from "../core/tenant.js";
 import { ack, ackBatch } from "./ack.js";
 import { cancellingFlag } from "./cancellation.js";
-import { inStartedWorkflow, restoreMarkedRows } from "./clear.js";
+import { inStartedWorkflow, previewClear, restoreMarkedRows } from "./clear.js";
 import { decisionCommands, lifecycleHolds } from "./decisions.js";
 import { enqueue } from "./enqueue.js";
 import { fail } from "./fail.js";
@@ -19,7 +19,7 @@ import { jobCommands } from "./job-commands.js";
 import { leaderCommands } from "./leader-commands.js";
 import { queueCommands } from "./queue-commands.js";
 import { release } from "./release.js";
-import { retentionCommands } from "./retention.js";
+import { previewPurge, retentionCommands } from "./retention.js";
 import { step } from "./step.js";
 import { suspendedFlag } from "./suspension.js";
 
@@ -28,6 +28,7 @@ export const lifecycle = defineFeature({
   jobFlags: [hasRecordsFlag, suspendedFlag, inStartedWorkflow, cancellingFlag],
   holds: lifecycleHolds,
   hooks: { check: checkHolds, restored: restoreMarkedRows },
+  queries: { previewClear, previewPurge },
   commands: [
     rawCommand(Verb.ENQUEUE, enqueue),
     rawCommand(Verb.FETCH, fetch),

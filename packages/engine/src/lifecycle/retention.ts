@@ -23,6 +23,7 @@ import { EventType } from "../core/tables/event-types.js";
 import { type Ledger, notShared } from "../core/tables/ledgers.js";
 import type { Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
+import type { Tenant } from "../core/tenant.js";
 import { writtenOffSegments } from "./damaged-jobs.js";
 
 const { method } = StorageService;
@@ -83,17 +84,34 @@ export function wouldPurge(s: State, body: Uint8Array, nowMs: number): boolean {
 }
 const nothingToDo = refuse("WRONG_STATE", "There is nothing to purge.");
 
+/**
+ * Counts the jobs of all namespaces that a purge would delete because of their age, for each of `finishedStates`. Without
+ * `endedBeforeMs`, those are the jobs whose retention has passed.
+ */
+export function previewPurge(s: State, _tenant: Tenant, nowMs: number, endedBeforeMs?: number): number[] {
+  const isDeleted = endedBeforeMs === undefined ? expiredAt(s, nowMs) : endedBefore(endedBeforeMs);
+  const counts = [0, 0, 0];
+  for (const queue of s.queues.bySerial.values())
+    for (const rows of queue.cohorts)
+      for (const row of rows) {
+        const cohort = s.archive.cohorts.at(row);
+        if (!isDeleted(cohort, queue)) break;
+        counts[finishedIndex(cohort.state)] += cohort.jobs;
+      }
+  return counts;
+}
+
 /** Returns the number of deleted jobs in each of `finishedStates`. */
 function purge(s: State, request: PurgeCommand): number[] {
   const { archive } = s;
   const deletion = new Deletion(s);
   const endedBeforeMs = Number(request.endedBeforeMs);
-  if (endedBeforeMs > 0) deletion.removeOldest(s.queues.bySerial.values(), (cohort) => cohort.newestMs < endedBeforeMs);
+  if (endedBeforeMs > 0) deletion.removeOldest(s.queues.bySerial.values(), endedBefore(endedBeforeMs));
   if (request.retention !== undefined) {
     const { generalMs, completedMs, deadMs, cancelledMs, maxBytes, shardMaxBytes } = request.retention;
     const keepMs = [completedMs, deadMs, cancelledMs].map(Number);
     setDefaults(s, { generalMs: Number(generalMs), keepMs, maxBytes: Number(maxBytes) });
-    expire(s, deletion);
+    deletion.removeOldest(archive.purgeIndex.dueQueues(s.logTimeMs), expiredAt(s, s.logTimeMs));
     for (const queue of archive.purgeIndex.queuesAboveLimit())
       while (queue.finishedBytes > queue.retention.maxBytes) deletion.remove(queue, archive.oldestCohort(queue)!);
     if (shardMaxBytes > 0) enforceShardLimit(s, deletion, Number(shardMaxBytes));
@@ -158,14 +176,20 @@ function setDefaults(s: State, settings: ServerRetentionSettings): void {
   for (const number of numbers) s.hash.mix(Hashed.retention, 0, number);
 }
 
-/** Deletes the cohorts whose retention has passed, unless a feature still needs one of their records. */
-function expire(s: State, deletion: Deletion): void {
+type CohortFilter = (cohort: Cohort, queue: Queue) => boolean;
+
+function endedBefore(ms: number): CohortFilter {
+  return (cohort) => cohort.newestMs < ms;
+}
+
+/** Matches the cohorts whose retention has passed, unless a feature still needs one of their records. */
+function expiredAt(s: State, nowMs: number): CohortFilter {
   let needed: Set<number | undefined> | undefined;
-  deletion.removeOldest(s.archive.purgeIndex.dueQueues(s.logTimeMs), (cohort, queue) => {
-    if (s.archive.expiryMs(queue, cohort) >= s.logTimeMs) return false;
+  return (cohort, queue) => {
+    if (s.archive.expiryMs(queue, cohort) >= nowMs) return false;
     needed ??= neededCohortIds(s);
     return !needed.has(cohort.id);
-  });
+  };
 }
 
 function neededRecords(s: State): NeededRecord[] {
@@ -213,7 +237,7 @@ class Deletion {
   }
 
   /** Deletes the oldest cohorts of these queues in each state, for as long as `isExpired` agrees. */
-  removeOldest(queues: Iterable<Queue>, isExpired: (cohort: Cohort, queue: Queue) => boolean): void {
+  removeOldest(queues: Iterable<Queue>, isExpired: CohortFilter): void {
     const { cohorts } = this.s.archive;
     for (const queue of queues)
       for (const rows of queue.cohorts)

@@ -256,8 +256,8 @@ class SyncClient(SyncClientBase):
     def validate_only(self) -> Self:
         """Returns a client for dry runs.
 
-        Its calls raise the same errors as real ones, but they change nothing and return empty values. The exception is
-        `search.bulk`, which counts the jobs that it would change.
+        Its calls raise the same errors as real ones, but they change nothing and return empty values. Only
+        `search.bulk` and `clear_queue` count the jobs that they would change.
         """
         return type(self)(self._calls.validate_only())
 

@@ -597,14 +597,17 @@ class ClearResult:
     Attributes:
         kept: The number of pending and scheduled jobs that were kept, either because they belong to
             workflows that have started or because of `keep_delayed`.
+        would_delete: The number of jobs that the request would delete. Only a dry run sets it.
     """
 
     kept: int
+    would_delete: int | None
 
 
 def decode_clear_result(message: queue_pb2.ClearQueueResponse) -> ClearResult:
     return ClearResult(
         kept=message.kept,
+        would_delete=message.would_delete if message.HasField("would_delete") else None,
     )
 
 

@@ -1,11 +1,12 @@
-// Describes queues by combining the engine's counters with what this node knows about workers. The commands that change
+// Describes queues by combining the engine's counters with what this node knows about workers. Most commands that change
 // a queue need no code here.
 
 import { create, type UnknownField } from "@bufbuild/protobuf";
 import type { QueueActivity } from "@corvo/engine";
-import { ListQueuesResponseSchema, type Queue, QueueSchema, type QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
+import { ListQueuesResponseSchema, type Queue, QueueSchema, QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { toMessage } from "@corvo/protocol";
 import { type Call, rejected } from "@corvo/transport";
+import { command } from "../../rpc/commands.js";
 import { readsOf } from "../../rpc/context.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
@@ -16,6 +17,11 @@ import { reasonMessage } from "./explain.js";
 import { workersByQueue } from "./worker-list.js";
 
 export const queueService = (deps: ServiceDeps): Handlers<typeof QueueService> => ({
+  async clearQueue(request, context) {
+    const response = await command(deps, QueueService.method.clearQueue)(request, context);
+    const { name, includeWorkflows, keepDelayed, validateOnly } = request;
+    return validateOnly ? readsOf(deps, callOf(context)).previewClear(name, includeWorkflows, keepDelayed) : response;
+  },
   getQueue({ name, trend }, context) {
     const call = callOf(context);
     return longRead(deps, call, async (read) => {

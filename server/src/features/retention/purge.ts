@@ -4,7 +4,7 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { PurgeResultSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import type { PurgeJobsRequest } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { isRefusal, parseDuration } from "@corvo/protocol";
-import { purgeCommand } from "@corvo/replica";
+import { purgeCommand, type Replica } from "@corvo/replica";
 import { type Call, rejected } from "@corvo/transport";
 import { callerFacts, hasChosenTenant } from "../../rpc/admin-caller.js";
 import { noteChange } from "../../rpc/changes.js";
@@ -14,6 +14,8 @@ import { toRpcError } from "../../util/messages.js";
 import { everythingExpired } from "./retention.js";
 
 type PurgeDeps = Pick<RpcDeps, "replica" | "options" | "log" | "guard" | "nowMs"> & Pick<NodeDeps, "shards">;
+
+const states = ["completed", "dead", "cancelled"] as const;
 
 export async function purgeJobs(deps: PurgeDeps, call: Call, { olderThan, validateOnly }: PurgeJobsRequest) {
   if (hasChosenTenant(call))
@@ -27,7 +29,17 @@ export async function purgeJobs(deps: PurgeDeps, call: Call, { olderThan, valida
       field: "older_than",
     });
   const purged = { completed: 0n, dead: 0n, cancelled: 0n };
+  const timesOf = ({ engine }: Replica) => {
+    // Finish times come from the log's timestamps. Those can be ahead of this node's clock, and an age of 0 must include them.
+    const nowMs = Math.max(deps.nowMs(), engine.logTimeMs);
+    return { nowMs, endedBeforeMs: ageMs === undefined ? undefined : Math.max(0, Math.floor(nowMs - ageMs) + 1) };
+  };
   if (validateOnly) {
+    for (const { replica } of deps.shards) {
+      const { nowMs, endedBeforeMs } = timesOf(replica);
+      const counts = replica.engine.previewPurge(nowMs, endedBeforeMs);
+      for (const [i, state] of states.entries()) purged[state] += BigInt(counts[i]);
+    }
     call.addHeader("corvo-validate-only", "true");
     return purged;
   }
@@ -36,19 +48,15 @@ export async function purgeJobs(deps: PurgeDeps, call: Call, { olderThan, valida
   noteChange(call);
   const outcomes = await Promise.all(
     deps.shards.map(({ relay, replica }) => {
-      // Finish times come from the log's timestamps. Those can be ahead of this node's clock, and an age of 0 must include them.
-      const nowMs = Math.max(deps.nowMs(), replica.engine.logTimeMs);
-      const what =
-        ageMs === undefined
-          ? everythingExpired(deps, replica)
-          : { endedBeforeMs: Math.max(0, Math.floor(nowMs - ageMs) + 1) };
+      const { endedBeforeMs } = timesOf(replica);
+      const what = endedBeforeMs === undefined ? everythingExpired(deps, replica) : { endedBeforeMs };
       return relay.call({ ...purgeCommand(what), mayContinue });
     }),
   );
   for (const outcome of outcomes) {
     if (isRefusal(outcome)) continue;
     const result = fromBinary(PurgeResultSchema, outcome);
-    for (const state of ["completed", "dead", "cancelled"] as const) purged[state] += result[state];
+    for (const state of states) purged[state] += result[state];
   }
   // The audit log cannot be written when the disk has no room at all.
   deps.log.info("purged finished jobs on request", {

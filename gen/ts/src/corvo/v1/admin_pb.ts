@@ -296,8 +296,8 @@ export type PurgeJobsRequest = Message<"corvo.v1.PurgeJobsRequest"> & {
   olderThan: string;
 
   /**
-   * Checks the request without executing it. You get the error that the real request would return, or an empty response
-   * if it would succeed.
+   * Checks the request without executing it. You get the error that the real request would return, or else the numbers
+   * of jobs that it would delete because of their age.
    *
    * @generated from field: bool validate_only = 190;
    */
