@@ -319,6 +319,8 @@ export interface ClearResult {
    * started or because of `keep_delayed`.
    */
   kept: number;
+  /** The number of jobs that the request would delete. Only a dry run sets it. */
+  wouldDelete: number | undefined;
 }
 
 /** The result of `countQueues`. */

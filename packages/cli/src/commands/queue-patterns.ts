@@ -82,10 +82,15 @@ export const clearingPatterns = byPattern(
       response,
       pattern,
       `Cleared ${matching(pattern, response.body.matched)}${keptText(response.body.kept, keep_delayed)}`,
+ clearForecast(response.body),
     );
     return exitCodes.ok;
   },
 );
+
+export function clearForecast({ would_delete = 0, kept = 0 }: { would_delete?: number; kept?: number }): string {
+  return `would delete ${plural(would_delete, "job")} and keep ${kept}`;
+}
 
 export function keptText(kept: number | undefined, keepsDelayed: boolean): string {
   if (keepsDelayed) return `. Kept ${plural(kept ?? 0, "job")}.`;
@@ -106,6 +111,7 @@ export const destroyingPatterns = byPattern(
       confirm: pattern,
       request_id: flags.requestId,
     });
-    session.printChange(response, pattern, `Destroyed ${matching(pattern, response.body.matched)}`);
+    const queues = matching(pattern, response.body.matched);
+    session.printChange(response, pattern, `Destroyed ${queues}`, `would destroy ${queues}`);
   },
 );

@@ -10,7 +10,7 @@ import { deadlineMs } from "../input/values.js";
 import { noteIfSharded } from "../output/shards.js";
 import type { Column } from "../output/table.js";
 import { byteText, plural, shortDuration } from "../text/format.js";
-import { keptText } from "./queue-patterns.js";
+import { clearForecast, keptText } from "./queue-patterns.js";
 import { rpcCommand } from "./rpc-command.js";
 import { retentionText } from "./storage.js";
 
@@ -166,6 +166,7 @@ export const clear = rpcCommand("clearQueue", {
       inScripts: true,
     });
   },
+  forecast: clearForecast,
   success: ({ kept }, { request }) => `Queue ${request.name} cleared${keptText(kept, request.keep_delayed === true)}`,
 });
 

@@ -4,11 +4,12 @@
 import { jobFlag, perEngine } from "../core/feature.js";
 import { always } from "../core/hooks.js";
 import { link, rowsInList, unlink } from "../core/lists.js";
-import { isVisible } from "../core/resolve.js";
+import { findQueueNamed, isVisible, queuesMatching } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { EventType } from "../core/tables/event-types.js";
 import { List, listOf, parkedList, priorities, type Queue, schedulerList } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
+import type { Tenant } from "../core/tenant.js";
 
 /** Marks a job that has recorded a step, or that a step has enqueued, until the job finishes. */
 export const inStartedWorkflow = jobFlag(24);
@@ -38,13 +39,38 @@ export function restoreMarkedRows(s: State): void {
 
 /** Deletes the pending and scheduled jobs of queues, and returns how many of them it has kept. */
 export function clear(s: State, queues: readonly Queue[], includeWorkflows: boolean, keepDelayed: boolean): number {
-  const byQueue = new Map<number, JobsByList>(queues.map(({ number }) => [number, []]));
-  if (!includeWorkflows) findWorkflowJobs(s, byQueue);
-  if (keepDelayed) for (const queue of queues) addDelayedJobs(s, queue, byQueue.get(queue.number)!);
+  const byQueue = keptJobs(s, queues, includeWorkflows, keepDelayed);
   return queues.reduce((kept, queue) => kept + clearQueue(s, queue, byQueue.get(queue.number)!, includeWorkflows), 0);
 }
 
+type ClearRequest = ({ name: string } | { pattern: string }) & { includeWorkflows: boolean; keepDelayed: boolean };
+
+/** Counts the jobs that `clear` would keep and delete. */
+export function previewClear(s: State, tenant: Tenant, request: ClearRequest) {
+  const queues =
+    "pattern" in request
+      ? queuesMatching(s, tenant, request.pattern)
+      : [findQueueNamed(s, tenant, request.name)].filter((queue) => queue !== undefined);
+  const byQueue = keptJobs(s, queues, request.includeWorkflows, request.keepDelayed);
+  const counts = { kept: 0, wouldDelete: 0 };
+  for (const queue of queues)
+    for (const list of clearedLists) {
+      const kept = byQueue.get(queue.number)![list]?.length ?? 0;
+      counts.kept += kept;
+      counts.wouldDelete += queue.count[list] - kept;
+    }
+  return counts;
+}
+
 type JobsByList = (number[] | undefined)[];
+
+/** Returns the jobs to keep, by the number of their queue. */
+function keptJobs(s: State, queues: readonly Queue[], includeWorkflows: boolean, keepDelayed: boolean) {
+  const byQueue = new Map<number, JobsByList>(queues.map(({ number }) => [number, []]));
+  if (!includeWorkflows) findWorkflowJobs(s, byQueue);
+  if (keepDelayed) for (const queue of queues) addDelayedJobs(s, queue, byQueue.get(queue.number)!);
+  return byQueue;
+}
 
 function addDelayedJobs(s: State, queue: Queue, byList: JobsByList): void {
   const delayed = [...rowsInList(s, queue, List.scheduled)].filter((row) => s.jobs.dueMs(row) !== 0);

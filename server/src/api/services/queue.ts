@@ -3,7 +3,7 @@
 
 import { create, type UnknownField } from "@bufbuild/protobuf";
 import type { HandlerContext } from "@connectrpc/connect";
-import type { QueueActivity } from "@corvo/engine";
+import type { QueueActivity, Reads } from "@corvo/engine";
 import { ListQueuesResponseSchema, type Queue, QueueSchema, QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { namespaceIn, toMessage } from "@corvo/protocol";
 import { type Call, rejected } from "@corvo/transport";
@@ -19,7 +19,7 @@ import { reasonMessage } from "./explain.js";
 import { workersByQueue } from "./worker-list.js";
 
 export const queueService = (deps: ServiceDeps): Handlers<typeof QueueService> => ({
-  ...warningAboutWildcards(deps),
+  ...queueCommands(deps),
   getQueue({ name, trend }, context) {
     const call = callOf(context);
     return longRead(deps, call, async (read) => {
@@ -49,9 +49,20 @@ export const queueService = (deps: ServiceDeps): Handlers<typeof QueueService> =
   },
 });
 
-/** These commands must accept a name with `*`, as in Corvo 0.3, although the caller has probably meant a pattern. */
-function warningAboutWildcards(deps: ServiceDeps) {
+/** Adds warnings and the counts of dry runs to the engine's commands. */
+function queueCommands(deps: ServiceDeps) {
   const plain = commands(deps, QueueService);
+  const previewing =
+    <Request extends { validateOnly: boolean }, Response, Preview>(
+      run: (request: Request, context: HandlerContext) => Response,
+      preview: (reads: Reads, request: Request) => Preview,
+    ) =>
+    async (request: Request, context: HandlerContext) => {
+      const response = await run(request, context);
+      return request.validateOnly ? preview(readsOf(deps, callOf(context)), request) : response;
+    };
+  const matched = (reads: Reads, { pattern }: { pattern: string }) => ({ matched: reads.countMatching(pattern) });
+  // A name with `*` must be accepted, as in Corvo 0.3, although the caller has probably meant a pattern.
   const warning =
     <Request extends { name: string }, Response>(run: (request: Request, context: HandlerContext) => Response) =>
     (request: Request, context: HandlerContext): Response => {
@@ -66,11 +77,15 @@ function warningAboutWildcards(deps: ServiceDeps) {
     pauseQueue: warning(plain.pauseQueue),
     resumeQueue: warning(plain.resumeQueue),
     drainQueue: warning(plain.drainQueue),
-    clearQueue: warning(plain.clearQueue),
+    clearQueue: warning(previewing(plain.clearQueue, (reads, request) => reads.previewClear(request))),
     destroyQueue: warning(plain.destroyQueue),
     setConcurrency: warning(plain.setConcurrency),
     setDepthLimit: warning(plain.setDepthLimit),
     setThrottle: warning(plain.setThrottle),
+    pauseQueues: previewing(plain.pauseQueues, matched),
+    resumeQueues: previewing(plain.resumeQueues, matched),
+    clearQueues: previewing(plain.clearQueues, (reads, request) => ({ ...matched(reads, request), ...reads.previewClear(request) })),
+    destroyQueues: previewing(plain.destroyQueues, matched),
   };
 }
 
