@@ -2650,6 +2650,9 @@ type ClearQueuesResult struct {
 	// Kept is the number of pending and scheduled jobs that were kept because of `keep_delayed`, or because their
 	// workflows have started.
 	Kept int
+
+	// WouldDelete is the number of jobs that the request would delete. Only a dry run sets it.
+	WouldDelete int
 }
 
 func decodeClearQueuesResult(message *corvov1.ClearQueuesResponse) (value ClearQueuesResult) {
@@ -2658,6 +2661,7 @@ func decodeClearQueuesResult(message *corvov1.ClearQueuesResponse) (value ClearQ
 	}
 	value.Matched = int(message.GetMatched())
 	value.Kept = int(message.GetKept())
+	value.WouldDelete = int(message.GetWouldDelete())
 	return value
 }
 

@@ -95,7 +95,7 @@ func (c *Client) Close() {
 }
 
 // ValidateOnly returns a client for dry runs. Its calls return the same errors as real ones, but they change nothing
-// and return empty results. Only bulk actions and ClearQueue count the jobs that they would change.
+// and return empty results. Only bulk actions, ClearQueue and calls with a pattern count what they would change.
 // Reads work as usual. Do not use it for a worker.
 func (c *Client) ValidateOnly() *Client {
 	return c.with(readMode{minIndex: c.reads.minIndex, validateOnly: true})

@@ -170,8 +170,14 @@ it("counts the jobs that clearing a queue would delete and keep", async () => {
   expect(await clear({ validate_only: true })).toMatchObject({ would_delete: 3 });
   expect(await clear({ validate_only: true, keep_delayed: true })).toMatchObject({ would_delete: 2, kept: 1 });
   const byPattern = { confirm: "count*", validate_only: true, keep_delayed: true };
-  expect((await rest.post("queues/-/patterns/count*/clear", byPattern)).json).toEqual({ matched: 1, would_delete: 2, kept: 1 });
-  expect((await rest.delete("queues/-/patterns/count*?confirm=count*&validate_only=true")).json).toEqual({ matched: 1 });
+  expect((await rest.post("queues/-/patterns/count*/clear", byPattern)).json).toEqual({
+    matched: 1,
+    would_delete: 2,
+    kept: 1,
+  });
+  expect((await rest.delete("queues/-/patterns/count*?confirm=count*&validate_only=true")).json).toEqual({
+    matched: 1,
+  });
   expect(await clear({})).toEqual({ status: "cleared" });
   expect(await clear({ validate_only: true })).toMatchObject({ would_delete: 0 });
 });

@@ -195,6 +195,7 @@ export function decodeClearQueuesResult(message: queuePb.ClearQueuesResponse): C
   return {
     matched: message.matched,
     kept: message.kept,
+    wouldDelete: message.wouldDelete,
   };
 }
 

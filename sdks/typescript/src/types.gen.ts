@@ -371,6 +371,8 @@ export interface ClearQueuesResult {
    * workflows have started.
    */
   kept: number;
+  /** The number of jobs that the request would delete. Only a dry run sets it. */
+  wouldDelete: number | undefined;
 }
 
 /** The health of a cluster, as one of its nodes sees it. */

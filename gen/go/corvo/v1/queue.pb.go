@@ -2274,8 +2274,8 @@ type PauseQueuesRequest struct {
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// Checks the request without executing it. You get the error that the real request would return, or an empty response
-	// if it would succeed.
+	// Checks the request without executing it. You get the error that the real request would return, or else the number
+	// of matching queues.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// An explanation of why you are pausing the queues. It appears in the audit log and in the explanations of their jobs.
 	Note          string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
@@ -2395,8 +2395,8 @@ type ResumeQueuesRequest struct {
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// Checks the request without executing it. You get the error that the real request would return, or an empty response
-	// if it would succeed.
+	// Checks the request without executing it. You get the error that the real request would return, or else the number
+	// of matching queues.
 	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2518,8 +2518,8 @@ type ClearQueuesRequest struct {
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// Checks the request without executing it. You get the error that the real request would return, or an empty response
-	// if it would succeed.
+	// Checks the request without executing it. You get the error that the real request would return, or else the number
+	// of matching queues, and the numbers of jobs that it would delete and keep.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps.
 	IncludeWorkflows bool `protobuf:"varint,120,opt,name=include_workflows,json=includeWorkflows,proto3" json:"include_workflows,omitempty"`
@@ -2607,7 +2607,9 @@ type ClearQueuesResponse struct {
 	// The number of existing queues that match the pattern.
 	Matched int32 `protobuf:"varint,1,opt,name=matched,proto3" json:"matched,omitempty"`
 	// The number of pending and scheduled jobs that were kept because of `keep_delayed`, or because their workflows have started.
-	Kept          int32 `protobuf:"varint,2,opt,name=kept,proto3" json:"kept,omitempty"`
+	Kept int32 `protobuf:"varint,2,opt,name=kept,proto3" json:"kept,omitempty"`
+	// The number of jobs that the request would delete. Only a dry run sets it.
+	WouldDelete   *int32 `protobuf:"varint,3,opt,name=would_delete,json=wouldDelete,proto3,oneof" json:"would_delete,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2656,6 +2658,13 @@ func (x *ClearQueuesResponse) GetKept() int32 {
 	return 0
 }
 
+func (x *ClearQueuesResponse) GetWouldDelete() int32 {
+	if x != nil && x.WouldDelete != nil {
+		return *x.WouldDelete
+	}
+	return 0
+}
+
 // The parameters of `DestroyQueues`.
 type DestroyQueuesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2666,8 +2675,8 @@ type DestroyQueuesRequest struct {
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// Checks the request without executing it. You get the error that the real request would return, or an empty response
-	// if it would succeed.
+	// Checks the request without executing it. You get the error that the real request would return, or else the number
+	// of matching queues.
 	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2975,10 +2984,12 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12+\n" +
 	"\x11include_workflows\x18x \x01(\bR\x10includeWorkflows\x12!\n" +
-	"\fkeep_delayed\x18} \x01(\bR\vkeepDelayed\"S\n" +
+	"\fkeep_delayed\x18} \x01(\bR\vkeepDelayed\"\x8c\x01\n" +
 	"\x13ClearQueuesResponse\x12 \n" +
 	"\amatched\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\amatched\x12\x1a\n" +
-	"\x04kept\x18\x02 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x04kept\"\xa5\x02\n" +
+	"\x04kept\x18\x02 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x04kept\x12&\n" +
+	"\fwould_delete\x18\x03 \x01(\x05H\x00R\vwouldDelete\x88\x01\x01B\x0f\n" +
+	"\r_would_delete\"\xa5\x02\n" +
 	"\x14DestroyQueuesRequest\x12\x99\x01\n" +
 	"\apattern\x18\x01 \x01(\tB\x7f\x8a\xb5\x18{@\x02X\x01`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12#\n" +
 	"\aconfirm\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\aconfirm\x12&\n" +
@@ -3148,6 +3159,7 @@ func file_corvo_v1_queue_proto_init() {
 	file_corvo_v1_explain_proto_init()
 	file_corvo_v1_queue_proto_msgTypes[4].OneofWrappers = []any{}
 	file_corvo_v1_queue_proto_msgTypes[16].OneofWrappers = []any{}
+	file_corvo_v1_queue_proto_msgTypes[34].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -438,9 +438,11 @@ class ClearQueuesResponse(_message.Message):
     __slots__ = ()
     MATCHED_FIELD_NUMBER: _ClassVar[int]
     KEPT_FIELD_NUMBER: _ClassVar[int]
+    WOULD_DELETE_FIELD_NUMBER: _ClassVar[int]
     matched: int
     kept: int
-    def __init__(self, matched: _Optional[int] = ..., kept: _Optional[int] = ...) -> None: ...
+    would_delete: int
+    def __init__(self, matched: _Optional[int] = ..., kept: _Optional[int] = ..., would_delete: _Optional[int] = ...) -> None: ...
 
 class DestroyQueuesRequest(_message.Message):
     __slots__ = ()

@@ -411,6 +411,7 @@ export interface ResumeQueuesResponse {
 export interface ClearQueuesResponse {
   matched: number;
   kept: number;
+  would_delete?: number;
 }
 
 export interface DestroyQueuesResponse {

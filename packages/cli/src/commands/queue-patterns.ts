@@ -82,7 +82,7 @@ export const clearingPatterns = byPattern(
       response,
       pattern,
       `Cleared ${matching(pattern, response.body.matched)}${keptText(response.body.kept, keep_delayed)}`,
- clearForecast(response.body),
+      clearForecast(response.body),
     );
     return exitCodes.ok;
   },

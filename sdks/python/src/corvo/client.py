@@ -96,7 +96,7 @@ class Client(WorkCalls, JobCalls, StepCalls):
         """Returns a client for dry runs.
 
         Its calls raise the same errors as real ones, but they change nothing and return empty values. Only
-        `search.bulk` and `clear_queue` count the jobs that they would change.
+        `search.bulk`, `clear_queue` and calls with a pattern count what they would change.
         """
         return type(self)(replace(self._connection, validate_only=True), self._job_waiters)
 

@@ -258,7 +258,7 @@ class SyncClient(SyncClientBase):
         """Returns a client for dry runs.
 
         Its calls raise the same errors as real ones, but they change nothing and return empty values. Only
-        `search.bulk` and `clear_queue` count the jobs that they would change.
+        `search.bulk`, `clear_queue` and calls with a pattern count what they would change.
         """
         return type(self)(self._calls.validate_only())
 

@@ -699,16 +699,19 @@ class ClearQueuesResult:
         matched: The number of existing queues that match the pattern.
         kept: The number of pending and scheduled jobs that were kept because of `keep_delayed`, or because
             their workflows have started.
+        would_delete: The number of jobs that the request would delete. Only a dry run sets it.
     """
 
     matched: int
     kept: int
+    would_delete: int | None
 
 
 def decode_clear_queues_result(message: queue_pb2.ClearQueuesResponse) -> ClearQueuesResult:
     return ClearQueuesResult(
         matched=message.matched,
         kept=message.kept,
+        would_delete=message.would_delete if message.HasField("would_delete") else None,
     )
 
 

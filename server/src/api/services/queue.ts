@@ -54,7 +54,7 @@ function queueCommands(deps: ServiceDeps) {
   const plain = commands(deps, QueueService);
   const previewing =
     <Request extends { validateOnly: boolean }, Response, Preview>(
-      run: (request: Request, context: HandlerContext) => Response,
+      run: (request: Request, context: HandlerContext) => Promise<Response>,
       preview: (reads: Reads, request: Request) => Preview,
     ) =>
     async (request: Request, context: HandlerContext) => {
@@ -84,7 +84,10 @@ function queueCommands(deps: ServiceDeps) {
     setThrottle: warning(plain.setThrottle),
     pauseQueues: previewing(plain.pauseQueues, matched),
     resumeQueues: previewing(plain.resumeQueues, matched),
-    clearQueues: previewing(plain.clearQueues, (reads, request) => ({ ...matched(reads, request), ...reads.previewClear(request) })),
+    clearQueues: previewing(plain.clearQueues, (reads, request) => ({
+      ...matched(reads, request),
+      ...reads.previewClear(request),
+    })),
     destroyQueues: previewing(plain.destroyQueues, matched),
   };
 }

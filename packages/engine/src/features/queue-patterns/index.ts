@@ -56,7 +56,11 @@ export const queuePatterns = defineFeature({
       (s, tenant, { pattern }) => patternRefusal(tenant, pattern, "read") ?? count(s, tenant, pattern),
     ),
   ],
-  queries: { selectQueues, countMatching: (s, tenant, pattern: string) => queuesMatching(s, tenant, pattern).length, refusesPattern: (_s, tenant, pattern: string) => patternRefusal(tenant, pattern, "read") },
+  queries: {
+    selectQueues,
+    countMatching: (s, tenant, pattern: string) => queuesMatching(s, tenant, pattern).length,
+    refusesPattern: (_s, tenant, pattern: string) => patternRefusal(tenant, pattern, "read"),
+  },
   hooks: { restored: indexPauses, afterSplit: indexPauses },
 });
 
