@@ -1,7 +1,7 @@
 // How long keys identify their jobs and block duplicates. `server/test/job-keys.test.ts` covers access and the API.
 
 import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import { RetryJobRequestSchema, RetryJobResponseSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import { ApproveJobRequestSchema, RetryJobRequestSchema, RetryJobResponseSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { ClearQueueRequestSchema } from "@corvo/gen/corvo/v1/queue_pb.js";
 import {
   EnqueueRequestSchema,
@@ -11,6 +11,7 @@ import {
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { Verb } from "@corvo/protocol";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { JobCopies } from "./job-copies.js";
 import { Bench } from "./kit.js";
 
 let bench: Bench;
@@ -114,6 +115,59 @@ test("a command does not use the record of a job that has lost its key since the
   act(Verb.CANCEL, add({ uniqueKey: "u" }));
   expect(bench.engine.isStaleLookup(bench.applyAll([retry])[0].refusal!)).toBe(true);
 });
+
+test("a delete does not release the key of a job that the leader has not looked up", () => {
+  act(Verb.CANCEL, add(once));
+  passDays(1);
+  bench.archive.records.clear();
+  const deletion = bench.looked(onJob(Verb.DELETE, "idempotency:k"));
+  expect(bench.applyAll([deletion])[0].refusal?.reason).toBe("NOT_FOUND");
+  const id = add(once);
+  complete();
+  const [{ refusal }] = bench.applyAll([deletion]);
+  expect(add(once)).toBe(id);
+  expect(bench.engine.isStaleLookup(refusal!)).toBe(true);
+});
+
+test("a decision by key cannot reach a job that has taken the key since the review", () => {
+  const jobId = "unique:q=u";
+  const addHeld = () => {
+    const id = add({ uniqueKey: "u" });
+    act(Verb.HOLD, jobId);
+    return bench.job(id)!.holds[0].id;
+  };
+  const approve = (holdId: string) => bench.apply(command(Verb.APPROVE, ApproveJobRequestSchema, { jobId, holdId }));
+  const reviewed = addHeld();
+  act(Verb.DELETE, jobId);
+  const current = addHeld();
+  expect(act(Verb.APPROVE, jobId)).toBe("REQUIRED");
+  expect(act(Verb.REJECT, jobId)).toBe("REQUIRED");
+  expect(approve(reviewed).refusal?.reason).toBe("STALE_HOLD");
+  expect(approve(current).refusal).toBeUndefined();
+});
+
+test("an undeleted job takes its keys again, unless another job holds its idempotency key", () => {
+  const copies = new JobCopies(bench);
+  const id = add({ ...once, uniqueKey: "u" });
+  act(Verb.DELETE, id);
+  const other = add(once);
+  copies.undelete([id]);
+  expect([bench.job(id), find("idempotency:k")]).toEqual([undefined, other]);
+  act(Verb.DELETE, other);
+  copies.undelete([id]);
+  passDays(2);
+  expect([find("unique:q=u"), add(once)]).toEqual([id, id]);
+});
+
+test("only the latest 50,000 free keys are remembered, also by a node that starts from a snapshot", async () => {
+  const keys = Array.from({ length: 50_300 }, (_, i) => `${i}`);
+  bench.applyAll(keys.flatMap((uniqueKey) => [enqueue({ uniqueKey }), onJob(Verb.CANCEL, `unique:q=${uniqueKey}`)]));
+  const { index } = bench;
+  for (const engine of [bench.engine, await bench.restored()]) {
+    Object.assign(bench, { engine, index }).applyAll([]);
+    expect(keys.filter((key) => find(`unique:q=${key}`) === "")).toEqual(keys.slice(0, 300));
+  }
+}, 120_000);
 
 test("MEMORY_FULL says whether jobs or keys take the memory", () => {
   add(once);

@@ -146,6 +146,7 @@ export class Bench {
     const w = new Writer();
     const others =
       found && this.engine.runsAgain(given.verb) ? this.facts(this.engine.dependenciesOfRecord(found.bytes)) : [];
+    if (found === undefined) others.push({ seq });
     encodeFinishedJobCommand(w, {
       request: given.body,
       archivedJob: found?.bytes,

@@ -170,6 +170,7 @@ export class LookupSubmitter {
       found && this.engine.runsAgain(command.verb)
         ? await finishedFacts(this.finished, this.engine.dependenciesOfRecord(found.bytes), command.mayContinue)
         : [];
+    if (found === undefined) others.push({ seq }); // A key does not tell the engine which job was looked up.
     const values = this.engine.valuesToAttach(command, found);
     if (!(values instanceof ValueUnreadable)) return finishedCommand(command, found, others, values);
     // The parent would otherwise wait for ever for its child's result.

@@ -92,6 +92,8 @@ export function findTargetJob(s: State, c: Command): TargetJob | Refusal {
   if (isRefusal(row)) return row;
   // The job may have been retried since the leader found it in the archive. The attached record is then ignored.
   if (row === notLive && c.isDamaged) return damagedJobRefusal(s, c, id);
+  // The job for which the leader found no record may be one that had the key earlier.
+  if (row === notLive && isJobKey(id) && !c.hasRecord && c.fact(s.foundSeq) === undefined) return staleLookup;
   const state = row >= 0 ? s.jobs.state(row) : row === notFound ? 0 : archivedState(s, c);
   if (state > 0 && isJobKey(id)) c.resolvedJobId = formatJobId(s.foundCreatedMs, s.foundSeq);
   return state < 0 ? staleLookup : { id, row, state };
