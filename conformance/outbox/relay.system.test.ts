@@ -72,6 +72,18 @@ describe.each(["postgres", "sqlite"] as const)("with %s", (kind) => {
     expect(await payloads(queue)).toEqual([1]);
   });
 
+  test("a row that is sent again does not bring back its deleted job", async () => {
+    const db = await open();
+    const queue = `${kind}.deleted`;
+    await db.insert({ queue, payload: 1 }, { queue, payload: 2, idempotency_key: queue });
+    await relayOnce(db, await losingResponses());
+    expect((await server.rest.get(`queues/${queue}`)).json.pending).toBe(2);
+    await server.rest.post(`queues/${queue}/clear`, {});
+    expect(await left(db)).toEqual([1, 2]);
+    expect((await relayOnce(db, server)).code).toBe(0);
+    expect(await payloads(queue)).toEqual([]);
+  });
+
   test("of 500 rows, the one with an empty queue name is marked, and the others become jobs in order", async () => {
     const db = await open();
     const queue = `${kind}.many`;

@@ -9,6 +9,7 @@
 // first. If its error is permanent, its row is marked. Otherwise the error's field says whether it concerns the job's
 // queue, its group or only the job. The relay skips the rows in that scope, and tries them again a little later.
 
+import { createHash } from "node:crypto";
 import { exitCodes, Failure, ServerError } from "../core/failure.js";
 import { featuresOfJob } from "../core/job-features.js";
 import type { Session } from "../core/session.js";
@@ -246,9 +247,16 @@ function jobOf(row: Row, keyField: KeyField): Job | string {
     row: `Row ${row.id}`,
   };
   const ready = { row, scopes, sequence: sequenceOf(job), features: featuresOfJob(job) };
-  if (fieldOf(job, "idempotency_key") || fieldOf(job, keyField)) return { ...ready, json: row.job };
-  if (!row.key) return "REQUIRED: the column key is empty";
-  return { ...ready, json: `${row.job.trimEnd().slice(0, -1)},"${keyField}":${JSON.stringify(row.key)}}` };
+  const added: Partial<Record<KeyField, string>> = {};
+  if (!fieldOf(job, "idempotency_key") && !fieldOf(job, keyField)) {
+    if (!row.key) return "REQUIRED: the column key is empty";
+    added[keyField] = row.key;
+  }
+  // Deleting a job can release its idempotency key. The request ID keeps a resent row from bringing that job back.
+  if (row.key && !fieldOf(job, "request_id"))
+    added.request_id ??= createHash("sha256").update(`${row.id} ${row.key} `).update(row.job).digest("base64url");
+  const fields = Object.entries(added).map(([name, value]) => `,"${name}":${JSON.stringify(value)}`);
+  return { ...ready, json: `${row.job.trimEnd().slice(0, -1)}${fields.join("")}}` };
 }
 
 /** Returns a nested field. Like the server, it ignores case and underscores in the names of fields. */
