@@ -42,3 +42,11 @@ async def test_a_wait_by_key_stays_with_its_job(client: corvo.Client, monkeypatc
 
 async def test_the_recorder_accepts_an_empty_batch() -> None:
     assert (await recorder().enqueue_batch([])).id == "batch_1"
+
+
+async def test_a_string_is_never_taken_for_a_key(client: corvo.Client) -> None:
+    await client.enqueue("guessed", 1, unique_key="k", idempotency_key="guessed")
+    for job_id in ("unique:guessed=k", "idempotency:guessed"):
+        for call in (client.job, client.steps, client.cancel, client.finished):
+            with pytest.raises(corvo.NotFoundError):
+                await call(job_id)

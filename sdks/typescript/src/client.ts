@@ -12,7 +12,7 @@ import { JobWaiters, resultOf } from "./finished.js";
 import type { JobDefinition } from "./job.js";
 import type { EnqueueOptions } from "./job-options.js";
 import { decodeOutputEntry, decodeSteps, type JobSteps, type OutputEntry } from "./job-records.js";
-import { isKey, type JobRef, jobRefText } from "./job-ref.js";
+import { type JobRef, jobRefText } from "./job-ref.js";
 import { jsonText } from "./json.js";
 import { withMinIndex } from "./min-index.js";
 import type { Connecting } from "./node-transport.js";
@@ -180,7 +180,7 @@ export class CorvoClient extends ClientBase {
   ): Promise<JobInfo<Result>> {
     checkOptions("finished", options, { signal: true });
     this.waiters ??= new JobWaiters(this, this.life.signal);
-    return this.waiters.finished(jobRefText(id), options.signal) as Promise<JobInfo<Result>>;
+    return this.waiters.finished(id, options.signal) as Promise<JobInfo<Result>>;
   }
 
   /**
@@ -344,8 +344,7 @@ export class CorvoClient extends ClientBase {
 
   /** Resolves a key once for a call that takes several requests, because the key could pass to another job meanwhile. */
   private async idOf(job: JobRef, options: CallOptions): Promise<string> {
-    const text = jobRefText(job);
-    return isKey(text) ? (await this.job(text, options)).id : text;
+    return typeof job === "string" ? jobRefText(job) : (await this.job(job, options)).id;
   }
 
   /** Opens a stream again whenever its connection is lost. An endless stream is also reopened if the server closes it. */

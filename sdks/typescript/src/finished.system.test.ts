@@ -194,3 +194,12 @@ test("finished: stays with its job when the key passes to another one", async ()
   vi.spyOn(client, "job").mockResolvedValueOnce(before);
   expect(await client.finished({ queue: "passed", uniqueKey: "k" })).toMatchObject({ id, state: "cancelled" });
 });
+
+test("a string is never taken for a key", async () => {
+  const client = connect({ url: server.url });
+  onTestFinished(() => client.close());
+  await client.enqueue("guessed", {}, { uniqueKey: "k", idempotencyKey: "guessed" });
+  for (const id of ["unique:guessed=k", "idempotency:guessed"])
+    for (const call of ["job", "steps", "cancel", "finished"] as const)
+      await expect(client[call](id)).rejects.toMatchObject({ reason: "NOT_FOUND" });
+});

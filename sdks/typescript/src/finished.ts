@@ -1,7 +1,7 @@
 // Waits for jobs to finish. All callers of a client share one event stream, and they poll if it is unavailable.
 import type { CorvoClient } from "./client.js";
 import { CorvoError, cancelled, toCorvoError } from "./errors.js";
-import { isKey } from "./job-ref.js";
+import { type JobRef, jobRefText } from "./job-ref.js";
 import { parseExactly } from "./json.js";
 import { pause } from "./retry.js";
 import type { JobEvent, JobInfo } from "./types.gen.js";
@@ -74,17 +74,18 @@ export class JobWaiters {
   }
 
   /** See `CorvoClient.finished`. */
-  async finished(id: string, signal: AbortSignal | undefined): Promise<JobInfo> {
+  async finished(ref: JobRef, signal: AbortSignal | undefined): Promise<JobInfo> {
+    const id = jobRefText(ref);
     // Register before the first read, so that no event is missed in between.
     const waiter = this.add(id);
     signal?.addEventListener("abort", waiter.wake);
     try {
       for (;;) {
-        const job = await this.look(id, signal);
+        const job = await this.look(ref, signal);
         if (job && endStates.has(job.state)) return job;
         this.checkOpen(signal);
         // A key can pass to another job, so the wait continues with the ID.
-        if (job && isKey(id)) return this.finished(job.id, signal);
+        if (job && typeof ref !== "string") return this.finished(job.id, signal);
         if (job) waiter.queue = job.queue;
         if (!this.watching) void this.watch();
         const { ms, msPerJob } = this.live && job ? withEvents : withoutEvents;
@@ -103,7 +104,7 @@ export class JobWaiters {
   }
 
   /** Reads the job. Returns undefined after a temporary error, and throws any other error. */
-  private async look(id: string, signal: AbortSignal | undefined): Promise<JobInfo | undefined> {
+  private async look(id: JobRef, signal: AbortSignal | undefined): Promise<JobInfo | undefined> {
     try {
       return await this.client.job(id, { signal });
     } catch (thrown) {

@@ -1,5 +1,6 @@
 // Identifies a job by its ID or by one of its keys. The server resolves a key in the request that acts on the job.
 import { checkedText } from "./conversions.js";
+import { CorvoError } from "./errors.js";
 import type { JobDefinition, JobId } from "./job.js";
 import { checkOptions } from "./option-names.js";
 
@@ -14,7 +15,7 @@ export type JobRef<Result = unknown> =
 
 /** Returns the text for a request's `job_id`. */
 export function jobRefText(job: JobRef): string {
-  if (typeof job !== "object" || job === null) return checkedText(job, "jobId");
+  if (typeof job !== "object" || job === null) return checkedId(job);
   if (job.idempotencyKey !== undefined) {
     checkOptions("a reference by idempotency key", job, { idempotencyKey: true });
     return `idempotency:${checkedText(job.idempotencyKey, "idempotencyKey")}`;
@@ -26,7 +27,9 @@ export function jobRefText(job: JobRef): string {
   return `unique:${queue.replace(/[%=]/g, encodeURIComponent)}=${checkedText(job.uniqueKey, "uniqueKey")}`;
 }
 
-/** Reports whether the result of `jobRefText` is a key. */
-export function isKey(text: string): boolean {
-  return /^(idempotency|unique):/.test(text);
+/** An ID often comes from an application's user, who must not reach other jobs by guessing their keys. */
+function checkedId(id: string): string {
+  if (!/^(idempotency|unique):/.test(checkedText(id, "jobId"))) return id;
+  const message = `No job has the ID "${id}". To find a job by its key, pass { idempotencyKey } or { queue, uniqueKey }.`;
+  throw new CorvoError(message, { code: "not_found", reason: "NOT_FOUND" });
 }

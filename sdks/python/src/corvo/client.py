@@ -19,7 +19,7 @@ from .finished import JobWaiters
 from .job import JobDefinition
 from .job_calls import JobCalls
 from .job_options import EnqueueOptions
-from .job_ref import JobRef, job_ref_text
+from .job_ref import JobRef
 from .schedules import Schedules
 from .search import Search
 from .servers import Servers, Tls, addresses
@@ -162,7 +162,7 @@ class Client(WorkCalls, JobCalls, StepCalls):
             CallTimeoutError: The job did not finish within `timeout`.
         """
         longest = None if timeout is None else seconds("timeout", timeout)
-        info = await self._job_waiters.finished(self._connection, job_ref_text(job_id), longest)
+        info = await self._job_waiters.finished(self._connection, job_id, longest)
         if job and info.state == "completed":
             return replace(info, result=job.result.decode(info.result_json or "null"))
         return info

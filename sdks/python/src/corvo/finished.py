@@ -16,7 +16,7 @@ from dataclasses import replace
 from .connection import Connection
 from .errors import CorvoError, error_of, is_temporary
 from .job_calls import JobCalls
-from .job_ref import is_key
+from .job_ref import JobRef, job_ref_text
 from .servers import Servers
 from .threads import iterate, post, run
 from .types_gen import Event, JobInfo
@@ -62,7 +62,7 @@ class _Waiter:
                 await self.woken.wait()
 
 
-async def _read(connection: Connection, job_id: str, until: float) -> JobInfo | None:
+async def _read(connection: Connection, job_id: JobRef, until: float) -> JobInfo | None:
     """Reads the job. Returns None after a temporary error, and raises any other error."""
     longest = min(connection.timeout, max(1.0, until - time.monotonic()))
     try:
@@ -85,15 +85,16 @@ class JobWaiters:
         self._live: Cancellable | None = None
         """The stream's transport. It is set only while the stream is open, so that no finished job can be missed."""
 
-    async def finished(self, connection: Connection, job_id: str, timeout: float | None) -> JobInfo:
+    async def finished(self, connection: Connection, ref: JobRef, timeout: float | None) -> JobInfo:
         """See `Client.finished`. `connection` is the caller's, with its options."""
+        job_id = job_ref_text(ref)
         until = math.inf if timeout is None else time.monotonic() + timeout
         waiter = _Waiter(blocking=connection.wire.blocking() is connection.wire)
         with self._lock:  # before the first read, so that no end falls between the two
             self._waiters.setdefault(job_id, set()).add(waiter)
         try:
             while True:
-                job = await _read(connection, job_id, until)
+                job = await _read(connection, ref, until)
                 if job and job.state in FINAL:
                     return job
                 left = until - time.monotonic()
@@ -101,7 +102,7 @@ class JobWaiters:
                     message = "timed out while waiting for job " + job_id
                     message += f", which is still {job.state}" if job else ", because the server did not respond"
                     raise error_of(message, reason="TIMEOUT", code="deadline_exceeded")
-                if job and is_key(job_id):  # A key can pass to another job, so the wait continues with the ID.
+                if job and not isinstance(ref, str):  # A key can pass to another job, so the wait uses the ID.
                     return await self.finished(connection, job.id, left)
                 if job:
                     waiter.queue = job.queue

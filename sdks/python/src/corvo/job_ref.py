@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, TypeAlias
 
+from .errors import error_of
+
 if TYPE_CHECKING:
     from .job import JobDefinition
 
@@ -35,12 +37,12 @@ def job_ref_text(job: JobRef) -> str:
     if isinstance(job, UniqueJob):
         queue = _text("queue", getattr(job.queue, "queue", job.queue)).replace("%", "%25").replace("=", "%3D")
         return f"unique:{queue}=" + _text("unique_key", job.unique_key)
-    return _text("job_id", job, "a string, a corvo.IdempotencyKey or a corvo.UniqueJob")
-
-
-def is_key(text: str) -> bool:
-    """Reports whether the result of `job_ref_text` is a key."""
-    return text.startswith(("idempotency:", "unique:"))
+    job_id = _text("job_id", job, "a string, a corvo.IdempotencyKey or a corvo.UniqueJob")
+    # An ID often comes from an application's user, who must not reach other jobs by guessing their keys.
+    if job_id.startswith(("idempotency:", "unique:")):
+        message = f"No job has the ID {job_id!r}. For a key, pass a corvo.IdempotencyKey or a corvo.UniqueJob."
+        raise error_of(message, reason="NOT_FOUND", code="not_found")
+    return job_id
 
 
 def _text(name: str, value: object, expected: str = "a string") -> str:

@@ -13,7 +13,7 @@ from corvo.v1 import job_pb2, output_pb2, step_pb2
 from .connection import Calls
 from .conversions import enum_word
 from .errors import CorvoError, is_temporary
-from .job_ref import JobRef, is_key, job_ref_text
+from .job_ref import JobRef, job_ref_text
 from .outcome import Usage
 from .payload import json_text, parsed
 from .requests import decode_usage
@@ -159,7 +159,7 @@ class StepCalls(Calls):
     async def _id_of(self, job: JobRef) -> str:
         """Resolves a key once for a call that takes several requests, because the key could pass to another job."""
         text = job_ref_text(job)
-        if not is_key(text):
+        if isinstance(job, str):
             return text
         return (await self._connection.call(job_pb2.GetJobRequest(job_id=text), job_pb2.GetJobResponse)).job.id
 
