@@ -294,3 +294,29 @@ func TestFinishedOutlastsAnOutageAtItsFirstRead(t *testing.T) {
 		t.Fatal(job, err)
 	}
 }
+
+func TestFinishedStaysWithItsJobWhenTheKeyPasses(t *testing.T) {
+	other, queue := connect(t)
+	add := func() string {
+		added, err := other.Enqueue(within(t), corvo.To(queue, 1), corvo.WithUniqueKey("k"))
+		if err != nil {
+			t.Error(err)
+		}
+		return added.ID
+	}
+	first := add()
+	client, s := spied(t, servertest.Shared(t).URL)
+	var reads atomic.Int64
+	s.before = func(method string) *http.Response {
+		if method == "GetJob" && reads.Add(1) == 2 {
+			cancelJob(t, other, first)
+			cancelJob(t, other, add())
+		}
+		return nil
+	}
+	job, err := client.Finished(within(t), corvo.ByUniqueKey(queue, "k"))
+	must(t, err)
+	if job.ID != first {
+		t.Errorf("got job %s, want %s", job.ID, first)
+	}
+}
