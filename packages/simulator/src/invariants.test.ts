@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { requestedSeed } from "../../../tools/scale.js";
 import { forEachSeed } from "../../../tools/seeded.js";
 import { Invariants } from "./invariants.js";
+import type { Outcome } from "./model/command.js";
 import { Model } from "./model/model.js";
 import { randomProgram } from "./program.js";
 import { ProgramRunner } from "./program-runner.js";
@@ -47,4 +48,20 @@ test("the reference model keeps J3 to J13, J15 and P6", async () => {
     expect(kinds.get(`${verb} done`), verb).toBeGreaterThan(10);
   expect(kinds.get("ack acked")).toBeGreaterThan(50);
   expect(kinds.get("fail failed")).toBeGreaterThan(50);
+});
+
+test("J8 allows a second job with an idempotency key only after the first one was deleted", () => {
+  const invariants = new Invariants();
+  const add = (jobId: string, status = "pending") =>
+    invariants.observe({ verb: "enqueue", job: { queue: "q", idempotencyKey: "k" } }, {
+      kind: "enqueued",
+      jobId,
+      status,
+    } as Outcome);
+  add("A");
+  add("A", "duplicate");
+  expect(() => add("B")).toThrow("J8");
+  invariants.observe({ verb: "delete", jobId: "A" }, { kind: "done", status: "deleted" });
+  add("B");
+  expect(() => add("A", "duplicate")).toThrow("J8");
 });

@@ -428,6 +428,7 @@ export class Invariants {
       }
       if (command.verb === "cancel" || command.verb === "reject" || command.verb === "delete")
         this.#releaseKey(command.jobId);
+      job.mayBeDeleted ||= command.verb === "delete";
       job.maybe &&= command.verb === "move";
       if (["hold", "reject", "approve", "revise"].includes(command.verb))
         job.needsDecision = command.verb === "hold" || command.verb === "reject";
@@ -445,6 +446,8 @@ export class Invariants {
       return;
     }
     if (command.verb === "setBudget" || command.verb === "deleteBudget") return this.#budgets.changed(command);
+    if (command.verb === "clearQueue" || command.verb === "destroyQueue")
+      for (const job of this.#jobs.values()) job.mayBeDeleted ||= job.queue === command.name;
     if (command.verb === "pauseQueue" || command.verb === "drainQueue") this.#queue(command.name).paused = true;
     else if (command.verb === "resumeQueue") this.#queue(command.name).paused = false;
     else if (command.verb === "setConcurrency") this.#queue(command.name).max = Math.max(0, command.max);

@@ -33,6 +33,8 @@ export interface JobHistory {
   needsDecision?: boolean;
   /** Whether the job has asked for a reservation, after which a spent budget need not stop its leases. */
   reserves?: boolean;
+  /** Whether the job was deleted, or may have been in a queue that was cleared or deleted. */
+  mayBeDeleted?: boolean;
   max: number;
   fence: number;
   active: boolean;

@@ -75,11 +75,14 @@ export class RequestInvariants {
     if (!idempotencyKey) return false;
     const key = idempotencyLock(queue, idempotencyKey);
     if (this.#keysOfSchedules.has(key)) return jobs.has(jobId);
-    if (this.#keyedJobs.has(`${jobId} ${idempotencyKey}`)) return true;
     const known = this.#keys.get(key);
+    if (known?.jobId === jobId) return true;
+    const holder = known && jobs.get(known.jobId);
     // Deleting a job that has never started releases its key.
-    const isHeld = known !== undefined && nowMs - known.atMs < idempotencyMs && Boolean(jobs.get(known.jobId)?.fence);
+    const mayBeReleased = holder?.mayBeDeleted && holder.fence === 0;
+    const isHeld = known !== undefined && nowMs - known.atMs < idempotencyMs && !mayBeReleased;
     assert(!isHeld, `J8: ${jobId} was added although ${known?.jobId} has its idempotency key`);
+    if (this.#keyedJobs.has(`${jobId} ${idempotencyKey}`)) return true;
     this.#keys.set(key, { jobId, atMs: nowMs });
     this.#keyedJobs.add(`${jobId} ${idempotencyKey}`);
     return false;
