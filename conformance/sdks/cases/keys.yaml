@@ -1,5 +1,6 @@
 # Identifying a job by its key, and what a handler knows about its job.
 - name: a job is read, signalled, cancelled, awaited, retried and deleted by its idempotency key
+  tags: [sdk]
   steps:
     - { enqueue: { queue: =q, payload: 1, options: { idempotencyKey: =k } }, as: job }
     - { job: { id: { idempotencyKey: =k } }, gives: { id: $job.id, idempotencyKey: =k } }
@@ -14,6 +15,7 @@
     - { enqueue: { queue: =q, payload: 2, options: { idempotencyKey: =k } }, gives: { duplicate: false } }
 
 - name: a job is read, signalled, cancelled, awaited, retried and deleted by its unique key
+  tags: [sdk]
   steps:
     - { enqueue: { queue: =q, payload: 1, options: { uniqueKey: "a/é=%3D" } }, as: job }
     - { job: { id: { queue: =q, uniqueKey: "a/é=%3D" } }, gives: { id: $job.id, uniqueKey: "a/é=%3D" } }
@@ -28,17 +30,20 @@
     - { enqueue: { queue: =q, payload: 2, options: { uniqueKey: "a/é=%3D" } }, gives: { duplicate: false } }
 
 - name: a reference by key can have a queue whose name contains the separator
+  tags: [sdk]
   steps:
     - { enqueue: { queue: "keys=%3D", payload: 1, options: { uniqueKey: =k } }, as: job }
     - { job: { id: { queue: "keys=%3D", uniqueKey: =k } }, gives: { id: $job.id } }
     - delete: { id: $job.id }
 
 - name: a reference by key is rejected if the key is empty
+  tags: [sdk]
   steps:
     - { cancel: { id: { idempotencyKey: "" } }, fails: INVALID_VALUE }
     - { job: { id: { queue: =q, uniqueKey: "" } }, fails: INVALID_VALUE }
 
 - name: a delivery has the times of the enqueue and of the first plan, also in a retry
+  tags: [sdk]
   steps:
     - { enqueue: { queue: =q, payload: 1, options: { delayMs: 5000 } }, as: job }
     - { job: { id: $job.id }, as: first }
@@ -52,6 +57,7 @@
       gives: { jobs: [{ attempt: 2, enqueuedAt: $first.createdAt, dueAt: $first.scheduledAt }] }
 
 - name: a delivery has its batch, and without a delay it was due at its enqueue
+  tags: [sdk]
   steps:
     - { enqueueBatch: { jobs: [{ queue: =q, payload: 1 }] }, as: batch }
     - { job: { id: $batch.jobs.0.id }, as: job }
@@ -59,8 +65,22 @@
       gives: { jobs: [{ batch: { id: $batch.batchId }, dueAt: $job.createdAt }] }
 
 - name: an empty list adds nothing, and an empty batch runs its callback at once
+  tags: [sdk]
   steps:
     - { enqueueMany: { jobs: [] }, gives: { jobs: [] } }
     - { enqueueBatch: { jobs: [], callback: { queue: =after, payload: 1 } }, as: batch }
     - fetch: { queues: [=after], waitMs: 0 }
       gives: { jobs: [{ batch: { id: $batch.batchId, counts: { total: 0 } } }] }
+
+- name: the callback of a batch gets the batch's counters
+  tags: [sdk]
+  steps:
+    - enqueueBatch:
+        jobs: [{ queue: =q, payload: 1 }, { queue: =q, payload: 2, options: { maxAttempts: 1 } }]
+        callback: { queue: =after, payload: 1 }
+      as: batch
+    - { fetch: { queues: [=q], count: 2, waitMs: 0 }, as: got }
+    - ack: { id: $got.jobs.0.id, fence: $got.jobs.0.fence }
+    - fail: { id: $got.jobs.1.id, fence: $got.jobs.1.fence, error: broken }
+    - fetch: { queues: [=after], waitMs: 0 }
+      gives: { jobs: [{ batch: { id: $batch.batchId, counts: { total: 2, succeeded: 1, failed: 1 } } }] }

@@ -13,8 +13,7 @@
       gives: { jobs: [] }
     - do: { verb: $verb, id: $got.jobs.1.id, fence: $got.jobs.1.fence, error: no }
     - fetch: { queues: [=after], count: 9, waitMs: 0 }
-      gives:
-        jobs: [{ payload: { album: 7 }, batch: { id: $batch.batchId, counts: { total: 2, succeeded: $succeeded, failed: $failed } } }]
+      gives: { jobs: [{ payload: { album: 7 } }] }
     - batches.get: { batchId: $batch.batchId }
       gives: { state: completed, total: 2, pending: 0, succeeded: $succeeded, failed: $failed }
 
