@@ -1,7 +1,7 @@
 // Waits for jobs to finish. All callers of a client share one event stream, and they poll if it is unavailable.
 import type { CorvoClient } from "./client.js";
 import { CorvoError, cancelled, toCorvoError } from "./errors.js";
-import { isKey } from "./job-ref.js";
+import { type JobRef, jobRefText } from "./job-ref.js";
 import { parseExactly } from "./json.js";
 import { pause } from "./retry.js";
 import type { EventType, JobEvent, JobInfo } from "./types.gen.js";
@@ -78,23 +78,24 @@ export class JobWaiters {
   };
 
   /** See `CorvoClient.finished`. */
-  finished(id: string, signal: AbortSignal | undefined): Promise<JobInfo> {
-    if (!isWorkerd) return this.wait(id, signal);
+  finished(ref: JobRef, signal: AbortSignal | undefined): Promise<JobInfo> {
+    if (!isWorkerd) return this.wait(ref, signal);
     const unshared = new JobWaiters(this.client, this.closed);
-    return unshared.wait(id, signal).finally(unshared.close);
+    return unshared.wait(ref, signal).finally(unshared.close);
   }
 
-  private async wait(id: string, signal: AbortSignal | undefined): Promise<JobInfo> {
+  private async wait(ref: JobRef, signal: AbortSignal | undefined): Promise<JobInfo> {
+    const id = jobRefText(ref);
     // Register before the first read, so that no event is missed in between.
     const waiter = this.add(id);
     signal?.addEventListener("abort", waiter.wake);
     try {
       for (;;) {
-        const job = await this.look(id, signal);
+        const job = await this.look(ref, signal);
         if (job && endStates.has(job.state)) return job;
         this.checkOpen(signal);
         // A key can pass to another job, so the wait continues with the ID.
-        if (job && isKey(id)) return this.finished(job.id, signal);
+        if (job && typeof ref !== "string") return this.finished(job.id, signal);
         if (job) waiter.queue = job.queue;
         if (!this.watching) void this.watch();
         const { ms, msPerJob } = this.live && job ? withEvents : withoutEvents;
@@ -113,7 +114,7 @@ export class JobWaiters {
   }
 
   /** Reads the job. Returns undefined after a temporary error, and throws any other error. */
-  private async look(id: string, signal: AbortSignal | undefined): Promise<JobInfo | undefined> {
+  private async look(id: JobRef, signal: AbortSignal | undefined): Promise<JobInfo | undefined> {
     try {
       return await this.client.job(id, { signal });
     } catch (thrown) {
