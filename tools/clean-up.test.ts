@@ -12,7 +12,7 @@ function* helpers(folder: string): Generator<string> {
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name);
     if (entry.isDirectory() && !["node_modules", "dist"].includes(entry.name)) yield* helpers(path);
-    else if (entry.isFile() && path.endsWith(".ts") && !path.endsWith(".test.ts")) yield path;
+    else if (entry.isFile() && path.endsWith(".ts") && !/\.(test|spec)\.ts$/.test(path)) yield path;
   }
 }
 

@@ -186,6 +186,7 @@ function restText(value: unknown): string {
 function filled(desc: DescMessage, fill: (field: DescField) => unknown, depth = 0): Record<string, unknown> {
   const init: Record<string, unknown> = {};
   for (const field of desc.fields) {
+    if (field.name === "callback_of") continue; // The server would reject the whole request.
     const name = field.localName;
     if (field.message !== undefined && field.fieldKind !== "map") {
       if (depth > 2 || field.message.typeName.startsWith("google.") || fill(field) === null) continue;

@@ -120,7 +120,7 @@ test("a revoked key adds no job on a stream that is already open", async () => {
   await stream.ask({});
   await call("DELETE", "/auth/keys", { key_hash }, admin);
   await expect(stream.ask({ enqueues: [{ queue: "revoked" }] })).rejects.toMatchObject({ code: Code.Unauthenticated });
-  expect((await call("GET", "/queues/revoked", undefined, admin)).status).toBe(404);
+  expect((await call("GET", "/queues/revoked", undefined, admin)).json).toMatchObject({ pending: 0 });
 });
 
 test("jobs in frames count toward the rate limit, but a repeated frame and a fetch beside them do not", async () => {

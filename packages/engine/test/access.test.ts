@@ -5,6 +5,7 @@ import { globSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import type { Feature } from "../src/core/feature.js";
 import { features } from "../src/features/index.js";
+import { lifecycle } from "../src/lifecycle/index.js";
 
 test("only these features look up a name without checking access", () => {
   const cwd = `${import.meta.dirname}/../src/features`;
@@ -27,11 +28,11 @@ test("only these queries ignore their tenant", () => {
       auditedJobNotes quotedJobs callsToContinue valuesToContinue
       lookupsOfEnqueue lookupsOfUndelete offerAllJobs dependenciesOfRecord schedulesAwaitingSlots serverSettings signOuts takeAuthChanges webhookPending`,
     "They read the tables of the whole server, whose services check access.": `apiKey apiKeys auditRecords memberRecords
-      namespace namespaces role roles rolesOfKey ssoSettings`,
+      namespace namespaces previewPurge role roles rolesOfKey ssoSettings`,
     "The server selects the caller's queues or namespace.":
-      "limitMetrics refusesFetch spentTodayUsd usageSince usageWalk workerOrder",
+      "limitMetrics queuesOfIdleWorker refusesFetch spentTodayUsd usageSince usageWalk workerOrder",
   };
-  const ignoring = (features as readonly Feature[])
+  const ignoring = ([lifecycle, ...features] as readonly Feature[])
     .flatMap(({ queries = {} }) => Object.entries(queries))
     .filter(([, query]) => query.length < 2 || /\b_tenant\b/.test(String(query)));
   expect(ignoring.map(([name]) => name).sort()).toEqual(Object.values(allowed).join(" ").split(/\s+/).sort());

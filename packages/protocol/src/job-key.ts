@@ -16,7 +16,7 @@ export function isJobKey(text: string): boolean {
 export function parseJobKey(text: string): JobKey | Refusal {
   const found = /^(?:idempotency:|unique:([^=]+)=)(.+)$/s.exec(text);
   if (found !== null)
-    return { queue: found[1]?.replace(/%(25|3D)/gi, (code) => (code === "%25" ? "%" : "=")), key: found[2] };
+    return { queue: found[1]?.replace(/%(25|3D|3d)/g, (code) => (code === "%25" ? "%" : "=")), key: found[2] };
   const message = `The job reference ${quoted(text)} lacks its key or its queue. Use "idempotency:KEY" or "unique:QUEUE=KEY", with values that are not empty.`;
   return refuse("INVALID_VALUE", message, { field: "job_id" });
 }

@@ -449,6 +449,8 @@ export class Invariants {
     if (command.verb === "setBudget" || command.verb === "deleteBudget") return this.#budgets.changed(command);
     if (command.verb === "clearQueue" || command.verb === "destroyQueue")
       for (const job of this.#jobs.values()) job.mayBeDeleted ||= job.queue === command.name;
+    if (command.verb === "clearQueues" || command.verb === "destroyQueues")
+      for (const job of this.#jobs.values()) job.mayBeDeleted ||= matches(command, job.queue);
     if (command.verb === "pauseQueue" || command.verb === "drainQueue") this.#queue(command.name).paused = true;
     else if (command.verb === "resumeQueue") this.#queue(command.name).paused = false;
     else if (command.verb === "setConcurrency") this.#queue(command.name).max = Math.max(0, command.max);

@@ -93,7 +93,7 @@ test("budgets: jobs are held at the limit and come back when it is raised", asyn
   await client.budgets.set({ queue }, { dailyUsd: 2, perJobUsd: 1, onExceed: "reject" });
   expect((await client.fetch([queue], { waitMs: 5_000 })).map(({ id }) => id)).toEqual([b.id]);
   await expect(client.ack(b.id, { usage: { costUsd: 1.5 } })).rejects.toMatchObject({ reason: "BUDGET_EXCEEDED" });
-  expect(await client.reportUsage(b.id, { costUsd: 1.5 })).toEqual({ over: true, status: "ok" });
+  expect(await client.reportUsage(b.id, { costUsd: 1.5 })).toEqual({ over: true, status: "cancel" });
   expect((await client.job(b.id)).state).toBe("cancelled");
   await expect(client.fetch([queue], { waitMs: 0 })).rejects.toMatchObject({
     reason: "BUDGET_EXCEEDED",

@@ -33,6 +33,7 @@ const exempt = {
   "a handler's write() sends text with AppendOutput": ["stream_delta"],
   "validateOnly() sets it in every request": ["validate_only"],
   "only Worker fetches ahead, and it uses frames": ["FetchBatchRequest.free_slots"],
+  "only Worker fetches by a pattern": ["FetchBatchRequest.pattern"],
 };
 
 const laterOptions: FollowUpOptions = {

@@ -27,6 +27,13 @@ export function jobRefText(job: JobRef): string {
   return `unique:${queue.replace(/[%=]/g, encodeURIComponent)}=${checkedText(job.uniqueKey, "uniqueKey")}`;
 }
 
+/** Reverses `jobRefText`. */
+export function parseJobRef(text: string): JobRef {
+  if (text.startsWith("idempotency:")) return { idempotencyKey: text.slice("idempotency:".length) };
+  const unique = /^unique:([^=]*)=(.*)$/s.exec(text);
+  return unique ? { queue: decodeURIComponent(unique[1]), uniqueKey: unique[2] } : text;
+}
+
 /** An ID often comes from an application's user, who must not reach other jobs by guessing their keys. */
 function checkedId(id: string): string {
   if (!/^(idempotency|unique):/.test(checkedText(id, "jobId"))) return id;

@@ -23,6 +23,7 @@ import type { AnyJob, CollectingJobDefinition, JobDefinition } from "./job.js";
 import type { EnqueueOptions } from "./job-options.js";
 import { collectsItems, decodeOptions, enqueueRequest } from "./job-options.js";
 import { decodeOutputEntry, type JobSteps, type OutputEntry } from "./job-records.js";
+import { type JobRef, parseJobRef } from "./job-ref.js";
 import { jsonText } from "./json.js";
 import type { LimitReport } from "./limit-reports.js";
 import type { Verdict } from "./outcome.js";
@@ -43,7 +44,7 @@ export interface Added {
 
 /** A signal that the code under test has sent. */
 export interface SentSignal {
-  job: string | { queue: string; uniqueKey: string };
+  job: JobRef;
   name: string;
   value: unknown;
 }
@@ -118,8 +119,8 @@ class Recording {
     service(StepService, {
       writeSteps: ({ updates }) => ({ results: updates.map((update) => this.steps?.update(update) ?? {}) }),
       listSteps: ({ cursor }) => this.steps?.list(cursor) ?? Promise.reject(new Error("Listing steps needs a server.")),
-      signalJob: ({ jobId, queue, uniqueKey, name, valueJson }) => {
-        this.signals.push({ job: jobId || { queue, uniqueKey }, name, value: JSON.parse(valueJson) });
+      signalJob: ({ jobId, name, valueJson }) => {
+        this.signals.push({ job: parseJobRef(jobId), name, value: JSON.parse(valueJson) });
         return { jobId };
       },
     });
