@@ -39,6 +39,21 @@ test("a program that does not finish in time is ended, and its job given back wi
   expect(await jobIs(id)).toMatchObject({ state: "pending", attempt: 0 });
 });
 
+test.each([
+  ["dead", undefined],
+  ["pending", { page: 3 }],
+])("a job with a single attempt is %s after a shutdown, with the checkpoint %j", async (state, checkpoint) => {
+  const id = JSON.parse((await corvo(`enqueue once-${state} '{}' --max-retries 1 -o json`)).out).job_id;
+  const stop = new AbortController();
+  const program = script("once.sh", `touch ${folder}/${id}\nexec sleep 1000`);
+  const running = corvo(`run -q once-${state} --shutdown-timeout 0s -- ${program}`, { interrupt: stop.signal });
+  await until(() => existsSync(join(folder, id)));
+  await tools.server.rest.post("heartbeat", { jobs: { [id]: { checkpoint } } });
+  stop.abort();
+  expect((await running).out.includes("is not started again")).toBe(state === "dead");
+  expect((await jobIs(id)).state).toBe(state);
+});
+
 test("a program that does not hear SIGTERM is ended by SIGKILL", async () => {
   const id = await added("deaf");
   const stop = new AbortController();

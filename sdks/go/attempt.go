@@ -102,10 +102,21 @@ func endingOf(d *Delivery, err error) ending {
 		return ending{ack: ack}
 	case outcomeFail:
 		if d.endedBy(Shutdown) { // the worker's shutdown is not the job's failure
-			o = &outcome{kind: outcomeRelease}
+			o = d.shutdownOutcome()
 		}
 	}
 	return ending{outcome: o}
+}
+
+// shutdownOutcome releases a job whose handler the shutdown has cut off. A job with a single attempt becomes dead instead
+// if it would have to start from the beginning.
+func (d *Delivery) shutdownOutcome() *outcome {
+	if d.MaxAttempts != 1 || d.checkpoint != "" || d.stepsCursor != "" || d.hasSavedCheckpoint.Load() || d.currentExecution() != nil {
+		return &outcome{kind: outcomeRelease}
+	}
+	const message = "the worker shut down before the handler finished, and a job with a single attempt is not started again; " +
+		"raise WithShutdownTimeout or WithMaxAttempts"
+	return &outcome{kind: outcomeDiscard, cause: &Error{Reason: Shutdown, Code: "aborted", Message: message}}
 }
 
 // settle starts to tell the server how an attempt has ended. The caller holds w.mu, and wakes the loop.

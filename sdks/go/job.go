@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
 
@@ -67,6 +68,8 @@ type Delivery struct {
 	attemptsBefore int             // do not count towards MaxAttempts
 	outputPosition string          // describes the text and data of earlier executions
 	handlerContext context.Context // is set before the handler starts
+
+	hasSavedCheckpoint atomic.Bool
 
 	// The worker's mutex guards these fields.
 	handler   *handler
@@ -241,6 +244,9 @@ func (d *Delivery) beat(ctx context.Context, beat Beat) (Beaten, error) {
 	if err != nil {
 		return Beaten{}, err
 	}
+	if beat.Checkpoint != nil {
+		d.hasSavedCheckpoint.Store(true)
+	}
 	one := beaten[d.ID]
 	d.renewed(one)
 	if one.Lost && one.OverBudget {
@@ -274,6 +280,9 @@ func (d *Delivery) Commit(ctx context.Context, commit Commit) (Committed, error)
 		commit.Limits = d.limitReports(completed)
 	}
 	committed, err := d.client.Commit(ctx, d.ID, d.Fence, commit)
+	if err == nil && commit.Checkpoint != nil {
+		d.hasSavedCheckpoint.Store(true)
+	}
 	if err == nil && committed.State != StateActive {
 		if commit.Keep {
 			return committed, d.stopForBudget("per-job budget exceeded")

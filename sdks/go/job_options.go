@@ -212,17 +212,25 @@ func WithCreator(callerID string) EnqueueOption {
 func WithExpireAfter(d time.Duration) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		job.ExpireAfterMs = milliseconds(d)
-		return span("expire_after", d)
+		return cmp.Or(timeAllowed("expire_after", d), span("expire_after", d))
 	})
 }
 
 // WithTimeLimit sets the longest time that one attempt may run, up to 24h. The server then fails the attempt, and the
-// handler's context is cancelled with the cause [Timeout]. Default: 0, which means no limit.
+// handler's context is cancelled with the cause [Timeout]. Default: no limit.
 func WithTimeLimit(d time.Duration) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		job.TimeLimitMs = milliseconds(d)
-		return spanWithinDay("time_limit", d)
+		return cmp.Or(timeAllowed("time_limit", d), spanWithinDay("time_limit", d))
 	})
+}
+
+// timeAllowed rejects 0. The server reads it as no limit, but a caller who has computed it means that no time is left.
+func timeAllowed(field string, d time.Duration) error {
+	if d <= 0 {
+		return invalid(field, "must be more than 0; skip a job that has no time left, or omit the option for no limit")
+	}
+	return nil
 }
 
 // WithTags sets labels that you can search for, at most 16 KiB as JSON. Default: none.

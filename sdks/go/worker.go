@@ -219,7 +219,7 @@ func (w *Worker) drain() {
 	w.mu.Lock()
 	for _, d := range w.held {
 		if d.state == stateRunning {
-			w.settle(d, endingOf(d, Release())) // whatever the handler still returns does not count
+			w.settle(d, endingOf(d, d.shutdownOutcome())) // whatever the handler still returns does not count
 		}
 	}
 	w.abandoned = w.running

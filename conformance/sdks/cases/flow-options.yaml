@@ -93,6 +93,13 @@
     - fetch: { queues: [=q], waitMs: 0 }
       gives: { jobs: [] }
 
+- name: "{what} of 0 is rejected instead of meaning no limit"
+  tags: [sdk]
+  each: [{ what: an expiry, options: { expireAfterMs: 0 } }, { what: a time limit, options: { timeLimitMs: 0 } }]
+  steps:
+    - enqueue: { queue: =q, payload: 1, options: $options }
+      fails: INVALID_ARGUMENT|INVALID_VALUE
+
 - name: "an older server never gets the chance to ignore {field}"
   tags: [sdk]
   each: [{ field: flow, options: { flow: { group: a } } }, { field: time_limit_ms, options: { timeLimitMs: 1000 } }]

@@ -214,6 +214,25 @@
       eventually: true
     - finish: { run: $run.run, outcome: { return: too late } }
 
+- name: "a shutdown leaves a job with a single attempt {state} after {what}"
+  each:
+    - { what: progress, verb: progress, value: { at: 5 }, state: dead }
+    - { what: a checkpoint, verb: checkpoint, value: { at: 5 }, state: pending }
+    - { what: a number as a checkpoint, verb: checkpoint, value: 5, state: pending }
+  steps:
+    - work: { worker: =w, options: { shutdownTimeoutMs: 1 }, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1, options: { maxAttempts: 1 } }
+      as: job
+    - event: { event: started, worker: =w }
+      as: run
+    - do: { verb: $verb, run: $run.run, value: $value }
+    - stop: { worker: =w }
+    - event: { event: cancelled, run: $run.run, reason: SHUTDOWN }
+    - job: { id: $job.id }
+      gives: { state: $state }
+      eventually: true
+    - finish: { run: $run.run, outcome: { return: too late } }
+
 - name: a handler with a time limit fails after it
   steps:
     - work: { worker: =w, handlers: [{ queue: =q, handlerTimeoutMs: 100 }] }

@@ -22,6 +22,9 @@ test("tail: a connection that breaks before the first event is made again", asyn
 test("what cannot be meant is refused before anything is asked or sent", async () => {
   const refused: readonly [line: string, said: string][] = [
     ["enqueue q '{}' --delay 10", "add a unit"],
+    ["enqueue q '{}' --expire-after 0s", "--expire-after must be more than 0"],
+    ["enqueue q '{}' --expire-after 0", "--expire-after"],
+    ["enqueue q '{}' --time-limit 0s", "--time-limit must be more than 0"],
     ["fail job_18a3f7c2e41b9a000000000c41 x --final --retry-after 1s", "cannot be used together"],
     ["release job_18a3f7c2e41b9a000000000c41 --cancel --delay 1s", "cannot be used together"],
     ["enqueue q '{}' --retry-backoff exponentiel", "did you mean exponential?"],

@@ -48,8 +48,13 @@ func WithTags(tags map[string]string) EnqueueOption {
 	return corvo.WithTags(labels)
 }
 
-// WithExpireAfter sets the time within which a worker must have fetched the job.
-func WithExpireAfter(d time.Duration) EnqueueOption { return corvo.WithExpireAfter(d) }
+// WithExpireAfter sets the time within which a worker must have fetched the job. With 0, the job never expires.
+func WithExpireAfter(d time.Duration) EnqueueOption {
+	if d == 0 {
+		return all{}.option()
+	}
+	return corvo.WithExpireAfter(d)
+}
 
 // WithRetryBackoff sets strategy, first and longest delay between attempts, for example "exponential", "5s", "10m". Empty
 // texts keep the defaults. Delays that are not durations are ignored, as an unknown strategy is.

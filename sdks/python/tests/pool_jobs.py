@@ -64,6 +64,15 @@ async def watch(job, call_next):
         raise
 
 
+@contextmanager
+def watch_handler(job):
+    try:
+        yield
+    except BaseException as error:
+        say(f"around_job saw {type(error).__name__}")
+        raise
+
+
 class Unpicklable(Exception):
     def __init__(self, page, problem):
         super().__init__(f"page {page} is {problem}")
@@ -105,10 +114,21 @@ def work(what, job):
             finally:
                 time.sleep(0.05)  # A second exception would arrive here.
                 say(f"cleaned up after {job.cancelled}")
+        case "catch all":
+            while True:
+                with suppress(Exception):
+                    say("waiting")
+                    time.sleep(600)
+        case "save and wait":
+            job.checkpoint("half")
+            wait_for_go()
+        case "step and wait":
+            job.step("first", lambda: 1)
+            job.step("second", wait_for_go)
         case "ignore":
             tool = subprocess.Popen(["sleep", "600"], start_new_session=True)
             while True:
-                with suppress(corvo.JobCancelledError):
+                with suppress(corvo.Interrupted):
                     say(f"tool {tool.pid}")
                     time.sleep(600)
     return {"pid": os.getpid(), "imported_by": IMPORTED_BY, "size": len(what), "releases": job.releases}

@@ -33,6 +33,8 @@ def work(what, job):
     print("running", what)
     if what == "fail":
         raise ValueError("no")
+    if what == "discard":
+        raise corvo.Discard("useless")
     if what == "leak":
         kept.append(b"x" * 150_000_000)
         threading.Thread(target=time.sleep, args=[600], daemon=False).start()
@@ -69,8 +71,10 @@ async def test_it_runs_logs_and_drains_as_pid_1(worker, client: corvo.Client, qu
         await program.prints(f"concurrency 10. for: {queue}, {queue}-nightly$")
         await program.prints("Connected to Corvo")
         failing = await client.enqueue(queue, "fail", max_attempts=1)
-        await program.prints(rf"ERROR corvo: {queue} {failing.id} failed \(attempt 1 of 1\): no")
+        await program.prints(rf"ERROR corvo: {queue} {failing.id} failed \(attempt 1 of 1\) and is now dead: no")
         await program.prints('raise ValueError."no".')
+        await client.enqueue(queue, "discard")
+        await program.prints(r"failed \(attempt 1 of 3\) and is now dead: useless")
         waiting = await client.enqueue(queue, "wait")
         await program.prints("running wait")
         os.kill(child_of(program.process.pid), signal.SIGTERM)

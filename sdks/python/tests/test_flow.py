@@ -39,7 +39,7 @@ REPLACE = Flow(sequence=Sequence("k", "replace"))
 async def test_a_call_merges_its_flow_into_the_flow_that_the_definition_computes() -> None:
     client = recorder()
     await client.enqueue(summarize, Doc("acme", 1.5), flow=Flow(limits={"tenant": Use("x")}, sequence=Sequence("s")))
-    await client.enqueue("q", 1, flow=Flow(), time_limit=0)
+    await client.enqueue("q", 1, flow=Flow(), time_limit=None)
     limits = {"tenant": Use("x"), "tokens": Use(cost=2)}
     assert [one.options for one in client.added] == [
         {"flow": Flow(group="acme", limits=limits, sequence=Sequence("s"))},
@@ -66,6 +66,8 @@ async def test_a_call_merges_its_flow_into_the_flow_that_the_definition_computes
         ({"flow": Flow(sequence=Sequence("k", max_delay=1))}, "max_delay applies only to the mode replace"),
         ({"flow": Flow(sequence=Sequence("k", "collect"))}, "size must be a whole number from 2 to 1000, not None"),
         ({"flow": REPLACE, "unique_key": "u"}, "the sequence mode replace cannot have unique_key"),
+        ({"expire_after": -1}, "expire_after must be more than 0"),
+        ({"expire_after": 1e8}, "to 31622400 seconds, not 100000000"),
         ({"time_limit": 86_401}, "time_limit must be 0 to 86400 seconds"),
     ],
 )

@@ -96,6 +96,26 @@ async def test_a_handler_saves_a_checkpoint_after_the_shutdown_timeout(worker, c
     assert [(job.state, job.errors, job.checkpoint) for job in jobs] == [("pending", [], "half"), ("pending", [], None)]
 
 
+async def test_a_single_attempt_survives_a_shutdown_only_if_it_can_resume(worker, client, queue: str) -> None:
+    added = [await client.enqueue(queue, what, max_attempts=1) for what in ("wait", "save and wait", "step and wait")]
+    async with worker("--processes 3 --shutdown-timeout 0") as program:
+        for _ in added:
+            await program.prints("waiting")
+        assert await program.terminate() == 0
+    jobs = [await client.job(one.id) for one in added]
+    assert [job.state for job in jobs] == ["dead", "pending", "pending"]
+    assert "is not started again" in jobs[0].errors[0].error
+
+
+async def test_except_exception_does_not_swallow_a_cancellation(worker, client, queue: str) -> None:
+    added = await client.enqueue(queue, "catch all")
+    async with worker("--kill-grace 600 --around-job pool_jobs:watch_handler --middleware pool_jobs:watch") as program:
+        await program.prints("waiting")
+        await client.cancel(added.id)
+        assert (await program.prints("waiting|around_job saw Interrupted"))[0] != "waiting"
+        await program.prints("middleware saw JobCancelledError")
+
+
 async def test_a_handler_cleans_up_at_its_time_limit(worker, client: corvo.Client, queue: str) -> None:
     async with worker("--processes 3 --kill-grace 600") as program:
         for name, what in ((queue, "poll"), (queue, "sleep"), (f"{queue}-async", "sleep")):

@@ -57,7 +57,9 @@ async def test_a_process_and_its_children_are_killed_when_its_job_is_cancelled(c
 async def test_sigterm_to_a_process_costs_no_attempt(client: corvo.Client) -> None:
     """systemd sends it to all processes of a service."""
     async with corvo.Worker(client, [signalled]):
-        assert await client.call(signalled, None, timeout=60) == 1
+        assert await client.call(signalled, None, max_attempts=2, timeout=60) == 1
+        with pytest.raises(corvo.JobFailedError, match="SIGTERM"):  # A single attempt never starts twice.
+            await client.call(signalled, None, max_attempts=1, timeout=60)
 
 
 async def test_threads_of_a_process_can_call_at_the_same_time(client: corvo.Client) -> None:

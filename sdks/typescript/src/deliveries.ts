@@ -265,9 +265,18 @@ export class Deliveries {
       delivery.notePause(verdict.by);
       void this.release(delivery, verdict.how);
     }
-    // An error that was caused by the shutdown is not the job's fault, so the job is released.
-    else if (verdict.by === undefined && delivery.interrupted && this.isGivingUp) void this.release(delivery, {});
+    // An error that was caused by the shutdown is not the job's fault.
+    else if (verdict.by === undefined && delivery.interrupted && this.isGivingUp) void this.reportShutdown(delivery);
     else void this.fail(delivery, verdict.thrown, verdict.how);
+  }
+
+  /** Releases a job whose handler the shutdown has cut off, or makes it dead if it must not start again. */
+  private reportShutdown(delivery: Delivery, how: { timeoutMs?: number } = {}): Promise<void> {
+    if (delivery.mayRestart) return this.release(delivery, how);
+    const message =
+      "The worker shut down before the handler finished, and a job with a single attempt is not started again. Raise shutdownTimeoutMs or maxAttempts.";
+    const error = new CorvoError(message, { code: "aborted", reason: "SHUTDOWN" });
+    return this.fail(delivery, error, { ...how, final: true });
   }
 
   /** Gives up the lease until `count` of the steps have finished. Never rejects. */
@@ -283,12 +292,19 @@ export class Deliveries {
   }
 
   /** Reports a failed attempt. Never rejects. */
-  async fail(delivery: Delivery, thrown: unknown, how: { retryAfterMs?: number; final?: boolean } = {}): Promise<void> {
+  async fail(
+    delivery: Delivery,
+    thrown: unknown,
+    how: { retryAfterMs?: number; final?: boolean; timeoutMs?: number } = {},
+  ): Promise<void> {
     const { job } = delivery;
     const { error, backtrace } = describe(thrown);
     try {
       const options = { ...how, backtrace, limits: delivery.limitReports, fence: job.fence };
-      const { status } = await this.persist((once) => this.worker.client.fail(job.id, error, { ...options, ...once }));
+      const { status } = await this.persist(
+        (once) => this.worker.client.fail(job.id, error, { ...options, ...once }),
+        how.timeoutMs === undefined,
+      );
       this.forget(delivery, { type: "failed", job, error: thrown, status });
     } catch (cause) {
       this.forget(delivery, { type: "fail_refused", job, error: thrown, cause: toCorvoError(cause) });
@@ -395,7 +411,7 @@ export class Deliveries {
     delivery.end(
       new CorvoError("The worker shut down before the handler finished.", { code: "aborted", reason: "SHUTDOWN" }),
     );
-    await this.release(delivery, { timeoutMs: lastReleaseMs });
+    await this.reportShutdown(delivery, { timeoutMs: lastReleaseMs });
   }
 
   private async whenEmpty(withinMs: number): Promise<void> {

@@ -99,6 +99,7 @@ export class Delivery implements JobContext {
   reports: Set<Promise<unknown>> | undefined;
   /** Resolves the promise that `run` has returned. */
   private resolveRun: ((result: unknown) => void) | undefined;
+  private hasSavedCheckpoint = false;
   private handlerEnd: Promise<void> | undefined;
   private abort: AbortController | undefined;
   /** Why its signal has fired. */
@@ -266,6 +267,12 @@ export class Delivery implements JobContext {
     return this.lostBy?.reason === "TIMEOUT";
   }
 
+  /** False for a job with a single attempt that would have to start from the beginning. */
+  get mayRestart(): boolean {
+    const { maxAttempts, checkpointJson, stepsCursor } = this.job;
+    return maxAttempts !== 1 || Boolean(checkpointJson || stepsCursor || this.hasSavedCheckpoint || this.execution);
+  }
+
   /** True after `interrupt`. An error that the handler throws afterwards is not the job's fault. */
   get interrupted(): boolean {
     return this.stoppedBy !== undefined;
@@ -337,6 +344,7 @@ export class Delivery implements JobContext {
     if (!commit?.keep || commit.jobs?.length) this.execution?.checkNotHalted();
     const limits = commit?.keep ? undefined : this.limitReports;
     const committed = await this.backend.client.commit(this.job.id, { ...commit, limits, fence: this.job.fence });
+    if (commit?.checkpoint !== undefined) this.hasSavedCheckpoint = true;
     if (committed.state === "active") return committed;
     if (commit?.keep) {
       this.lose("per-job budget exceeded");
@@ -372,6 +380,7 @@ export class Delivery implements JobContext {
     if (this.lostBy) throw this.lostBy;
     const { id, fence, leaseSeconds } = this.job;
     const { jobs } = await this.backend.client.beat(new Map([[id, { fence, leaseSeconds, ...update }]]), {});
+    if (update.checkpoint) this.hasSavedCheckpoint = true;
     this.renewed(jobs.get(id));
     if (this.lostBy) throw this.lostBy;
   }

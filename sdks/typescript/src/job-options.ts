@@ -196,7 +196,7 @@ const optionFields = {
   ),
   delayMs: option("delayMs", (ms: number, name) => BigInt(checkedDelayMs(name, ms))),
   scheduledAt: option("scheduledAt", (date: Date, name) => timestampFromDate(validDate(name, date)), timestampDate),
-  expireAfterMs: option("expireAfterMs", wholeNumber),
+  expireAfterMs: option("expireAfterMs", timeAllowed),
   flow: option("flow", encodeFlow, decodeFlowOptions),
   timeLimitMs: option("timeLimitMs", timeLimit),
   tags: option("tagsJson", jsonText, parseJson),
@@ -392,9 +392,16 @@ function backoffMax(ms: number, name: string): string {
   return ms === Number.POSITIVE_INFINITY ? "0s" : durationText(ms, name);
 }
 
-function timeLimit(ms: number): bigint {
-  if (ms >= 0 && ms <= 86_400_000) return BigInt(Math.ceil(ms));
-  throw new RangeError(`Invalid timeLimitMs ${ms}: use 1 to 86400000 ms (a day), or 0 for no limit.`);
+/** The server reads 0 as no limit, but a caller who has computed it means that no time is left. */
+function timeAllowed(ms: number, name: string): bigint {
+  const remedy = "Skip a job that has no time left, or omit the option for no limit.";
+  if (ms <= 0) throw new RangeError(`Invalid ${name} ${ms}: it must be more than 0. ${remedy}`);
+  return wholeNumber(ms, name);
+}
+
+function timeLimit(ms: number, name: string): bigint {
+  if (ms <= 86_400_000) return timeAllowed(ms, name);
+  throw new RangeError(`Invalid timeLimitMs ${ms}: use 1 to 86400000 ms (a day), or omit it for no limit.`);
 }
 
 function wholeNumber(value: number, name: string): bigint {

@@ -53,7 +53,7 @@ export const run: CommandSpec = {
     "Any other exit code fails the attempt. The last line of standard error becomes the error message, and the last 16 KiB become the backtrace.",
     "If the job is cancelled or leased to another worker, the program receives SIGTERM, followed by SIGKILL 5 seconds later. After the program exits, any child processes get 2 seconds to finish writing output.",
 
-    "On SIGTERM, Ctrl-C or corvo worker stop, the worker stops fetching and waits for running jobs. After --shutdown-timeout, it terminates the remaining programs and releases their jobs without using up an attempt. The exit code is 0 if all jobs finished, and 1 if any were released.",
+    "On SIGTERM, Ctrl-C or corvo worker stop, the worker stops fetching and waits for running jobs. After --shutdown-timeout, it terminates the remaining programs and releases their jobs without using up an attempt. A job with a single attempt and no checkpoint becomes dead instead. The exit code is 0 if all jobs finished, and 1 otherwise.",
     "If corvo run itself is killed, its programs are terminated too, and their attempts fail when the leases expire.",
   ],
   async run(session, program, flags) {

@@ -97,6 +97,8 @@ export const jobFlags: readonly FlagSpec[] = [
 /** Builds the request for a new job from `jobFlags`. Throws if the server would ignore one of its options. */
 export async function readJob(session: Session, queue: string, payload: string | undefined, flags: Flags) {
   const options = await optionFlags.read(session, flags);
+  rejectZero("--expire-after", parseDurationMs(String(options.expire_after)));
+  rejectZero("--time-limit", Number(options.time_limit_ms));
   // Scripts written for Corvo 0.3 pass limits of 0 for an ordinary job, which must not make it an agent job.
   if (!Object.values(options.agent ?? {}).some(Boolean)) options.agent = undefined;
   const dependencies = flagValues(flags, "dependsOn");
@@ -112,6 +114,15 @@ export async function readJob(session: Session, queue: string, payload: string |
   };
   await session.client.requireFeatures(featuresOfJob({ ...job, chain: job.chain && JSON.parse(job.chain.text) }));
   return job;
+}
+
+/** The server reads 0 as no limit, but a script that has computed it means that no time is left. */
+function rejectZero(flag: string, ms: number | undefined): void {
+  if (ms === 0)
+    throw usageFailure(
+      `${flag} must be more than 0`,
+      "skip a job that has no time left, or omit the flag for no limit",
+    );
 }
 
 /** Turns off the server's default maximum of 10 minutes if it would shorten even the first delay. */

@@ -119,6 +119,7 @@ export class JobRunner {
       startedMs: this.session.io.nowMs(),
       lost: false,
       givenUp: false,
+      mayRestart: job.get("max_retries") !== "1" || (job.get("checkpoint") ?? "null") !== "null",
     };
     this.running.set(id, running);
     void this.settle(running);
@@ -129,7 +130,7 @@ export class JobRunner {
     try {
       const end = await job.program.ended.catch((error: NodeJS.ErrnoException) => error);
       if (job.lost) return;
-      if (job.givenUp) await this.calls.release(job.id, job.fence);
+      if (job.givenUp) await this.reportShutdown(job);
       else if (end instanceof Error) await this.notStarted(job, end);
       else if (end.code === 0) await this.ack(job, end);
       else await this.fail(job, end);
@@ -140,6 +141,15 @@ export class JobRunner {
       this.running.delete(job.id);
       this.changed.abort();
     }
+  }
+
+  /** Does not wait for an outage to end, because the lease expires by itself anyway. */
+  private async reportShutdown(job: RunningJob): Promise<void> {
+    if (job.mayRestart || (await this.calls.hasCheckpoint(job))) return await this.calls.release(job.id, job.fence);
+    const error =
+      "the worker shut down before the program finished, and a job with a single attempt is not started again; raise --shutdown-timeout or --max-retries";
+    const request = { job_id: job.id, fence: new RawJson(job.fence), error, final: true };
+    this.report(job, (await this.session.client.call("fail", request)).body.status ?? "failed", error);
   }
 
   private async ack(job: RunningJob, end: ProgramEnd): Promise<void> {

@@ -25,6 +25,8 @@ export interface RunningJob {
   startedMs: number;
   /** True if this worker no longer holds the lease, so no result is reported. */
   lost: boolean;
-  /** True if the shutdown timeout has passed, so the job will be released. */
+  /** True if the shutdown timeout has passed, so the program is being terminated. */
   givenUp: boolean;
+  /** False for a job with a single attempt and no checkpoint. */
+  mayRestart: boolean;
 }

@@ -79,6 +79,12 @@ export class WorkerCalls {
     return response.body.status ?? "failed";
   }
 
+  /** Whether the job's program has saved a checkpoint. It is false if the job cannot be read. */
+  async hasCheckpoint(job: RunningJob): Promise<boolean> {
+    const response = await this.session.client.call("getJob", { job_id: job.id }).catch(() => undefined);
+    return (response?.body.checkpoint ?? null) !== null;
+  }
+
   /** Releases a job. Errors are only reported, because the lease expires by itself anyway. */
   async release(id: string, fence: string): Promise<void> {
     try {

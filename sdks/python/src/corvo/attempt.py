@@ -10,7 +10,7 @@ from functools import partial
 from typing import Any
 
 from .delivery import Job, SyncJob
-from .errors import JobCancelledError
+from .errors import Interrupted, JobCancelledError
 from .exits import install_factory
 from .failures import apply_on_error, described, outcome_in
 from .job import JobDefinition, OnError
@@ -135,6 +135,8 @@ async def call_handler(definition: JobDefinition[Any, Any], job: Job[Any, Any], 
 
 def _is_from_outside(error: BaseException, context: StepContext) -> bool:
     """Whether an exception comes neither from the handler nor from its steps."""
+    if isinstance(error, Interrupted) and context.lease.cancelled in ("LEASE_LOST", "TIMEOUT"):
+        return True
     if isinstance(error, asyncio.CancelledError):
         return not context.verdict and isinstance(context.owner, asyncio.Task) and bool(context.owner.cancelling())
     return isinstance(error, (KeyboardInterrupt, GeneratorExit))

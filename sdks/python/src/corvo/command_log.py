@@ -66,7 +66,8 @@ class WorkerLog:
         elif event.type == "failed":
             raised = None if isinstance(event.error, Outcome) else event.error
             attempt = f"attempt {job.attempt} of {job.attempt + job.attempts_left}"
-            log.error("%s failed (%s): %s", self._describe(job), attempt, event.error, exc_info=raised)
+            text = "%s failed (%s) and is now %s: %s"
+            log.error(text, self._describe(job), attempt, event.detail, event.error, exc_info=raised)
         elif event.type == "suspended":
             log.info("%s is %s", self._describe(job), event.detail)
         elif event.type == "released" and seconds:  # a job that never started is not worth a line

@@ -31,7 +31,7 @@ def seconds(name: str, value: Duration, least: float = 0, most: float = YEAR) ->
     """Converts a duration to seconds, and checks that it is between `least` and `most`."""
     number = value.total_seconds() if isinstance(value, timedelta) else value
     if not least <= number <= most:
-        raise ValueError(f"{name} must be {least:g} to {most:g} seconds, not {number:g}")
+        raise ValueError(f"{name} must be {least:.15g} to {most:.15g} seconds, not {number:.15g}")
     return float(number)
 
 

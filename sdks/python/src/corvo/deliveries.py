@@ -26,7 +26,7 @@ from .flow import encode_reports
 from .frames import FrameLoop
 from .heartbeats import Held
 from .job import JobDefinition, OnError
-from .outcome import Continue, Discard, Done, Failed, Hold, Outcome, Release, Suspend
+from .outcome import Continue, Discard, Done, Failed, Hold, Outcome, Suspend
 from .pool.options import PoolOptions
 from .pool.pool import Member, Pool
 from .prefetch import WAIT_MAX_S, Prefetch
@@ -363,7 +363,7 @@ class Deliveries:
         elif delivery.finished:
             return
         elif lease_state.cancelled == "SHUTDOWN" and isinstance(outcome, Failed):
-            self._report(delivery, Release())
+            self._report(delivery, delivery.job._shutdown_outcome())
         else:
             self._conclude(delivery, outcome)
 
@@ -524,7 +524,7 @@ class Deliveries:
     async def finish(self) -> None:
         """Gives back the jobs that have not started, and lets the others finish.
 
-        After `shutdown_timeout`, their handlers are cancelled, and what still runs is given back too.
+        After `shutdown_timeout`, their handlers are cancelled, and what still runs is given back if it may restart.
         """
         deadline = time.monotonic() + self._options.shutdown_timeout
         self.wind_down()
@@ -541,7 +541,7 @@ class Deliveries:
             if not delivery.finished and self._held.get(delivery.job.id) is delivery:
                 if delivery.member:  # Another worker can start the job as soon as it is released.
                     delivery.member.retire()
-                self._report(delivery, Release())
+                self._report(delivery, delivery.job._shutdown_outcome())
         await until(self._changed, lambda: not self._reports and not (left and self._held), _LAST_REPORTS_S)
         await until(self._changed, lambda: not self._held, _LAST_ACKS_S)
 

@@ -15,7 +15,7 @@ from .errors import Interrupted, JobCancelledError, NotFoundError, StaleFenceErr
 from .fetched_job import FetchedJob
 from .flow import COST_MAX, LimitReport, units
 from .job import NewJob
-from .outcome import Outcome, RateLimited, Usage
+from .outcome import Discard, Outcome, RateLimited, Release, Usage
 from .payload import MISSING
 from .steps.calls import Steps
 from .steps.context import StepContext
@@ -38,6 +38,7 @@ class LeaseState:
         is_stopping: The worker has begun to shut down, so no step's function starts any more.
         lease_expires_at: When the lease expires, by the server's clock. It is None until the first heartbeat.
         is_cleaning_up: The handler has timed out, but the lease is renewed until its process has ended.
+        can_resume: The handler has saved a checkpoint or used a step.
         charges: The limit and the cost of each call of `charge`.
         stop_reason: Names the budget that has stopped the job, if any.
         lose: Called when the server says that the lease is lost.
@@ -48,6 +49,7 @@ class LeaseState:
     acknowledged: bool = False
     is_stopping: bool = False
     is_cleaning_up: bool = False
+    can_resume: bool = False
     lease_expires_at: datetime | None = None
     charges: list[tuple[str, int]] = field(default_factory=list)
     stop_reason: str = ""
@@ -154,6 +156,15 @@ class _Held(FetchedJob[In], Generic[In, State]):
             paused.append(LimitReport(limit, cost=costs.pop(limit, 0), pause=outcome.pause))
         return [*paused, *(LimitReport(limit, cost=cost) for limit, cost in costs.items())]
 
+    def _shutdown_outcome(self) -> Release | Discard:
+        """Returns the outcome of a handler that the worker's shutdown has cut off."""
+        if self._context.may_restart:
+            return Release()
+        return Discard(
+            "the worker shut down before the handler finished, and a job with a single attempt is not started again; "
+            "raise shutdown_timeout or max_attempts"
+        )
+
     def _calls(self) -> WorkCalls:
         """Raises `JobCancelledError` after a cancellation, unless the handler may still save its state."""
         if self._lease_state.cancelled not in (None, "SHUTDOWN"):
@@ -173,6 +184,8 @@ class _Held(FetchedJob[In], Generic[In, State]):
             committed = await self._calls().commit(self.id, fence=self.fence, limits=limits, **words)
         except (StaleFenceError, WrongStateError, NotFoundError) as error:
             raise self._lease_state.report_loss() from error
+        if words.get("checkpoint", MISSING) is not MISSING:
+            self._lease_state.can_resume = True
         if committed.state != "active":
             if words["keep"]:
                 raise self._lease_state.report_loss("per-job budget exceeded")

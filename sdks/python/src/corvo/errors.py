@@ -198,6 +198,7 @@ class JobCancelled(CorvoError):
 class Interrupted(asyncio.CancelledError):
     """Stops a handler in a step call, for example because its job is suspended. `job.cancelled` gives the reason.
 
+    The process pool also raises it in a `def` handler that is cancelled or reaches its hard time limit.
     `except Exception` does not catch it. If you catch it anyway, no more steps run and your result is ignored.
     """
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import datetime, timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypedDict, get_args
 
@@ -297,6 +297,13 @@ def _duration(name: str, value: Duration) -> str:
     return f"{millis(name, value)}ms"
 
 
+def _time_allowed(name: str, value: Duration, most: float = 366 * DAY) -> int:
+    """The server reads 0 as no limit, but a caller who has computed it means that no time is left."""
+    if (value.total_seconds() if isinstance(value, timedelta) else value) <= 0:
+        raise ValueError(f"{name} must be more than 0; skip a job that has no time left, or omit {name} for no limit")
+    return max(1, millis(name, seconds(name, value, 0, most)))
+
+
 def _backoff_max(name: str, value: Duration) -> str:
     """The server reads 0 as no limit, which is the opposite of what a caller would mean by it."""
     if not value:
@@ -360,8 +367,8 @@ OPTION_FIELDS: dict[str, tuple[str, Callable[[str, Any], Any]]] = {
     "scheduled_at": ("scheduled_at", timestamp),
     "unique_key": ("unique_key", short),
     "unique_period": ("unique_period", lambda name, value: math.ceil(seconds(name, value))),
-    "expire_after": ("expire_after_ms", millis),
-    "time_limit": ("time_limit_ms", lambda name, value: millis(name, seconds(name, value, 0, DAY))),
+    "expire_after": ("expire_after_ms", _time_allowed),
+    "time_limit": ("time_limit_ms", partial(_time_allowed, most=DAY)),
     "flow": ("flow", lambda _, value: encode_flow(value)),
     "tags": ("tags_json", lambda name, value: object_json(value, name)),
     "checkpoint": ("checkpoint_json", lambda name, value: optional_json(value, name)),

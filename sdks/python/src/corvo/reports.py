@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from functools import partial
-from typing import Any, Literal
+from typing import Any
 
 from corvo.v1.step_pb2 import STEP_ACTION_LEASE_LOST, StepUpdate, Suspension
 
@@ -38,8 +38,8 @@ async def report(client: Client, job: Job[Any, Any], outcome: Outcome) -> Worker
     request_id = new_request_id()  # the same for each try, so that it counts once
     while True:
         try:
-            kind = await _report(client, job, outcome, request_id)
-            return WorkerEvent(kind, job=job, error=cause)
+            state = await _report(client, job, outcome, request_id)
+            return WorkerEvent("released" if state is None else "failed", job=job, error=cause, detail=state)
         except CorvoError as refused:
             if refused.code == "invalid_argument" and getattr(outcome, "checkpoint", MISSING) is not MISSING:
                 return await report(client, job, Failed(refused))
@@ -66,9 +66,8 @@ async def _suspend(job: Job[Any, Any], outcome: Suspend) -> WorkerEvent:
     return WorkerEvent("suspended", job=job, detail=str(outcome))
 
 
-async def _report(
-    client: Client, job: Job[Any, Any], outcome: Outcome, request_id: str
-) -> Literal["released", "failed"]:
+async def _report(client: Client, job: Job[Any, Any], outcome: Outcome, request_id: str) -> str | None:
+    """Returns the job's new state after a failure, and None after a release."""
     limits = job._limit_reports(outcome)
     if isinstance(outcome, (Snooze, Release)):
         delay, reason = (outcome.delay, outcome.reason) if isinstance(outcome, Snooze) else (0, "")
@@ -83,11 +82,11 @@ async def _report(
             limits=limits,
             request_id=request_id,
         )
-        return "released"
+        return None
     if isinstance(outcome, Cancel):
         reason = outcome.reason or str(outcome.__cause__ or "")
         await client.release(job.id, fence=job.fence, cancel=True, reason=reason, limits=limits, request_id=request_id)
-        return "released"
+        return None
     text, backtrace = described(outcome)
     fail = partial(
         client.fail,
@@ -98,9 +97,9 @@ async def _report(
         limits=limits,
     )
     try:
-        await fail(text, backtrace=backtrace, request_id=request_id)
+        failed = await fail(text, backtrace=backtrace, request_id=request_id)
     except CorvoError as error:
         if error.reason != "TOO_LARGE":
             raise
-        await fail(text[:_SHORT_TEXT_MAX], request_id=f"{request_id}-short")
-    return "failed"
+        failed = await fail(text[:_SHORT_TEXT_MAX], request_id=f"{request_id}-short")
+    return failed.status

@@ -28,7 +28,7 @@ class WorkerEvent:
     Event types:
         started: A handler has started.
         acked: The server has stored the job's result. This happens at most once for each delivery.
-        failed: The server has recorded a failed attempt.
+        failed: The server has recorded a failed attempt. `detail` is the job's new state, such as `dead`.
         released: The job was released, snoozed or cancelled by this worker.
         suspended: The job has left this worker to wait for a step.
         lease_lost: The job was cancelled, its lease expired or its time limit passed, so its handler was cancelled.
@@ -75,7 +75,7 @@ _QUIET = frozenset({"started", "acked", "released", "suspended"})
 _EVENT_TEXTS = {
     "started": "{job} started",
     "acked": "{job} completed",
-    "failed": "{job} failed",
+    "failed": "{job} failed and is now {detail}",
     "released": "{job} was released",
     "suspended": "{job} was suspended",
     "lease_lost": "{job} was interrupted",
@@ -84,7 +84,7 @@ _EVENT_TEXTS = {
     "given_up": "{job} did not finish within the shutdown timeout, so its handler is cancelled",
     "stuck": "{job} is stuck, so another job gets its slot",
     "ordered": "An operator sent this worker the command '{order}'",
-    "connection_lost": "The worker's {request} request failed and will be retried",
+    "connection_lost": "The worker's {detail} request failed and will be retried",
     "blocked": "A handler is delaying other jobs",
 }
 
@@ -93,8 +93,8 @@ def log_event(event: WorkerEvent) -> None:
     """The default `on_event`. It logs problems as warnings to the logger `corvo`, and other events at level DEBUG."""
     level = logging.DEBUG if event.type in _QUIET or isinstance(event.error, RolledBack) else logging.WARNING
     if log.isEnabledFor(level):
-        text = _EVENT_TEXTS[event.type].format(job=event.job, request=event.detail, order=event.order or "resume")
-        details = (None if event.type == "connection_lost" else event.detail, event.error)
+        text = _EVENT_TEXTS[event.type].format(job=event.job, detail=event.detail, order=event.order or "resume")
+        details = (None if event.type in ("connection_lost", "failed") else event.detail, event.error)
         log.log(level, "%s", ": ".join([text, *(str(detail) for detail in details if detail)]))
 
 

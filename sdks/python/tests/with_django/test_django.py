@@ -50,6 +50,7 @@ def log(tasks, tmp_path_factory):
     """Runs a worker with a single thread, and gives the file with its output."""
     path = tmp_path_factory.mktemp("worker") / "log"
     flags = ["--concurrency", "1", "--queues", "default,other,thread,loop,process", "--worker-id", "w1"]
+    flags += ["--around-job", "contextlib:nullcontext"]  # It must not replace the database cleanup.
     with path.open("w") as file:
         worker = subprocess.Popen([sys.executable, "-u", SITE / "manage.py", "corvo_worker", *flags], stdout=file)
         yield path
@@ -221,14 +222,17 @@ def test_a_task_can_run_in_the_pool(tasks, finish) -> None:
     assert "in overrun" in error.traceback
 
 
-async def test_a_shutdown_costs_a_task_no_attempt(tasks, client: corvo.Client) -> None:
-    kinds = (tasks.run_until_shutdown, tasks.run_until_shutdown_in_pool)
+async def test_a_shutdown_releases_only_tasks_with_several_attempts(tasks, client: corvo.Client) -> None:
+    kinds = [tasks.run_until_shutdown, tasks.run_until_shutdown_in_pool]
+    kinds += [task.using(backend="retrying") for task in kinds]
     results = [await task.aenqueue(own_error) for task in kinds for own_error in (False, True)]
     async with python(SITE, "manage.py", "corvo_worker", "--queues", "stopping", "--shutdown-timeout", "0") as worker:
         for _ in results:
             await worker.prints("waiting for the shutdown")
         assert await worker.terminate() == 0
-    assert [(await client.job(one.id)).state for one in results] == ["pending"] * 4
+    jobs = [await client.job(one.id) for one in results]
+    assert [job.state for job in jobs] == ["dead"] * 4 + ["pending"] * 4
+    assert all("is not started again" in job.errors[0].error for job in jobs[:4])
 
 
 @pytest.mark.parametrize("kind", ["query", "query_async", "query_in_pool", "thread", "loop", "process"])

@@ -100,7 +100,7 @@ class TaskRunner:
         if isinstance(error, Exception) and not isinstance(error, (Outcome, JobCancelledError)):
             outcome = apply_on_error(error, [self._on_error])
         if delivery.cancelled == "SHUTDOWN" and (isinstance(outcome, Failed) or not isinstance(outcome, Outcome)):
-            return Release()
+            outcome = error = delivery._shutdown_outcome()
         if isinstance(outcome, (Snooze, Release, Cancel, Suspend)):
             return outcome
         if isinstance(outcome, Failed) and isinstance(outcome.error, BaseException):

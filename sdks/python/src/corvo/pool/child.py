@@ -26,7 +26,7 @@ from corvo.v1.worker_pb2 import FetchBatchJob
 from ..attempt import Next, attempt, call_handler
 from ..connection import Connection
 from ..delivery import Job, LeaseState
-from ..errors import CorvoError, JobCancelledError
+from ..errors import CorvoError, Interrupted, JobCancelledError
 from ..exits import contain_exits
 from ..failures import described
 from ..features import Features
@@ -165,7 +165,7 @@ class _Child:
     def _run(self, assignment: Assignment) -> None:
         definition = copy.copy(_definition(assignment.loader))
         self._lease.acknowledged, self._lease.charges, self._lease.lease_expires_at = False, [], None
-        self._was_signalled = False
+        self._was_signalled = self._lease.can_resume = False
         wire = _Forwarding(self._pipes, self._send, self._interrupts)
         work, variables = self._attempt(definition, assignment, wire), contextvars.copy_context()
         if definition.is_async:
@@ -175,8 +175,8 @@ class _Child:
             definition.handler = partial(self._interrupts.call, definition.handler)
             outcome = variables.run(run, work)
         has_failed = isinstance(outcome, Failed) or (isinstance(outcome, Retry) and outcome.__cause__)
-        if self._was_signalled and has_failed:  # The signal may have ended a subprocess.
-            outcome = Release()
+        if self._was_signalled and has_failed and self._context and self._context.may_restart:
+            outcome = Release()  # The signal may have ended a subprocess.
         self._finish(definition, wire, outcome)
         self._context = self._task = self._raised = None
 
@@ -205,6 +205,11 @@ class _Child:
         try:
             job.raise_if_cancelled()  # A notice can overtake its job.
             return await call_next()
+        except Interrupted as interrupted:
+            if not self._lease.cancelled:
+                raise
+            self._raised = JobCancelledError(self._lease.cancelled)  # Middleware sees the same as for a thread.
+            raise self._raised from interrupted
         except Exception as error:
             self._raised = error
             raise
@@ -216,6 +221,7 @@ class _Child:
         finished = _sendable(definition, outcome, self._raised)
         execution = self._context and self._context.execution
         finished.is_between_steps = bool(execution and execution.is_between_steps)
+        finished.can_resume = self._lease.can_resume
         finished.charges, finished.is_stuck = self._lease.charges, is_stuck
         finished.resident_bytes = resident_bytes() if self._setup.measures_memory else 0
         self._send(finished)

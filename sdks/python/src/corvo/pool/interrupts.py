@@ -15,7 +15,7 @@ from collections.abc import Callable
 from types import FrameType
 from typing import Any
 
-from ..errors import Interrupted, JobCancelledError, SoftTimeLimitError
+from ..errors import CANCELLATIONS, Interrupted, JobCancelledError, SoftTimeLimitError
 
 _RETRY_S = 0.005
 _SDK_LIBRARIES = sys.stdlib_module_names | {"google"}
@@ -30,7 +30,7 @@ class Interrupts:
     def __init__(self) -> None:
         self._thread = threading.get_ident()
         self._is_in_handler = False
-        self._pending: Exception | None = None
+        self._pending: BaseException | None = None
         self._cancellations: list[tuple[str, Callable[[], None]]] = []
         if sys.platform != "win32":
             for number in (signal.SIGUSR1, signal.SIGUSR2):
@@ -54,11 +54,10 @@ class Interrupts:
             signal.pthread_kill(self._thread, signal.SIGUSR2)
 
     def raise_pending(self) -> None:
-        """Raises a postponed exception, unless the handler is already cleaning up after a cancellation."""
-        if self._pending and self._is_in_handler and threading.get_ident() == self._thread:
+        """Raises a postponed exception, but not while the handler is cleaning up after a cancellation."""
+        if self._pending and self._is_in_handler and threading.get_ident() == self._thread and not _is_cleaning_up():
             error, self._pending = self._pending, None
-            if not isinstance(sys.exception(), (JobCancelledError, Interrupted)):
-                raise error
+            raise error
 
     def _on_signal(self, number: int, frame: FrameType | None) -> None:
         if number == signal.SIGUSR1:
@@ -66,15 +65,22 @@ class Interrupts:
         elif self._cancellations:
             reason, mark = self._cancellations.pop()
             mark()
-            self._pending = JobCancelledError(reason)
+            self._pending = Interrupted(CANCELLATIONS[reason])
         if not _is_in_sdk(frame):
             self.raise_pending()
-        elif self._pending and self._is_in_handler:
+        if self._pending and self._is_in_handler:
             _thread.start_new_thread(self._retry, ())  # `threading` takes locks that the interrupted code may hold.
 
     def _retry(self) -> None:
         time.sleep(_RETRY_S)
         signal.pthread_kill(self._thread, signal.SIGUSR2)
+
+
+def _is_cleaning_up() -> bool:
+    error = sys.exception()
+    while error is not None and not isinstance(error, (JobCancelledError, Interrupted)):
+        error = error.__context__
+    return error is not None
 
 
 def _is_in_sdk(frame: FrameType | None) -> bool:

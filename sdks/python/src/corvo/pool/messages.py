@@ -122,5 +122,6 @@ class Finished:
     was_raised: bool = False
     is_stuck: bool = False
     is_between_steps: bool = False
+    can_resume: bool = False
     charges: list[tuple[str, int]] = field(default_factory=list)
     resident_bytes: int = 0

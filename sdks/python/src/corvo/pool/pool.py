@@ -19,6 +19,7 @@ from itertools import count
 from typing import Any
 
 from corvo.v1.output_pb2 import AppendOutputRequest, AppendOutputResponse, OutputChunkResult
+from corvo.v1.step_pb2 import WriteStepsRequest
 from corvo.v1.worker_pb2 import StepResponse
 
 from ..attempt import AroundJob
@@ -338,6 +339,8 @@ def _forward(job: SyncJob[Any, Any], request: Request) -> Any:
         answer = run(job.connection.call(request.message, request.response, timeout=request.timeout))
     except CorvoError as error:
         return error
+    if isinstance(request.message, WriteStepsRequest) or getattr(request.message, "checkpoint_json", ""):
+        job._lease_state.can_resume = True
     if isinstance(answer, StepResponse) and answer.state != "active":
         job._lease_state.acknowledged = True
     return answer
@@ -347,6 +350,7 @@ def _unpack(finished: Finished, job: Job[Any, Any]) -> Any:
     """Shows middleware a result or an exception, as if the handler had run in this process."""
     outcome = finished.outcome
     job._lease_state.charges += finished.charges
+    job._lease_state.can_resume |= finished.can_resume
     job._context.was_between_steps = finished.is_between_steps
     if finished.error is not None:
         outcome.__cause__ = error = _exception(finished.error, outcome)

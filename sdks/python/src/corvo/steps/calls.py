@@ -438,6 +438,7 @@ class Steps:
                 raise TypeError("the first argument must be the step's name")
             short("its name", name, 255, 1)
         execution = context.start()
+        context.lease.can_resume = True
         if context.job.steps_cursor:  # Middleware can use steps before the handler starts.
             await context.load(blocking=self._blocking)
         if self._caller != context.owner and self._caller not in context.track().by_task:

@@ -121,6 +121,12 @@ class StepContext:
         return self.execution.verdict if self.execution else None
 
     @property
+    def may_restart(self) -> bool:
+        """False for a job with a single attempt that would have to start from the beginning."""
+        job = self.job
+        return job.max_retries != 1 or self.lease.can_resume or bool(job.steps_cursor or job.checkpoint_json)
+
+    @property
     def is_between_steps(self) -> bool:
         """Whether the attempt has ended without cutting a step's function short."""
         if self.was_between_steps is not None:

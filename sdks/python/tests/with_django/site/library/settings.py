@@ -18,5 +18,9 @@ DATABASES = {
 TASKS = {
     "default": {"BACKEND": "corvo.django.Backend", "QUEUES": ["default", "idle", "other", "stopping"]},
     "pooled": {"BACKEND": "corvo.django.Backend", "OPTIONS": {"process": True}},
-    "retrying": {"BACKEND": "corvo.django.Backend", "OPTIONS": {"max_attempts": 3, "backoff": "none"}},
+    "retrying": {
+        "BACKEND": "corvo.django.Backend",
+        "QUEUES": ["default", "stopping"],
+        "OPTIONS": {"max_attempts": 3, "backoff": "none"},
+    },
 }
