@@ -36,6 +36,7 @@ const overridesByRoute: Record<string, Fields> = {
   "/api/v1/jobs/search": { cursor: "" },
   "/api/v1/jobs/{job_id}/children": { cursor: "" },
   "/api/v1/namespaces": { shard: 0 },
+  "/api/v1/limits/{name}": { request_id: "" }, // A reused request ID is reported before the lack of queues and patterns.
   "/api/v1/admin/undelete": { copies: [] }, // Only `corvo undelete` can make a copy of a job.
   // Each of these requests gets a new running job. Other values would name somebody else's lease, or reuse a request ID.
   "/api/v1/jobs/{job_id}/step": { fence: 0, worker_id: "", attempt: 0, request_id: "" },
@@ -172,6 +173,8 @@ const errorsOfValidRequests = [
   /(the first step of a chain is the job itself, so use .*|Set either `name` to the name of a schedule.*)$/,
   // Nor can it compare the names in a list of limits, or the length of a payload with the size of its sequence.
   /(Name each limit only once\.|Send fewer items, or raise the size\.)$/,
+  // Nor can it say that `confirm` must equal the pattern in the path.
+  /repeat the pattern in/,
   // The document has one schema for the options of all steps and callbacks, so it cannot say where they make no sense.
   /(is required when you set "callback_options"\.|the first step of a chain is the job itself\. .*)$/,
 ];

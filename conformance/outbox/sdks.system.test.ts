@@ -66,7 +66,8 @@ async function expectSameJobs(language: string): Promise<void> {
     }),
   );
   expect(JSON.parse(direct)).toMatchObject({ priority: expect.anything(), tags: { a_json: "b" } });
-  expect(relayed.split(",")).toEqual(direct.split(","));
+  // The relay adds an idempotency key.
+  expect(relayed.replace(/,"idempotency_key":"[^"]+"/, "").split(",")).toEqual(direct.split(","));
 }
 
 test("the REST name of every field of a job is its proto name without _json, as the SDKs assume", () => {

@@ -1,8 +1,9 @@
 // The step calls and the output of a handler, run by `work` without a server.
-import { syncBuiltinESMExports } from "node:module";
+
 import { setImmediate, setTimeout } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "../type-tests/zod.js";
+import type { Delivery } from "./delivery.js";
 import {
   captureConsole,
   defineJob,
@@ -239,13 +240,11 @@ test.each<[string, Program]>([
   const spy = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
   onTestFinished(() => spy.mockRestore());
   // The grace period must not end before the calls are used up, however slow the machine is.
-  if (warning === "keeps calling steps") vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-  syncBuiltinESMExports();
-  onTestFinished(() => {
-    vi.useRealTimers();
-    syncBuiltinESMExports();
-  });
-  expect(await run(program)).toMatchObject({ outcome: "suspend" });
+  const withGrace: Program = (job) => {
+    if (warning === "keeps calling steps") (job as Delivery).backend.stuckGraceMs = 600_000;
+    return program(job);
+  };
+  expect(await run(withGrace)).toMatchObject({ outcome: "suspend" });
   expect(spy.mock.calls).toEqual([[expect.stringContaining(warning), "CorvoWarning"]]);
 });
 
