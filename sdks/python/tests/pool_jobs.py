@@ -160,3 +160,15 @@ def two_steps(_, job):
     while not (job.releases or job._lease_state.is_stopping):
         time.sleep(0.01)
     job.step("charge", lambda: Path("charged").touch())
+
+
+if os.environ.get("PATTERNS"):
+
+    @corvo.job(corvo.Pattern(f"{QUEUE}*"))
+    def any_other(_):
+        return os.getpid()
+
+    @corvo.job(corvo.Pattern(f"{QUEUE}.heavy.*"), process=True)
+    def any_heavy(_, job):
+        wait_for_go()
+        return [job.queue, os.getpid()]

@@ -77,6 +77,20 @@ async def test_a_full_pool_leaves_its_jobs_on_the_server_and_other_queues_go_on(
     assert "released" not in program.output
 
 
+async def test_a_full_pool_does_not_hold_up_a_pattern_that_includes_its_queues(worker, client, queue, tmp_path) -> None:
+    async with worker("--processes 1 --log-level debug", PATTERNS="1") as program:
+        first = await client.enqueue(f"{queue}.heavy.a", None, time_limit=600)
+        await program.prints("waiting in")
+        added = [await client.enqueue(name, "a", time_limit=600) for name in (queue, f"{queue}.heavy.b")]
+        worker_pid = await client.call(f"{queue}.light", None)
+        assert [(await client.job(one.id)).state for one in added] == ["pending", "pending"]
+        (tmp_path / "go").touch()
+        assert [(await client.finished(one.id)).state for one in added] == ["completed", "completed"]
+        name, pid = (await client.finished(first.id)).result
+        assert name == f"{queue}.heavy.a" and pid != worker_pid
+    assert "released" not in program.output
+
+
 async def test_a_backlog_of_short_jobs_is_shared_with_threads(worker, client: corvo.Client, queue: str) -> None:
     added = await client.enqueue_many([corvo.add(name, "a") for name in [queue, f"{queue}-thread"] * 150])
     async with worker("--processes 2 --concurrency 3 --process-max-jobs 20 --log-level warning") as program:

@@ -3494,7 +3494,9 @@ type QueueSelector struct {
 	// A pattern of queue names in which `*` matches any text.
 	Pattern string `protobuf:"bytes,2,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	// Each selected queue's share of the jobs, up to 1,000. The default is 1.
-	Weight        uint32 `protobuf:"varint,3,opt,name=weight,proto3" json:"weight,omitempty"`
+	Weight uint32 `protobuf:"varint,3,opt,name=weight,proto3" json:"weight,omitempty"`
+	// Leaves out the queues to which this selector applies, although a shorter pattern matches them.
+	Exclude       bool `protobuf:"varint,4,opt,name=exclude,proto3" json:"exclude,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3548,6 +3550,13 @@ func (x *QueueSelector) GetWeight() uint32 {
 		return x.Weight
 	}
 	return 0
+}
+
+func (x *QueueSelector) GetExclude() bool {
+	if x != nil {
+		return x.Exclude
+	}
+	return false
 }
 
 // A job to enqueue in a frame. It has the same fields as `EnqueueRequest`.
@@ -6307,11 +6316,12 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\r_watch_leases\"a\n" +
 	"\bQueueSet\x125\n" +
 	"\tselectors\x18\x01 \x03(\v2\x17.corvo.v1.QueueSelectorR\tselectors\x12\x16\n" +
-	"\x06strict\x18\x02 \x01(\bR\x06strict:\x06\x9a\xb5\x18\x02\b\x01\"_\n" +
+	"\x06strict\x18\x02 \x01(\bR\x06strict:\x06\x9a\xb5\x18\x02\b\x01\"y\n" +
 	"\rQueueSelector\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x18\n" +
 	"\apattern\x18\x02 \x01(\tR\apattern\x12\x16\n" +
-	"\x06weight\x18\x03 \x01(\rR\x06weight:\x06\x9a\xb5\x18\x02\b\x01\"\xd0\x0e\n" +
+	"\x06weight\x18\x03 \x01(\rR\x06weight\x12\x18\n" +
+	"\aexclude\x18\x04 \x01(\bR\aexclude:\x06\x9a\xb5\x18\x02\b\x01\"\xd0\x0e\n" +
 	"\x14LifecycleEnqueueItem\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson\x12+\n" +

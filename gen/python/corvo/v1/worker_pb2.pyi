@@ -640,10 +640,12 @@ class QueueSelector(_message.Message):
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     PATTERN_FIELD_NUMBER: _ClassVar[int]
     WEIGHT_FIELD_NUMBER: _ClassVar[int]
+    EXCLUDE_FIELD_NUMBER: _ClassVar[int]
     queue: str
     pattern: str
     weight: int
-    def __init__(self, queue: _Optional[str] = ..., pattern: _Optional[str] = ..., weight: _Optional[int] = ...) -> None: ...
+    exclude: bool
+    def __init__(self, queue: _Optional[str] = ..., pattern: _Optional[str] = ..., weight: _Optional[int] = ..., exclude: _Optional[bool] = ...) -> None: ...
 
 class LifecycleEnqueueItem(_message.Message):
     __slots__ = ()

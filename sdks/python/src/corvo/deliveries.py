@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
-import re
 import time
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
@@ -97,13 +96,6 @@ class Handling:
     pool: PoolOptions
 
 
-def _selects_any(name: str, queues: set[str]) -> bool:
-    """Whether a queue's name, or a pattern with `*`, could select one of these queues."""
-    if name in queues or "*" not in name:
-        return name in queues
-    return any(map(re.compile(".*".join(map(re.escape, name.split("*")))).fullmatch, queues))
-
-
 class Deliveries:
     """Fetches jobs, has their handlers called, and reports their ends.
 
@@ -144,7 +136,7 @@ class Deliveries:
         self._pool = Pool(handling.pool, hooks, options.stuck_grace, self.proceed, self.fail)
         self._pool_prefetch = Prefetch(options.prefetch, handling.pool.size_min * _POOL_HORIZON)
         self._pooled: set[str] = set()
-        """The queues whose jobs may need a process."""
+        """The queues and patterns whose jobs may need a process."""
         self._has_other_queues = True
         self._pool_frames = FrameLoop(connection, servers, options, handling.queues, self, self._pool_demand)
         self._steps = StepHost(connection, self._loop, stuck_grace=options.stuck_grace)
@@ -169,15 +161,14 @@ class Deliveries:
             frames.fetch_again()
 
     def _add_to_pool(self, definitions: Mapping[str, JobDefinition[Any, Any]]) -> None:
-        """Leaves these queues to the pool's loop, together with the patterns that include them."""
+        """Leaves these queues and patterns to the pool's loop."""
         self._pooled.update(definitions)
         if not self._pooled:
             return
         for definition in definitions.values():
             self._pool.add(definition)
-        others = [one for one in self._handling.definitions.values() if not _selects_any(one.queue, self._pooled)]
-        self._has_other_queues = bool(others)
-        self.frames.use_queues(QueueOrder(self._options.order, others))
+        self._has_other_queues = len(self._pooled) < len(self._handling.definitions)
+        self.frames.use_queues(QueueOrder(self._options.order, self._handling.definitions.values(), self._pooled))
         self._frame_loops = [self._pool_frames, self.frames]
 
     @property
@@ -259,8 +250,8 @@ class Deliveries:
             if earlier := self._held.get(one.job.id):  # no heartbeat will ask for it any more
                 self._lost(earlier)
             self._held[one.job.id] = one
-            if one.definition.process and one.job.queue not in self._pooled:
-                self._add_to_pool({one.job.queue: one.definition})
+            if one.definition.process and one.definition.queue not in self._pooled:
+                self._add_to_pool({one.definition.queue: one.definition})
         urgent = [one for one in deliveries if one.job._message.start_now]
         if urgent:
             self._prefetch.pause()

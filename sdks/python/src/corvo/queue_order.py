@@ -6,7 +6,7 @@ A worker with patterns or many queues sends a queue set instead, and leaves the 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable, Sequence
+from collections.abc import Container, Iterable, Sequence
 from typing import Any
 
 from corvo.v1.worker_pb2 import FetchBatchJob, LifecycleStreamRequest, QueueSet
@@ -20,7 +20,8 @@ _LISTED_MAX = 16
 class QueueOrder:
     """Rotates the queues, keeps them in strict order, or puts first the queue with the fewest jobs for its weight."""
 
-    def __init__(self, order: str, jobs: Iterable[JobDefinition[Any, Any]]) -> None:
+    def __init__(self, order: str, jobs: Iterable[JobDefinition[Any, Any]], excluded: Container[str] = ()) -> None:
+        """The jobs whose queue or pattern is in `excluded` are not fetched, even through another job's pattern."""
         self._is_strict = order == "strict"
         self._rotation: deque[str] = deque()
         self._weights: dict[str, int] = {}
@@ -35,7 +36,12 @@ class QueueOrder:
         self._uses_set = False
         self._set_id = ""
         for job in jobs:
-            self.add(job)
+            if job.queue not in excluded:
+                self.add(job)
+            elif job.pattern:
+                self._set.selectors.add(pattern=job.queue, exclude=True)
+            else:
+                self._set.selectors.add(queue=job.queue, exclude=True)
 
     def add(self, job: JobDefinition[Any, Any]) -> None:
         """Adds a job's queue. Raises `ValueError` if it has a weight although the order is strict."""

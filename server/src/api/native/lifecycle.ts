@@ -271,10 +271,11 @@ class LifecycleStream implements BidiStream {
     if (queueSet === "") return undefined;
     const { call, context } = this;
     if (typeof queueSet === "string") return context.queueSets.find(callerOf(call), queueSet);
-    const selectors = queueSet.selectors.map(({ queue, pattern, weight }) => ({
+    const selectors = queueSet.selectors.map(({ queue, pattern, weight, exclude }) => ({
       queue: fullName(principalOf(call), queue),
       pattern,
       weight,
+      exclude,
     }));
     return context.queueSets.add(callerOf(call), { selectors, strict: queueSet.strict });
   }
@@ -326,7 +327,7 @@ class LifecycleStream implements BidiStream {
       this.stopSleeping = stopSleeping;
       awake ??= this.context.workerCommands.sleeps(
         namespaceName(this.call),
-        { workerId, hostname, queues: wanted, selection: set?.selection },
+        { workerId, hostname, queues: wanted },
         stopWaiting,
       );
       over ||= this.context.workerCommands.isOutdated(command, wanted, workerId, queues);

@@ -7093,6 +7093,7 @@ export class QueueSelectorReader extends Reader {
   patternStart = 0;
   patternEnd = 0;
   weight = -0;
+  exclude = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -7104,6 +7105,7 @@ export class QueueSelectorReader extends Reader {
     this.patternStart = 0;
     this.patternEnd = 0;
     this.weight = 0;
+    this.exclude = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -7171,6 +7173,22 @@ export class QueueSelectorReader extends Reader {
           }
           break;
         }
+        case 4: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.exclude = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.exclude = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -7184,6 +7202,7 @@ export const QueueSelectorTag = {
   queue: 10,
   pattern: 18,
   weight: 24,
+  exclude: 32,
 } as const;
 
 /** What `encodeQueueSelector` writes. What is absent or zero is not written. */
@@ -7191,6 +7210,7 @@ export interface QueueSelectorInit {
   queue?: string | Uint8Array;
   pattern?: string | Uint8Array;
   weight?: number;
+  exclude?: boolean;
 }
 
 /** Writes the fields of corvo.v1.QueueSelector, without a length before them. */
@@ -7198,6 +7218,7 @@ export function encodeQueueSelector(w: Writer, init: QueueSelectorInit): void {
   if (init.queue !== undefined && init.queue.length > 0) putStringOrBytes(w, 10, init.queue);
   if (init.pattern !== undefined && init.pattern.length > 0) putStringOrBytes(w, 18, init.pattern);
   if (init.weight !== undefined && init.weight !== 0) putUint32(w, 24, init.weight);
+  if (init.exclude !== undefined && init.exclude) putBool(w, 32, init.exclude);
 }
 
 /** Reads corvo.v1.LifecycleEnqueueItem. */

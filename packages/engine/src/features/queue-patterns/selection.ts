@@ -13,7 +13,7 @@ import { isOther, type Tenant, tenantName } from "../../core/tenant.js";
 
 /** A valid `QueueSet`. Its queues have their full names, and the caller may access them. */
 export interface QueueSetSpec {
-  readonly selectors: readonly { readonly queue: string; readonly pattern: string; readonly weight: number }[];
+  readonly selectors: readonly Readonly<{ queue: string; pattern: string; weight: number; exclude?: boolean }>[];
   readonly strict: boolean;
 }
 
@@ -28,6 +28,7 @@ interface Rule {
   /** A lower rank always goes first. Ranks differ only in a strict order. */
   readonly rank: number;
   readonly weight: number;
+  readonly exclude?: boolean;
 }
 
 interface Member extends Rule {
@@ -70,8 +71,8 @@ export class QueueSelection {
   ) {
     const namespace = tenantName(s, tenant);
     this.prefix = isOther(namespace) ? `${namespace}::` : "";
-    for (const [i, { queue, pattern, weight }] of selectors.entries()) {
-      const rule = { rank: strict ? i : 0, weight: weight || 1 };
+    for (const [i, { queue, pattern, weight, exclude }] of selectors.entries()) {
+      const rule = { rank: strict ? i : 0, weight: weight || 1, exclude };
       this.virtualNow[rule.rank] = 0;
       if (pattern !== "") this.byPattern.push({ ...rule, pattern, matches: readQueuePattern(pattern) });
       else if (!this.byName.has(queue)) this.byName.set(queue, rule);
@@ -81,7 +82,7 @@ export class QueueSelection {
   }
 
   get patterns(): string[] {
-    return this.byPattern.map(({ pattern }) => pattern);
+    return this.byPattern.filter(({ exclude }) => !exclude).map(({ pattern }) => pattern);
   }
 
   /** The number of existing queues that the selection keeps track of. */
@@ -93,11 +94,13 @@ export class QueueSelection {
   names(): string[] {
     this.addNewQueues();
     const matched = this.queues.filter(({ name, destroyed }) => !destroyed && !this.byName.has(name));
-    return [...this.byName.keys(), ...matched.map(({ name }) => name)];
+    const named = [...this.byName.keys()].filter((name) => this.includes(name));
+    return [...named, ...matched.map(({ name }) => name)];
   }
 
   includes(name: string): boolean {
-    return this.ruleFor(name) !== undefined;
+    const rule = this.ruleFor(name);
+    return rule !== undefined && !rule.exclude;
   }
 
   /** Returns the queues that have pending jobs, even if a limit holds those jobs back. */
