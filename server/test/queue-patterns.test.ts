@@ -111,6 +111,19 @@ it("knows that a busy worker serves a queue that it has not fetched from, and ob
   expect(await queuesIn(stream, { ...byPattern, freeSlots: 0 })).toEqual([]);
 });
 
+it("lists a worker under the queues of all its fetches", async () => {
+  const server = await serve(withoutSearch);
+  const stream = streamTo(server);
+  await fill(server, ["t.a", "u.a"]);
+  await stream.ask(byPattern);
+  await stream.ask({ ...byPattern, queueSet: { selectors: [{ pattern: "u.*" }] } });
+  const named = stream.ask({ ...byPattern, queueSet: undefined, queues: ["v"] });
+  await server.whenFetchesWait();
+  await fill(server, ["v"]);
+  await named;
+  expect((await server.rest.get("queues")).json).toMatchObject(Array(3).fill({ workers: 1 }));
+});
+
 it("rejects invalid sets and patterns, and takes names literally", async () => {
   const server = await serve(withoutSearch);
   const { rest } = server;
@@ -167,6 +180,10 @@ describe.each([oneShard, apart])("$name", (layout) => {
     expect((await scoped.post("fetch/batch", { pattern: "t.*", count: 9 })).json.jobs).toMatchObject([
       { queue: "t.mine.a" },
     ]);
+    const ofScoped = streamTo(server, keys[1]);
+    const jobId = await scoped.add("t.mine.a");
+    await ofScoped.ask(byPattern);
+    expect(await ofScoped.ask({ ...byPattern, acks: [{ jobId }] })).toMatchObject({ acked: 1, jobs: [], error: "" });
     const denied = [
       await scoped.post("fetch", { pattern: "other.*" }),
       await scoped.post(at("t.*", "/pause")),

@@ -124,14 +124,10 @@ export function fetchJobs(
         call.onAbort(() => stop?.());
         // A stream is ended as a whole.
         if (who && isUnary) unwatch = deps.guard.watch(who, deps.guard.ruleOf(call), end);
-        awake = deps.workerCommands.sleeps(
-          asked.namespace ?? "",
-          { workerId, hostname, queues: wanted, selection },
-          () => {
-            over = true;
-            if (waiting?.cancel()) onResponse(undefined); // otherwise a command is in flight, and its result is returned
-          },
-        );
+        awake = deps.workerCommands.sleeps(asked.namespace ?? "", { workerId, hostname, queues: wanted }, () => {
+          over = true;
+          if (waiting?.cancel()) onResponse(undefined); // otherwise a command is in flight, and its result is returned
+        });
       }
       waiting = started;
       over ||= deps.workerCommands.isOutdated(command, names, workerId, queues);

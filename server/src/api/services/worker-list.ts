@@ -7,7 +7,7 @@ import { overlapsScope } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { mayKnowQueue, ownName } from "../../auth/names.js";
 import { defaultNamespace, type Principal, principalOf } from "../../auth/principal.js";
-import { type ReportedWorker, workerKey } from "../../features/workers/worker-registry.js";
+import { type ReportedWorker, selectionsOf, workerKey } from "../../features/workers/worker-registry.js";
 import { readsOf } from "../../rpc/context.js";
 import type { LongRead } from "../../rpc/read-turns.js";
 import type { WorkerServiceDeps } from "./deps.js";
@@ -38,11 +38,14 @@ export async function workerRows(
   const described = new Map<QueueSelection, Pick<WorkerRow, "queues" | "patterns">>();
   const add = (row: RowWithoutCommand): void => {
     const inScope = who?.identity.inScope;
-    const selection = row.registered?.selection?.deref();
-    if (selection && !described.has(selection)) described.set(selection, describe(selection, row.registered!, who));
-    const { queues, patterns } = selection
-      ? described.get(selection)!
-      : { queues: inScope === undefined ? row.queues : row.queues.filter(inScope), patterns: [] };
+    let queues = inScope === undefined ? row.queues : row.queues.filter(inScope);
+    let patterns: readonly string[] = [];
+    for (const selection of selectionsOf(row.registered)) {
+      const set = described.get(selection) ?? describe(selection, row.registered!, who);
+      described.set(selection, set);
+      queues = [...new Set([...set.queues, ...queues])];
+      patterns = [...new Set([...set.patterns, ...patterns])];
+    }
     if (queues.length + patterns.length > 0)
       rows.push({ ...row, queues, patterns, order: deps.replica.engine.workerOrder(row.namespace, row.id) });
   };

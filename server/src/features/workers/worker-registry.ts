@@ -19,8 +19,8 @@ export interface ReportedWorker {
   lastSeenMs: number;
   /** The number of its fetches that are waiting for a job. */
   waiting: number;
-  /** Its queue set, if it uses one. The reference is weak, because `QueueSets` limits the memory of all sets. */
-  selection?: WeakRef<QueueSelection>;
+  /** Its queue sets, the last used first. The references are weak, because `QueueSets` limits the memory of all sets. */
+  sets?: { selection: WeakRef<QueueSelection>; usedMs: number }[];
 }
 
 /** The fields of a fetch request that describe the worker. */
@@ -28,12 +28,13 @@ export interface FetchingWorker {
   workerId: string;
   hostname: string;
   queues: readonly string[];
-  selection?: QueueSelection;
 }
 
 /** A worker that has sent no request for this long is forgotten. */
 const forgetAfterMs = 3_600_000;
-/** How often such workers are removed. */
+/** A worker can fetch from several queue sets, for example one for its threads and one for its process pool. */
+const setsMax = 4;
+/** How often silent workers are removed. */
 const cleanMs = 60_000;
 /** The most workers that one namespace can have here. They take up to about 50 MB, and all namespaces together twice that. */
 export const reportedWorkersMax = 10_000;
@@ -60,7 +61,7 @@ export class WorkerRegistry {
   waits(namespace: string, fetching: FetchingWorker): () => void {
     const worker = this.observeFetch(namespace, fetching);
     // A worker with this name may have used a queue set before it was restarted with other handlers.
-    if (fetching.selection === undefined) worker.selection = undefined;
+    worker.sets &&= worker.sets.filter(({ usedMs }) => usedMs > worker.lastSeenMs - forgetAfterMs);
     worker.waiting++;
     return () => {
       worker.waiting--;
@@ -72,7 +73,9 @@ export class WorkerRegistry {
   selects(namespace: string, fetching: FetchingWorker, selection: QueueSelection): void {
     if (fetching.workerId === "") return;
     const worker = this.observeFetch(namespace, fetching);
-    if (worker.selection?.deref() !== selection) worker.selection = new WeakRef(selection);
+    const { sets = [], lastSeenMs: usedMs } = worker;
+    const others = sets.filter((one) => one.selection.deref() !== selection);
+    worker.sets = [{ selection: new WeakRef(selection), usedMs }, ...others].slice(0, setsMax);
   }
 
   private observeFetch(namespace: string, { workerId, hostname, queues }: FetchingWorker): ReportedWorker {
@@ -129,7 +132,9 @@ export class WorkerRegistry {
   readonly slotsOf: SlotsOf = ({ id, host }, namespace, queue) => {
     const owner = namespace === defaultNamespace ? "" : namespace;
     const worker = this.reported.get(owner)?.get(workerKey(owner, decodeUtf8(id), decodeUtf8(host)));
-    return worker && (queue === undefined || worker.selection?.deref()?.includes(queue)) ? worker.facts.slots : 0;
+    return worker && (queue === undefined || selectionsOf(worker).some((one) => one.includes(queue)))
+      ? worker.facts.slots
+      : 0;
   };
 
   /** Reports whether a worker with this ID, on any host, has sent a request within the last hour. */
@@ -146,6 +151,11 @@ export class WorkerRegistry {
     for (const [, worker] of all) if (worker.waiting > 0) worker.lastSeenMs = nowMs;
     return new Map(all.filter(([, { lastSeenMs }]) => lastSeenMs > nowMs - forgetAfterMs));
   }
+}
+
+/** Returns the queue sets that a worker has fetched from. */
+export function selectionsOf(worker: ReportedWorker | undefined): QueueSelection[] {
+  return worker?.sets?.flatMap(({ selection }) => selection.deref() ?? []) ?? [];
 }
 
 /** Identifies a worker. The key includes the namespace, because workers of two namespaces can have the same ID and host. */

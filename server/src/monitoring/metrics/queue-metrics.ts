@@ -14,7 +14,7 @@ import {
 } from "@corvo/engine";
 import { Turn } from "@corvo/transport";
 import { defaultNamespace } from "../../auth/principal.js";
-import { type WorkerRegistry, workerKey } from "../../features/workers/worker-registry.js";
+import { selectionsOf, type WorkerRegistry, workerKey } from "../../features/workers/worker-registry.js";
 import { otherSteps, stepLabelsMax, stepSeries } from "./step-labels.js";
 
 /** What the metrics need of one shard. */
@@ -235,7 +235,7 @@ async function countWorkers({ replica: { engine, serving }, workers }: MeasuredS
     counted.add(key);
     const { queues = [], slots = 0 } = reported.get(key)?.facts ?? {};
     const prefix = namespace && `${namespace}::`;
-    const selected = reported.get(key)?.selection?.deref()?.names() ?? [];
+    const selected = selectionsOf(reported.get(key)).flatMap((one) => one.names());
     const names = [...fetched, ...queues, ...selected].map((name) => (name.startsWith(prefix) ? name : prefix + name));
     for (const name of new Set(names)) {
       const sum = byQueue.get(name) ?? { count: 0, slots: 0 };
