@@ -19,6 +19,8 @@ export class Handlers {
   }
   @JobHandler("emails", { handlerTimeoutMs: 1 })
   byName(_: { to: string }, __: JobContext<{ to: string }>) {}
+  @JobHandler({ pattern: "thumbnails.*" })
+  byPattern(_: string, __: JobContext<string>) {}
   // @ts-expect-error
   @JobHandler(resize)
   wrongPayload({ width }: { width: string }) {

@@ -176,6 +176,19 @@ test.each([
   await app.close();
 });
 
+test("a handler with a pattern gets the jobs of a new queue", async () => {
+  const { queue } = newJob();
+  class Handlers {
+    @JobHandler({ pattern: `${queue}.*` })
+    run(n: number) {
+      return n * 2;
+    }
+  }
+  const app = await start([Handlers]);
+  expect(await server.client.call(`${queue}.small`, 3)).toBe(6);
+  await app.close();
+});
+
 test("an Observable fails its job, which reaches the logger and only that job's listeners", async () => {
   const job = newJob();
   const warn = jest.spyOn(Logger.prototype, "warn").mockImplementation();

@@ -1,6 +1,7 @@
 // The decorators for NestJS. They record a method's name on its class's prototype, and not on the function, so they also
 // work if another decorator replaces that function.
 import type { Handler, HandlerOptions, JobContext, JobDefinition, Worker, WorkerEvent } from "./index.js";
+import { checkedChoice } from "./option-names.js";
 
 /** The payload that the handler of a job definition receives, for example `PayloadOf<typeof resize>`. */
 export type PayloadOf<Job> = Job extends JobDefinition<unknown, unknown, infer Received> ? Received : never;
@@ -55,6 +56,25 @@ export function JobHandler(job: HandledJob, options: JobHandlerOptions = {}): De
   return decorator({ job, options });
 }
 
+/** Whether each type of event has a job. The compiler keeps this list complete. */
+const hasJob: { [Type in WorkerEvent["type"]]: WorkerEventOf<Type> extends { job: unknown } ? true : false } = {
+  started: true,
+  acked: true,
+  failed: true,
+  fail_refused: true,
+  lease_lost: true,
+  ack_refused: true,
+  stuck: true,
+  given_up: true,
+  released: true,
+  suspended: true,
+  cancelled: true,
+  release_refused: true,
+  blocked: false,
+  ordered: false,
+  connection_lost: false,
+};
+
 /**
  * Calls a provider's method for each event of this type from the application's workers. Pass a job definition or a
  * queue's name to receive only the events of its jobs. The application's shutdown waits for the method for up to the
@@ -64,7 +84,16 @@ export function OnWorkerEvent<Type extends WorkerEvent["type"]>(
   type: Type,
   job?: WorkerEventOf<Type> extends { job: unknown } ? JobDefinition<unknown, unknown, unknown> | string : never,
 ): DecoratorFor<(event: WorkerEventOf<Type>) => unknown> {
-  return decorator({ event: type, queue: typeof job === "string" ? job : job?.queue });
+  if ((type as string) === "completed") throw new TypeError('Invalid @OnWorkerEvent type "completed": use "acked".');
+  checkedChoice("@OnWorkerEvent type", type, Object.keys(hasJob));
+  const queue = typeof job === "string" ? job : job?.queue;
+  if (job !== undefined && !hasJob[type])
+    throw new TypeError(`The event "${type}" has no job. Remove the second argument of @OnWorkerEvent.`);
+  if (job !== undefined && (!queue || queue.includes("*")))
+    throw new TypeError(
+      "@OnWorkerEvent takes a job definition or one queue's name. For several queues, omit it and check event.job.queue.",
+    );
+  return decorator({ event: type, queue });
 }
 
 type Decorations = Map<string | symbol, Decoration[]>;
