@@ -175,6 +175,8 @@ async function setLimit(session: Session, name: string, changes: Capacity, flags
     name,
     `${done}: ${capacityText(response.body)} for each key, in ${queuesOf(request).join(", ")}`,
   );
+  if (patterns?.some((one) => !before?.patterns?.includes(one)))
+    session.hint(`the limit applies only to jobs that name it, so enqueue them with --use ${name} or the option flow`);
 }
 
 function queuesOf({ queues, patterns = [] }: { queues: readonly string[]; patterns?: readonly string[] }): string[] {

@@ -111,8 +111,9 @@ export function LimitDialog({ edited, onClose }: { edited?: Limit; onClose(): vo
       />
       {fields}
       <p className="t-12 muted">
-        Each key, such as a customer, gets this whole capacity. A job counts as one unit unless it sets a cost. The
-        burst is how many units an idle key can save up.
+        The limit applies only to jobs that name it when they are enqueued. Each key, such as a customer, gets this
+        whole capacity. A job counts as one unit unless it sets a cost. The burst is how many units an idle key can save
+        up.
       </p>
     </Dialog>
   );
