@@ -22,7 +22,7 @@ beforeAll(async () => {
 afterAll(() => server.stop());
 afterEach(() => jest.restoreAllMocks());
 
-const newJob = <Result = unknown>() => defineJob<number, Result>(randomUUID(), { maxAttempts: 1 });
+const newJob = <Result = unknown>() => defineJob<number, Result>(randomUUID() as never, { maxAttempts: 1 });
 
 const builder = (providers: Provider[], options: CorvoModuleOptions = {}, imports: ModuleMetadata["imports"] = []) =>
   Test.createTestingModule({ imports: [...imports, CorvoModule.forRoot({ url: server.url, ...options })], providers });
