@@ -184,6 +184,10 @@ describe.each([oneShard, apart])("$name", (layout) => {
     const jobId = await scoped.add("t.mine.a");
     await ofScoped.ask(byPattern);
     expect(await ofScoped.ask({ ...byPattern, acks: [{ jobId }] })).toMatchObject({ acked: 1, jobs: [], error: "" });
+    for (const queue of ["t.theirs", "beta::t.theirs"])
+      await expect(
+        streamTo(server, keys[1]).ask({ ...byPattern, freeSlots: 0, queueSet: { selectors: [{ queue }] } }),
+      ).rejects.toThrow("permission_denied");
     const denied = [
       await scoped.post("fetch", { pattern: "other.*" }),
       await scoped.post(at("t.*", "/pause")),
