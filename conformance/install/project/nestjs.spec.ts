@@ -22,7 +22,7 @@ beforeAll(async () => {
 afterAll(() => server.stop());
 afterEach(() => jest.restoreAllMocks());
 
-const newJob = <Result = unknown>() => defineJob<number, Result>(randomUUID(), { maxAttempts: 1 });
+const newJob = <Result = unknown>() => defineJob<number, Result>(randomUUID() as never, { maxAttempts: 1 });
 
 const builder = (providers: Provider[], options: CorvoModuleOptions = {}, imports: ModuleMetadata["imports"] = []) =>
   Test.createTestingModule({ imports: [...imports, CorvoModule.forRoot({ url: server.url, ...options })], providers });
@@ -173,6 +173,19 @@ test.each([
   workers.start();
   expect(runs.map(({ length }) => length)).toEqual([1, 1]);
   expect((await server.client.finished(id)).result).toBe(6);
+  await app.close();
+});
+
+test("a handler with a pattern gets the jobs of a new queue", async () => {
+  const { queue } = newJob();
+  class Handlers {
+    @JobHandler({ pattern: `${queue}.*` })
+    run(n: number) {
+      return n * 2;
+    }
+  }
+  const app = await start([Handlers]);
+  expect(await server.client.call(`${queue}.small`, 3)).toBe(6);
   await app.close();
 });
 
