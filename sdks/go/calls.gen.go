@@ -1661,8 +1661,8 @@ func (g *Budgets) Billing(ctx context.Context, o BillingOptions) ([]BillingRow, 
 
 // LimitOptions holds the options of [Limits.Put].
 type LimitOptions struct {
-	// Queues is the queues whose jobs can use the limit. A limit needs at least one queue or one pattern. The list
-	// can have at most 100 items.
+	// Queues is the queues whose jobs can use the limit by naming it. A limit needs at least one queue or one
+	// pattern. The list can have at most 100 items.
 	Queues []string
 
 	// Concurrency is the most units that the running jobs of one key can use at once. A job uses one unit unless it
@@ -1681,8 +1681,9 @@ type LimitOptions struct {
 	// in 100 ms, rounded up. The largest allowed value is 1,000,000,000.
 	Burst int
 
-	// Patterns patterns such as `thumbnails.*`. The jobs of every matching queue can use the limit, even if the
-	// queue is created later. The list can have at most 25 items.
+	// Patterns is the patterns, such as `thumbnails.*`, of the queues in which the limit applies to every job. This
+	// includes jobs that are already waiting or running, and queues that are created later. A job that does not
+	// name the limit uses one unit of the empty key. The list can have at most 25 items.
 	Patterns []string
 }
 
@@ -1728,7 +1729,7 @@ func (g *Limits) List(ctx context.Context) ([]LimitInfo, error) {
 }
 
 // Delete deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished
-// jobs use the limit.
+// jobs name the limit.
 //
 // name: The name of the limit.
 func (g *Limits) Delete(ctx context.Context, name string, options ...CallOption) error {
@@ -5114,7 +5115,7 @@ type LimitInfo struct {
 	// BurstIsSet is true if `Burst` was set explicitly, and false if it was computed from `Rate`.
 	BurstIsSet bool
 
-	// Patterns is the jobs of queues that match these patterns can use the limit too.
+	// Patterns is the patterns of the queues in which the limit applies to every job.
 	Patterns []string
 }
 

@@ -49,6 +49,19 @@
     - call: { queue: =q.after, payload: {} }
       gives: { value: =q.* }
 
+- name: a limit with a pattern applies to jobs that do not name it
+  tags: [sdk]
+  steps:
+    - enqueueMany: { jobs: [{ $times: 2, queue: "=q.${i}", payload: $i }] }
+    - limits.put: { name: =l, patterns: [=q.*], concurrency: 1 }
+    - fetch: { queues: [=q.0, =q.1], count: 2 }
+      gives: { jobs: [{ queue: =q.0 }] }
+    - countQueues: { pattern: =q.* }
+      gives: { pending: 1, active: 1 }
+    - limits.delete: { name: =l }
+    - fetch: { queues: [=q.0, =q.1], count: 2 }
+      gives: { jobs: [{ queue: =q.1 }] }
+
 - name: a pause and a limit cover a queue that is created later
   tags: [sdk]
   steps:

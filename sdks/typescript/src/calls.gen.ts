@@ -871,8 +871,8 @@ export class Limits {
   }
 
   /**
-   * Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs use
-   * the limit.
+   * Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs
+   * name the limit.
    *
    * @param name The name of the limit.
    */

@@ -17,6 +17,7 @@ export {
   followUp,
   type JobDefinition,
   type JobId,
+  type JobName,
 } from "./job.js";
 export type { AgentLimits, ChainOptions, EnqueueOptions, FollowUpOptions } from "./job-options.js";
 export type { JobSteps, LogLevel, OutputEntry, StepInfo } from "./job-records.js";

@@ -105,12 +105,12 @@ export function followUp<Payload>(
  * Throws a `RangeError` for an invalid queue name, and a `TypeError` for an unknown option.
  */
 export function defineJob<Schema extends StandardSchema, Result = unknown>(
-  queue: KeptByJson<unknown, Result>,
+  queue: JobName<unknown, Result>,
   options: DefinitionOptions<SchemaInput<Schema>> & { schema: Schema; collect?: undefined },
 ): JobDefinition<SchemaInput<Schema>, Result, SchemaOutput<Schema>>;
 /** Defines a kind of job that collects items, each of which is validated by the schema. The handler gets a list. */
 export function defineJob<Schema extends StandardSchema, Result = unknown>(
-  queue: KeptByJson<unknown, Result>,
+  queue: JobName<unknown, Result>,
   options: DefinitionOptions<SchemaInput<Schema>> & { schema: Schema; collect: CollectOptions<SchemaInput<Schema>> },
 ): CollectingJobDefinition<SchemaInput<Schema>, Result, SchemaOutput<Schema>>;
 /**
@@ -119,7 +119,7 @@ export function defineJob<Schema extends StandardSchema, Result = unknown>(
  * @example const digest = defineJob<Note>("digest", { collect: { key: (note) => note.to, size: 50 }, delayMs: 60_000 });
  */
 export function defineJob<Item, Result = void>(
-  queue: KeptByJson<Item, Result>,
+  queue: JobName<Item, Result>,
   options: DefinitionOptions<Item> & { schema?: undefined; collect: CollectOptions<Item> },
 ): CollectingJobDefinition<Item, Result>;
 /**
@@ -131,7 +131,7 @@ export function defineJob<Item, Result = void>(
  * @example const resize = defineJob<{ image: string }, string>("resize", { maxAttempts: 5 });
  */
 export function defineJob<Payload, Result = void>(
-  queue: KeptByJson<Payload, Result>,
+  queue: JobName<Payload, Result>,
   options?: DefinitionOptions<Payload> & { schema?: undefined; collect?: undefined },
 ): JobDefinition<Payload, Result>;
 export function defineJob(
@@ -191,7 +191,13 @@ const jobScheduleNames: OptionNames<JobSchedule<unknown>> = {
   name: true,
 };
 
-type KeptByJson<Payload, Result> =
+/**
+ * The type of the name that `defineJob` takes. It is `string` if JSON can represent the payload and the result. Use it in
+ * your own generic functions, so that the compiler checks the types of their callers.
+ *
+ * @example const define = <T>(name: JobName<T>) => defineJob<T>(name, { maxAttempts: 5 });
+ */
+export type JobName<Payload, Result = void> =
   true extends Loses<Payload>
     ? "JSON cannot represent the Date, Map, Set or bigint in this payload. Pass a schema that restores it."
     : true extends Loses<Result>

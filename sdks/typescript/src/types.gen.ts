@@ -1828,7 +1828,7 @@ export interface LimitInfo {
   starts: number;
   /** True if `burst` was set explicitly, and false if it was computed from `rate`. */
   burstIsSet: boolean;
-  /** The jobs of queues that match these patterns can use the limit too. */
+  /** The patterns of the queues in which the limit applies to every job. */
   patterns: string[];
 }
 
@@ -3067,8 +3067,8 @@ export interface BillingOptions extends CallOptions {
 /** The options of `client.limits.put`. */
 export interface LimitOptions extends ChangeOptions {
   /**
-   * The queues whose jobs can use the limit. A limit needs at least one queue or one pattern. The list can have
-   * at most 100 items.
+   * The queues whose jobs can use the limit by naming it. A limit needs at least one queue or one pattern. The
+   * list can have at most 100 items.
    */
   queues?: readonly string[];
   /**
@@ -3092,8 +3092,9 @@ export interface LimitOptions extends ChangeOptions {
    */
   burst?: number;
   /**
-   * Patterns such as `thumbnails.*`. The jobs of every matching queue can use the limit, even if the queue is
-   * created later. The list can have at most 25 items.
+   * The patterns, such as `thumbnails.*`, of the queues in which the limit applies to every job. This includes
+   * jobs that are already waiting or running, and queues that are created later. A job that does not name the
+   * limit uses one unit of the empty key. The list can have at most 25 items.
    */
   patterns?: readonly string[];
 }

@@ -1,5 +1,5 @@
 // What the types allow and what they refuse; compiled by a test, never run.
-import { agent, type CorvoClient, connect, defineJob, followUp, outcome, Worker } from "@corvo/sdk";
+import { agent, type CorvoClient, connect, defineJob, followUp, type JobName, outcome, Worker } from "@corvo/sdk";
 import { z } from "zod";
 
 const resize = defineJob<{ width: number }, { file: string }>("resize");
@@ -11,6 +11,13 @@ interface Tree {
   name: string;
   children: Tree[];
 }
+
+const define = <T>(name: JobName<T>) => defineJob<T>(name, { maxAttempts: 5 });
+const definePrefixed = <T>(name: JobName<T>) => defineJob<T>(`app.${name}` as JobName<T>);
+define<Tree>("tree");
+definePrefixed<Tree>("tree");
+// @ts-expect-error A generic wrapper passes the check on to its caller.
+define<{ due: Date }>("late");
 
 // @ts-expect-error: JSON does not keep dates
 defineJob<{ due: Date }>("late");

@@ -117,7 +117,7 @@ type Limit struct {
 	Starts int64 `protobuf:"varint,12,opt,name=starts,proto3" json:"starts,omitempty"`
 	// True if `burst` was set explicitly, and false if it was computed from `rate`.
 	BurstIsSet bool `protobuf:"varint,13,opt,name=burst_is_set,json=burstIsSet,proto3" json:"burst_is_set,omitempty"`
-	// The jobs of queues that match these patterns can use the limit too.
+	// The patterns of the queues in which the limit applies to every job.
 	Patterns      []string `protobuf:"bytes,14,rep,name=patterns,proto3" json:"patterns,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -548,7 +548,7 @@ type PutLimitRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the limit, which can contain up to 64 letters, digits, dots, dashes and underscores.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The queues whose jobs can use the limit. A limit needs at least one queue or one pattern.
+	// The queues whose jobs can use the limit by naming it. A limit needs at least one queue or one pattern.
 	Queues []string `protobuf:"bytes,2,rep,name=queues,proto3" json:"queues,omitempty"`
 	// The most units that the running jobs of one key can use at once. A job uses one unit unless it sets a cost. The
 	// value 0 means no concurrency limit.
@@ -566,7 +566,9 @@ type PutLimitRequest struct {
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// Patterns such as `thumbnails.*`. The jobs of every matching queue can use the limit, even if the queue is created later.
+	// The patterns, such as `thumbnails.*`, of the queues in which the limit applies to every job. This includes jobs that
+	// are already waiting or running, and queues that are created later. A job that does not name the limit uses one unit
+	// of the empty key.
 	Patterns      []string `protobuf:"bytes,7,rep,name=patterns,proto3" json:"patterns,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

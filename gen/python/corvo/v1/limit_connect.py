@@ -65,7 +65,7 @@ class LimitService(Protocol):
 
     async def delete_limit(self, request: DeleteLimitRequest, ctx: RequestContext[DeleteLimitRequest, DeleteLimitResponse], /) -> DeleteLimitResponse:
         """
-        Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs use the
+        Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs name the
         limit.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
@@ -325,7 +325,7 @@ class LimitServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> DeleteLimitResponse:
         """
-        Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs use the
+        Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs name the
         limit.
         """
         return await self.execute_unary(
@@ -467,7 +467,7 @@ class LimitServiceSync(Protocol):
 
     def delete_limit(self, request: DeleteLimitRequest, ctx: RequestContext[DeleteLimitRequest, DeleteLimitResponse], /) -> DeleteLimitResponse:
         """
-        Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs use the
+        Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs name the
         limit.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
@@ -725,7 +725,7 @@ class LimitServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> DeleteLimitResponse:
         """
-        Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs use the
+        Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs name the
         limit.
         """
         return self.execute_unary(

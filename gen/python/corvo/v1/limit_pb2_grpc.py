@@ -109,7 +109,7 @@ class LimitServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def DeleteLimit(self, request, context):
-        """Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs use the
+        """Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs name the
         limit.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)

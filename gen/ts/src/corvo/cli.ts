@@ -575,12 +575,12 @@ export const methods = {
   ]},
   putLimit: {"routes":[{"verb":"PUT","path":"/api/v1/limits/{name}","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the limit, which can contain up to 64 letters, digits, dots, dashes and underscores."]},
-    {"name":"queues","kind":"text","repeated":true,"help":["The queues whose jobs can use the limit.","A limit needs at least one queue or one pattern."]},
+    {"name":"queues","kind":"text","repeated":true,"help":["The queues whose jobs can use the limit by naming it.","A limit needs at least one queue or one pattern."]},
     {"name":"concurrency","kind":"integer","max":1000000000,"help":["The most units that the running jobs of one key can use at once.","A job uses one unit unless it sets a cost.","The value 0 means no concurrency limit."]},
     {"name":"rate","kind":"integer","max":1000000000,"help":["The units that the jobs of one key can use per period, charged when a job starts.","The value 0 means no rate limit."]},
     {"name":"period_ms","kind":"milliseconds","min":0,"max":86400000,"help":["The period of {rate}, up to a day.","The default is one second."]},
     {"name":"burst","kind":"integer","max":1000000000,"help":["The most units that an idle key can save up and then use at once.","The default is what {rate} allows in 100 ms, rounded up."]},
-    {"name":"patterns","kind":"text","repeated":true,"help":["Patterns such as thumbnails.*.","The jobs of every matching queue can use the limit, even if the queue is created later."]},
+    {"name":"patterns","kind":"text","repeated":true,"help":["The patterns, such as thumbnails.*, of the queues in which the limit applies to every job.","This includes jobs that are already waiting or running, and queues that are created later.","A job that does not name the limit uses one unit of the empty key."]},
   ]},
   getLimit: {"routes":[{"verb":"GET","path":"/api/v1/limits/{name}","hasBody":false}],"isRead":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the limit."]},

@@ -87,7 +87,8 @@ const set: CommandSpec = {
     },
     {
       flags: "--pattern <patterns>",
-      description: "patterns of the queues whose jobs can use the limit, separated by commas, or none to remove them",
+      description:
+        "patterns of the queues in which every job uses the limit, separated by commas, or none to remove them",
     },
     {
       flags: "--concurrency <n>",
@@ -112,7 +113,7 @@ const set: CommandSpec = {
     requestIdFlag,
   ],
   notes: [
-    "Each key of a limit, such as a customer's ID, has the whole capacity. A job names its limit and key with corvo enqueue --use tenant:acme, and uses one unit unless it sets a cost.",
+    "Each key of a limit, such as a customer's ID, has the whole capacity. A job names its limit and key with corvo enqueue --use tenant:acme, and uses one unit unless it sets a cost. In queues that match --pattern, all other jobs share the empty key.",
     "Values that you do not pass stay as they are. A lower capacity applies from the next start, and does not stop running jobs.",
   ],
   async run(session, [name], flags) {
@@ -176,7 +177,7 @@ async function setLimit(session: Session, name: string, changes: Capacity, flags
     `${done}: ${capacityText(response.body)} for each key, in ${queuesOf(request).join(", ")}`,
   );
   if (patterns?.some((one) => !before?.patterns?.includes(one)))
-    session.hint(`the limit applies only to jobs that name it, so enqueue them with --use ${name} or the option flow`);
+    session.hint("the limit applies to every job in the matching queues, including those that are already waiting");
 }
 
 function queuesOf({ queues, patterns = [] }: { queues: readonly string[]; patterns?: readonly string[] }): string[] {

@@ -251,6 +251,8 @@ export interface EngineHooks {
   resolveKey(s: State, tenant: Tenant, key: JobKey): JobRef | Refusal | undefined;
   /** Runs before a job is deleted by its key, even if the job is already gone. Returns true if it has released the key. */
   deletingByKey(s: State, key: JobKey): true | undefined;
+  /** The queue is new, and has no jobs yet. */
+  queueCreated(s: State, queue: Queue): void;
   /** The queue is about to be deleted with its gates. Its jobs are removed later. */
   queueDestroyed(s: State, queue: Queue): void;
   /** The feature should forget what ended before this time, because the server's retention has passed. */
@@ -385,6 +387,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   finishedJobDeleted: "engine",
   resolveKey: "engine",
   deletingByKey: "engine",
+  queueCreated: "engine",
   queueDestroyed: "engine",
   purged: "engine",
   listNeededRecords: "engine",

@@ -8,7 +8,7 @@ import type { State } from "./state.js";
 import { EventType } from "./tables/event-types.js";
 import { ensure } from "./tables/invariant.js";
 import { JobState, Suspicion } from "./tables/job-table.js";
-import { List, listOf, priorities, type Queue, resumesAttempt, schedulerFlag } from "./tables/queues.js";
+import { List, listOf, priorities, type Queue, resumesAttempt } from "./tables/queues.js";
 import { Hashed } from "./tables/rolling-hash.js";
 
 /**
@@ -135,7 +135,7 @@ export function leave(s: State, row: number): Queue {
   s.touchQueue(queue);
   const state = jobs.state(row);
   unlink(s, row, queue, listOf(jobs, row, state));
-  if (queue.scheduler !== undefined && jobs.hasFlag(row, schedulerFlag)) queue.scheduler.left(row);
+  if (queue.scheduler !== undefined) queue.scheduler.left(row);
   if (state === JobState.active) {
     const ranMs = s.logTimeMs - jobs.startedMs(row);
     s.measured.running.add(ranMs);

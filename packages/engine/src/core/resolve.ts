@@ -263,6 +263,7 @@ export function createQueue(
   const queue = s.queues.create(namespace, nameBytes, s.logTimeMs);
   queue.cutSerial = s.cut?.serial ?? 0;
   s.feed?.queue(queue);
+  s.hooks.queueCreated.each(always, s, queue);
   s.hash.mix(Hashed.queueCreated, queue.serial, nameBytes.length);
   s.emitQueueEvent(EventType.queueCreated, queue);
   return queue;

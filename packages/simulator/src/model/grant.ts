@@ -6,7 +6,7 @@ import type { FetchFrom, Grant, Outcome } from "./command.js";
 import { durationMs } from "./duration.js";
 import { groupOf, nextJob, takeTurn } from "./groups.js";
 import { leaseMsDefault } from "./lease.js";
-import { chargeStart, saveRoom, stopSaving } from "./limits.js";
+import { chargeStart, patternLimits, saveRoom, stopSaving } from "./limits.js";
 import type { Job, State } from "./state.js";
 
 /** Identifies a worker. Workers with the same ID in two namespaces are different workers. */
@@ -66,7 +66,7 @@ export function grant(state: State, from: FetchFrom, countMax: number): Grant[] 
       state.leaveLine(job);
       job.state = "active";
       job.takesMerges = false;
-      chargeStart(job);
+      chargeStart(state, job);
       takeTurn(queue, job);
       job.attempt++;
       job.outputSent = 0;
@@ -109,6 +109,7 @@ export function timeoutOf({ agent, timeLimitMs = Infinity }: Job): { ms: number;
 }
 
 function mustStartNow(state: State, job: Job): boolean {
+  if (patternLimits(state, job.queue).length > 0) return true;
   return state.queue(job.queue).rateLimit > 0 || groupOf(job) !== undefined || job.timeLimitMs !== undefined;
 }
 

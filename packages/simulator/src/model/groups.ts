@@ -1,7 +1,7 @@
 // Decides in the model which job of a queue starts next: by priority, by the fair share of its group, and by its age.
 
 import type { Flow, GroupRecord } from "./command.js";
-import { allKeys, freeUnits, stateOf } from "./limits.js";
+import { allKeys, freeUnits, sharedKeys, stateOf } from "./limits.js";
 import type { Handlers, Job, Queue, State } from "./state.js";
 
 export const groupCommands: Handlers = {
@@ -74,12 +74,16 @@ function firstOfLine(state: State, queue: Queue, line: readonly Job[]): Job | un
       : hasRoom && job.uses.every(({ key }) => openKeys.includes(key)),
   );
   const active = state.jobsOf(queue.name, "active").map(groupOf);
-  const plain = open.find((job) => groupOf(job) === undefined);
+  const passes = (job: Job) => sharedKeys(state, job).every((key) => (job.resumes ? paidKeys : openKeys).includes(key));
+  const plain = open.find((job) => groupOf(job) === undefined && passes(job));
   const share = (job: Job): number =>
     Math.floor(active.filter((group) => group === groupOf(job)).length / weightOf(queue, groupOf(job)));
   const turn = (job: Job): number => queue.turns.get(groupOf(job))!;
   const fairly = (a: Job, b: Job): number => share(a) - share(b) || turn(a) - turn(b);
-  const [grouped] = open.filter((job) => groupOf(job) !== undefined).sort(fairly);
+  const ranked = open.filter((job) => groupOf(job) !== undefined).sort(fairly);
+  // A job that waits for a shared key holds back those behind it. Woken jobs have a line of their own.
+  const heads = [ranked.find((job) => job.resumes), ranked.find((job) => !job.resumes)];
+  const grouped = ranked.find((job) => heads.includes(job) && passes(job));
   if (!plain || !grouped) return plain ?? grouped;
   const order = fairly(plain, grouped) || plain.pendingSinceMs - grouped.pendingSinceMs || plain.seq - grouped.seq;
   return order < 0 ? plain : grouped;
@@ -102,6 +106,11 @@ export function groupRecords(state: State, queue: Queue): GroupRecord[] {
  */
 export function runnable(state: State, queue: Queue): number | undefined {
   const jobs = queue.lines.flat();
+  const shared = jobs.flatMap((job) => sharedKeys(state, job));
+  if (shared.length > 0) {
+    if (jobs.some(({ resumes, uses }) => resumes || uses.length > 0)) return undefined;
+    return Math.min(jobs.length, state.roomIn(queue), ...shared.map((key) => freeUnits(state, key)));
+  }
   if (jobs.some(({ uses }) => uses.length > 1 || uses[0]?.cost > 1)) return undefined;
   if (jobs.some(({ resumes, uses }) => resumes && (uses.length > 0 || queue.rateLimit > 0))) return undefined;
   const fitting = jobs.filter(({ uses: [use] }, i) => {

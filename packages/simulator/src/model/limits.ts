@@ -74,6 +74,33 @@ export function joinLimits(state: State, job: Job): void {
   });
 }
 
+/** Returns the limits that apply to all jobs of a queue, because one of their patterns matches it. */
+export function patternLimits(state: State, queue: string): Limit[] {
+  return state.limits.filter(({ namespace, settings }) =>
+    settings.patterns.some((pattern) => matches({ pattern, namespace }, queue)),
+  );
+}
+
+const names = (job: Job, limit: Limit): boolean => job.uses.some(({ key }) => key.limit === limit);
+const isShared = ({ name, limit }: Key): boolean => name === "" && limit.settings.patterns.length > 0;
+
+/** Returns the keys of which a job takes one unit without naming them. */
+export function sharedKeys(state: State, job: Job): Key[] {
+  return patternLimits(state, job.queue).flatMap((limit) => (names(job, limit) ? [] : keyNamed(limit, "")));
+}
+
+const shares = (state: State, job: Job, key: Key): boolean =>
+  isShared(key) && !state.swept.includes(job) && sharedKeys(state, job).includes(key);
+
+/** In a queue where some jobs name the limit, the server counts only the waiting jobs without limits or a group. */
+function sharedPending(state: State, key: Key): number {
+  const isMixed = (queue: string) => state.unfinished().some((job) => job.queue === queue && names(job, key.limit));
+  return [...state.queues.values()]
+    .flatMap(({ arrivals }) => arrivals)
+    .filter((job) => shares(state, job, key) && !((job.flow?.group || job.flow?.limits.length) && isMixed(job.queue)))
+    .length;
+}
+
 function capacityOf({ limit: { settings }, own }: Pick<Key, "limit" | "own">) {
   const hasOwnRate = own?.rate !== undefined;
   const rate = own?.rate ?? settings.rate;
@@ -86,9 +113,9 @@ function capacityOf({ limit: { settings }, own }: Pick<Key, "limit" | "own">) {
 const costOf = (job: Job, key: Key): number => job.uses.find((use) => use.key === key)?.cost ?? 0;
 const jobsOf = (state: State, key: Key): Job[] => state.unfinished().filter((job) => costOf(job, key) > 0);
 const holdersOf = (state: State, key: Key): Job[] =>
-  state.unfinished().filter((job) => job.state === "active" && costOf(job, key) > 0);
+  state.unfinished().filter((job) => job.state === "active" && (costOf(job, key) > 0 || shares(state, job, key)));
 const sum = (numbers: number[]): number => numbers.reduce((total, one) => total + one, 0);
-const unitsUsed = (state: State, key: Key): number => sum(holdersOf(state, key).map((job) => costOf(job, key)));
+const unitsUsed = (state: State, key: Key): number => sum(holdersOf(state, key).map((job) => costOf(job, key) || 1));
 
 /** A job that costs more than the whole capacity runs alone. */
 function hasRoom(state: State, key: Key, cost: number): boolean {
@@ -150,8 +177,8 @@ function charge(use: Use, units: number): void {
   use.charged = units - forgive(use.key);
 }
 
-export function chargeStart(job: Job): void {
-  for (const use of job.uses) {
+export function chargeStart(state: State, job: Job): void {
+  for (const use of [...job.uses, ...sharedKeys(state, job).map((key) => ({ key, cost: 1, charged: 0 }))]) {
     use.charged = 0;
     if (job.resumes) continue;
     charge(use, use.cost);
@@ -196,6 +223,7 @@ function putLimit(state: State, settings: CommandOf<"putLimit">): Outcome {
   if (!state.limits.includes(limit)) state.limits.push(limit);
   edit(state, limit, () => {
     limit.settings = settings;
+    if (settings.patterns.length > 0) keyNamed(limit, "");
   });
   return { kind: "limit", limit: limitRecord(state, limit) };
 }
@@ -242,7 +270,8 @@ export function opensMs(state: State, key: Key): number {
 /** Returns the keys that the server must remember. All other keys must use no memory. */
 export function keysInUse(state: State, limit: Limit): Key[] {
   return [...limit.keys.values()].filter(
-    (key) => key.own || key.spent > 0 || key.pausedUntilMs > state.nowMs || jobsOf(state, key).length > 0,
+    (key) =>
+      isShared(key) || key.own || key.spent > 0 || key.pausedUntilMs > state.nowMs || jobsOf(state, key).length > 0,
   );
 }
 
@@ -253,7 +282,7 @@ export function keyRecord(state: State, key: Key): LimitKeyRecord {
     state: stateOf(state, key),
     ...capacityOf(key),
     unitsUsed: unitsUsed(state, key),
-    pending: jobsOf(state, key).filter((job) => job.state === "pending").length,
+    pending: jobsOf(state, key).filter((job) => job.state === "pending").length + sharedPending(state, key),
     holders: holders.length < 10 ? holders.sort() : [],
     own: key.own,
   };

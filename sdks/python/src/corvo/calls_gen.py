@@ -1077,8 +1077,8 @@ class Limits(Calls):
         Args:
             name: The name of the limit, which can contain up to 64 letters, digits, dots, dashes and
                 underscores.
-            queues: The queues whose jobs can use the limit. A limit needs at least one queue or one pattern.
-                The list can have at most 100 items.
+            queues: The queues whose jobs can use the limit by naming it. A limit needs at least one queue or
+                one pattern. The list can have at most 100 items.
             concurrency: The most units that the running jobs of one key can use at once. A job uses one unit
                 unless it sets a cost. The value 0 means no concurrency limit. The largest allowed value is
                 1,000,000,000.
@@ -1088,8 +1088,10 @@ class Limits(Calls):
                 allowed duration is 24 hours.
             burst: The most units that an idle key can save up and then use at once. The default is what
                 `rate` allows in 100 ms, rounded up. The largest allowed value is 1,000,000,000.
-            patterns: Patterns such as `thumbnails.*`. The jobs of every matching queue can use the limit,
-                even if the queue is created later. The list can have at most 25 items.
+            patterns: The patterns, such as `thumbnails.*`, of the queues in which the limit applies to every
+                job. This includes jobs that are already waiting or running, and queues that are created later. A
+                job that does not name the limit uses one unit of the empty key. The list can have at most 25
+                items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -1139,7 +1141,7 @@ class Limits(Calls):
 
     async def delete(self, name: str, *, request_id: str | None = None) -> None:
         """Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs
-        use the limit.
+        name the limit.
 
         Args:
             name: The name of the limit.
@@ -2986,8 +2988,8 @@ class SyncLimits(SyncCalls):
         Args:
             name: The name of the limit, which can contain up to 64 letters, digits, dots, dashes and
                 underscores.
-            queues: The queues whose jobs can use the limit. A limit needs at least one queue or one pattern.
-                The list can have at most 100 items.
+            queues: The queues whose jobs can use the limit by naming it. A limit needs at least one queue or
+                one pattern. The list can have at most 100 items.
             concurrency: The most units that the running jobs of one key can use at once. A job uses one unit
                 unless it sets a cost. The value 0 means no concurrency limit. The largest allowed value is
                 1,000,000,000.
@@ -2997,8 +2999,10 @@ class SyncLimits(SyncCalls):
                 allowed duration is 24 hours.
             burst: The most units that an idle key can save up and then use at once. The default is what
                 `rate` allows in 100 ms, rounded up. The largest allowed value is 1,000,000,000.
-            patterns: Patterns such as `thumbnails.*`. The jobs of every matching queue can use the limit,
-                even if the queue is created later. The list can have at most 25 items.
+            patterns: The patterns, such as `thumbnails.*`, of the queues in which the limit applies to every
+                job. This includes jobs that are already waiting or running, and queues that are created later. A
+                job that does not name the limit uses one unit of the empty key. The list can have at most 25
+                items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -3028,7 +3032,7 @@ class SyncLimits(SyncCalls):
 
     def delete(self, name: str, *, request_id: str | None = None) -> None:
         """Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs
-        use the limit.
+        name the limit.
 
         Args:
             name: The name of the limit.

@@ -2910,7 +2910,7 @@ class LimitInfo:
         paused_keys: The number of keys that are paused.
         starts: The number of attempts that have started under the limit since it was created.
         burst_is_set: True if `burst` was set explicitly, and false if it was computed from `rate`.
-        patterns: The jobs of queues that match these patterns can use the limit too.
+        patterns: The patterns of the queues in which the limit applies to every job.
     """
 
     name: str

@@ -68,7 +68,7 @@ type LimitServiceClient interface {
 	GetLimit(context.Context, *connect.Request[v1.GetLimitRequest]) (*connect.Response[v1.GetLimitResponse], error)
 	// Returns all limits with their current usage, sorted by name.
 	ListLimits(context.Context, *connect.Request[v1.ListLimitsRequest]) (*connect.Response[v1.ListLimitsResponse], error)
-	// Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs use the
+	// Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs name the
 	// limit.
 	DeleteLimit(context.Context, *connect.Request[v1.DeleteLimitRequest]) (*connect.Response[v1.DeleteLimitResponse], error)
 	// Gives one key its own capacity, for example for a customer on a larger plan. Values that you omit are taken from
@@ -211,7 +211,7 @@ type LimitServiceHandler interface {
 	GetLimit(context.Context, *connect.Request[v1.GetLimitRequest]) (*connect.Response[v1.GetLimitResponse], error)
 	// Returns all limits with their current usage, sorted by name.
 	ListLimits(context.Context, *connect.Request[v1.ListLimitsRequest]) (*connect.Response[v1.ListLimitsResponse], error)
-	// Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs use the
+	// Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs name the
 	// limit.
 	DeleteLimit(context.Context, *connect.Request[v1.DeleteLimitRequest]) (*connect.Response[v1.DeleteLimitResponse], error)
 	// Gives one key its own capacity, for example for a customer on a larger plan. Values that you omit are taken from

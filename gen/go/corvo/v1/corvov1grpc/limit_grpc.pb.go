@@ -49,7 +49,7 @@ type LimitServiceClient interface {
 	GetLimit(ctx context.Context, in *GetLimitRequest, opts ...grpc.CallOption) (*GetLimitResponse, error)
 	// Returns all limits with their current usage, sorted by name.
 	ListLimits(ctx context.Context, in *ListLimitsRequest, opts ...grpc.CallOption) (*ListLimitsResponse, error)
-	// Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs use the
+	// Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs name the
 	// limit.
 	DeleteLimit(ctx context.Context, in *DeleteLimitRequest, opts ...grpc.CallOption) (*DeleteLimitResponse, error)
 	// Gives one key its own capacity, for example for a customer on a larger plan. Values that you omit are taken from
@@ -169,7 +169,7 @@ type LimitServiceServer interface {
 	GetLimit(context.Context, *GetLimitRequest) (*GetLimitResponse, error)
 	// Returns all limits with their current usage, sorted by name.
 	ListLimits(context.Context, *ListLimitsRequest) (*ListLimitsResponse, error)
-	// Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs use the
+	// Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs name the
 	// limit.
 	DeleteLimit(context.Context, *DeleteLimitRequest) (*DeleteLimitResponse, error)
 	// Gives one key its own capacity, for example for a customer on a larger plan. Values that you omit are taken from

@@ -117,7 +117,7 @@ export type Limit = Message<"corvo.v1.Limit"> & {
   burstIsSet: boolean;
 
   /**
-   * The jobs of queues that match these patterns can use the limit too.
+   * The patterns of the queues in which the limit applies to every job.
    *
    * @generated from field: repeated string patterns = 14;
    */
@@ -328,7 +328,7 @@ export type PutLimitRequest = Message<"corvo.v1.PutLimitRequest"> & {
   name: string;
 
   /**
-   * The queues whose jobs can use the limit. A limit needs at least one queue or one pattern.
+   * The queues whose jobs can use the limit by naming it. A limit needs at least one queue or one pattern.
    *
    * @generated from field: repeated string queues = 2;
    */
@@ -381,7 +381,9 @@ export type PutLimitRequest = Message<"corvo.v1.PutLimitRequest"> & {
   validateOnly: boolean;
 
   /**
-   * Patterns such as `thumbnails.*`. The jobs of every matching queue can use the limit, even if the queue is created later.
+   * The patterns, such as `thumbnails.*`, of the queues in which the limit applies to every job. This includes jobs that
+   * are already waiting or running, and queues that are created later. A job that does not name the limit uses one unit
+   * of the empty key.
    *
    * @generated from field: repeated string patterns = 7;
    */
@@ -974,7 +976,7 @@ export const LimitService: GenService<{
     output: typeof ListLimitsResponseSchema;
   },
   /**
-   * Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs use the
+   * Deletes a limit and the settings of its keys. The request fails with `WRONG_STATE` while unfinished jobs name the
    * limit.
    *
    * @generated from rpc corvo.v1.LimitService.DeleteLimit

@@ -111,9 +111,9 @@ export function LimitDialog({ edited, onClose }: { edited?: Limit; onClose(): vo
       />
       {fields}
       <p className="t-12 muted">
-        The limit applies only to jobs that name it when they are enqueued. Each key, such as a customer, gets this
-        whole capacity. A job counts as one unit unless it sets a cost. The burst is how many units an idle key can save
-        up.
+        The limit applies to every job in queues that match a pattern, and otherwise only to jobs that name it. Each
+        key, such as a customer, gets this whole capacity. A job counts as one unit unless it sets a cost. The burst is
+        how many units an idle key can save up.
       </p>
     </Dialog>
   );
@@ -136,8 +136,8 @@ export function DeleteLimitDialog({ name, onDone, onClose }: { name: string; onD
       onClose={onClose}
     >
       <p>
-        New jobs that use this limit will be rejected, and the settings of its keys are deleted. You cannot delete a
-        limit while unfinished jobs use it.
+        New jobs that name this limit will be rejected, and the settings of its keys are deleted. You cannot delete a
+        limit while unfinished jobs name it.
       </p>
     </Dialog>
   );

@@ -43,6 +43,8 @@ export interface QueueGate {
 export interface QueueScheduler extends QueueGate {
   /** Whether jobs may start in another order than that of the priority lists. */
   readonly reorders: boolean;
+  /** Whether a limit applies to the whole queue, so that the job at the front can hold back those behind it. */
+  readonly hasPatternLimits: boolean;
   /** The fencing token of the queue's latest lease. Queues that compete for a limit are woken in this order. */
   readonly lastFence: number;
   /** The number of jobs in `schedulerList` for each priority. */
@@ -55,7 +57,7 @@ export interface QueueScheduler extends QueueGate {
   countRunnable(nowMs: number, max: number): number;
   /** Any job of the queue is about to enter a list. Its row still has its previous state and queue. */
   entering(row: number, state: number, atFront: boolean): void;
-  /** A job that has `schedulerFlag` has left its list. Its row still has its state. */
+  /** Any job of the queue has left its list. Its row still has its state. */
   left(row: number): void;
   /** The queue's pending and scheduled jobs were cleared, except for `kept`. The hook `jobRemoved` follows later. */
   cleared(kept: readonly number[]): void;

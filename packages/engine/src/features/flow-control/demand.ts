@@ -9,8 +9,8 @@ import { priorities, type Queue } from "../../core/tables/queues.js";
 import { ownNameFor, type Tenant } from "../../core/tenant.js";
 import { none } from "./columns.js";
 import { capacityOf, debtOf, hasRoom, msUntilUnit } from "./keys.js";
-import type { FlowState } from "./state.js";
-import { isKeyNode } from "./tables.js";
+import type { FlowState, Limit } from "./state.js";
+import { isKeyNode, isOpenFor } from "./tables.js";
 
 /** A dry run gives up after visiting this many nodes for each job that it may count. */
 const visitsPerJob = 10;
@@ -18,6 +18,12 @@ const visitsPerJob = 10;
 const visitsPerQueueMin = 100;
 /** A request can name this many queues, including those in lists with commas. */
 const queuesMax = 100;
+
+/** What a dry run needs from a queue's scheduler. */
+interface Scheduled {
+  readonly roots: Int32Array;
+  readonly patternLimits: readonly Limit[];
+}
 
 /**
  * Pretends to start jobs, without changing anything. It does not follow the order of a fetch, so its count is exact only
@@ -32,6 +38,7 @@ export class DryRun {
   private isResumed = false;
   /** The keys of the nodes that are being visited. */
   private readonly path: number[] = [];
+  private patternLimits: readonly Limit[] = [];
   private jobsLeft = 0;
   private visitsLeft = 0;
   /** The number of nodes that all calls of `start` have visited. */
@@ -45,7 +52,8 @@ export class DryRun {
   ) {}
 
   /** Counts up to `max` jobs below these roots. The units that they take are also missing in later calls. */
-  start(roots: Int32Array, max: number): number {
+  start({ roots, patternLimits }: Scheduled, max: number): number {
+    this.patternLimits = patternLimits;
     this.jobsLeft = max;
     this.visitsLeft = Math.max(visitsPerJob * this.jobsMax - this.visits, visitsPerQueueMin);
     for (const [at, root] of roots.entries()) {
@@ -55,11 +63,43 @@ export class DryRun {
     return max - this.jobsLeft;
   }
 
+  /** Counts up to `max` of a queue's plain jobs, which need only the shared keys. */
+  startPlain(queue: Queue, { patternLimits }: Scheduled, max: number): number {
+    const resumed = queue.resumed?.total ?? 0;
+    let total = 0;
+    for (const isResumed of [true, false]) {
+      this.isResumed = isResumed;
+      let jobs = Math.min(max - total, isResumed ? resumed : queue.plainPending - resumed);
+      if (jobs === 0) continue;
+      for (const { sharedKey } of patternLimits) jobs = Math.min(jobs, this.freeUnits(sharedKey));
+      for (const { sharedKey } of patternLimits) this.take(sharedKey, jobs);
+      total += jobs;
+    }
+    return total;
+  }
+
+  /** Returns how many more jobs with a cost of 1 a key has room for. */
+  private freeUnits(key: number): number {
+    const { flow } = this;
+    if (!isOpenFor(flow.keys.state.get(key), this.isResumed)) return 0;
+    const capacity = capacityOf(flow, key);
+    const { concurrency, rate, periodMs, burst } = capacity;
+    let free = (concurrency || Infinity) - flow.keys.unitsUsed.get(key) - (this.taken.get(key) ?? 0);
+    if (rate > 0 && !this.isResumed) {
+      const spent = Math.ceil(debtOf(flow, key, capacity, this.nowMs) / periodMs) + (this.charged.get(key) ?? 0);
+      free = Math.min(free, burst - spent);
+    }
+    return Math.max(0, free);
+  }
+
   private visit(node: number): void {
     const { nodes, tickets, uses } = this.flow;
     for (let ticket = nodes.firstTicket.get(node); ticket !== none; ticket = tickets.next.get(ticket)) {
       const all = this.flow.usesOf(ticket);
       if (this.jobsLeft === 0 || !all.every((use) => this.fits(uses.key.get(use), uses.cost.get(use)))) break;
+      const shared = this.patternLimits.filter((limit) => !this.flow.namesLimit(tickets.job.get(ticket), limit));
+      if (shared.some(({ sharedKey }) => this.freeUnits(sharedKey) === 0)) break;
+      for (const { sharedKey } of shared) this.take(sharedKey, 1);
       for (const use of all) this.take(uses.key.get(use), uses.cost.get(use));
       this.jobsLeft--;
     }
@@ -103,7 +143,7 @@ export interface Demand {
 export function demandOf(
   flow: FlowState,
   queues: Iterable<Queue>,
-  rootsOf: (queue: Queue) => Int32Array | undefined,
+  schedulerOf: (queue: Queue) => Scheduled | undefined,
   nowMs: number,
   max: number,
 ): Demand {
@@ -112,9 +152,9 @@ export function demandOf(
   let left = max;
   for (const queue of queues) {
     const room = queue.grantable(nowMs);
-    const plain = Math.min(room, queue.plainPending);
-    const roots = rootsOf(queue);
-    const counted = roots === undefined ? 0 : dryRun.start(roots, Math.min(left, room - plain));
+    const scheduler = schedulerOf(queue);
+    const plain = scheduler ? dryRun.startPlain(queue, scheduler, room) : Math.min(room, queue.plainPending);
+    const counted = scheduler === undefined ? 0 : dryRun.start(scheduler, Math.min(left, room - plain));
     left -= counted;
     demand.active += queue.active;
     demand.runnable += plain + counted;

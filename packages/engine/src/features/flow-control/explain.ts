@@ -20,25 +20,33 @@ export function explainJob(subject: ExplainSubject, reasons: Reason[]): void {
 /** If limits block all pending jobs of a queue, this adds the reason why the longest-waiting job cannot start. */
 export function explainQueue(subject: ExplainSubject, reasons: Reason[]): void {
   const { row, queue } = subject;
-  if (row === -1 && queue.count[schedulerList] > 0 && queue.scheduler!.next() === -1)
-    reasons.push(...closedKeys(subject, queue.head[schedulerList]));
+  if (row !== none || queue.pending === 0 || queue.scheduler?.next() !== none) return;
+  const first = queue.count[schedulerList] > 0 ? queue.head[schedulerList] : queue.head.find((head) => head !== none)!;
+  reasons.push(...closedKeys(subject, first));
 }
 
 function closedKeys(subject: ExplainSubject, row: number): Reason[] {
-  const { s } = subject;
-  if (!s.jobs.hasFlag(row, schedulerFlag)) return [];
-  const flow = flowOf(s);
-  const isResumed = s.jobs.hasFlag(row, resumesAttempt);
-  return flow
-    .usesOf(flow.ticketOf(row))
-    .filter((use) => !isOpenFor(flow.keys.state.get(flow.uses.key.get(use)), isResumed) || !fits(flow, use))
-    .map((use) => describeClosedKey(subject, use, isResumed));
-}
-
-function describeClosedKey({ s, tenant, nowMs }: ExplainSubject, use: number, isResumed: boolean): Reason {
+  const { s, queue } = subject;
   const flow = flowOf(s);
   const { keys, uses } = flow;
-  const row = uses.key.get(use);
+  const isResumed = s.jobs.hasFlag(row, resumesAttempt);
+  const named = s.jobs.hasFlag(row, schedulerFlag) ? flow.usesOf(flow.ticketOf(row)) : [];
+  const shared = schedulerOf(queue)?.patternLimits.filter((limit) => !flow.namesLimit(row, limit)) ?? [];
+  return [
+    ...named.map((use) => ({ key: uses.key.get(use), cost: uses.cost.get(use), hasRoom: fits(flow, use) })),
+    ...shared.map(({ sharedKey }) => ({ key: sharedKey, cost: 1, hasRoom: true })),
+  ]
+    .filter(({ key, hasRoom }) => !isOpenFor(keys.state.get(key), isResumed) || !hasRoom)
+    .map((need) => describeClosedKey(subject, need, isResumed));
+}
+
+function describeClosedKey(
+  { s, tenant, nowMs }: ExplainSubject,
+  { key: row, cost, hasRoom }: { key: number; cost: number; hasRoom: boolean },
+  isResumed: boolean,
+): Reason {
+  const flow = flowOf(s);
+  const { keys, uses } = flow;
   const { name, namespace } = flow.limitOf(row);
   const key = keys.name(row);
   const { concurrency, rate, periodMs } = capacityOf(flow, row);
@@ -76,10 +84,9 @@ function describeClosedKey({ s, tenant, nowMs }: ExplainSubject, use: number, is
       remedy: remedy("set", `--rate ${Math.min(2 * rate, unitsMax)}`),
     };
   const used = keys.unitsUsed.get(row);
-  const cost = uses.cost.get(use);
   const savingFor = keys.savingFor.get(row);
   let more = "";
-  if (cost > 1 && !fits(flow, use)) more = ` This job needs ${cost}.`;
+  if (cost > 1 && !hasRoom) more = ` This job needs ${cost}.`;
   else if (savingFor !== none && used < concurrency)
     more = ` The rest is being saved for an earlier job that needs ${uses.cost.get(savingFor)}.`;
   return {

@@ -120,7 +120,7 @@ export const schedulingQueries = [
   query(method.getDemand, (s, tenant, request, nowMs) => {
     const queues = queuesOfRequest(s, tenant, request);
     if (isRefusal(queues)) return queues;
-    const { active, runnable } = demandOf(flowOf(s), queues, rootsOf, nowMs, request.max || demandMaxDefault);
+    const { active, runnable } = demandOf(flowOf(s), queues, schedulerOf, nowMs, request.max || demandMaxDefault);
     const logIndex = BigInt(s.appliedIndex);
     return { active: BigInt(active), runnable: BigInt(runnable), demand: BigInt(active + runnable), logIndex };
   }),
@@ -129,11 +129,7 @@ export const schedulingQueries = [
 /** Returns the demand of one queue. It is cheap for a queue that has no pending jobs with limits or a group. */
 export function queueDemand(s: State, tenant: Tenant, name: string, clockMs: number, max = demandMaxDefault): Demand {
   const queue = findQueueNamed(s, tenant, name);
-  return demandOf(flowOf(s), queue === undefined ? [] : [queue], rootsOf, Math.max(clockMs, s.logTimeMs), max);
-}
-
-function rootsOf(queue: Queue): Int32Array | undefined {
-  return schedulerOf(queue)?.roots;
+  return demandOf(flowOf(s), queue === undefined ? [] : [queue], schedulerOf, Math.max(clockMs, s.logTimeMs), max);
 }
 
 const flowReader = new FlowReader();

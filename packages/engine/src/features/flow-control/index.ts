@@ -32,6 +32,7 @@ import {
 } from "./jobs.js";
 import { applyChanges, fireKeyTimers, shiftKeyTimes } from "./keys.js";
 import { limitCommands, limitMetrics, limitQueries } from "./limits.js";
+import { bindNewQueue, unbindDeletedQueue } from "./patterns.js";
 import { dropOtherShards, rebuild } from "./restore.js";
 import { Scheduler, schedulerOf } from "./scheduler.js";
 import { flowOf } from "./state.js";
@@ -80,7 +81,11 @@ export const flowControl = defineFeature({
     forbidsPrefetch: () => true,
     admitReports,
     recordReports,
-    queueDestroyed: forgetGroupsOf,
+    queueCreated: bindNewQueue,
+    queueDestroyed(s, queue) {
+      unbindDeletedQueue(s, queue);
+      forgetGroupsOf(s, queue);
+    },
     explainJob,
     explainQueue,
     explainPosition,

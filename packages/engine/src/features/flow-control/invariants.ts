@@ -9,6 +9,7 @@ import { JobState } from "../../core/tables/job-table.js";
 import { schedulerFlag, schedulerList } from "../../core/tables/queues.js";
 import { type Columns, type LinkedLists, none } from "./columns.js";
 import { capacityOf, debtOf, hasOwnCapacity, hasRoom, msUntilUnit, settingsOfKey } from "./keys.js";
+import { checkPatterns } from "./patterns.js";
 import { schedulerOf } from "./scheduler.js";
 import { type FlowState, flowOf } from "./state.js";
 import { deletedQueueTable, isKeyNode, type NamedTable, NodeKind } from "./tables.js";
@@ -103,6 +104,7 @@ function checkKeys(flow: FlowState, totals: Map<number, Totals>): void {
   let checked = 0;
   for (const limit of flow.limits.values()) {
     const sums = new Totals();
+    totalsOf(totals, limit.sharedKey).unitsUsed += checkPatterns(flow, limit);
     const keysByState = new Int32Array(limit.keysByState.length);
     for (const key of keys.byOwner.items(limit.serial, keys.rows.used)) {
       const what = `key ${keys.name(key)} of limit ${limit.name}`;
@@ -110,7 +112,7 @@ function checkKeys(flow: FlowState, totals: Map<number, Totals>): void {
       ensure(keys.unitsUsed.get(key) === unitsUsed, `${what} does not use the units of its active jobs`);
       ensure(listed(flow.holders, key, uses).length === active, `${what} has the wrong holders`);
       const hasTimer = keys.timerMs.get(key) !== 0;
-      const isKept = hasOwnCapacity(flow, key) || keys.pausedUntilMs.get(key) !== 0;
+      const isKept = key === limit.sharedKey || hasOwnCapacity(flow, key) || keys.pausedUntilMs.get(key) !== 0;
       ensure(jobs > 0 || isKept || (keys.debt.get(key) > 0 && hasTimer), `${what} is unused, but still exists`);
       const savingFor = keys.savingFor.get(key);
       ensure(savingFor === none || tickets.node.get(uses.ticket.get(savingFor)) !== none, `${what} saves for no job`);

@@ -3,6 +3,7 @@
 
 import { LimitKeyState } from "@corvo/gen/corvo/v1/limit_pb.js";
 import { isWorkSpent } from "../../core/command.js";
+import type { Queue } from "../../core/tables/queues.js";
 import { Hashed } from "../../core/tables/rolling-hash.js";
 import { none } from "./columns.js";
 import { type Capacity, capacityWithDefaults, type FlowState, type Limit } from "./state.js";
@@ -88,6 +89,18 @@ export function chargeUse(flow: FlowState, use: number, cost: number): void {
   refreshKey(flow, key, units);
 }
 
+/** Counts running jobs of a matching queue that do not name the limit. `starts` is how many of them pay the rate. */
+export function addSharedUnits(flow: FlowState, limit: Limit, queue: Queue, units: number, starts = 0): void {
+  const { s, keys } = flow;
+  const key = limit.sharedKey;
+  if (starts > 0) limit.row.starts += starts;
+  limit.boundQueues.set(queue, limit.boundQueues.get(queue)! + units);
+  limit.unitsUsed += units;
+  keys.unitsUsed.set(key, keys.unitsUsed.get(key) + units);
+  s.work.schedulerUpdates++;
+  refreshKey(flow, key, starts);
+}
+
 /** Ends a key's pause, and forgives as much of its debt as the next job needs to start. Call `refreshKey` afterwards. */
 export function resumeKey(flow: FlowState, key: number): void {
   const capacity = capacityOf(flow, key);
@@ -131,7 +144,7 @@ export function refreshKey(flow: FlowState, key: number, units = 0): void {
   const isFull = !hasRoom(capacity, keys.unitsUsed.get(key), savingFor === none ? 1 : uses.cost.get(savingFor));
   if (!isFull && savingFor !== none) keys.savingFor.set(key, none);
   const waitMs = msUntilUnit(capacity, debt);
-  const isUnused = keys.jobs.get(key) === 0 && !hasOwnCapacity(flow, key);
+  const isUnused = keys.jobs.get(key) === 0 && !hasOwnCapacity(flow, key) && key !== limit.sharedKey;
   if (isUnused && debt === 0 && pausedUntilMs === 0) return removeKey(flow, key);
 
   let state = isFull ? LimitKeyState.FULL : LimitKeyState.OPEN;
@@ -153,6 +166,9 @@ export function refreshKey(flow: FlowState, key: number, units = 0): void {
   limit.keysByState[state]++;
   const concernsWoken = flow.tree.paidKeyNodes > 0 && isOpenFor(state, true) !== isOpenFor(stateBefore, true);
   if (state === LimitKeyState.OPEN || stateBefore === LimitKeyState.OPEN || concernsWoken) flow.tree.keyChanged(key);
+  if (key !== limit.sharedKey || stateBefore === LimitKeyState.OPEN || !isOpenFor(state, true)) return;
+  for (const queue of limit.boundQueues.keys())
+    if ((state === LimitKeyState.OPEN ? queue.pending : queue.resumable) > 0) s.wake(queue);
 }
 
 /** Removes a key that has no jobs, with its settings. */

@@ -33,6 +33,7 @@ import {
   resumeKey,
   settingsOfKey,
 } from "./keys.js";
+import { applyPatterns, sharedHolders } from "./patterns.js";
 import { quotasOfOthers, rankByPending, settingsRefusal } from "./settings.js";
 import { type Capacity, type FlowState, flowOf, type Limit, unitsMax } from "./state.js";
 import { keyTimerTable, limitTable } from "./tables.js";
@@ -40,6 +41,8 @@ import { keyTimerTable, limitTable } from "./tables.js";
 const { method } = LimitService;
 /** A namespace can have this many limits. */
 const limitsMax = 1000;
+/** This many of them can have patterns, which bounds the work for each job and for each new queue. */
+const patternLimitsMax = 100;
 const periodMsMax = 86_400_000;
 
 export const limitCommands = [
@@ -55,6 +58,7 @@ export const limitCommands = [
       );
     limit.row.isDeleted = true;
     flow.limitsByName.get(limit.namespace)!.delete(name);
+    applyPatterns(flow, limit);
     applyChanges(flow, limit);
     return {};
   }),
@@ -149,13 +153,16 @@ function putLimit(s: State, request: PutLimitRequest) {
   if (full !== undefined) return full;
   if (known === undefined) {
     flow.timerRow ??= keyTimerTable.add(s, noNamespace, "");
-    return { limit: describeLimit(flow.indexLimit(limitTable.add(s, namespace, name, value))) };
+    const limit = flow.indexLimit(limitTable.add(s, namespace, name, value));
+    applyPatterns(flow, limit);
+    return { limit: describeLimit(limit) };
   }
   const stored = known.row.bytes;
   if (!sameBytes(stored, 0, stored.length, value, 0, value.length)) {
     known.row.bytes = value;
     known.row.version++;
     known.reload();
+    applyPatterns(flow, known);
     applyChanges(flow, known);
   }
   return { limit: describeLimit(known) };
@@ -169,6 +176,12 @@ function coverageRefusal(
 ): Refusal | undefined {
   if (queues.length + patterns.length === 0)
     return refuse("REQUIRED", 'A limit needs at least one entry in "queues" or "patterns".', { field: "queues" });
+  if (patterns.length > 0 && !known?.hasPatterns) {
+    const others = [...(flowOf(s).limitsByName.get(s.tenant.namespace)?.values() ?? [])];
+    const message = `A namespace can have ${patternLimitsMax} limits with patterns. Delete one of them, or use "queues".`;
+    if (others.filter((limit) => limit.hasPatterns).length >= patternLimitsMax)
+      return refuse("INVALID_VALUE", message, { field: "patterns" });
+  }
   const at = queues.findIndex(
     (name) => name.includes("*") && !known?.queues.has(name) && !findQueueNamed(s, s.tenant, name),
   );
@@ -244,7 +257,7 @@ function describeLimit(limit: Limit) {
     ...describeCapacity(limit.capacity),
     burstIsSet: limit.settings.burst > 0,
     unitsUsed: BigInt(limit.unitsUsed),
-    pending: BigInt(limit.pending),
+    pending: BigInt(limit.pending + limit.sharedPending),
     openKeys: BigInt(keysByState[LimitKeyState.OPEN]),
     fullKeys: BigInt(keysByState[LimitKeyState.FULL] + keysByState[LimitKeyState.RATE_LIMITED]),
     pausedKeys: BigInt(keysByState[LimitKeyState.PAUSED]),
@@ -260,6 +273,7 @@ function describeKeyNamed(flow: FlowState, tenant: Tenant, limit: Limit, name: s
 
 function describeKey(flow: FlowState, tenant: Tenant, key: number, nowMs: number) {
   const { keys } = flow;
+  const limit = flow.limitOf(key);
   const overridden = hasOwnCapacity(flow, key);
   const optional = (value: number): number | undefined => (value === none ? undefined : value);
   const own = {
@@ -276,7 +290,7 @@ function describeKey(flow: FlowState, tenant: Tenant, key: number, nowMs: number
     overridden,
     own: overridden ? own : undefined,
     unitsUsed: BigInt(keys.unitsUsed.get(key)),
-    pending: BigInt(keys.pending.get(key)),
+    pending: BigInt(keys.pending.get(key) + (key === limit.sharedKey ? limit.sharedPending : 0)),
     opensAt: opensMs === undefined ? undefined : timestampFromMs(opensMs),
     holders: holdersOf(flow, tenant, key),
   };
@@ -295,17 +309,29 @@ export function opensAtMs(flow: FlowState, key: number, nowMs: number): number |
 /** At most this many of a key's running jobs are searched for those that the caller may see. */
 const holdersSearched = 1000;
 
-/** Returns some of the running jobs that use a key, starting with the one that has run the longest. */
+function* runningJobsOf(flow: FlowState, key: number): Iterable<{ row: number; cost: number }> {
+  const { tickets, uses } = flow;
+  for (const use of flow.holders.items(key, holdersSearched))
+    yield { row: tickets.job.get(uses.ticket.get(use)), cost: uses.cost.get(use) };
+  const limit = flow.limitOf(key);
+  if (key !== limit.sharedKey) return;
+  const busy = [...limit.boundQueues.keys()].filter((queue) => limit.boundQueues.get(queue)! > 0);
+  for (const queue of busy.sort((a, b) => a.serial - b.serial))
+    for (const row of sharedHolders(flow, limit, queue)) yield { row, cost: 1 };
+}
+
+/** Returns some of the running jobs that use a key. Those that name it come first, in the order of their starts. */
 export function holdersOf(flow: FlowState, tenant: Tenant, key: number) {
-  const { s, tickets, uses } = flow;
+  const { s } = flow;
+  let searched = 0;
   const holders: { jobId: string; queue: string; workerId: string; cost: number }[] = [];
-  for (const use of flow.holders.items(key, holdersSearched)) {
-    const row = tickets.job.get(uses.ticket.get(use));
+  for (const { row, cost } of runningJobsOf(flow, key)) {
+    if (searched++ === holdersSearched) break;
     const queue = s.queueOfJob(row);
     if (!isVisible(s, row) || !canAccess(tenant, queue)) continue;
     const worker = s.workers.byNumber[s.jobs.worker(row)];
     const workerId = worker === undefined ? "" : textOf(worker.name, 0, worker.idBytes);
-    holders.push({ jobId: s.jobId(row), queue: nameFor(tenant, queue), workerId, cost: uses.cost.get(use) });
+    holders.push({ jobId: s.jobId(row), queue: nameFor(tenant, queue), workerId, cost });
     if (holders.length === listedMax) break;
   }
   return holders;
@@ -324,7 +350,9 @@ export interface LimitMetrics {
 
 /** Yields the limits of all namespaces, oldest first. */
 export function* limitMetrics(s: State): Generator<LimitMetrics> {
-  for (const { row, namespace, name, unitsUsed, pending, keysByState } of flowOf(s).limits.values()) {
+  for (const limit of flowOf(s).limits.values()) {
+    const { row, namespace, name, unitsUsed, keysByState } = limit;
+    const pending = limit.pending + limit.sharedPending;
     if (row.isDeleted) continue;
     const [, open, full, rate_limited, paused] = keysByState;
     const keys = { open, full, rate_limited, paused };

@@ -23,8 +23,8 @@ import {
 import { Hashed } from "../../core/tables/rolling-hash.js";
 import { none } from "./columns.js";
 import { DryRun } from "./demand.js";
-import { capacityOf, chargeUse, hasRoom, refreshKey } from "./keys.js";
-import { type FlowState, flowOf } from "./state.js";
+import { addSharedUnits, capacityOf, chargeUse, hasRoom, refreshKey } from "./keys.js";
+import { type FlowState, flowOf, type Limit } from "./state.js";
 import { isOpenFor } from "./tables.js";
 
 const gateKind = 2;
@@ -33,7 +33,6 @@ const turnLength = 55_440;
 
 export class Scheduler implements QueueScheduler {
   readonly kind = gateKind;
-  readonly forbidsPrefetch = false;
   readonly countsActiveJobs = false;
 
   /** The waiting time that makes up for one level of priority, or 0 if ageing is off. */
@@ -57,6 +56,8 @@ export class Scheduler implements QueueScheduler {
   private resumedJobs = 0;
   /** The number of jobs with a ticket in each `JobState`, without the jobs that were cleared. */
   readonly ticketsByState = new Int32Array(9);
+  /** The limits with a pattern that matches the queue, oldest first. See `patterns.ts`. */
+  patternLimits: readonly Limit[] = [];
 
   constructor(
     private readonly flow: FlowState,
@@ -72,6 +73,14 @@ export class Scheduler implements QueueScheduler {
     const [ageingMs, groupDepthMax, turn, plainTurn, arrivals, lastFence] = saved;
     const scheduler = new Scheduler(flowOf(s), queue);
     return Object.assign(scheduler, { ageingMs, groupDepthMax, turn, plainTurn, arrivals, lastFence });
+  }
+
+  get hasPatternLimits(): boolean {
+    return this.patternLimits.length > 0;
+  }
+
+  get forbidsPrefetch(): boolean {
+    return this.hasPatternLimits;
   }
 
   get limitsDepth(): boolean {
@@ -122,8 +131,43 @@ export class Scheduler implements QueueScheduler {
     return false;
   }
 
-  room(queue: Queue): number {
-    return this.hasOpenJob ? Infinity : queue.plainPending;
+  room(queue: Queue, nowMs: number): number {
+    if (!this.hasPatternLimits) return this.hasOpenJob ? Infinity : queue.plainPending;
+    if (queue.pending === 0 || this.next(queue.blocksNewAttempts(nowMs)) === none) return 0;
+    return this.hasOpenJob ? Infinity : Math.max(1, new DryRun(this.flow, nowMs, 0).startPlain(queue, this, Infinity));
+  }
+
+  /** Reports whether a job has to wait for the shared key of one of the queue's limits. */
+  private waitsForSharedKey(row: number): boolean {
+    const { flow } = this;
+    const isResumed = flow.s.jobs.hasFlag(row, resumesAttempt);
+    return this.patternLimits.some(
+      (limit) => !isOpenFor(flow.keys.state.get(limit.sharedKey), isResumed) && !flow.namesLimit(row, limit),
+    );
+  }
+
+  /** Returns the first plain job of a priority that can start. A woken job can pass those that wait for a rate. */
+  private firstPlain(priority: number, onlyResumed: boolean): number {
+    const row = this.queue.firstOf(priority, onlyResumed);
+    if (row === none || !this.hasPatternLimits || !this.waitsForSharedKey(row)) return row;
+    return onlyResumed ? none : this.firstPlain(priority, true);
+  }
+
+  /** Like `bestBelow`, but the result is also `none` while the best job waits for a shared key. */
+  private startableBelow(at: number): number {
+    const best = this.bestBelow(at);
+    if (best === none || !this.hasPatternLimits) return best;
+    const { tree, tickets } = this.flow;
+    return this.waitsForSharedKey(tickets.job.get(tree.bestTicket(this.roots[at]))) ? none : best;
+  }
+
+  /** Takes or returns a running job's unit of each shared key. A job that was woken or moved does not pay the rate. */
+  private countShared(row: number, units: 1 | -1): void {
+    const { flow } = this;
+    const { jobs } = flow.s;
+    const isStart = jobs.state(row) === JobState.pending && !jobs.hasFlag(row, resumesAttempt);
+    for (const limit of this.patternLimits)
+      if (!flow.namesLimit(row, limit)) addSharedUnits(flow, limit, this.queue, units, Number(isStart));
   }
 
   /** Keys are opened by ticks, which wake the queue, so waiting fetches need no timer. */
@@ -135,7 +179,7 @@ export class Scheduler implements QueueScheduler {
   recordLease(): void {
     const { s } = this.flow;
     this.lastFence = s.lastFence;
-    if (this.hasOpenJob) s.wake(this.queue);
+    if (this.hasOpenJob || (this.hasPatternLimits && this.next() !== none)) s.wake(this.queue);
   }
 
   /** The scheduler stores no times. Those of the keys are shifted in the hook `clockStepped`. */
@@ -144,7 +188,7 @@ export class Scheduler implements QueueScheduler {
   countRunnable(nowMs: number, max: number): number {
     if (max <= 1) return this.hasOpenJob ? 1 : 0;
     // A key may be open only because a new capacity has not reached it yet. It takes a fetch to find that out.
-    return Math.max(new DryRun(this.flow, nowMs, max).start(this.roots, max), this.hasOpenJob ? 1 : 0);
+    return Math.max(new DryRun(this.flow, nowMs, max).start(this, max), this.hasOpenJob ? 1 : 0);
   }
 
   next(onlyResumed = false): number {
@@ -166,9 +210,9 @@ export class Scheduler implements QueueScheduler {
 
   private nextOfPriority(priority: number, onlyResumed: boolean): number {
     const { s, tree, nodes, tickets } = this.flow;
-    const plain = this.queue.firstOf(priority, onlyResumed);
-    let best = onlyResumed ? none : this.bestBelow(priority);
-    const resumed = this.bestBelow(priority + priorities);
+    const plain = this.firstPlain(priority, onlyResumed);
+    let best = onlyResumed ? none : this.startableBelow(priority);
+    const resumed = this.startableBelow(priority + priorities);
     if (resumed !== none && (best === none || tree.heaps.ranksBefore(resumed, best))) best = resumed;
     if (best === none) return plain;
     const row = tickets.job.get(tree.bestTicket(nodes.parent.get(best)));
@@ -218,6 +262,7 @@ export class Scheduler implements QueueScheduler {
   entering(row: number, state: number, atFront: boolean): void {
     const { flow } = this;
     const { s, tickets } = flow;
+    if (state === JobState.active && this.hasPatternLimits) this.countShared(row, 1);
     if (!s.jobs.hasFlag(row, schedulerFlag)) return this.plainJobEntering(row, state);
     const ticket = flow.ticketOf(row);
     tickets.state.set(ticket, state);
@@ -268,6 +313,9 @@ export class Scheduler implements QueueScheduler {
 
   left(row: number): void {
     const { flow } = this;
+    const { jobs } = flow.s;
+    if (this.hasPatternLimits && jobs.state(row) === JobState.active) this.countShared(row, -1);
+    if (!jobs.hasFlag(row, schedulerFlag)) return;
     const ticket = flow.ticketOf(row);
     this.ticketsByState[flow.tickets.state.get(ticket)]--;
     if (flow.tickets.node.get(ticket) !== none) {

@@ -6,7 +6,7 @@ import { perEngine } from "../../core/feature.js";
 import type { State } from "../../core/state.js";
 import type { RowIn } from "../../core/table.js";
 import { TextCache } from "../../core/tables/bytes.js";
-import type { Queue } from "../../core/tables/queues.js";
+import { type Queue, schedulerFlag } from "../../core/tables/queues.js";
 import { TimerHeap } from "../../core/tables/timer-heap.js";
 import { LinkedLists, none } from "./columns.js";
 import {
@@ -60,6 +60,10 @@ export class Limit {
   readonly jobsByQueue = new Map<string, number>();
   /** The number of keys in each `LimitKeyState`. */
   readonly keysByState = new Int32Array(5);
+  /** The row of the empty key while the limit has patterns, and otherwise `none`. See `patterns.ts`. */
+  sharedKey = none;
+  /** The queues that match the patterns, each with the number of its running jobs that do not name the limit. */
+  readonly boundQueues = new Map<Queue, number>();
 
   constructor(readonly row: RowIn<typeof limitTable>) {
     this.serial = row.serial;
@@ -71,6 +75,23 @@ export class Limit {
   /** Reports whether the jobs of a queue can use the limit. */
   covers(queue: string): boolean {
     return this.queues.has(queue) || this.patterns.some((matches) => matches(queue));
+  }
+
+  get hasPatterns(): boolean {
+    return this.patterns.length > 0 && !this.row.isDeleted;
+  }
+
+  /** Reports whether the limit applies to all jobs of a queue, even if they do not name it. */
+  binds({ namespace, ownName }: Queue): boolean {
+    return namespace === this.namespace && this.hasPatterns && this.patterns.some((matches) => matches(ownName));
+  }
+
+  /** Counts the pending jobs that need the shared key. In a queue where some jobs name the limit, only plain jobs count. */
+  get sharedPending(): number {
+    let jobs = 0;
+    for (const queue of this.boundQueues.keys())
+      jobs += this.jobsByQueue.has(queue.ownName) ? queue.plainPending : queue.pending;
+    return jobs;
   }
 
   countJob({ ownName }: Queue, added: 1 | -1): void {
@@ -148,6 +169,15 @@ export class FlowState {
     )
       all.push(use);
     return all;
+  }
+
+  /** Reports whether a job has its own key and cost for this limit. */
+  namesLimit(job: number, limit: Limit): boolean {
+    const { s, keys, tickets, uses } = this;
+    if (!s.jobs.hasFlag(job, schedulerFlag)) return false;
+    for (let use = tickets.firstUse.get(this.ticketOf(job)); use !== none; use = uses.next.get(use))
+      if (keys.owner.get(uses.key.get(use)) === limit.serial) return true;
+    return false;
   }
 
   findLimit(namespace: number, name: string): Limit | undefined {

@@ -145,7 +145,7 @@ function sameText(arena: Arena, address: number, text: Uint8Array, start: number
   return sameBytes(arena.memory(address), at, at + arena.length(address), text, start, end);
 }
 
-/** The keys of all limits. A key exists while it has unfinished jobs, a debt, a pause or its own capacity. */
+/** The keys of all limits. A key exists while it has unfinished jobs, a debt, a pause or its own capacity, or is a shared key. */
 export class KeyTable extends NamedTable {
   /** Orders the keys whose timers are due at the same time. */
   readonly serial = this.number();

@@ -240,7 +240,9 @@ export class Tree {
       else if (best !== node) return;
       node = parent;
       parent = nodes.parent.get(node);
-      if (parent === none && bestBefore === none) s.wake(s.queues.of(nodes.subject.get(node)));
+      if (parent !== none) continue;
+      const queue = s.queues.of(nodes.subject.get(node));
+      if (bestBefore === none || queue.scheduler?.hasPatternLimits) s.wake(queue);
     }
   }
 }
