@@ -49,7 +49,7 @@ export const generatedCalls = {
   "quietWorker": { method: cluster.ClusterService.method.quietWorker, ...{"args":["workerId"],"fields":{"workerId":"id"}} },
   "stopWorker": { method: cluster.ClusterService.method.stopWorker, ...{"args":["workerId"],"fields":{"workerId":"id"}} },
   "resumeWorker": { method: cluster.ClusterService.method.resumeWorker, ...{"args":["workerId"],"fields":{"workerId":"id"}} },
-  "retry": { method: job.JobService.method.retryJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","fromStep":"from_step","fromStart":"from_start","keepSteps":"keep_steps","force":"force"},"result":"holdReason"} },
+  "retry": { method: job.JobService.method.retryJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","fromStep":"from_step","fromStart":"from_start","keepSteps":"keep_steps","force":"force","ifState":"if_state"},"result":"holdReason"} },
   "cancel": { method: job.JobService.method.cancelJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note","force":"force"},"result":"status"} },
   "hold": { method: job.JobService.method.holdJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note"}} },
   "approve": { method: job.JobService.method.approveJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note","holdId":"hold_id"}} },

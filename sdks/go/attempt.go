@@ -77,7 +77,19 @@ func readable(err error) (safe error) {
 
 func handlerTimeout(limit time.Duration) *Error {
 	message := fmt.Sprintf("the handler did not finish within its time limit of %v", limit)
-	return &Error{Reason: Timeout, Code: "deadline_exceeded", Message: message}
+	return &Error{Reason: Timeout, Code: "deadline_exceeded", Message: message, cause: context.DeadlineExceeded}
+}
+
+// timedContext is the context of a handler with a time limit. It reports no deadline, because a deadline would replace the
+// timeouts of the client's calls, and steps that wait reject it.
+type timedContext struct{ context.Context }
+
+func (c timedContext) Err() error {
+	err := c.Context.Err()
+	if err != nil && errors.Is(context.Cause(c.Context), Timeout) {
+		return context.DeadlineExceeded
+	}
+	return err
 }
 
 // ending is what the worker must report about an attempt. Both fields are nil if a commit has already finished the job.
@@ -94,6 +106,10 @@ func endingOf(d *Delivery, err error) ending {
 	}
 	o := d.checkedOutcome(err)
 	switch o.kind {
+	case outcomeRetry, outcomeDiscard: // middleware may have wrapped the error that a shutdown has caused
+		if d.endedBy(Shutdown) && (errors.Is(o, context.Canceled) || errors.Is(o, Shutdown)) {
+			o = &outcome{kind: outcomeRelease}
+		}
 	case outcomeComplete, outcomeContinue, outcomeHold:
 		ack, err := ackOf(d, o)
 		if err != nil { // another attempt would repeat the handler's work and fail in the same way

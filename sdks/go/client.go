@@ -169,10 +169,16 @@ func (c *Client) prepare(request proto.Message, options []CallOption) error {
 		if field == nil || message.Has(field) {
 			return option.misplaced()
 		}
-		if option.value == "" {
+		states, isList := option.value.([]JobState)
+		if option.value == "" || (isList && len(states) == 0) {
 			return invalid(string(name), "is empty; pass a value, or remove "+option.function)
 		}
-		message.Set(field, protoreflect.ValueOf(option.value))
+		if !isList {
+			message.Set(field, protoreflect.ValueOf(option.value))
+		}
+		for _, state := range states {
+			message.Mutable(field).List().Append(protoreflect.ValueOfString(string(state)))
+		}
 	}
 	if field := fields.ByName("min_index"); field != nil && c.reads.minIndex > 0 {
 		message.Set(field, protoreflect.ValueOfUint64(c.reads.minIndex))

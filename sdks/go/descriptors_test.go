@@ -114,7 +114,7 @@ func TestItemsAndFollowUpsHaveTheFieldsOfAnEnqueueRequest(t *testing.T) {
 
 // isSetForAllCalls reports whether Client.prepare sets a field.
 func isSetForAllCalls(field protoreflect.FieldDescriptor) bool {
-	return slices.Contains([]protoreflect.Name{"request_id", "note", "hold_id", "from_step", "from_start", "keep_steps", "min_index", "validate_only"}, field.Name()) ||
+	return slices.Contains([]protoreflect.Name{"request_id", "note", "hold_id", "from_step", "from_start", "keep_steps", "if_state", "min_index", "validate_only"}, field.Name()) ||
 		field.FullName() == "corvo.v1.CancelJobRequest.force" || field.FullName() == "corvo.v1.RetryJobRequest.force"
 }
 

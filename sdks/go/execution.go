@@ -78,6 +78,9 @@ func newExecution(d *Delivery, records *stepRecords) *execution {
 
 // execute calls a job's handler, and returns the attempt's outcome once the job's steps have been recorded.
 func (w *Worker) execute(ctx context.Context, d *Delivery) (err error) {
+	if d.TimeLimit > 0 || (d.handler != nil && d.handler.timeout > 0) {
+		ctx = timedContext{ctx}
+	}
 	var e *execution
 	if d.stepsCursor != "" {
 		e = newExecution(d, w.stepCache.take(d.ID))

@@ -365,7 +365,8 @@ func (d *Delivery) lossReason() *Error {
 	if d.TimeLimit == 0 || time.Since(d.fetchedAt) < d.TimeLimit-earlyNotice {
 		return leaseLost()
 	}
-	return &Error{Reason: Timeout, Code: "deadline_exceeded", Message: "the job has exceeded its time limit of " + d.TimeLimit.String()}
+	message := "the job has exceeded its time limit of " + d.TimeLimit.String()
+	return &Error{Reason: Timeout, Code: "deadline_exceeded", Message: message, cause: context.DeadlineExceeded}
 }
 
 func validText(text string) string {

@@ -224,6 +224,13 @@ func WithKeepSteps() CallOption { return fieldOption{"WithKeepSteps", "keep_step
 // rollback without the children that have not undone their steps.
 func WithForce() CallOption { return fieldOption{"WithForce", "force", true} }
 
+// WithIfState makes [Client.Retry] fail with [WrongState] unless the job is in one of these states. For example,
+// [StateScheduled] keeps a second click on "Send now" from repeating a job that has just completed. A running job is retried
+// only if you list [StateActive], and can then start again before its handler has stopped.
+func WithIfState(states ...JobState) CallOption {
+	return fieldOption{"WithIfState", "if_state", states}
+}
+
 // RequestIDOption is the option that [WithRequestID] returns. It is valid for new jobs and for other changes.
 type RequestIDOption string
 

@@ -65,13 +65,24 @@ func (o *outcome) Unwrap() error { return o.cause }
 // its backoff. If this was the last attempt, the job is dead.
 //
 // Return the outcome from a handler. Like all outcomes, it also works when it is wrapped in another error.
+//
+// If err already decides what happens to the job, as another outcome, [ErrSuspended] or a step's final failure does,
+// RetryAfter returns it unchanged. Middleware can therefore pass it every error.
 func RetryAfter(delay time.Duration, err error) error {
-	return &outcome{kind: outcomeRetry, delay: delay, cause: err}
+	return unlessDecided(&outcome{kind: outcomeRetry, delay: delay, cause: err})
+}
+
+// unlessDecided returns o if its cause is an ordinary error, and otherwise that cause.
+func unlessDecided(o *outcome) error {
+	if o.cause != nil && outcomeOf(o.cause).kind != outcomeFail {
+		return o.cause
+	}
+	return o
 }
 
 // Discard returns an outcome that makes the job dead at once, even if it has attempts left. Return it from a handler
-// for errors that a retry cannot fix.
-func Discard(err error) error { return &outcome{kind: outcomeDiscard, cause: err} }
+// for errors that a retry cannot fix. Like [RetryAfter], it returns err unchanged if that is already an outcome.
+func Discard(err error) error { return unlessDecided(&outcome{kind: outcomeDiscard, cause: err}) }
 
 // Snooze returns an outcome that runs the job again after the delay (up to 366 days) without using up an attempt.
 // [Delivery].Releases counts the snoozes.

@@ -297,7 +297,7 @@ func (s *StepRun) encode(value any, run *corvov1.StepOutcome) error {
 func (s *StepRun) record(run *corvov1.StepOutcome, err error) (o *outcome) {
 	c, e := s.call, s.call.e
 	interruption := e.job.interruption()
-	if interruption != nil && errors.Is(err, context.Canceled) {
+	if interruption != nil && (errors.Is(err, context.Canceled) || (interruption.Reason == Timeout && errors.Is(err, context.DeadlineExceeded))) {
 		err = interruption
 	}
 	if err != nil {

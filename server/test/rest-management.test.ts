@@ -61,7 +61,7 @@ const verbs: Record<
   }
 > = {
   retry: {
-    from: ["dead", "cancelled", "completed", "scheduled", "retrying", "active"],
+    from: ["dead", "cancelled", "completed", "scheduled", "retrying"],
     to: "pending",
     says: () => "retried",
     code: "RETRY_ERROR",

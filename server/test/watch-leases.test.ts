@@ -28,7 +28,7 @@ test("a watch returns when its worker loses a lease, and misses nothing between 
   const ways: ((id: string, queue: string) => Promise<unknown>)[] = [
     (id) => rest.post(`jobs/${id}/cancel`, {}),
     (id) => rest.post(`jobs/${id}/hold`, {}),
-    (id) => rest.post(`jobs/${id}/retry`, {}),
+    (id) => rest.post(`jobs/${id}/retry`, { if_state: ["active"] }),
     (id) => rest.delete(`jobs/${id}`),
     (_, queue) => rest.add(queue, { flow }),
     (_, queue) => rest.delete(`queues/${queue}`),

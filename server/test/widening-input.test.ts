@@ -182,6 +182,16 @@ test.each([
   expect(await stateOf(id)).toBe(state);
 });
 
+test("a retry with an empty or misspelled if_state does not run the job", async () => {
+  const id = await rest.add("steps");
+  await rest.post(`jobs/${id}/cancel`);
+  for (const if_state of [[], null, [""], ["cancelled", "failed"]]) {
+    const json = { field: expect.stringContaining("if_state") };
+    expect(await rest.post(`jobs/${id}/retry`, { if_state })).toMatchObject({ status: 400, json });
+  }
+  expect(await stateOf(id)).toBe("cancelled");
+});
+
 test("an update of a key keeps the scope and the expiry that it does not mention", async () => {
   const restrictions = { queue_scope: "emails.*", expires_at: "2090-01-01T00:00:00Z" };
   const { api_key: key, key_hash } = (await rest.post("auth/keys", { name: "mailer", ...restrictions })).json;

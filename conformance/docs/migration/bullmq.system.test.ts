@@ -362,11 +362,11 @@ compare("a job passes through the states", ["The states", "`delay`", "`job.retry
     Promise.all(actions).then(async () => `${await job.getState()} ${await stateOf(id)}`);
   both(job.delay, await dueIn(id), hour);
   expect(await after()).toBe("delayed scheduled");
-  expect(await after(job.promote(), corvo.retry(id))).toBe("waiting pending");
+  expect(await after(job.promote(), corvo.retry(id, { ifState: ["scheduled", "retrying"] }))).toBe("waiting pending");
   expect(await after(bullFail(), corvoFail())).toBe("delayed retrying");
   await after(job.promote(), advance(hour));
   expect(await after(bullFail(), corvoFail())).toBe("failed dead");
-  expect(await after(job.retry(), corvo.retry(id))).toBe("waiting pending");
+  expect(await after(job.retry(), corvo.retry(id, { ifState: ["dead"] }))).toBe("waiting pending");
   expect(await after(bullFail(), corvoFail())).toBe("failed retrying");
 });
 

@@ -217,7 +217,7 @@ func (c *Case) CheckDefaultRetries() {
 // Row: A type without
 func (c *Case) CheckAttemptsAndMiddleware() {
 	taskID := c.addTask("", asynq.MaxRetry(4))
-	jobID := c.addJob("", corvo.WithMaxAttempts(5), corvo.WithBackoff(corvo.NoBackoff))
+	jobID := c.addJob("", corvo.WithMaxAttempts(5), corvo.WithBackoff(corvo.NoBackoff), corvo.WithUniqueKey("mine"))
 	mux := asynq.NewServeMux()
 	mux.HandleFunc("q", func(ctx context.Context, _ *asynq.Task) error {
 		id, _ := asynq.GetTaskID(ctx)
@@ -236,12 +236,14 @@ func (c *Case) CheckAttemptsAndMiddleware() {
 
 	worker := corvo.NewWorker(c.client)
 	corvo.Handle(worker, func(_ context.Context, job *corvo.Job[Text]) error {
-		return fmt.Errorf("%t", job.ID == jobID && job.MaxAttempts == 5)
+		return fmt.Errorf("%t", job.ID == jobID && job.UniqueKey == "mine")
 	})
 	worker.Use(func(next corvo.HandlerFunc) corvo.HandlerFunc {
 		return func(ctx context.Context, job *corvo.Delivery) error {
 			err := fmt.Errorf("%d:%w", job.Attempt, next(ctx, job))
-			c.notes <- err
+			if corvo.IsFailure(err) {
+				c.notes <- err
+			}
 			return err
 		}
 	})
@@ -267,7 +269,7 @@ func (c *Case) CheckPayloads() {
 }
 
 // Row: `ProcessIn`
-// Row: `RunTask`
+// Row: `LastErr`
 // Row: The states
 // Row: `GetQueueInfo`
 func (c *Case) CheckStates() {
@@ -281,6 +283,8 @@ func (c *Case) CheckStates() {
 	ok(c.inspector.RunTask("default", taskID))
 	must(c.client.Retry(ctx, jobID))
 	c.reach(taskID, jobID, "retry retrying")
+	same(c.task(taskID).LastErr, c.job(jobID).Errors[0].Error, errBroken)
+	same(c.task(taskID).Retried, c.job(jobID).Attempt, 1)
 	ok(c.inspector.RunTask("default", taskID))
 	must(c.client.Retry(ctx, jobID))
 	c.reach(taskID, jobID, "archived dead")
@@ -293,6 +297,46 @@ func (c *Case) CheckStates() {
 		}
 		return id
 	}, jobID)
+}
+
+// Row: `RunTask`
+// Row: `ArchiveTask`
+// Row: `DeleteTask`
+func (c *Case) CheckRunningByHand() {
+	taskID, jobID := c.addTask("", asynq.ProcessIn(day), asynq.Retention(day)), c.addJob("", corvo.WithDelay(day))
+	ok(errors.Join(c.inspector.ArchiveTask("default", taskID), c.client.Hold(ctx, jobID)))
+	c.reach(taskID, jobID, "archived held")
+	ok(c.client.Approve(ctx, jobID))
+	c.reach(taskID, jobID, "archived scheduled")
+
+	running, finish := context.WithCancel(ctx)
+	defer finish()
+	c.serve(asynq.Config{}, func(context.Context, *asynq.Task) error { <-running.Done(); return nil })
+	c.work(func(context.Context, *corvo.Job[Text]) error { <-running.Done(); return nil })
+	rejected := func() []bool {
+		_, err := c.client.Retry(ctx, jobID, corvo.WithIfState(corvo.StateScheduled, corvo.StateRetrying, corvo.StateDead))
+		return []bool{c.inspector.RunTask("default", taskID) != nil, errors.Is(err, corvo.WrongState)}
+	}
+	same(rejected(), "[false false]")
+	c.reach(taskID, jobID, "active active")
+	same(rejected(), "[true true]")
+	same(c.inspector.DeleteTask("default", taskID) != nil, true)
+	finish()
+	c.reach(taskID, jobID, "completed completed")
+	ok(c.inspector.DeleteTask("default", taskID))
+	same(rejected(), "[true true]")
+	ok(c.client.Delete(ctx, jobID))
+	same(errors.Is(errorOf(c.client.Job(ctx, jobID)), corvo.NotFound), true)
+}
+
+// Row: `Timeout`
+func (c *Case) CheckTimeoutErrors() {
+	hang := func(ctx context.Context) error { <-ctx.Done(); c.notes <- ctx.Err(); return ctx.Err() }
+	c.serve(asynq.Config{}, func(ctx context.Context, _ *asynq.Task) error { return hang(ctx) })
+	c.work(func(ctx context.Context, _ *corvo.Job[Text]) error { return hang(ctx) })
+	c.addTask("", asynq.Timeout(3*time.Second), asynq.MaxRetry(0))
+	c.addJob("", corvo.WithTimeLimit(3*time.Second))
+	same(append(c.noted(2), context.DeadlineExceeded)...)
 }
 
 // Row: Time limit
@@ -331,12 +375,14 @@ func (c *Case) CheckOutcomes() {
 	outcomes := map[string][2]error{
 		"archived dead":   {asynq.SkipRetry, corvo.Discard(errBroken)},
 		"gone cancelled":  {asynq.RevokeTask, corvo.Cancel("unwanted")},
-		"retry retrying":  {errBroken, corvo.RetryAfter(day, errBroken)},
+		"retry retrying":  {errBroken, errBroken},
 		"retry scheduled": {errBusy, corvo.Snooze(day)},
 	}
 	config := asynq.Config{RetryDelayFunc: after(day), IsFailure: func(err error) bool { return err != errBusy }}
 	c.serve(config, func(_ context.Context, t *asynq.Task) error { return outcomes[string(t.Payload())][0] })
-	c.work(func(_ context.Context, job *corvo.Job[Text]) error { return outcomes[string(job.Payload)][1] })
+	c.work(func(_ context.Context, job *corvo.Job[Text]) error {
+		return corvo.RetryAfter(day, outcomes[string(job.Payload)][1])
+	})
 	for states := range outcomes {
 		taskID, jobID := c.addTask(states), c.addJob(states)
 		c.reach(taskID, jobID, states)
@@ -352,7 +398,13 @@ func (c *Case) CheckOutcomes() {
 // Row: `Retention`
 func (c *Case) CheckResults() {
 	c.serve(asynq.Config{}, func(_ context.Context, t *asynq.Task) error { return errorOf(t.ResultWriter().Write([]byte("7"))) })
-	c.work(func(_ context.Context, job *corvo.Job[Text]) error { return job.SetResult(7) })
+	c.work(func(_ context.Context, job *corvo.Job[Text]) error {
+		if job.Payload == "large" {
+			return job.SetResult(strings.Repeat("x", 256<<10))
+		}
+		return job.SetResult(7)
+	})
+	c.reach(c.addTask(""), c.addJob("large"), "gone dead")
 	jobID := c.addJob("")
 	c.reach(c.addTask(""), jobID, "gone completed")
 	c.advance(6 * day)
@@ -436,14 +488,15 @@ func (c *Case) CheckOrder() {
 			var jobs []corvo.NewJob
 			for range count {
 				c.addTask(queue, asynq.Queue(queue))
-				jobs = append(jobs, corvo.Add(corvo.To(queue, 1)))
+				jobs = append(jobs, corvo.Add(corvo.To(queue+".email", 1)))
 			}
 			must(c.client.EnqueueMany(ctx, jobs...))
-			var weight []corvo.HandlerOption
-			if !strict {
-				weight = append(weight, corvo.WithWeight(weights[queue]))
+			note := func(context.Context, *corvo.Job[int]) error { c.notes <- queue; return nil }
+			if strict {
+				corvo.HandleQueue(worker, queue+".email", note)
+			} else {
+				corvo.HandlePattern(worker, queue+".*", note, corvo.WithWeight(weights[queue]))
 			}
-			corvo.HandleQueue(worker, queue, func(context.Context, *corvo.Job[int]) error { c.notes <- queue; return nil }, weight...)
 		}
 		// Asynq chooses at random. The bounds are seven standard deviations away from the expected 40.
 		checkShare := func() {

@@ -11,7 +11,6 @@
     - { verb: hold, is: retrying, then: held }
     - { verb: approve, is: held, then: pending }
     - { verb: reject, is: held, then: dead }
-    - { verb: retry, is: active, then: pending }
     - { verb: retry, is: completed, then: pending }
     - { verb: retry, is: dead, then: pending }
     - { verb: retry, is: cancelled, then: pending }
@@ -48,6 +47,7 @@
     - { verb: revise, is: pending }
     - { verb: revise, is: active }
     - { verb: retry, is: pending }
+    - { verb: retry, is: active }
     - { verb: retry, is: held }
   steps:
     - make: { queue: =q, is: $is }
@@ -56,6 +56,23 @@
       fails: WRONG_STATE
     - job: { id: $job.id }
       gives: { state: $is }
+
+- name: "retry of a job that is {is} goes ahead only if ifState lists that state"
+  each:
+    - { is: active }
+    - { is: scheduled }
+    - { is: completed }
+    - { is: cancelled }
+  steps:
+    - make: { queue: =q, is: $is }
+      as: job
+    - retry: { id: $job.id, ifState: [dead, retrying] }
+      fails: WRONG_STATE
+    - retry: { id: $job.id, ifState: [] }
+      fails: INVALID_ARGUMENT
+    - { job: { id: $job.id }, gives: { state: $is } }
+    - retry: { id: $job.id, ifState: [dead, $is] }
+    - { job: { id: $job.id }, gives: { state: pending } }
 
 - name: "{verb} of a job that never existed is refused"
   each:

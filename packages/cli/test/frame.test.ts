@@ -58,7 +58,7 @@ test("--dry-run asks with validate_only and says that nothing changed", async ()
     `DELETE /api/v1/jobs/${jobA}?validate_only=true`,
     `GET /api/v1/jobs/${jobA}/retry-preview`,
     "GET /api/v1/info",
-    `POST /api/v1/jobs/${jobA}/retry {"validate_only":true}`,
+    expect.stringMatching(`^POST /api/v1/jobs/${jobA}/retry .*"validate_only":true`),
   ]);
   server.on("GET /api/v1/info", 200, { server_version: "0.3.0" });
   server.seen.length = 0;

@@ -108,7 +108,7 @@ test("verbs over jobs say what Corvo says for one job and name each of several",
   for (const [line, said] of single)
     expect([line, await corvo(line)]).toEqual([line, { code: 0, out: `${said}\n`, err: "", asked: [], files: {} }]);
   expect(calls()).toEqual([
-    `POST /api/v1/jobs/${jobA}/retry`,
+    `POST /api/v1/jobs/${jobA}/retry {"if_state":["pending","active","held","completed","retrying","dead","cancelled","scheduled"]}`,
     `POST /api/v1/jobs/${jobA}/cancel`,
     `POST /api/v1/jobs/${jobA}/hold`,
     `POST /api/v1/jobs/${jobA}/approve`,
@@ -116,6 +116,8 @@ test("verbs over jobs say what Corvo says for one job and name each of several",
     `POST /api/v1/jobs/${jobA}/move {"queue":"reports.build"}`,
     `DELETE /api/v1/jobs/${jobA}`,
   ]);
+  await corvo(`retry ${jobA} --if-state dead`);
+  expect(calls().at(-1)).toBe(`POST /api/v1/jobs/${jobA}/retry {"if_state":["dead"]}`);
   expect((await corvo(`retry ${jobA} ${jobB} ${jobA}`)).out).toBe(`Job ${jobA} retried\nJob ${jobB} retried\n`);
   expect((await corvo("delete -", { stdin: `${jobA}\n\n  ${jobB}\n` })).out).toBe(
     `Job ${jobA} deleted\nJob ${jobB} deleted\n`,

@@ -154,7 +154,8 @@ function randomSpec(rng: Rng, mix: Mix): Spec {
       const keepSteps = from.fromStep?.endsWith("1");
       const target = job("finishedWithSteps");
       const force = !keepSteps && target.n % (from.fromStart || from.fromStep ? 2 : 7) === 0;
-      return { do: "onJob", job: target, command: { verb: "retry", ...from, keepSteps, force } };
+      const ifState = target.n % 3 === 0 ? ["active", "scheduled", "dead", "cancelled", "completed"] : [];
+      return { do: "onJob", job: target, command: { verb: "retry", ...from, keepSteps, force, ifState } };
     }
     case "family": {
       const among = rng.weighted({ parent: 3, child: 1, finishedParent: 4, finishedChild: 1 });

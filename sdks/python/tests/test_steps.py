@@ -377,3 +377,20 @@ def test_the_cache_evicts_the_oldest_job() -> None:
     for name, one in records.items():
         cache.put(name, one)
     assert [cache.take(name) is one for name, one in records.items()] == [False, True, True]
+
+
+async def test_middleware_that_retries_every_error_keeps_an_outcome() -> None:
+    async def retries(_: corvo.Job, call_next: Any) -> Any:
+        try:
+            return await call_next()
+        except Exception as error:
+            raise corvo.Retry(1) from error
+
+    async def snoozes(_: corvo.Job, call_next: Any) -> Any:
+        raise corvo.Snooze(60)
+
+    async def cancels(_: Any, job: corvo.Job) -> None:
+        raise corvo.Cancel("not needed")
+
+    assert (await run(cancels, middleware=[retries])).outcome == "cancel"
+    assert (await run(cancels, middleware=[retries, snoozes])).outcome == "snooze"

@@ -1651,13 +1651,13 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
-   * Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, a
-   * scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails
-   * with `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if
-   * another job now holds its unique key. A job that was rejected, or that finished while it was waiting for a
-   * decision, is held again. A job's calls continue their child jobs. Retrying a child that is not detached
-   * fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can still use its outcome. If
-   * the job has steps, `previewRetry` tells you which of them will run again.
+   * Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back,
+   * and a scheduled or retrying job skips its delay. Use `ifState` to say which of these you expect. The request
+   * fails with `WRONG_STATE` if the job is pending, is active or has a hold other than a question, and with
+   * `ALREADY_EXISTS` if another job now holds its unique key. A job that was rejected, or that finished while it
+   * was waiting for a decision, is held again. A job's calls continue their child jobs. Retrying a child that is
+   * not detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can still use
+   * its outcome. If the job has steps, `previewRetry` tells you which of them will run again.
    *
    * @param jobId The ID of the job. You can also identify the job by its key.
    *
@@ -1665,13 +1665,14 @@ export class ClientBase extends WorkCalls {
    * through `approve`. The field is empty if the job is not held.
    */
   async retry(jobId: JobRef, options: RetryJobOptions = {}): Promise<string> {
-    checkOptions("retry", options, { ...changeOptionNames, fromStep: true, fromStart: true, keepSteps: true, force: true });
+    checkOptions("retry", options, { ...changeOptionNames, fromStep: true, fromStart: true, keepSteps: true, force: true, ifState: true });
     const request = {
       jobId: jobRefText(jobId),
       fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", convert.notEmpty("fromStep", options.fromStep), "string"),
       fromStart: options.fromStart === undefined ? undefined : convert.checkedType("fromStart", options.fromStart, "boolean"),
       keepSteps: options.keepSteps === undefined ? undefined : convert.checkedType("keepSteps", options.keepSteps, "boolean"),
       force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
+      ifState: options.ifState === undefined ? undefined : convert.notEmpty("ifState", convert.checkedList("ifState", options.ifState)).map((item) => convert.checkedWord("ifState", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"])),
     };
     const response = await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).retryJob({ ...request, requestId }, call));
     return response.holdReason;

@@ -5,6 +5,9 @@ import type { JobContext } from "./delivery.js";
  * Wraps every handler of a worker, for example for logging or metrics. `next()` runs the remaining middleware and the
  * handler. Return its result, because whatever the middleware returns or throws replaces the handler's result.
  *
+ * A handler can throw an outcome. If you catch errors, pass them as the `cause` of `outcome.retry` or `outcome.discard`,
+ * which then keep that outcome.
+ *
  * If the job is suspended to wait for a step, `next()` returns undefined and the middleware's result is ignored.
  */
 export type Middleware = (context: JobContext, next: () => Promise<unknown>) => unknown;

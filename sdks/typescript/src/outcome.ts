@@ -58,6 +58,11 @@ const outcomeOptionNames: Record<Ending["kind"], Record<string, true>> = {
   hold: { ...iterationNames, reason: true },
 };
 
+/** Middleware that turns every error into a retry or a discard must not override an outcome that the handler has thrown. */
+function unlessDecided(ending: Ending & { cause?: unknown }): Outcome {
+  return ending.cause instanceof Outcome ? ending.cause : new Outcome(ending);
+}
+
 /** The outcomes that a handler can return or throw, such as `return outcome.snooze({ delayMs: 60_000 })`. */
 export const outcome = {
   /** Completes the job with `result`, like a plain return value. Use it to attach artifacts or to leave a chain. */
@@ -68,14 +73,18 @@ export const outcome = {
    * backoff. If this was the last attempt, the job is dead.
    */
   retry: (options: { afterMs?: number; cause?: unknown } = {}): Outcome =>
-    new Outcome({ kind: "retry", ...options, afterMs: options.afterMs && checkedDelayMs("afterMs", options.afterMs) }),
+    unlessDecided({
+      kind: "retry",
+      ...options,
+      afterMs: options.afterMs && checkedDelayMs("afterMs", options.afterMs),
+    }),
   /**
    * Runs the job again after `delayMs` (up to 366 days) without using up an attempt. `job.releases` counts the snoozes.
    */
   snooze: (options: { delayMs: number; reason?: string; checkpoint?: unknown }): Outcome =>
     new Outcome({ kind: "snooze", ...options, delayMs: checkedDelayMs("delayMs", options.delayMs) }),
   /** Makes the job dead at once, even if it has attempts left. Use it for errors that a retry cannot fix. */
-  discard: (options: { cause?: unknown } = {}): Outcome => new Outcome({ kind: "discard", ...options }),
+  discard: (options: { cause?: unknown } = {}): Outcome => unlessDecided({ kind: "discard", ...options }),
   /** Cancels the job because it is no longer needed. `reason` is stored with it. */
   cancel: (options: { reason?: string } = {}): Outcome => new Outcome({ kind: "cancel", ...options }),
   /** Returns the job to the front of its queue without using up an attempt. */

@@ -2671,6 +2671,13 @@ export interface RetryJobOptions extends ChangeOptions {
    * if you have undone it in another way. You need the permission `jobs:approve`.
    */
   force?: boolean;
+  /**
+   * Retries the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise. For example,
+   * `scheduled` keeps a second click on "Send now" from repeating a job that has just completed. If you list
+   * `active`, a running job is taken from its worker, and can start again before its handler has stopped. The
+   * list can have at most 16 items.
+   */
+  ifState?: readonly JobState[];
 }
 
 /** The options of `client.cancel`. */

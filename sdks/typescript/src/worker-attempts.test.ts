@@ -182,3 +182,21 @@ test("each attempt starts with the context of run, whatever the one before it ha
   storage.disable();
   expect(seen).toEqual(["of run", "of run", "of run"]);
 });
+
+test.each(["retry", "discard"] as const)(
+  "middleware's %s keeps an outcome that the handler has thrown",
+  async (kind) => {
+    const server = serving([leased(1)]);
+    const reported = Promise.withResolvers<string>();
+    const report = (call: string) => () => {
+      reported.resolve(call);
+      return {};
+    };
+    server.worker = { fail: report("fail"), release: report("release") };
+    const { worker } = make(server);
+    worker.use((_, next) => next().catch((cause) => outcome[kind]({ cause })));
+    worker.handle("q", () => Promise.reject(outcome.snooze({ delayMs: 1000 })));
+    await during(worker, () => reported.promise);
+    expect(await reported.promise).toBe("release");
+  },
+);

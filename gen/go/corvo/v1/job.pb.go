@@ -1085,7 +1085,11 @@ type RetryJobRequest struct {
 	// that work is repeated, which can charge a card whose refund has failed. By itself, it continues a rollback without the
 	// children that have not undone their steps. Set it only if nothing is left to undo, or if you have undone it in another
 	// way. You need the permission `jobs:approve`.
-	Force         bool `protobuf:"varint,124,opt,name=force,proto3" json:"force,omitempty"`
+	Force bool `protobuf:"varint,124,opt,name=force,proto3" json:"force,omitempty"`
+	// Retries the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise. For example, `scheduled`
+	// keeps a second click on "Send now" from repeating a job that has just completed. If you list `active`, a running job is
+	// taken from its worker, and can start again before its handler has stopped.
+	IfState       []string `protobuf:"bytes,125,rep,name=if_state,json=ifState,proto3" json:"if_state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1167,6 +1171,13 @@ func (x *RetryJobRequest) GetForce() bool {
 		return x.Force
 	}
 	return false
+}
+
+func (x *RetryJobRequest) GetIfState() []string {
+	if x != nil {
+		return x.IfState
+	}
+	return nil
 }
 
 // The result of `RetryJob`.
@@ -2488,7 +2499,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x13BulkGetJobsResponse\x12)\n" +
 	"\x04jobs\x18\x01 \x03(\v2\r.corvo.v1.JobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12$\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\x12.\n" +
-	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\x86\x02\n" +
+	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\x81\x03\n" +
 	"\x0fRetryJobRequest\x12 \n" +
 	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12&\n" +
 	"\n" +
@@ -2500,7 +2511,8 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"from_start\x18y \x01(\bR\tfromStart\x12\x1d\n" +
 	"\n" +
 	"keep_steps\x18z \x01(\bR\tkeepSteps\x12\x14\n" +
-	"\x05force\x18| \x01(\bR\x05force:\x06\x9a\xb5\x18\x02\b\x01\"\x84\x01\n" +
+	"\x05force\x18| \x01(\bR\x05force\x12y\n" +
+	"\bif_state\x18} \x03(\tB^\x8a\xb5\x18Zh\x10\xa2\x01RX\x01\x8a\x01\apending\x8a\x01\x06active\x8a\x01\x04held\x8a\x01\tcompleted\x8a\x01\bretrying\x8a\x01\x04dead\x8a\x01\tcancelled\x8a\x01\tscheduled\xe8\x01\x01R\aifState:\x06\x9a\xb5\x18\x02\b\x01\"\x84\x01\n" +
 	"\x10RetryJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x1f\n" +
 	"\vhold_reason\x18\x02 \x01(\tR\n" +

@@ -58,9 +58,9 @@ class JobService(Protocol):
 
     async def retry_job(self, request: RetryJobRequest, ctx: RequestContext[RetryJobRequest, RetryJobResponse], /) -> RetryJobResponse:
         """
-        Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, a
-        scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
-        `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
+        Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, and a
+        scheduled or retrying job skips its delay. Use `if_state` to say which of these you expect. The request fails with
+        `WRONG_STATE` if the job is pending, is active or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
         holds its unique key. A job that was rejected, or that finished while it was waiting for a decision, is held again.
         A job's calls continue their child jobs. Retrying a child that is not detached fails with `WRONG_STATE`, unless the
         child is dead or cancelled and its parent can still use its outcome.
@@ -362,9 +362,9 @@ class JobServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> RetryJobResponse:
         """
-        Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, a
-        scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
-        `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
+        Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, and a
+        scheduled or retrying job skips its delay. Use `if_state` to say which of these you expect. The request fails with
+        `WRONG_STATE` if the job is pending, is active or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
         holds its unique key. A job that was rejected, or that finished while it was waiting for a decision, is held again.
         A job's calls continue their child jobs. Retrying a child that is not detached fails with `WRONG_STATE`, unless the
         child is dead or cancelled and its parent can still use its outcome.
@@ -598,9 +598,9 @@ class JobServiceSync(Protocol):
 
     def retry_job(self, request: RetryJobRequest, ctx: RequestContext[RetryJobRequest, RetryJobResponse], /) -> RetryJobResponse:
         """
-        Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, a
-        scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
-        `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
+        Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, and a
+        scheduled or retrying job skips its delay. Use `if_state` to say which of these you expect. The request fails with
+        `WRONG_STATE` if the job is pending, is active or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
         holds its unique key. A job that was rejected, or that finished while it was waiting for a decision, is held again.
         A job's calls continue their child jobs. Retrying a child that is not detached fails with `WRONG_STATE`, unless the
         child is dead or cancelled and its parent can still use its outcome.
@@ -900,9 +900,9 @@ class JobServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> RetryJobResponse:
         """
-        Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, a
-        scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
-        `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
+        Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, and a
+        scheduled or retrying job skips its delay. Use `if_state` to say which of these you expect. The request fails with
+        `WRONG_STATE` if the job is pending, is active or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
         holds its unique key. A job that was rejected, or that finished while it was waiting for a decision, is held again.
         A job's calls continue their child jobs. Retrying a child that is not detached fails with `WRONG_STATE`, unless the
         child is dead or cancelled and its parent can still use its outcome.

@@ -116,9 +116,9 @@ class JobServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def RetryJob(self, request, context):
-        """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, a
-        scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
-        `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
+        """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, and a
+        scheduled or retrying job skips its delay. Use `if_state` to say which of these you expect. The request fails with
+        `WRONG_STATE` if the job is pending, is active or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
         holds its unique key. A job that was rejected, or that finished while it was waiting for a decision, is held again.
         A job's calls continue their child jobs. Retrying a child that is not detached fails with `WRONG_STATE`, unless the
         child is dead or cancelled and its parent can still use its outcome.

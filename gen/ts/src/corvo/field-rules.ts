@@ -386,6 +386,7 @@ export const RetryJobRequestRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true },
   requestId: { ...noRules, maxLength: 128 },
   fromStep: { ...noRules, maxLength: 255 },
+  ifState: { ...noRules, maxItems: 16, items: { ...noRules, required: true, words: ["pending","active","held","completed","retrying","dead","cancelled","scheduled"] } },
 }))();
 
 export const CancelJobRequestRules = /*@__PURE__*/ (() => ({

@@ -1,12 +1,15 @@
 // The API calls that change one job.
-import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
+import { JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { type Call, call } from "./call.js";
 import { corvo, flag, quoted } from "./shell.js";
 
 const { method } = JobService;
 
-/** Returns the call that retries a job. */
-export const retry = (jobId: string) => call(method.retryJob, { jobId }, corvo("retry", jobId));
+/** Returns the call that retries a job, unless it has left the state in which the user saw it. */
+export function retry(jobId: string, seen: JobState) {
+  const state = JobState[seen].toLowerCase();
+  return call(method.retryJob, { jobId, ifState: [state] }, corvo("retry", jobId, ...flag("if-state", state)));
+}
 export const cancel = (jobId: string, note = "") =>
   call(method.cancelJob, { jobId, note }, corvo("cancel", jobId, ...flag("note", note)));
 /** Returns the call that cancels a job with steps at once, so that its handler cannot undo them. */

@@ -131,15 +131,20 @@ export function bringForward(s: State, row: number): Queue {
 }
 
 /**
- * Runs a job again, with a new expiry time. A finished job gets all its attempts back. A scheduled, retrying or active
- * job becomes pending immediately. Bulk operations skip active jobs, because a filter must not restart jobs that are
- * running normally.
+ * Runs a job again, with a new expiry time. A finished job gets all its attempts back. A scheduled or retrying job
+ * becomes pending immediately. So does an active job, but only if `if_state` names that state, because its handler may
+ * still be running when it starts again.
  */
 function retry(s: State, c: Command): Refusal | undefined {
   const job = findTargetJob(s, c);
   if (isRefusal(job)) return job;
   const { row, state } = job;
   if (state === 0) return jobNotFound(job);
+  const expected = expectedStates(c);
+  if (expected.length > 0 && !expected.includes(jobStateNames[state])) {
+    const message = `Job "${job.id}" was not retried, because it is ${jobStateNames[state]} instead of ${expected.join(" or ")}.`;
+    return refuse("WRONG_STATE", message, { field: "if_state" });
+  }
   const { fromStep, fromStart, force } = retryOptions(c);
   let holdReason: string | undefined;
   if (row < 0 && isFinished(state)) {
@@ -159,7 +164,8 @@ function retry(s: State, c: Command): Refusal | undefined {
   else if (
     state === JobState.scheduled ||
     state === JobState.retrying ||
-    (!c.inBulk && (state === JobState.active || (state === JobState.held && !isHeldForReview(s, row))))
+    (state === JobState.active && expected.includes("active")) ||
+    (state === JobState.held && !c.inBulk && !isHeldForReview(s, row))
   ) {
     s.emitJobEvent(EventType.retried, row, bringForward(s, row));
   } else return wrongState(`job "${job.id}" cannot be retried from state "${jobStateNames[state]}"`);
@@ -174,6 +180,14 @@ export function needlessForce(id: string): Refusal {
 }
 
 const retryRequest = new RetryJobRequestReader();
+
+/** Returns the states that a retry lists in `if_state`. */
+function expectedStates(c: Command): string[] {
+  const r = retryRequest.read(c.buf, c.start, c.end);
+  const states: string[] = [];
+  for (let i = 0; i < r.ifStateCount; i++) states.push(textOf(c.buf, r.ifStateStart[i], r.ifStateEnd[i]));
+  return states;
+}
 
 /** Which steps a retry repeats. See `RetryJobRequest`. */
 export interface RetryOptions {

@@ -279,6 +279,7 @@ type HandWrittenCommand =
       fromStart?: boolean;
       keepSteps?: boolean;
       force?: boolean;
+      ifState?: string[];
     }
   | { verb: "appendOutput"; chunks: OutputChunk[] }
   | { verb: "writeSteps"; updates: StepUpdate[] }

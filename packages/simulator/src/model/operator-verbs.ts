@@ -61,7 +61,9 @@ function jobVerb(state: State, command: CommandOf<PlainVerb>): Outcome {
       reason: "NOT_FOUND",
       message: refusalText(command.verb, command.jobId, undefined),
     };
-  const { verb, fromStep, fromStart } = command;
+  const { verb, fromStep, fromStart, ifState = [] } = command;
+  if (verb === "retry" && (ifState.length > 0 || job.state === "active") && !ifState.includes(job.state))
+    return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
   if ((fromStep || fromStart || (verb === "retry" && command.force)) && !ended(job))
     return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
   if (verb === "retry" && job.cancellation && !ended(job) && job.state !== "retrying")

@@ -82,7 +82,7 @@ async def _run_middleware(job: Job[Any, Any], step: Next, middleware: Sequence[M
         with in_trace(job, context.worker_span):
             returned = await step()
     except Outcome as outcome:
-        return outcome
+        return outcome_in(outcome) or outcome
     except Exception as error:  # noqa: BLE001 - whatever a handler raises fails its attempt
         if context.process_failure and context.process_failure.__cause__ is error:
             return context.process_failure

@@ -1977,14 +1977,15 @@ class ClientBase(Calls):
         )
         await self._change(request, cluster_pb2.ResumeWorkerResponse, request_id)
 
-    async def retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None, request_id: str | None = None) -> str | None:
+    async def retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> str | None:
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
-        back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The
-        request fails with `WRONG_STATE` if the job is pending or has a hold other than a question, and with
-        `ALREADY_EXISTS` if another job now holds its unique key. A job that was rejected, or that finished while
-        it was waiting for a decision, is held again. A job's calls continue their child jobs. Retrying a child
-        that is not detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can
-        still use its outcome. If the job has steps, `preview_retry` tells you which of them will run again.
+        back, and a scheduled or retrying job skips its delay. Use `if_state` to say which of these you expect.
+        The request fails with `WRONG_STATE` if the job is pending, is active or has a hold other than a
+        question, and with `ALREADY_EXISTS` if another job now holds its unique key. A job that was rejected, or
+        that finished while it was waiting for a decision, is held again. A job's calls continue their child
+        jobs. Retrying a child that is not detached fails with `WRONG_STATE`, unless the child is dead or
+        cancelled and its parent can still use its outcome. If the job has steps, `preview_retry` tells you which
+        of them will run again.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
@@ -2006,6 +2007,10 @@ class ClientBase(Calls):
                 failed. By itself, it continues a rollback without the children that have not undone their steps.
                 Set it only if nothing is left to undo, or if you have undone it in another way. You need the
                 permission `jobs:approve`.
+            if_state: Retries the job only if it is in one of these states, and fails with `WRONG_STATE`
+                otherwise. For example, `scheduled` keeps a second click on "Send now" from repeating a job that
+                has just completed. If you list `active`, a running job is taken from its worker, and can start
+                again before its handler has stopped. The list can have at most 16 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -2019,6 +2024,7 @@ class ClientBase(Calls):
             from_start=from_start,
             keep_steps=keep_steps,
             force=force,
+            if_state=None if if_state is None else [convert.one_of("if_state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"]) for item in convert.items("if_state", convert.not_empty("if_state", if_state))],
         )
         response = await self._change(request, job_pb2.RetryJobResponse, request_id)
         result: str | None = response.hold_reason or None
@@ -3631,14 +3637,15 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.resume_worker(worker_id, request_id=request_id))
 
-    def retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None, request_id: str | None = None) -> str | None:
+    def retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> str | None:
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
-        back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The
-        request fails with `WRONG_STATE` if the job is pending or has a hold other than a question, and with
-        `ALREADY_EXISTS` if another job now holds its unique key. A job that was rejected, or that finished while
-        it was waiting for a decision, is held again. A job's calls continue their child jobs. Retrying a child
-        that is not detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can
-        still use its outcome. If the job has steps, `preview_retry` tells you which of them will run again.
+        back, and a scheduled or retrying job skips its delay. Use `if_state` to say which of these you expect.
+        The request fails with `WRONG_STATE` if the job is pending, is active or has a hold other than a
+        question, and with `ALREADY_EXISTS` if another job now holds its unique key. A job that was rejected, or
+        that finished while it was waiting for a decision, is held again. A job's calls continue their child
+        jobs. Retrying a child that is not detached fails with `WRONG_STATE`, unless the child is dead or
+        cancelled and its parent can still use its outcome. If the job has steps, `preview_retry` tells you which
+        of them will run again.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
@@ -3660,6 +3667,10 @@ class SyncClientBase(SyncCalls):
                 failed. By itself, it continues a rollback without the children that have not undone their steps.
                 Set it only if nothing is left to undo, or if you have undone it in another way. You need the
                 permission `jobs:approve`.
+            if_state: Retries the job only if it is in one of these states, and fails with `WRONG_STATE`
+                otherwise. For example, `scheduled` keeps a second click on "Send now" from repeating a job that
+                has just completed. If you list `active`, a running job is taken from its worker, and can start
+                again before its handler has stopped. The list can have at most 16 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -3667,7 +3678,7 @@ class SyncClientBase(SyncCalls):
             Why the job is held after the retry. It then runs only when that hold has ended, for example
             through `approve`. The field is empty if the job is not held.
         """
-        return run(self._calls.retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps, force=force, request_id=request_id))
+        return run(self._calls.retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps, force=force, if_state=if_state, request_id=request_id))
 
     def cancel(self, job_id: JobRef, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
         """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from .errors import JobCancelled, StepFailed
 from .job import OnError
-from .outcome import Discard, Failed, Outcome, text_of
+from .outcome import Discard, Failed, Outcome, Retry, text_of
 
 TEXT_MAX = 64 * 1024
 """The server truncates longer text."""
@@ -15,6 +15,8 @@ TEXT_MAX = 64 * 1024
 
 def outcome_in(error: BaseException) -> Outcome | None:
     """Returns a raised outcome, or the first outcome in an exception group that contains only outcomes."""
+    if isinstance(error, (Retry, Discard)) and isinstance(error.__cause__, Outcome):
+        return error.__cause__  # Code that catches every exception must not override an outcome.
     if not isinstance(error, ExceptionGroup):
         return error if isinstance(error, Outcome) else None
     outcomes = [outcome_in(one) for one in error.exceptions]

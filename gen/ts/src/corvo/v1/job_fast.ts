@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { putBool, putStringOrBytes, Reader, truncated } from "../fast/runtime.js";
+import { grown, putBool, putStringOrBytes, Reader, truncated } from "../fast/runtime.js";
 
 
 /** Reads corvo.v1.RetryJobRequest. */
@@ -20,6 +20,9 @@ export class RetryJobRequestReader extends Reader {
   fromStart = false;
   keepSteps = false;
   force = false;
+  ifStateCount = 0;
+  ifStateStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  ifStateEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -36,6 +39,7 @@ export class RetryJobRequestReader extends Reader {
     this.fromStart = false;
     this.keepSteps = false;
     this.force = false;
+    this.ifStateCount = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -160,6 +164,28 @@ export class RetryJobRequestReader extends Reader {
           }
           break;
         }
+        case 125: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.ifStateCount++;
+          if (i === this.ifStateStart.length) {
+            this.ifStateStart = grown(this.ifStateStart);
+            this.ifStateEnd = grown(this.ifStateEnd);
+          }
+          this.ifStateStart[i] = pos;
+          this.ifStateEnd[i] = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
@@ -194,6 +220,7 @@ export const RetryJobRequestTag = {
   fromStart: 968,
   keepSteps: 976,
   force: 992,
+  ifState: 1002,
 } as const;
 
 /** What `encodeRetryJobRequest` writes. What is absent or zero is not written. */
@@ -205,6 +232,7 @@ export interface RetryJobRequestInit {
   fromStart?: boolean;
   keepSteps?: boolean;
   force?: boolean;
+  ifState?: readonly (string | Uint8Array)[];
 }
 
 /** Writes the fields of corvo.v1.RetryJobRequest, without a length before them. */
@@ -215,6 +243,7 @@ export function encodeRetryJobRequest(w: Writer, init: RetryJobRequestInit): voi
   if (init.fromStart !== undefined && init.fromStart) putBool(w, 968, init.fromStart);
   if (init.keepSteps !== undefined && init.keepSteps) putBool(w, 976, init.keepSteps);
   if (init.force !== undefined && init.force) putBool(w, 992, init.force);
+  if (init.ifState !== undefined) for (const one of init.ifState) putStringOrBytes(w, 1002, one);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 

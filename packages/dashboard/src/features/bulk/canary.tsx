@@ -16,8 +16,9 @@ export function Canary({ jobId, onTried }: { jobId: string; onTried(): void }) {
   const [tried, setTried] = useState(false);
   const { data } = useLive(JobService.method.getJob, { jobId }, { everyMs: tried ? 1000 : false });
   const job = data?.job;
+  const whileRunning = job?.state === JobState.ACTIVE ? "The job is already running" : undefined;
   const start = async (): Promise<void> => {
-    if (await act(retry(jobId), { done: "Retrying one job as a test" })) {
+    if (job && (await act(retry(jobId, job.state), { done: "Retrying one job as a test" }))) {
       setTried(true);
       onTried();
     }
@@ -25,7 +26,7 @@ export function Canary({ jobId, onTried }: { jobId: string; onTried(): void }) {
   if (!tried)
     return (
       <p className="canary">
-        <Button onClick={() => void start()} blocked={job ? undefined : "Loading the job"}>
+        <Button onClick={() => void start()} blocked={job ? whileRunning : "Loading the job"}>
           Retry one job first
         </Button>
         <JobLink id={jobId} />

@@ -36,9 +36,13 @@ export function useJobActions(onDeleted: () => void) {
   const act = useAct();
   const [dialog, setDialog] = useState<ReactNode>(null);
   const close = (): void => setDialog(null);
-  const retry = (id: string) => (): void => void act(calls.retry(id), { done: retriedText("Job queued to run") });
+  const retry = (id: string, state: JobState) => (): void =>
+    void act(calls.retry(id, state), { done: retriedText("Job queued to run") });
   const cancel = (id: string, stepCount: number) => (): void =>
-    void act(calls.cancel(id), { done: cancelledText(stepCount), undo: stepCount > 0 ? undefined : retry(id) });
+    void act(calls.cancel(id), {
+      done: cancelledText(stepCount),
+      undo: stepCount > 0 ? undefined : retry(id, JobState.CANCELLED),
+    });
   const force = (id: string) => (): void => setDialog(<ForceDialog jobId={id} onClose={close} />);
   const hold = (id: string) => (): void => void act(calls.hold(id), { done: "Job held" });
 
@@ -52,17 +56,17 @@ export function useJobActions(onDeleted: () => void) {
       />
       {(state === JobState.DEAD || state === JobState.CANCELLED) && (
         <ActionButton
-          call={calls.retry(id)}
+          call={calls.retry(id, state)}
           kind="main"
           icon="retrying"
           data-key="r"
-          onClick={stepCount > 0 ? () => setDialog(<RetryDialog jobId={id} onClose={close} />) : retry(id)}
+          onClick={stepCount > 0 ? () => setDialog(<RetryDialog jobId={id} onClose={close} />) : retry(id, state)}
         >
           Retry
         </ActionButton>
       )}
       {canWait.has(state) && state !== JobState.PENDING && !suspended && (
-        <ActionButton call={calls.retry(id)} icon="resume" data-key="r" onClick={retry(id)}>
+        <ActionButton call={calls.retry(id, state)} icon="resume" data-key="r" onClick={retry(id, state)}>
           Run now
         </ActionButton>
       )}
