@@ -108,7 +108,7 @@ func endingOf(d *Delivery, err error) ending {
 	switch o.kind {
 	case outcomeRetry, outcomeDiscard: // middleware may have wrapped the error that a shutdown has caused
 		if d.endedBy(Shutdown) && (errors.Is(o, context.Canceled) || errors.Is(o, Shutdown)) {
-			o = &outcome{kind: outcomeRelease}
+			o = d.shutdownOutcome()
 		}
 	case outcomeComplete, outcomeContinue, outcomeHold:
 		ack, err := ackOf(d, o)
