@@ -335,7 +335,9 @@ function startCall(state: State, job: Job, write: StepWrite): void {
 }
 
 function signal(state: State, { jobId, queue = "", uniqueKey = "", name, value }: CommandOf<"signal">): Outcome {
-  const job = state.jobs.get(jobId || (state.holder(lockName(queue, uniqueKey)) ?? ""));
+  const holder = jobId ? undefined : state.holder(lockName(queue, uniqueKey));
+  const job = state.jobs.get(jobId || (holder ?? ""));
+  if (!job && holder) return wrongState; // A unique period can outlast the retention of its job.
   if (!job) return { kind: "refused", code: "not_found", reason: "NOT_FOUND" };
   if (ended(job)) return wrongState;
   const sent = { name, value: value || "true", sentMs: state.nowMs };
