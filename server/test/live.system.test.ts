@@ -169,9 +169,10 @@ describe("Watch", () => {
   });
 
   it("reports totals, workers, errors and what needs a person", async () => {
+    await server.rpc.worker.enqueue({ queue: "waiting-room" });
     const { jobId } = await server.rpc.worker.enqueue({ queue: "sick", maxRetries: 1 });
     await server.rpc.worker.fetch({ queues: ["sick"], workerId: "doctor" });
-    await server.rpc.worker.fail({ jobId, error: "SMTP 535 auth failed" });
+    await server.rpc.worker.fail({ jobId, error: 'Step "send" failed\n  at send.js' });
     const topics = [LiveTopic.OVERVIEW, LiveTopic.WORKERS, LiveTopic.ERRORS, LiveTopic.CLUSTER];
     const { state } = await clientOf(server.url).poll({ watch: { topics } });
     expect(state?.whole).toBe(true);
@@ -180,7 +181,7 @@ describe("Watch", () => {
     expect(state?.cluster?.state).toBe("Leader");
     expect(state?.totals?.pending).toBeGreaterThan(0n);
     const dying = state?.attention?.items.find(({ kind, name }) => kind === "dying" && name === "sick");
-    expect(dying?.message).toBe("1 job died in queue sick in the last hour. Latest error: SMTP 535 auth failed");
+    expect(dying?.message).toBe('1 job died in queue sick in the last hour. Example error: Step "send" failed');
   });
 
   it("needs nobody for jobs that are no longer dead, or whose cause is resolved or muted", async () => {
@@ -202,7 +203,7 @@ describe("Watch", () => {
     for (const { name, errorGroup } of await dying())
       if (name === "muted" || name === "resolved") await server.rest.post(`errors/${errorGroup}`, { state: name });
     for (const id of ids.slice(0, 2)) await server.rest.post(`jobs/${id}/retry`);
-    const message = "2 jobs died in queue half in the last hour (1 still dead). Latest error: no route";
+    const message = "2 jobs died in queue half in the last hour (1 still dead). Example error: no route";
     expect(await dying()).toMatchObject([{ message, jobs: 1n }]);
   });
 

@@ -34,3 +34,20 @@ it("somebody who may only read meets no refused call on any page, and sees why b
   });
   expect(answer).toBe(403);
 });
+
+it("tells somebody with an application's key which role the live pages need", async () => {
+  const { url, rest } = await serveInRealTime({ "admin-password": "correct horse" });
+  const made = await rest.post("auth/keys", { name: "shop", role: "app" }, { "x-api-key": "correct horse" });
+  const { page } = await open(`${url}/ui/`, { ownClock: true });
+  await page.getByLabel("API key or admin password").fill(made.json.api_key);
+  await page.keyboard.press("Enter");
+  await page.getByText("No live updates").waitFor();
+  for (const path of ["", "queues", "workers"]) {
+    await page.goto(`${url}/ui/${path}`);
+    await page.getByRole("heading", { name: "This page needs the role readonly, operator or admin" }).waitFor();
+    await page.clock.fastForward(30_000);
+    const text = await page.locator("main").innerText();
+    expect(text).toContain("live:read");
+    expect(text).not.toMatch(/Disconnected|Still loading/);
+  }
+});

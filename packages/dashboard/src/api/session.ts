@@ -28,6 +28,11 @@ export class Session {
     return this.methods.get(path)?.allowed ?? false;
   }
 
+  /** Whether the user may open the stream of live updates. */
+  get mayWatch(): boolean {
+    return this.mayCall("/corvo.v1.LiveService/Watch");
+  }
+
   /** Whether the user can add webhooks and budgets that cover all namespaces. */
   get mayCoverAllNamespaces(): boolean {
     return this.who.serverAdmin && this.who.namespace === "default";

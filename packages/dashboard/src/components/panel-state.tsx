@@ -1,8 +1,10 @@
 // What a panel shows while it is loading, when it is empty, and after an error.
+import type { DescMethod } from "@bufbuild/protobuf";
 import type { ReactNode } from "react";
 import { inNamespace } from "../api/call.js";
 import { describeError, isForbidden } from "../api/errors.js";
 import { useLater } from "../api/server-status.js";
+import { useSession } from "../api/session.js";
 import { Button } from "./button.js";
 import { copyText } from "./copy.js";
 import { ErrorBoundary } from "./error-boundary.js";
@@ -17,6 +19,26 @@ export function Loading() {
       {visible && [1, 2, 3, 4].map((line) => <span key={line} className="bone" />)}
       {long && <p className="t-12 muted">Still loading. Searches are faster if you filter by queue or time.</p>}
     </div>
+  );
+}
+
+/**
+ * The placeholder for data from the live stream. That data only arrives if the user may open the stream and call these
+ * methods, so other users are told what they lack.
+ */
+export function LoadingLive({ needs }: { needs: readonly DescMethod[] }) {
+  const session = useSession();
+  const missing = needs.filter((method) => !session.may(method)).map((method) => session.needs(method));
+  if (!session.mayWatch) missing.unshift("live:read");
+  if (missing.length === 0) return <Loading />;
+  return (
+    <Empty
+      title="This page needs the role readonly, operator or admin"
+      command="corvo keys create NAME --role readonly"
+    >
+      You lack the {missing.length === 1 ? "permission" : "permissions"} {missing.join(" and ")}. Sign out and use a key
+      with one of these roles. An admin can create it with this command:
+    </Empty>
   );
 }
 

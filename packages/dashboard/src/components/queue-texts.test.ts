@@ -73,5 +73,6 @@ it.each([
   [0, 0.4, "falling behind by 0.4/s"],
   [0, 0, "keeping up"],
 ])("compares %d completed with %d enqueued", (completed, enqueued, text) => {
-  expect(paceText(completed, enqueued)).toBe(text);
+  expect(paceText(completed, enqueued, 1n)).toBe(text);
+  expect(paceText(completed, enqueued, 0n)).toBe("no backlog");
 });

@@ -134,7 +134,9 @@ export function limitEffect(
 }
 
 /** Compares the jobs that are completed per second with those that are enqueued. */
-export function paceText(completed: number, enqueued: number): string {
+export function paceText(completed: number, enqueued: number, pending: bigint): string {
+  // The rates also differ if jobs are delayed, cancelled or still running.
+  if (pending === 0n) return "no backlog";
   const difference = Math.abs(completed - enqueued);
   // Low rates are compared by their share, so that 0 is not as many as 0.4.
   if (difference <= Math.min(0.5, Math.max(completed, enqueued) / 5)) return "keeping up";

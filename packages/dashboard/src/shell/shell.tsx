@@ -59,6 +59,7 @@ export function AppShell({ children }: { children: ReactNode }) {
 
 /** Starts following the parts of the server's live state that this user may see. */
 export function followServer(session: Session, queries: QueryClient): void {
+  if (!session.mayWatch) return;
   watchServer({
     who: identityOf(session.who),
     topics: topicsFor((method) => session.may(method)),

@@ -43,6 +43,11 @@ export function age(ms: number): string {
   return duration(ms < 60_000 ? Math.floor(Math.max(0, ms) / 1000) * 1000 : ms).replace(/^0 ms$/, "now");
 }
 
+/** Says when something is due, like `in 4m 12s`. */
+export function dueIn(ms: number): string {
+  return ms < 1000 ? "in a moment" : `in ${duration(ms)}`;
+}
+
 /** Formats an amount in US dollars, like `$0.0042`, `$1.37` or `$1,204`. */
 export function money(dollars: number): string {
   const isWholeCents = Math.abs(dollars * 100 - Math.round(dollars * 100)) < 1e-6;

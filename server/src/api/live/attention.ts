@@ -109,7 +109,9 @@ function recentlyFailing(deps: LiveDeps, call: Call, queues: readonly QueueRow[]
     const died = points.reduce((sum, { dead }) => sum + dead, 0);
     const jobs = Math.min(died, left);
     const rest = left < died ? ` (${left} still dead)` : "";
-    const message = `${died} ${died === 1 ? "job" : "jobs"} died in queue ${name} in the last hour${rest}. Latest error: ${one.words}`;
+    // A group keeps only its first message, whose details can differ from those of the latest.
+    const [example] = one.sample.trim().split(/[\r\n]/, 1);
+    const message = `${died} ${died === 1 ? "job" : "jobs"} died in queue ${name} in the last hour${rest}. Example error: ${example}`;
     const since = timestamp(points[0].atMs);
     found.set(name, { kind: "dying", name, message, since, jobs: BigInt(jobs), errorGroup: one.id });
   }

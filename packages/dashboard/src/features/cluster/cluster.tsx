@@ -16,7 +16,7 @@ import { copyText } from "../../components/copy.js";
 import { Age, Bar, StateMark } from "../../components/data.js";
 import { Dialog } from "../../components/dialog.js";
 import { PageHead } from "../../components/page-head.js";
-import { Loading } from "../../components/panel-state.js";
+import { LoadingLive } from "../../components/panel-state.js";
 import { Stat } from "../../components/stat.js";
 import { type Column, DataTable } from "../../components/table.js";
 import { useWatched } from "../../live/client.js";
@@ -62,7 +62,7 @@ export default function ClusterPage() {
         <BackupButton />
       </PageHead>
       {cluster === undefined ? (
-        <Loading />
+        <LoadingLive needs={[]} />
       ) : (
         <>
           <Numbers cluster={cluster} />

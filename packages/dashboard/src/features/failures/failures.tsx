@@ -6,7 +6,7 @@ import { corvo } from "../../api/shell.js";
 import { Choice } from "../../components/choice.js";
 import { Age, Amount, SparkBars } from "../../components/data.js";
 import { PageHead } from "../../components/page-head.js";
-import { Empty, Loading } from "../../components/panel-state.js";
+import { Empty, LoadingLive } from "../../components/panel-state.js";
 import { type Column, DataTable, useStableOrder } from "../../components/table.js";
 import { useWatched } from "../../live/client.js";
 import { Link } from "../../router/link.js";
@@ -62,7 +62,7 @@ export default function FailuresPage() {
         <Choice label="Last seen" value={within} choices={periods} onChoose={setWithin} />
       </PageHead>
       {groups === undefined || shown === undefined ? (
-        <Loading />
+        <LoadingLive needs={[StatsService.method.listErrorGroups]} />
       ) : groups.length === 0 ? (
         <Empty title="No failures">When jobs fail, their errors appear here, grouped by message.</Empty>
       ) : shown.length === 0 ? (

@@ -14,7 +14,7 @@ import { Button } from "../../components/button.js";
 import { Age } from "../../components/data.js";
 import { Icon } from "../../components/icon.js";
 import { PageHead } from "../../components/page-head.js";
-import { Empty, Loading } from "../../components/panel-state.js";
+import { Empty, LoadingLive } from "../../components/panel-state.js";
 import { useWatched } from "../../live/client.js";
 import { useFollowed } from "../../live/use-followed.js";
 import { useLive } from "../../live/use-live.js";
@@ -81,7 +81,7 @@ export default function InboxPage() {
     return (
       <>
         <PageHead title="Inbox" />
-        <Loading />
+        <LoadingLive needs={[SearchService.method.searchJobs]} />
       </>
     );
   const oldest = held[0] && heldMs(held[0]);

@@ -71,7 +71,7 @@ function AttemptRow({ attempt, laterError }: { attempt: Attempt; laterError?: Jo
   const now = useNow();
   const { number, workerId, startedMs, outcome, error } = attempt;
   const endedMs = outcome === "running" ? now : attempt.endedMs;
-  const atMs = startedMs ?? endedMs;
+  const atMs = attempt.endedMs ?? startedMs;
   const isSame =
     error !== undefined && laterError !== undefined && firstLine(laterError.error) === firstLine(error.error);
   return (
@@ -79,7 +79,7 @@ function AttemptRow({ attempt, laterError }: { attempt: Attempt; laterError?: Jo
       <header>
         <StateMark state={tones[outcome]} word={`Attempt ${number} ${outcome}`} />
         <span className="muted">
-          {atMs !== undefined && clock(atMs, now)}
+          {atMs !== undefined && `${attempt.endedMs === undefined ? "started " : ""}at ${clock(atMs, now)}`}
           {workerId && ` on ${workerId}`}
           {error?.workerVersion && `, version ${error.workerVersion}`}
           {isSame && ", same error"}

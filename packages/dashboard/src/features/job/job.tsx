@@ -88,11 +88,15 @@ function Summary({ job }: { job: Job }) {
     : waits
       ? `waiting for attempt ${attemptsText({ ...job, attempt: job.attempt + 1 })}`
       : `attempt ${attemptsText(job)}`;
+  // Steps and iterations have attempts of their own.
+  const diedEarly =
+    job.state === JobState.DEAD && job.attempt > 0 && job.attempt < job.maxRetries && !job.stepCount && !job.agent;
   return (
     <>
       <StateMark state={stateName(job.state)} chip /> <Link to={at("queues", job.queue)}>{job.queue}</Link>{" "}
       <span className="faint">·</span> {job.cancelling && "undoing its steps, "}
-      {attempt} <span className="faint">·</span>{" "}
+      {attempt}
+      {diedEarly && ", discarded without further retries"} <span className="faint">·</span>{" "}
       <span>
         enqueued <Ago since={msOf(job.createdAt)} />
       </span>

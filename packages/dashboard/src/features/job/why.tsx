@@ -19,7 +19,7 @@ import { at } from "../../router/location.js";
 import { limitAt } from "../../words/addresses.js";
 import { keyName } from "../../words/flow.js";
 import { holdText, isQuestion } from "../../words/holds.js";
-import { duration, exact, rate } from "../../words/numbers.js";
+import { dueIn, exact, rate } from "../../words/numbers.js";
 import { isOpen, kindOf, suspensionText } from "../../words/steps.js";
 import { clock, msOf, withLocalTimes } from "../../words/time.js";
 import { shown } from "../../words/untrusted.js";
@@ -55,7 +55,7 @@ export function Why({ job, explained, steps, unreadSignals }: WhyProps) {
       {place > 0n && start !== undefined && (
         <p className="muted">
           {place > 1n ? `At ${rate(ratePerSecond)} jobs per second, it` : "It"} should start at about{" "}
-          <b>{clock(start, now)}</b>, in {duration(Math.max(0, start - now))}.
+          <b>{clock(start, now)}</b>, {dueIn(start - now)}.
         </p>
       )}
       <RootCauseContext value={rootCause?.jobId}>

@@ -11,8 +11,8 @@ import { at, withQuery } from "../../router/location.js";
 import { age, exact } from "../../words/numbers.js";
 import type { StateName } from "../../words/states.js";
 import { msOf, withLocalTimes } from "../../words/time.js";
+import { shown } from "../../words/untrusted.js";
 import { reasonText } from "../../words/why.js";
-import { CauseText } from "../failures/cause-text.js";
 
 interface Kind {
   tone: StateName;
@@ -77,9 +77,7 @@ export function AttentionRows({ items }: { items: readonly Attention[] }) {
             <Link className="name" to={to(item)}>
               {item.name || "Server"}
             </Link>
-            <p title={text}>
-              <CauseText words={text} />
-            </p>
+            <p title={text}>{shown(text)}</p>
             <Link className="btn" to={to(item)} aria-label={`${action}: ${item.name}`}>
               {action}
             </Link>

@@ -12,6 +12,7 @@ import { useWatched } from "../../live/client.js";
 import { useLive } from "../../live/use-live.js";
 import { Link } from "../../router/link.js";
 import { at, withQuery } from "../../router/location.js";
+import { exact } from "../../words/numbers.js";
 import { msOf } from "../../words/time.js";
 import { CauseText } from "../failures/cause-text.js";
 
@@ -48,6 +49,14 @@ export function WorstQueues({ queues }: { queues: readonly Queue[] }) {
         rows={rows}
         idOf={({ queue }) => queue.name}
       />
+      {queues.length > shown && (
+        <p className="pad muted">
+          Showing {shown} of {exact(queues.length)} queues.{" "}
+          <Link className="btn" to="queues">
+            View all
+          </Link>
+        </p>
+      )}
     </div>
   );
 }

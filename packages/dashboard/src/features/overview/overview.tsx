@@ -1,6 +1,6 @@
 // The overview, which is the dashboard's first page.
 import type { LiveTotals } from "@corvo/gen/corvo/v1/live_pb.js";
-import type { Queue } from "@corvo/gen/corvo/v1/queue_pb.js";
+import { type Queue, QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
 import { useDeferredValue } from "react";
 import { call } from "../../api/call.js";
@@ -9,7 +9,7 @@ import { useSession } from "../../api/session.js";
 import { corvo } from "../../api/shell.js";
 import { Chart } from "../../components/chart.js";
 import { PageHead } from "../../components/page-head.js";
-import { Failed, Loading } from "../../components/panel-state.js";
+import { Failed, Loading, LoadingLive } from "../../components/panel-state.js";
 import { allAlerts, paceText, queueStatus } from "../../components/queue-texts.js";
 import { RangeMenu, useRange } from "../../components/range.js";
 import { Stat } from "../../components/stat.js";
@@ -34,7 +34,7 @@ export default function OverviewPage() {
     return (
       <>
         <PageHead title="Overview" />
-        <Loading />
+        <LoadingLive needs={[StatsService.method.getStats, QueueService.method.listQueues]} />
       </>
     );
   const alerts = allAlerts(attention, queues, now);
@@ -96,7 +96,7 @@ function Numbers({ totals, queues }: { totals: LiveTotals; queues: readonly Queu
         title="Completed"
         value={rate(totals.completedPerSecond)}
         unit="/s"
-        note={paceText(totals.completedPerSecond, totals.enqueuedPerSecond)}
+        note={paceText(totals.completedPerSecond, totals.enqueuedPerSecond, totals.pending)}
       />
       <Stat title="Failed attempts" value={rate(totals.failedPerSecond)} unit="/s" note="in all queues" />
       <Stat

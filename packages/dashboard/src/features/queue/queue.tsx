@@ -1,7 +1,7 @@
 // The page for one queue.
 import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
 import type { Worker } from "@corvo/gen/corvo/v1/cluster_pb.js";
-import type { Queue } from "@corvo/gen/corvo/v1/queue_pb.js";
+import { type Queue, QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { type GetStatsResponse, StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { useState } from "react";
@@ -14,7 +14,7 @@ import { Chart } from "../../components/chart.js";
 import { Age, Slots } from "../../components/data.js";
 import { HeatChart } from "../../components/heat-chart.js";
 import { PageHead } from "../../components/page-head.js";
-import { Empty, Failed, Loaded, Loading } from "../../components/panel-state.js";
+import { Empty, Failed, Loaded, LoadingLive } from "../../components/panel-state.js";
 import { queueStatus, queuesOf } from "../../components/queue-texts.js";
 import { RangeMenu, useRange } from "../../components/range.js";
 import { Stat } from "../../components/stat.js";
@@ -90,7 +90,7 @@ export default function QueuePage({ params: { name } }: PageProps) {
       ) : queues ? (
         <Empty title="Queue not found">A queue is created when its first job is enqueued.</Empty>
       ) : (
-        <Loading />
+        <LoadingLive needs={[QueueService.method.listQueues]} />
       )}
       {dialog}
       {adds && <EnqueueDialog queue={name} onClose={() => setAdds(false)} />}

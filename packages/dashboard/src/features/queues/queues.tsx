@@ -11,7 +11,7 @@ import { Age, Amount, Rate, Slots, Spark, StateMark } from "../../components/dat
 import { Icon } from "../../components/icon.js";
 import { Menu } from "../../components/menu.js";
 import { PageHead } from "../../components/page-head.js";
-import { Empty, Loading } from "../../components/panel-state.js";
+import { Empty, LoadingLive } from "../../components/panel-state.js";
 import { type QueueStatus, queueStatus, queuesOf } from "../../components/queue-texts.js";
 import { type Column, DataTable, type Sorting, sortRows, useStableOrder } from "../../components/table.js";
 import { useWatched } from "../../live/client.js";
@@ -63,7 +63,11 @@ export default function QueuesPage() {
           Group by prefix
         </Button>
       </PageHead>
-      {rows ? <QueueTable all={rows} filter={filter} grouped={grouped} /> : <Loading />}
+      {rows ? (
+        <QueueTable all={rows} filter={filter} grouped={grouped} />
+      ) : (
+        <LoadingLive needs={[QueueService.method.listQueues]} />
+      )}
     </>
   );
 }

@@ -17,7 +17,7 @@ import { Empty, Loaded } from "../../components/panel-state.js";
 import { type Column, DataTable } from "../../components/table.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
-import { duration, exact } from "../../words/numbers.js";
+import { dueIn, exact } from "../../words/numbers.js";
 import type { StateName } from "../../words/states.js";
 import { clock, msOf } from "../../words/time.js";
 import { ScheduleDialog } from "./schedule-dialog.js";
@@ -49,7 +49,7 @@ export default function SchedulesPage() {
             : next &&
               (Number.isFinite(next.ms) ? (
                 <>
-                  <b>Next run: {next.name}</b> in {duration(Math.max(0, next.ms - now))}.
+                  <b>Next run: {next.name}</b> {dueIn(next.ms - now)}.
                 </>
               ) : (
                 <b>No runs are scheduled.</b>
@@ -118,7 +118,12 @@ const columns: Column<Schedule>[] = [
     cell: ({ name, description, set }) => (
       <>
         <b title={description}>{name}</b>
-        {set !== "" && <span className="muted"> declared by {set}</span>}
+        {set !== "" && (
+          <span className="muted" title={`Declared by the schedule set ${set}`}>
+            {" "}
+            from {set}
+          </span>
+        )}
       </>
     ),
   },
@@ -179,7 +184,7 @@ function Next({ schedule: { paused, nextRunAt } }: { schedule: Schedule }) {
   if (ms === undefined) return <span className="faint">never</span>;
   return (
     <>
-      {clock(ms, now, { seconds: false })} <span className="muted desk">in {duration(Math.max(0, ms - now))}</span>
+      {clock(ms, now, { seconds: false })} <span className="muted desk">{dueIn(ms - now)}</span>
     </>
   );
 }

@@ -9,7 +9,7 @@ import { useAct } from "../../components/act.js";
 import { Age, Slots, StateMark } from "../../components/data.js";
 import { Menu, type MenuItem } from "../../components/menu.js";
 import { PageHead } from "../../components/page-head.js";
-import { Empty, Loading } from "../../components/panel-state.js";
+import { Empty, LoadingLive } from "../../components/panel-state.js";
 import { queuesOf } from "../../components/queue-texts.js";
 import { type Column, DataTable, useStableOrder } from "../../components/table.js";
 import { useWatched } from "../../live/client.js";
@@ -44,14 +44,14 @@ export default function WorkersPage() {
               {silent > 0
                 ? `${silent} of ${all.length} workers ${silent === 1 ? "has" : "have"} not been seen for over a minute.`
                 : all.length > 0
-                  ? "All workers are online."
+                  ? "All workers have been seen within the last minute."
                   : "No workers are connected."}
             </b>
           )
         }
       />
       {all === undefined ? (
-        <Loading />
+        <LoadingLive needs={[listWorkers]} />
       ) : all.length === 0 ? (
         <Empty title="No workers" command="corvo run -q hello -- cat">
           A worker appears here as soon as it starts fetching jobs.
@@ -74,7 +74,12 @@ const columns: Column<Worker>[] = [
   },
   { title: "Status", phone: 3, cell: (worker) => <Status worker={worker} /> },
   { title: "Host", className: "muted", cell: ({ hostname }) => hostname || "–" },
-  { title: "SDK", className: "muted", low: true, cell: ({ sdk, sdkVersion }) => `${sdk} ${sdkVersion}`.trim() || "–" },
+  {
+    title: "SDK",
+    className: "muted",
+    low: true,
+    cell: ({ sdk, sdkVersion }) => `${sdk.replace(/^corvo-/, "")} ${sdkVersion}`.trim() || "–",
+  },
   { title: "Queues", phone: 2, cell: (worker) => shortQueueList(queuesOf(worker), worker.patterns, ", ") },
   {
     title: "Running",
@@ -101,7 +106,7 @@ function Status({ worker }: { worker: Worker }) {
   if (isSilent(worker, now)) return <StateMark state="dead" icon="offline" word="offline" />;
   if (worker.order !== "")
     return <StateMark state="held" icon="pause" word={worker.order === "stop" ? "stopping" : "quiet"} />;
-  return worker.active > 0n ? <StateMark state="active" word="busy" /> : <span className="faint">idle</span>;
+  return worker.active > 0n ? <StateMark state="active" word="has jobs" /> : <span className="faint">idle</span>;
 }
 
 function Actions({ worker: { id, order } }: { worker: Worker }) {
