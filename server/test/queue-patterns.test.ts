@@ -2,6 +2,7 @@
 // pausing and clearing.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { connect } from "@corvo/sdk";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { AuthServer, admin } from "./auth-server.js";
 import { serve, type TestServer } from "./harness.js";
@@ -36,6 +37,30 @@ it("logs only the queues that have jobs, and lists the worker under all its queu
   const isStored = (text: string) =>
     files.some((file) => readFileSync(join(file.parentPath, file.name)).includes(text));
   expect([isStored("t.kind-998"), isStored("t.kind-999")]).toEqual([true, false]);
+});
+
+it("rejects a pattern as a filter's queue unless that queue exists, and only warns over REST", async () => {
+  const server = await serve();
+  const corvo = connect({ url: server.url });
+  onTestFinished(() => corvo.close());
+  await fill(server, ["t.a"]);
+  const filter = { queue: "t.*" };
+  await expect(corvo.search.page(filter)).rejects.toThrow("queuePrefix");
+  await expect(corvo.search.bulk("cancel", filter)).rejects.toMatchObject({ field: "filter.queue" });
+  const overRest = async (path: string, body?: object) => {
+    const post = { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) };
+    const response = await fetch(`${server.url}/api/v1/${path}`, body && post);
+    await response.body?.cancel();
+    return [response.status, response.headers.get("corvo-warning")];
+  };
+  const warned = [200, expect.stringContaining("is not a wildcard")];
+  expect(await overRest("jobs/search", filter)).toEqual(warned);
+  expect(await overRest("jobs/bulk", { action: "cancel", filter })).toEqual(warned);
+  expect(await overRest("events?queues=t.*")).toEqual(warned);
+
+  await fill(server, ["t.*"]);
+  expect(await corvo.search.page(filter)).toMatchObject({ total: 1 });
+  expect(await overRest("jobs/search", filter)).toEqual([200, null]);
 });
 
 it("gives every queue a turn, although one has a backlog and a fetch can name only 100", async () => {

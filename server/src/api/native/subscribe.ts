@@ -4,7 +4,7 @@ import { SubscribeEventSchema, SubscribeRequestSchema } from "@corvo/gen/corvo/v
 import { type MessageSink, rejected, type ServerStreamHandler } from "@corvo/transport";
 import { principalOf } from "../../auth/principal.js";
 import { envelopeBytes } from "../../features/events/encode.js";
-import { checkQuery, EventFilter, eventViewOf, unknownTypeWarning } from "../../features/events/filter.js";
+import { checkQuery, EventFilter, eventViewOf, filterWarning } from "../../features/events/filter.js";
 import { setLogIndex } from "../../rpc/index-waits.js";
 import { decode } from "../../util/messages.js";
 import type { NativeDeps } from "./deps.js";
@@ -27,7 +27,7 @@ export function subscribeHandler(deps: NativeDeps): ServerStreamHandler {
         );
       const view = eventViewOf(principalOf(call));
       const query = checkQuery(decode(SubscribeRequestSchema, request), view);
-      const warning = unknownTypeWarning(query);
+      const warning = filterWarning(query);
       if (warning) call.addHeader("corvo-warning", warning);
       const after =
         query.lastEventId > BigInt(Number.MAX_SAFE_INTEGER) ? Number.MAX_SAFE_INTEGER : Number(query.lastEventId);

@@ -9,13 +9,7 @@ import type { Call } from "@corvo/transport";
 import { principalOf } from "../../auth/principal.js";
 import { revealsOthers } from "../../features/events/budget-data.js";
 import { gapType } from "../../features/events/encode.js";
-import {
-  EventFilter,
-  type EventView,
-  eventViewOf,
-  splitQuery,
-  unknownTypeWarning,
-} from "../../features/events/filter.js";
+import { EventFilter, type EventView, eventViewOf, filterWarning, splitQuery } from "../../features/events/filter.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
 import type { ServiceDeps } from "./deps.js";
@@ -40,7 +34,7 @@ function listEvents(
   const principal = principalOf(call);
   const view = eventViewOf(principal);
   const query = splitQuery(request, view);
-  const warning = unknownTypeWarning(query);
+  const warning = filterWarning(query);
   if (warning) call.addHeader("corvo-warning", warning);
   const filter = new EventFilter(query, view);
   const reader = JSON.stringify([principal?.namespace, principal?.identity.keyHash, query]);

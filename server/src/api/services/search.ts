@@ -19,7 +19,15 @@ import { type Call, rejected, Turn } from "@corvo/transport";
 import type { Requester, View } from "@corvo/view";
 import { ownName } from "../../auth/names.js";
 import { principalOf } from "../../auth/principal.js";
-import { filterOf, fresh, queryView, refusal, viewOf, within } from "../../features/search/queries.js";
+import {
+  checkQueueIsNoPattern,
+  filterOf,
+  fresh,
+  queryView,
+  refusal,
+  viewOf,
+  within,
+} from "../../features/search/queries.js";
 import { warnOfDamage } from "../../rpc/find-job.js";
 import { setLogIndex } from "../../rpc/index-waits.js";
 import type { Handlers } from "../../rpc/service.js";
@@ -46,6 +54,7 @@ export const searchService = (deps: ServiceDeps) =>
           by,
         ),
       );
+      checkQueueIsNoPattern(deps, call, filter, "queue");
       const found = withLive(deps.replica.engine, fromBinary(SearchJobsResponseSchema, page));
       shownJobs(call, found.jobs);
       if (request.why) await explainAll(deps, call, found.jobs);
@@ -105,6 +114,7 @@ async function countJobs(deps: ServiceDeps, call: Call, request: CountJobsReques
   const counted = await ask(deps, call, Number(request.minIndex), (view, timeMs, asker) =>
     view.count({ filter: { ...filter, ...within(deps, call) }, by, limit }, Math.min(countMsMax, timeMs), asker),
   );
+  checkQueueIsNoPattern(deps, call, filter, "filter.queue");
   const response = fromBinary(CountJobsResponseSchema, counted);
   for (const one of response.counts) if (one.by === "queue") one.value = ownName(who, one.value);
   return response;

@@ -6,7 +6,15 @@ import { type Call, type RpcError, rejected } from "@corvo/transport";
 import { jqCondition } from "@corvo/view";
 import { principalOf } from "../../auth/principal.js";
 import { readsOf } from "../../rpc/context.js";
-import { filterOf, fresh, queryView, refusal, type SearchDeps, within } from "../search/queries.js";
+import {
+  checkQueueIsNoPattern,
+  filterOf,
+  fresh,
+  queryView,
+  refusal,
+  type SearchDeps,
+  within,
+} from "../search/queries.js";
 import { type Chosen, chosenByIds } from "./by-ids.js";
 import { describeFilter } from "./describe.js";
 import type { Previews } from "./previews.js";
@@ -84,6 +92,7 @@ export async function select(deps: BulkContext, call: Call, given: SearchFilter,
   if (conditions.length === 0 && filter.limitKey === undefined && filter.suspended === undefined)
     throw required("A bulk filter needs at least one condition, such as a queue or a state.", "filter");
   const view = await fresh(deps, call, minIndex);
+  checkQueueIsNoPattern(deps, call, filter, "filter.queue");
   const selection = await queryView(deps, call, (by) =>
     view.select({ ...filter, ...within(deps, call) }, bulkJobsMax, selectMsMax, by),
   );

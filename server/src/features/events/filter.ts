@@ -34,10 +34,11 @@ export function splitQuery({ queues, jobIds, types }: EventQuery, view: EventVie
 
 const knownTypes = new Set<string>([...eventTypes, "gap"]);
 
-/** Returns the header `Corvo-Warning` for a filter with an unknown type, which Corvo v0.3 accepted. */
-export function unknownTypeWarning({ types }: EventQuery): string | undefined {
+/** Returns the header `Corvo-Warning` for a filter with an unknown type or a pattern, which Corvo v0.3 accepted. */
+export function filterWarning({ types, queues }: EventQuery): string | undefined {
   const unknown = types.find((type) => !knownTypes.has(type.trim().toLowerCase()));
-  return unknown === undefined ? undefined : `unknown value ${quotedAscii(unknown)} in "types" matches no event`;
+  if (unknown !== undefined) return `unknown value ${quotedAscii(unknown)} in "types" matches no event`;
+  return queues.some((name) => name.includes("*")) ? 'a * in "queues" is not a wildcard: list each queue' : undefined;
 }
 
 /**

@@ -2,7 +2,7 @@ import type { ServerResponse } from "node:http";
 import { logIndexHeader, type NodeRequest, type NodeResponse, serverTiming } from "@corvo/transport";
 import { withoutChunks } from "./block.js";
 import type { EventHub, EventSink, Subscription } from "./event-hub.js";
-import { EventFilter, type EventView, splitQuery, unknownTypeWarning } from "./filter.js";
+import { EventFilter, type EventView, filterWarning, splitQuery } from "./filter.js";
 
 const keepaliveText = ":keepalive\n\n";
 const keepaliveChunk = Buffer.from(`${keepaliveText.length.toString(16)}\r\n${keepaliveText}\r\n`);
@@ -26,7 +26,7 @@ export function serveEvents(
   const given = { queues: query.getAll("queues"), jobIds: query.getAll("job_ids"), types: query.getAll("types") };
   const selection = splitQuery(given, view);
   const filter = new EventFilter(selection, view);
-  const warning = unknownTypeWarning(selection);
+  const warning = filterWarning(selection);
   const header = req.headers["last-event-id"];
   // A reconnecting browser sends its last position in this header. The query contains only the initial one.
   const after =

@@ -95,6 +95,19 @@ export function within(deps: SearchDeps, call: Call): { onlyQueues?: string[] } 
   return onlyQueues === undefined ? {} : { onlyQueues };
 }
 
+/**
+ * Rejects a filter's queue if it looks like a pattern and does not exist, because it would silently match nothing. REST
+ * only gets a warning, since Corvo 0.3 accepts such a filter. Call it after any wait, which can bring new queues.
+ */
+export function checkQueueIsNoPattern(deps: SearchDeps, call: Call, { queue }: JobFilter, field: string): void {
+  if (!queue?.includes("*")) return;
+  const names = readsOf(deps, call).fullQueueNames() ?? [...deps.replica.engine.queueNames()];
+  if (names.includes(queue)) return;
+  const message = `A * in "${field}" is not a wildcard, and no queue has this name. To select several queues, pass the start of their names, without the *, as "queue_prefix" (queuePrefix in TypeScript).`;
+  if (call.protocol !== "rest") throw rejected("INVALID_VALUE", message, { field });
+  call.addHeader("corvo-warning", message);
+}
+
 /** Conditions of a search or a filter, which have the same fields. */
 export function filterOf(call: Call, f: SearchFilter | SearchJobsRequest): JobFilter {
   const who = principalOf(call);
