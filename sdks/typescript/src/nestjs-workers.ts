@@ -75,7 +75,8 @@ export class CorvoWorkers {
         for (const listener of this.listeners) listener(event);
         report(event);
       };
-      this.workers.set(name, new Worker(client, { ...given, onEvent }));
+      const workerId = given.workerId ?? (name === "default" ? undefined : `${Worker.newId()}:${name}`);
+      this.workers.set(name, new Worker(client, { ...given, workerId, onEvent }));
     }
     if (Array.isArray(autoStart)) for (const name of autoStart) this.get(name);
     else if (typeof autoStart !== "boolean")

@@ -185,7 +185,7 @@ export function resolveWorkerOptions(given: WorkerOptions): ResolvedWorkerOption
 let workers = 0;
 
 /** Returns `host:pid`, with a number from the second worker of a process on. */
-function defaultWorkerId(): string {
+export function defaultWorkerId(): string {
   const number = ++workers;
   return `${hostname()}:${process.pid}${number > 1 ? `:${number}` : ""}`;
 }

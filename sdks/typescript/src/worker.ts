@@ -17,6 +17,7 @@ import { stopOnSignal } from "./signals.js";
 import { sdkName, sdkVersion } from "./transport-options.js";
 import { WorkLoop } from "./work-loop.js";
 import {
+  defaultWorkerId,
   type ResolvedWorkerOptions,
   resolveWorkerOptions,
   type WorkerEvent,
@@ -65,6 +66,8 @@ export class Worker {
   readonly middleware: Middleware[] = [];
   /** @internal Creates the default `onEvent` for another logger. */
   static readonly warnings = warnings;
+  /** @internal Returns an ID that no other worker has. */
+  static readonly newId = defaultWorkerId;
   private ran = false;
   /** The latest command from an operator. */
   private order: WorkerOrder = "";
