@@ -257,9 +257,9 @@ func TestWorkShowsChargesPausesAndTimeLimits(t *testing.T) {
 	expectEqual(t, []any{done.Outcome, done.Limit, done.Delay, done.Charges},
 		[]any{"rate_limited", "tokens", 30 * time.Second, map[string]int{"tenant": 3, "tokens": 0}})
 	for payload, message := range map[summary]string{
-		{"typo", 2}:   `"token" was passed to Charge, but the job does not use it; its limits are: tenant, tokens`,
-		{"other", 2}:  `"other" was passed to RateLimited`,
-		{"tokens", 1}: "must be 1ms to 24h, not 0s",
+		{"typo", 2}:       `"token" was passed to Charge, but the job does not use it; its limits are: tenant, tokens`,
+		{"other", 2}:      `"other" was passed to RateLimited`,
+		{"tokens", 90001}: "must be at most 24h, not 25h",
 	} {
 		done = corvotest.Work(t, worker, payload)
 		if done.Outcome != "fail" || !strings.Contains(done.Err.Error(), message) {
@@ -269,6 +269,21 @@ func TestWorkShowsChargesPausesAndTimeLimits(t *testing.T) {
 	}
 	if done = corvotest.Work(t, worker, timed{}); done.Outcome != "fail" || !errors.Is(done.Err, corvo.Timeout) {
 		t.Errorf("got %+v", done)
+	}
+}
+
+func TestOutcomesAcceptADelayThatHasPassed(t *testing.T) {
+	for _, delay := range []time.Duration{0, -time.Minute} {
+		for outcome, want := range map[error][]any{
+			corvo.RateLimited("tokens", delay):          {"rate_limited", time.Second},
+			corvo.Snooze(delay):                         {"snooze", time.Duration(0)},
+			corvo.RetryAfter(delay, errors.New("busy")): {"retry", time.Duration(0)},
+		} {
+			worker := corvo.NewWorker(corvotest.Recorder(t))
+			corvo.Handle(worker, func(context.Context, *corvo.Job[summary]) error { return outcome })
+			done := corvotest.Work(t, worker, summary{"tokens", 1})
+			expectEqual(t, []any{done.Outcome, done.Delay}, want)
+		}
 	}
 }
 

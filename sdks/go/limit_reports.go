@@ -100,8 +100,8 @@ func (d *Delivery) checkedOutcome(err error) *outcome {
 	if err := d.checkOwnLimit("RateLimited", o.limit); err != nil {
 		return outcomeOf(err)
 	}
-	if o.delay <= 0 || o.delay > 24*time.Hour { // without a pause, the job would be retried in a tight loop
-		return outcomeOf(invalid("pause", fmt.Sprintf("of RateLimited must be 1ms to 24h, not %v", o.delay)))
+	if o.delay > 24*time.Hour {
+		return outcomeOf(invalid("pause", fmt.Sprintf("of RateLimited must be at most 24h, not %v", o.delay)))
 	}
 	return o
 }

@@ -62,11 +62,11 @@ func (o *outcome) Error() string {
 func (o *outcome) Unwrap() error { return o.cause }
 
 // RetryAfter returns an outcome that fails the attempt, and retries the job after the delay (up to 366 days) instead of
-// its backoff. If this was the last attempt, the job is dead.
+// its backoff. If this was the last attempt, the job is dead. A negative delay counts as 0.
 //
 // Return the outcome from a handler. Like all outcomes, it also works when it is wrapped in another error.
 func RetryAfter(delay time.Duration, err error) error {
-	return &outcome{kind: outcomeRetry, delay: delay, cause: err}
+	return &outcome{kind: outcomeRetry, delay: max(delay, 0), cause: err}
 }
 
 // Discard returns an outcome that makes the job dead at once, even if it has attempts left. Return it from a handler
@@ -74,8 +74,8 @@ func RetryAfter(delay time.Duration, err error) error {
 func Discard(err error) error { return &outcome{kind: outcomeDiscard, cause: err} }
 
 // Snooze returns an outcome that runs the job again after the delay (up to 366 days) without using up an attempt.
-// [Delivery].Releases counts the snoozes.
-func Snooze(delay time.Duration) error { return &outcome{kind: outcomeSnooze, delay: delay} }
+// [Delivery].Releases counts the snoozes. A negative delay counts as 0.
+func Snooze(delay time.Duration) error { return &outcome{kind: outcomeSnooze, delay: max(delay, 0)} }
 
 // Cancel returns an outcome that cancels the job because it is no longer needed. The reason is stored with the job, and
 // can be up to 4 KiB.
@@ -88,8 +88,12 @@ func Release() error { return &outcome{kind: outcomeRelease} }
 // responded with status 429. The job returns to its queue without using up an attempt, and is the first to start when the
 // pause has passed. The attempt costs the limit only what you have reported with [Delivery.Charge].
 //
-// The attempt fails instead if the job does not use this limit, or if the pause is not between 1ms and 24h.
+// The attempt fails instead if the job does not use this limit, or if the pause is longer than 24h. A pause of 0
+// or less, as from "Retry-After: 0", lasts one second.
 func RateLimited(limit string, pause time.Duration) error {
+	if pause <= 0 { // Without a pause, the job would call its API in a tight loop.
+		pause = time.Second
+	}
 	return &outcome{kind: outcomeRateLimited, limit: limit, delay: pause}
 }
 

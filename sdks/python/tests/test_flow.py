@@ -7,6 +7,7 @@ import json
 import urllib.request
 from collections import Counter
 from dataclasses import dataclass
+from datetime import timedelta
 from typing import Any
 
 import pytest
@@ -93,10 +94,17 @@ def test_options_that_do_not_fit_together() -> None:
         'order="strict" would ignore': lambda: corvo.Worker(
             recorder(), [corvo.job("q", weight=2)(one)], order="strict"
         ),
-        "pause must be 0.001 to 86400": lambda: corvo.RateLimited("tokens", 0),
+        "pause must be 0 to 86400": lambda: corvo.RateLimited("tokens", 86401),
     }.items():
         with pytest.raises((ValueError, TypeError), match=message):
             make()
+
+
+@pytest.mark.parametrize("delay", [0, -5, timedelta(seconds=-5)])
+def test_outcomes_accept_a_delay_that_has_passed(delay: float | timedelta) -> None:
+    assert corvo.RateLimited("tokens", delay).pause == 1
+    assert corvo.Snooze(delay).delay == 0
+    assert corvo.Retry(delay).after == 0
 
 
 async def test_a_collecting_definition_takes_items_and_its_handler_gets_a_list(

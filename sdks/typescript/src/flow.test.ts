@@ -174,7 +174,13 @@ test("work: charges add up, and rateLimited pauses the key and returns the cost"
     error: { message: 'The job does not use the limit "other". Its limits are: calls, tokens.' },
   });
   expect((await work(worker, "q", "calls")).error).toHaveProperty("message", expect.stringContaining("flow.limits"));
-  expect(() => outcome.rateLimited({ limit: "calls", pauseMs: 0 })).toThrow("Invalid pauseMs 0");
+  expect(() => outcome.rateLimited({ limit: "calls", pauseMs: Number.NaN })).toThrow("Invalid pauseMs NaN");
+});
+
+test.each([0, -5000])("an outcome accepts a delay of %i ms, whose end has already passed", (ms) => {
+  expect(outcome.rateLimited({ limit: "calls", pauseMs: ms }).ending).toMatchObject({ pauseMs: 1000 });
+  expect(outcome.snooze({ delayMs: ms }).ending).toMatchObject({ delayMs: 0 });
+  expect(outcome.retry({ afterMs: ms }).ending).toMatchObject({ afterMs: 0 });
 });
 
 test.each<[string, (context: JobContext) => unknown]>([

@@ -58,7 +58,7 @@ test("outcomes: returned or thrown, they say how a job goes on", async () => {
     () => outcome.discard({ cause: "declined" }),
     () => Promise.reject(outcome.cancel({ reason: "withdrawn" })),
     () => agent.done({ fine: true }),
-    () => outcome.retry({ afterMs: -1 }),
+    () => outcome.retry({ afterMs: Number.POSITIVE_INFINITY }),
   ]);
   expect(jobs.map(({ state, attempt }) => [state, attempt])).toEqual([
     ["retrying", 1],

@@ -58,6 +58,12 @@ const outcomeOptionNames: Record<Ending["kind"], Record<string, true>> = {
   hold: { ...iterationNames, reason: true },
 };
 
+/** A delay that is computed from a date, such as one in `Retry-After`, is negative once that date has passed. */
+const remainingMs = (name: string, ms: number): number => checkedDelayMs(name, ms < 0 ? 0 : ms);
+
+/** Without a pause, a rate-limited job would call its API in a tight loop. */
+const briefPauseMs = 1000;
+
 /** The outcomes that a handler can return or throw, such as `return outcome.snooze({ delayMs: 60_000 })`. */
 export const outcome = {
   /** Completes the job with `result`, like a plain return value. Use it to attach artifacts or to leave a chain. */
@@ -65,15 +71,16 @@ export const outcome = {
     new Outcome({ kind: "done", result, ...options }),
   /**
    * Fails the attempt with `cause` as its error, and retries after `afterMs` (up to 366 days) instead of the job's
-   * backoff. If this was the last attempt, the job is dead.
+   * backoff. If this was the last attempt, the job is dead. A negative delay counts as 0.
    */
   retry: (options: { afterMs?: number; cause?: unknown } = {}): Outcome =>
-    new Outcome({ kind: "retry", ...options, afterMs: options.afterMs && checkedDelayMs("afterMs", options.afterMs) }),
+    new Outcome({ kind: "retry", ...options, afterMs: options.afterMs && remainingMs("afterMs", options.afterMs) }),
   /**
    * Runs the job again after `delayMs` (up to 366 days) without using up an attempt. `job.releases` counts the snoozes.
+   * A negative delay counts as 0.
    */
   snooze: (options: { delayMs: number; reason?: string; checkpoint?: unknown }): Outcome =>
-    new Outcome({ kind: "snooze", ...options, delayMs: checkedDelayMs("delayMs", options.delayMs) }),
+    new Outcome({ kind: "snooze", ...options, delayMs: remainingMs("delayMs", options.delayMs) }),
   /** Makes the job dead at once, even if it has attempts left. Use it for errors that a retry cannot fix. */
   discard: (options: { cause?: unknown } = {}): Outcome => new Outcome({ kind: "discard", ...options }),
   /** Cancels the job because it is no longer needed. `reason` is stored with it. */
@@ -81,12 +88,17 @@ export const outcome = {
   /** Returns the job to the front of its queue without using up an attempt. */
   release: (options: { checkpoint?: unknown } = {}): Outcome => new Outcome({ kind: "release", ...options }),
   /**
-   * Use it when an API responds with status 429. It pauses the job's key of `limit` for `pauseMs` (1 ms to a day), for
+   * Use it when an API responds with status 429. It pauses the job's key of `limit` for `pauseMs` (up to a day), for
    * all workers. The job is released without using up an attempt, and runs first when the pause expires. The limit gets
    * the job's cost back, except for what the handler has charged. If the job does not use `limit`, the attempt fails.
+   * A pause of 0 or less, as from `Retry-After: 0`, lasts one second.
    */
   rateLimited: (options: { limit: string; pauseMs: number; checkpoint?: unknown }): Outcome =>
-    new Outcome({ kind: "rateLimited", ...options, pauseMs: checkedPauseMs("pauseMs", options.pauseMs) }),
+    new Outcome({
+      kind: "rateLimited",
+      ...options,
+      pauseMs: checkedPauseMs("pauseMs", options.pauseMs <= 0 ? briefPauseMs : options.pauseMs),
+    }),
 } as const;
 
 /** The outcomes that finish one iteration of an agent job. Return or throw them from a handler. */

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from datetime import timedelta
 from typing import Any
 
 from .conversions import YEAR, Duration, seconds
@@ -45,16 +46,23 @@ def _revived(kind: type[Outcome], args: tuple[Any, ...], state: dict[str, Any]) 
     return outcome
 
 
+def _remaining(name: str, delay: Duration, most: float) -> float:
+    """Converts a delay to seconds. One that is computed from a date is negative once that date has passed."""
+    number = delay.total_seconds() if isinstance(delay, timedelta) else delay
+    return 0.0 if number < 0 else seconds(name, number, 0, most)
+
+
 class Retry(Outcome):
     """Fails the attempt, and retries the job after a delay that you choose. After the last attempt, the job is dead.
 
     Args:
         after: The delay in seconds or as a `timedelta`, up to 366 days. Default: the job's backoff.
+            A negative delay counts as 0.
         reason: The error message to store. Default: the message of the exception that caused this outcome.
     """
 
     def __init__(self, after: Duration | None = None, reason: str = "") -> None:
-        self.after = None if after is None else seconds("after", after, 0, YEAR)
+        self.after = None if after is None else _remaining("after", after, YEAR)
         self.reason = reason
         super().__init__(reason or "the handler requested a retry")
 
@@ -63,13 +71,13 @@ class Snooze(Outcome):
     """Runs the job again after a delay, without using up an attempt. `job.releases` counts the snoozes.
 
     Args:
-        delay: The delay in seconds or as a `timedelta`, up to 366 days.
+        delay: The delay in seconds or as a `timedelta`, up to 366 days. A negative delay counts as 0.
         reason: Why the job was snoozed, which appears in its events.
         checkpoint: State that the handler reads from `job.last_checkpoint` next time.
     """
 
     def __init__(self, delay: Duration, *, reason: str = "", checkpoint: Any = MISSING) -> None:
-        self.delay = seconds("delay", delay, 0, YEAR)
+        self.delay = _remaining("delay", delay, YEAR)
         self.reason, self.checkpoint = reason, checkpoint
         super().__init__(reason or f"snoozed for {self.delay:g} s")
 
@@ -114,12 +122,14 @@ class RateLimited(Release):
 
     Args:
         limit: The name of one of the job's limits. With any other name, the attempt fails.
-        pause: How long to pause the key, in seconds or as a `timedelta`, from 1 ms to a day.
+        pause: How long to pause the key, in seconds or as a `timedelta`, up to a day. A pause of 0 or less, as from
+            `Retry-After: 0`, lasts one second.
         checkpoint: State that the handler reads from `job.last_checkpoint` next time.
     """
 
     def __init__(self, limit: str, pause: Duration, *, checkpoint: Any = MISSING) -> None:
-        self.limit, self.pause = limit, seconds("pause", pause, 0.001, DAY)
+        # Without a pause, the job would call its API in a tight loop.
+        self.limit, self.pause = limit, _remaining("pause", pause, DAY) or 1.0
         super().__init__(checkpoint=checkpoint)
         self.args = (f"rate limited by {limit!r} for {self.pause:g} s",)
 
