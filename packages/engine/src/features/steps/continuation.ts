@@ -283,7 +283,9 @@ export function childRetryRefusal(
   if (job.state === JobState.completed)
     return because("and has completed. To repeat its work, retry that job from that step.");
   if (run === undefined)
-    return because("which has finished or was deleted. Retry that job instead, which continues this one.");
+    return because(
+      `which has finished or was deleted. Retry the workflow's topmost failed job instead, which continues this one. To find it, follow each job's "parent_id".`,
+    );
   if (call === undefined) return because("which no longer needs it. Only a new child can do its work.");
   if (isParentHeld) return because("which is held. Approve or reject that job first.");
   if (call.isOpen || canReopen(run, call)) return undefined;
