@@ -133,6 +133,12 @@ compare("jobs are added in order, with their defaults", ["`queue.add`", "`defaul
   const [byName] = await corvo.enqueueMany([2, 3].map((payload) => ({ job: "q", payload })));
   expect(await corvo.jobs([id, byName.id])).toMatchObject([{ maxAttempts: 7 }, { maxAttempts: 3 }]);
   both(await bullTake(), await corvoTake(), [1, 2, 3]);
+  const overridden = await corvo.enqueue(defineJob<number>("q", { maxAttempts: 7 }), 4, { maxAttempts: 2 });
+  both(
+    (await withDefaults.add("a", 4, { attempts: 2 })).opts.attempts,
+    (await corvo.job(overridden.id)).maxAttempts,
+    2,
+  );
 });
 
 function both(inBullMq: unknown, inCorvo: unknown, expected: unknown): void {
@@ -235,6 +241,18 @@ compare("a handler postpones its job, and then gives up", ["`job.moveToDelayed`"
   await Promise.all([job.promote(), advance(hour)]);
   await Promise.all([bullReaches(job, "failed"), reaches(id, "dead")]);
   both((await queue.getJob(job.id)).attemptsMade, (await corvo.job(id)).attempt, 1);
+});
+
+compare("each expired lease uses an attempt", ["`lockDuration`"], async () => {
+  const byDefault = bullWorker(null);
+  await byDefault.waitUntilReady();
+  expect(byDefault.opts).toMatchObject({ lockDuration: 30_000, maxStalledCount: 1 });
+  const { id } = await corvo.enqueue("q", 1, { maxAttempts: 2, backoff: "none" });
+  for (const state of ["pending", "dead"]) {
+    await corvo.fetch(["q"], { leaseSeconds: 30, waitMs: 0 });
+    await advance(45_000);
+    await reaches(id, state);
+  }
 });
 
 compare("a crash uses an attempt only in Corvo", ["A worker crashes"], async () => {
@@ -477,6 +495,14 @@ compare("a job is found by the application's name for it", ["`queue.getJob(jobId
     await expect(corvo.job(key)).rejects.toMatchObject({ reason: "NOT_FOUND" });
 });
 
+compare("a key still finds a cancelled job", ["`queue.getJob(jobId)`"], async () => {
+  await (await queue.add("a", 1, { jobId: "k" })).remove();
+  expect(await queue.getJob("k")).toBeUndefined();
+  await corvo.cancel((await corvo.enqueue("q", 1, { idempotencyKey: "k", uniqueKey: "k" })).id);
+  for (const key of [{ idempotencyKey: "k" }, { queue: "q", uniqueKey: "k" }])
+    expect((await corvo.job(key)).state).toBe("cancelled");
+});
+
 compare("a period blocks duplicates", ["`deduplication: { id, ttl }`"], async () => {
   const bullAdd = async (id: string, ttl: number) => (await queue.add("a", 1, { deduplication: { id, ttl } })).id;
   const first = await bullAdd("long", hour);
@@ -698,6 +724,20 @@ compare("cron expressions mean the same", ["`upsertJobScheduler", "`removeJobSch
   both(await queue.getJobSchedulers(), (await corvo.schedules.listPage()).items, []);
 });
 
+compare("schedules are listed, and have options for their jobs", ["The `opts`", "`getJobSchedulers`"], async () => {
+  const first = await queue.upsertJobScheduler("s", { pattern: "0 0 * * *" }, { opts: { attempts: 5 } });
+  await corvo.schedules.put("s", "0 0 * * *", "q", 1, { timezone: "UTC", job: { maxAttempts: 5 } });
+  await corvo.schedules.run("s");
+  both(first.opts.attempts, (await corvo.job((await corvoNext()).id)).maxAttempts, 5);
+  const names = [];
+  for await (const { name } of corvo.schedules.list()) names.push(name);
+  both(
+    (await queue.getJobSchedulers()).map(({ key }: any) => key),
+    names,
+    ["s"],
+  );
+});
+
 compare("only BullMQ uses the local time zone", ["A schedule's time zone"], async () => {
   vi.stubEnv("TZ", "Asia/Tokyo");
   onTestFinished(() => void vi.unstubAllEnvs());
@@ -733,11 +773,54 @@ compare("a pattern counts all names", ["`queue.getJobCounts`"], async () => {
   both((await queue.getJobCounts()).waiting, (await corvo.countQueues("q.*")).pending, 4);
 });
 
-compare("a pattern pauses all names", ["`queue.pause`"], async () => {
+compare("delayed jobs include retries, but not waiting parents", ["`queue.getJobCounts`"], async () => {
+  await Promise.all([queue.add("a", 1, { attempts: 2, backoff: hour }), corvo.enqueue("q", 1)]);
+  await Promise.all([bullFail(), corvoFail()]);
+  await Promise.all([queue.add("a", 2, { delay: hour }), corvo.enqueue("q", 2, { delayMs: hour }), addFlow()]);
+  corvoWorker().handle("q.parent", (_, context) => context.callAll("parts", "q", [1]));
+  await reaches((await corvo.enqueue("q.parent", 0)).id, "scheduled");
+  const { scheduled, retrying, suspended } = await corvo.countQueues("q*");
+  both((await queue.getJobCounts()).delayed, scheduled + retrying - suspended, 2);
+});
+
+compare("a prefix finds all names", ["`queue.getJobs`"], async () => {
+  await addTwoOfEachName();
+  both((await queue.getJobs()).length, (await corvo.search.page({ queuePrefix: "q." })).total, 4);
+});
+
+compare("dead jobs are retried together, and children through their root", ["`queue.retryJobs`"], async () => {
+  await Promise.all([queue.add("a", 1), corvo.enqueue("q", 1, { maxAttempts: 1 })]);
+  await Promise.all([bullFail(), corvoFail()]);
+  corvoWorker().handle("parent", (_, context) => context.callAll("parts", "q", [2], { maxAttempts: 1 }));
+  const { id } = await corvo.enqueue("parent", 0);
+  await reaches(id, "scheduled");
+  await corvoFail();
+  await reaches(id, "dead");
+  await Promise.all([queue.retryJobs(), corvo.search.bulk("retry", { queuePrefix: "q", state: ["dead"] })]);
+  both(await bullTake(), await corvoTake(), [1]);
+  await corvo.retry(id);
+  await expect.poll(() => corvoTake()).toEqual([2]);
+});
+
+compare("old completed jobs are deleted together", ["`queue.clean`"], async () => {
+  for (const n of [1, 2]) await Promise.all([queue.add("a", n), corvo.enqueue("q", n)]);
+  await Promise.all([bullComplete(), corvoComplete()]);
+  await expect.poll(() => queue.clean(0, 0, "completed")).toHaveLength(1);
+  const completedBefore = new Date(await advance(hour));
+  const { affected } = await corvo.search.bulk("delete", { queuePrefix: "q", state: ["completed"], completedBefore });
+  expect(affected).toBe(1);
+  both(await bullTake(), await corvoTake(), [2]);
+});
+
+compare("a pattern pauses all names", ["`queue.pause`", "`queue.isPaused`"], async () => {
   await Promise.all([queue.pause(), corvo.pauseQueues("q.*")]);
   await addTwoOfEachName();
   both(await bullTake(), await corvoTake(queues), []);
+  const isPaused = async () => (await corvo.countQueues("q.*")).pausedPatterns.includes("q.*");
+  both(await queue.isPaused(), await isPaused(), true);
+  expect((await corvo.queue(queues[0])).paused).toBe(true);
   await Promise.all([queue.resume(), corvo.resumeQueues("q.*")]);
+  both(await queue.isPaused(), await isPaused(), false);
   both(await bullTake(), await corvoTake(queues), [1, 1, 1, 1]);
 });
 
