@@ -47,6 +47,8 @@ export const commandFlags = {
   imported: 64,
   /** The caller's namespace is far above its share of the leader's disk, so its running jobs must not store more. */
   lowDisk: 128,
+  /** The caller lacks the permission `queues:configure`. Only the commands that change a limit have this flag. */
+  cannotConfigureQueues: 256,
 } as const;
 
 /** A command to write to the log. `body` is the validated request, and the strings can be empty. */

@@ -11,6 +11,8 @@ import {
 } from "@bufbuild/protobuf";
 import type { HandlerContext as ConnectContext } from "@connectrpc/connect";
 import type { commandTable } from "@corvo/gen/corvo/commands.js";
+import { LimitService } from "@corvo/gen/corvo/v1/limit_pb.js";
+import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import {
   type CheckedJson,
   type ClientVerb,
@@ -25,7 +27,7 @@ import {
   Verb,
 } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
-import type { Call, RpcError, UnaryHandler } from "@corvo/transport";
+import { accessOf, type Call, type RpcError, restExtensions, type UnaryHandler } from "@corvo/transport";
 import { principalOf } from "../auth/principal.js";
 import { traceAcks, tracing, withTrace } from "../tracing/carry.js";
 import { callOf } from "../util/call-context.js";
@@ -191,6 +193,15 @@ export function validate(
   return rule.validate(request, { payloadBytesMax, rest: call.protocol === "rest", checkHost, checkedJson, sender });
 }
 
+const limitVerbs = new Set<Verb | undefined>(LimitService.methods.map((method) => findVerb(method)));
+const configureQueues = accessOf(QueueService.method.setConcurrency, restExtensions);
+
+/** The engine checks this permission, because a limit can gain patterns while a command is on its way to the log. */
+function permissionFlags(call: Call, verb: Verb): number {
+  const isDenied = limitVerbs.has(verb) && principalOf(call)?.identity.may(configureQueues) === false;
+  return isDenied ? commandFlags.cannotConfigureQueues : 0;
+}
+
 export function toCommand(
   { guard }: RpcDeps,
   call: Call,
@@ -201,7 +212,7 @@ export function toCommand(
   const { flags, namespace, principal, queueScope } = callerOf(call);
   return {
     verb,
-    flags: flags | (call.protocol === "rest" ? commandFlags.absentResult : 0),
+    flags: flags | permissionFlags(call, verb) | (call.protocol === "rest" ? commandFlags.absentResult : 0),
     namespace,
     principal,
     queueScope,

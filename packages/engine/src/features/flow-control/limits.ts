@@ -8,7 +8,7 @@ import {
   type PutLimitRequest,
   PutLimitRequestSchema,
 } from "@corvo/gen/corvo/v1/limit_pb.js";
-import { isRefusal, quoted, type Refusal, refuse } from "@corvo/protocol";
+import { commandFlags, isRefusal, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { command, query } from "../../core/feature.js";
 import { memoryRefusal } from "../../core/memory.js";
 import { quotaExceeded } from "../../core/quotas.js";
@@ -49,7 +49,7 @@ export const limitCommands = [
   command(method.putLimit, putLimit),
   command(method.deleteLimit, (s, { name }) => {
     const flow = flowOf(s);
-    const limit = findLimit(s, s.tenant, name);
+    const limit = findLimitToChange(s, name);
     if (isRefusal(limit)) return limit;
     if (limit.jobs > 0)
       return refuse(
@@ -66,7 +66,7 @@ export const limitCommands = [
     const flow = flowOf(s);
     const { keys } = flow;
     const { concurrency = none, rate = none, periodMs, burst } = request;
-    const limit = findLimit(s, s.tenant, request.name);
+    const limit = findLimitToChange(s, request.name);
     if (isRefusal(limit)) return limit;
     const refusal = capacityRefusal({ concurrency, rate: rate === none ? limit.capacity.rate : rate, periodMs, burst });
     if (refusal !== undefined) return refusal;
@@ -83,10 +83,10 @@ export const limitCommands = [
   }),
   command(method.pauseLimitKey, (s, { name, key, durationMs }) => {
     const untilMs = durationMs > 0 ? s.logTimeMs + Number(durationMs) : Infinity;
-    return changeKey(s, findLimit(s, s.tenant, name), key, true, (row) => extendPause(flowOf(s), row, untilMs, true));
+    return changeKey(s, findLimitToChange(s, name), key, true, (row) => extendPause(flowOf(s), row, untilMs, true));
   }),
   command(method.resumeLimitKey, (s, { name, key }) =>
-    changeKey(s, findLimit(s, s.tenant, name), key, false, (row) => resumeKey(flowOf(s), row)),
+    changeKey(s, findLimitToChange(s, name), key, false, (row) => resumeKey(flowOf(s), row)),
   ),
 ];
 
@@ -125,6 +125,19 @@ function findLimit(s: State, tenant: Tenant, name: string): Limit | Refusal {
   return scopeRefusal(tenant, limit) ?? limit;
 }
 
+function findLimitToChange(s: State, name: string): Limit | Refusal {
+  const limit = findLimit(s, s.tenant, name);
+  return isRefusal(limit) ? limit : (permissionRefusal(s, limit.hasPatterns, "name") ?? limit);
+}
+
+/** A limit with patterns can slow down or stop whole queues, so it needs the same permission as their settings. */
+function permissionRefusal(s: State, hasPatterns: boolean, field: string): Refusal | undefined {
+  if (!hasPatterns || (s.command.flags & commandFlags.cannotConfigureQueues) === 0) return undefined;
+  const message =
+    "A limit with patterns applies to whole queues, so this request needs the permission queues:configure. Use the role operator, or add the permission to a custom role.";
+  return refuse("FORBIDDEN", message, { field });
+}
+
 function scopeRefusal(tenant: Tenant, limit: Limit): Refusal | undefined {
   if (isInScope(tenant, limit)) return undefined;
   const message = `The limit ${quoted(limit.name)} applies to a queue outside the key's queue scope. Use a key whose scope includes all of the limit's queues, and those whose jobs still use it.`;
@@ -140,6 +153,8 @@ function putLimit(s: State, request: PutLimitRequest) {
   if (isRefusal(queues)) return queues;
   const patterns = [...new Set(request.patterns)];
   const refusal =
+    permissionRefusal(s, patterns.length > 0, "patterns") ??
+    permissionRefusal(s, known?.hasPatterns === true, "name") ??
     coverageRefusal(s, request, known) ??
     capacityRefusal(request) ??
     (known ? scopeRefusal(s.tenant, known) : limitsRefusal(s, namespace));
