@@ -40,10 +40,11 @@ test("a program that does not finish in time is ended, and its job given back wi
 });
 
 test.each([
-  ["dead", undefined],
-  ["pending", { page: 3 }],
-])("a job with a single attempt is %s after a shutdown, with the checkpoint %j", async (state, checkpoint) => {
-  const id = JSON.parse((await corvo(`enqueue once-${state} '{}' --max-retries 1 -o json`)).out).job_id;
+  [0, "dead", undefined],
+  [1, "dead", undefined],
+  [1, "pending", { page: 3 }],
+])("a job with --max-retries %i is %s after a shutdown, with the checkpoint %j", async (max, state, checkpoint) => {
+  const id = JSON.parse((await corvo(`enqueue once-${state} '{}' --max-retries ${max} -o json`)).out).job_id;
   const stop = new AbortController();
   const program = script("once.sh", `touch ${folder}/${id}\nexec sleep 1000`);
   const running = corvo(`run -q once-${state} --shutdown-timeout 0s -- ${program}`, { interrupt: stop.signal });

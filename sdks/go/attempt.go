@@ -111,7 +111,7 @@ func endingOf(d *Delivery, err error) ending {
 // shutdownOutcome releases a job whose handler the shutdown has cut off. A job with a single attempt becomes dead instead
 // if it would have to start from the beginning.
 func (d *Delivery) shutdownOutcome() *outcome {
-	if d.MaxAttempts != 1 || d.checkpoint != "" || d.stepsCursor != "" || d.hasSavedCheckpoint.Load() || d.currentExecution() != nil {
+	if d.MaxAttempts > 1 || d.checkpoint != "" || d.stepsCursor != "" || d.hasSavedCheckpoint.Load() || d.currentExecution() != nil {
 		return &outcome{kind: outcomeRelease}
 	}
 	const message = "the worker shut down before the handler finished, and a job with a single attempt is not started again; " +

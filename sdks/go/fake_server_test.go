@@ -113,7 +113,7 @@ func leased(numbers ...uint64) *frameAnswer {
 	answer := new(frameAnswer)
 	for _, n := range numbers {
 		answer.Jobs = append(answer.Jobs, &corvov1.FetchBatchJob{
-			JobId: fmt.Sprint("job_", n), Queue: "q", PayloadJson: "null", Attempt: 1, Fence: n,
+			JobId: fmt.Sprint("job_", n), Queue: "q", PayloadJson: "null", Attempt: 1, MaxRetries: 3, Fence: n,
 		})
 	}
 	return answer

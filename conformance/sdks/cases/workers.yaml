@@ -216,12 +216,13 @@
 
 - name: "a shutdown leaves a job with a single attempt {state} after {what}"
   each:
-    - { what: progress, verb: progress, value: { at: 5 }, state: dead }
-    - { what: a checkpoint, verb: checkpoint, value: { at: 5 }, state: pending }
-    - { what: a number as a checkpoint, verb: checkpoint, value: 5, state: pending }
+    - { what: progress, verb: progress, value: { at: 5 }, state: dead, attempts: 1 }
+    - { what: progress with a maximum of 0, verb: progress, value: { at: 5 }, state: dead, attempts: 0 }
+    - { what: a checkpoint, verb: checkpoint, value: { at: 5 }, state: pending, attempts: 1 }
+    - { what: a number as a checkpoint, verb: checkpoint, value: 5, state: pending, attempts: 1 }
   steps:
     - work: { worker: =w, options: { shutdownTimeoutMs: 1 }, handlers: [{ queue: =q }] }
-    - enqueue: { queue: =q, payload: 1, options: { maxAttempts: 1 } }
+    - enqueue: { queue: =q, payload: 1, options: { maxAttempts: $attempts } }
       as: job
     - event: { event: started, worker: =w }
       as: run

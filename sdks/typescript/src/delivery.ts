@@ -270,7 +270,7 @@ export class Delivery implements JobContext {
   /** False for a job with a single attempt that would have to start from the beginning. */
   get mayRestart(): boolean {
     const { maxAttempts, checkpointJson, stepsCursor } = this.job;
-    return maxAttempts !== 1 || Boolean(checkpointJson || stepsCursor || this.hasSavedCheckpoint || this.execution);
+    return maxAttempts > 1 || Boolean(checkpointJson || stepsCursor || this.hasSavedCheckpoint || this.execution);
   }
 
   /** True after `interrupt`. An error that the handler throws afterwards is not the job's fault. */

@@ -119,7 +119,7 @@ export class JobRunner {
       startedMs: this.session.io.nowMs(),
       lost: false,
       givenUp: false,
-      mayRestart: job.get("max_retries") !== "1" || (job.get("checkpoint") ?? "null") !== "null",
+      mayRestart: Number(job.get("max_retries")) > 1 || (job.get("checkpoint") ?? "null") !== "null",
     };
     this.running.set(id, running);
     void this.settle(running);

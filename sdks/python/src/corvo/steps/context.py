@@ -124,7 +124,7 @@ class StepContext:
     def may_restart(self) -> bool:
         """False for a job with a single attempt that would have to start from the beginning."""
         job = self.job
-        return job.max_retries != 1 or self.lease.can_resume or bool(job.steps_cursor or job.checkpoint_json)
+        return job.max_retries > 1 or self.lease.can_resume or bool(job.steps_cursor or job.checkpoint_json)
 
     @property
     def is_between_steps(self) -> bool:
