@@ -1683,7 +1683,8 @@ type LimitOptions struct {
 
 	// Patterns is the patterns, such as `thumbnails.*`, of the queues in which the limit applies to every job. This
 	// includes jobs that are already waiting or running, and queues that are created later. A job that does not
-	// name the limit uses one unit of the empty key. The list can have at most 25 items.
+	// name the limit uses one unit of the empty key. To create or change a limit with patterns, you also need the
+	// permission `queues:configure`. The list can have at most 25 items.
 	Patterns []string
 }
 

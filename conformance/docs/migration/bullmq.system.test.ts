@@ -625,26 +625,24 @@ compare("a retry skips finished work", ["`job.updateData`"], async () => {
 });
 
 const queues = ["q.a", "q.b"];
-const limited = { flow: { limits: { shared: {} } } };
+const patterns = ["q.*"];
 
-async function addTwoOfEachName(options = {}): Promise<void> {
-  for (const name of "abab") await Promise.all([queue.add(name, 1), corvo.enqueue(`q.${name}`, 1, options)]);
+async function addTwoOfEachName(): Promise<void> {
+  for (const name of "abab") await Promise.all([queue.add(name, 1), corvo.enqueue(`q.${name}`, 1)]);
 }
 
 compare("a concurrency covers all names and workers", ["`queue.setGlobalConcurrency`"], async () => {
   await queue.setGlobalConcurrency(3);
-  await corvo.limits.put("shared", { queues, concurrency: 3 });
-  await addTwoOfEachName(limited);
+  await corvo.limits.put("shared", { patterns, concurrency: 3 });
+  await addTwoOfEachName();
   both(await bullTake(), await corvoTake(queues), [1, 1, 1]);
   both(await bullTake(bullWorker(null)), await corvo.fetch(queues, { workerId: "other", waitMs: 0 }), []);
-  await corvo.enqueue("q.a", "without the limit");
-  expect(await corvoTake(queues)).toEqual(["without the limit"]);
 });
 
 compare("a rate covers all names and workers", ["`limiter:"], async () => {
   const limiter = { max: 2, duration: hour };
-  await corvo.limits.put("shared", { queues, rate: 2, periodMs: hour });
-  await addTwoOfEachName(limited);
+  await corvo.limits.put("shared", { patterns, rate: 2, periodMs: hour });
+  await addTwoOfEachName();
   expect([await bullTake(bullWorker(null, { limiter })), await bullTake(bullWorker(null, { limiter }))]).toEqual([
     [1, 1],
     [],
@@ -678,15 +676,15 @@ compare("a handler pauses a limit", ["`queue.rateLimit`"], async () => {
   await bullReaches(job, "waiting");
   expect((await queue.getJob(job.id)).attemptsMade).toBe(0);
 
-  await corvo.limits.put("shared", { queues, rate: 1000, periodMs: 1000 });
+  await corvo.limits.put("shared", { patterns, rate: 1000, periodMs: 1000 });
   let runs = 0;
   corvoWorker().handle("q.a", (_, { job }) =>
     runs++ ? job.attempt : outcome.rateLimited({ limit: "shared", pauseMs: hour }),
   );
-  const { id } = await corvo.enqueue("q.a", 1, limited);
+  const { id } = await corvo.enqueue("q.a", 1, { flow: { limits: { shared: {} } } });
   await expect.poll(() => runs).toBe(1);
   await reaches(id, "pending");
-  await corvo.enqueue("q.b", 2, limited);
+  await corvo.enqueue("q.b", 2);
   both(await bullTake(bullWorker(null, { limiter })), await corvoTake(queues), []);
   await advance(hour + minute);
   expect((await corvo.finished(id)).result).toBe(1);

@@ -3101,7 +3101,8 @@ export interface LimitOptions extends ChangeOptions {
   /**
    * The patterns, such as `thumbnails.*`, of the queues in which the limit applies to every job. This includes
    * jobs that are already waiting or running, and queues that are created later. A job that does not name the
-   * limit uses one unit of the empty key. The list can have at most 25 items.
+   * limit uses one unit of the empty key. To create or change a limit with patterns, you also need the
+   * permission `queues:configure`. The list can have at most 25 items.
    */
   patterns?: readonly string[];
 }

@@ -568,7 +568,7 @@ type PutLimitRequest struct {
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// The patterns, such as `thumbnails.*`, of the queues in which the limit applies to every job. This includes jobs that
 	// are already waiting or running, and queues that are created later. A job that does not name the limit uses one unit
-	// of the empty key.
+	// of the empty key. To create or change a limit with patterns, you also need the permission `queues:configure`.
 	Patterns      []string `protobuf:"bytes,7,rep,name=patterns,proto3" json:"patterns,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

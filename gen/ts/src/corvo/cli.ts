@@ -581,7 +581,7 @@ export const methods = {
     {"name":"rate","kind":"integer","max":1000000000,"help":["The units that the jobs of one key can use per period, charged when a job starts.","The value 0 means no rate limit."]},
     {"name":"period_ms","kind":"milliseconds","min":0,"max":86400000,"help":["The period of {rate}, up to a day.","The default is one second."]},
     {"name":"burst","kind":"integer","max":1000000000,"help":["The most units that an idle key can save up and then use at once.","The default is what {rate} allows in 100 ms, rounded up."]},
-    {"name":"patterns","kind":"text","repeated":true,"help":["The patterns, such as thumbnails.*, of the queues in which the limit applies to every job.","This includes jobs that are already waiting or running, and queues that are created later.","A job that does not name the limit uses one unit of the empty key."]},
+    {"name":"patterns","kind":"text","repeated":true,"help":["The patterns, such as thumbnails.*, of the queues in which the limit applies to every job.","This includes jobs that are already waiting or running, and queues that are created later.","A job that does not name the limit uses one unit of the empty key.","To create or change a limit with patterns, you also need the permission queues:configure."]},
   ]},
   getLimit: {"routes":[{"verb":"GET","path":"/api/v1/limits/{name}","hasBody":false}],"isRead":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the limit."]},

@@ -1090,8 +1090,8 @@ class Limits(Calls):
                 `rate` allows in 100 ms, rounded up. The largest allowed value is 1,000,000,000.
             patterns: The patterns, such as `thumbnails.*`, of the queues in which the limit applies to every
                 job. This includes jobs that are already waiting or running, and queues that are created later. A
-                job that does not name the limit uses one unit of the empty key. The list can have at most 25
-                items.
+                job that does not name the limit uses one unit of the empty key. To create or change a limit with
+                patterns, you also need the permission `queues:configure`. The list can have at most 25 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -3007,8 +3007,8 @@ class SyncLimits(SyncCalls):
                 `rate` allows in 100 ms, rounded up. The largest allowed value is 1,000,000,000.
             patterns: The patterns, such as `thumbnails.*`, of the queues in which the limit applies to every
                 job. This includes jobs that are already waiting or running, and queues that are created later. A
-                job that does not name the limit uses one unit of the empty key. The list can have at most 25
-                items.
+                job that does not name the limit uses one unit of the empty key. To create or change a limit with
+                patterns, you also need the permission `queues:configure`. The list can have at most 25 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 

@@ -261,7 +261,7 @@ type Command struct {
 	// Bits: 1 = an absent result of an ack stays absent (REST); 2 = the body is a FinishedJobCommand; 4 = some job in it
 	// has dependencies; 8 = the caller reaches all namespaces; 16 = it is left out if its entry has done too much work;
 	// 32 = the caller is an admin of a server with several shards, and is confined to `default`; 64 = its jobs are
-	// imported; 128 = its namespace is far above its share of the disk.
+	// imported; 128 = its namespace is far above its share of the disk; 256 = the caller lacks `queues:configure`.
 	Flags uint32 `protobuf:"varint,2,opt,name=flags,proto3" json:"flags,omitempty"`
 	// Namespace; empty: `default`.
 	Namespace string `protobuf:"bytes,3,opt,name=namespace,proto3" json:"namespace,omitempty"`

@@ -383,7 +383,7 @@ export type PutLimitRequest = Message<"corvo.v1.PutLimitRequest"> & {
   /**
    * The patterns, such as `thumbnails.*`, of the queues in which the limit applies to every job. This includes jobs that
    * are already waiting or running, and queues that are created later. A job that does not name the limit uses one unit
-   * of the empty key.
+   * of the empty key. To create or change a limit with patterns, you also need the permission `queues:configure`.
    *
    * @generated from field: repeated string patterns = 7;
    */

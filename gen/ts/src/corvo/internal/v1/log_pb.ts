@@ -92,7 +92,7 @@ export type Command = Message<"corvo.internal.v1.Command"> & {
    * Bits: 1 = an absent result of an ack stays absent (REST); 2 = the body is a FinishedJobCommand; 4 = some job in it
    * has dependencies; 8 = the caller reaches all namespaces; 16 = it is left out if its entry has done too much work;
    * 32 = the caller is an admin of a server with several shards, and is confined to `default`; 64 = its jobs are
-   * imported; 128 = its namespace is far above its share of the disk.
+   * imported; 128 = its namespace is far above its share of the disk; 256 = the caller lacks `queues:configure`.
    *
    * @generated from field: uint32 flags = 2;
    */
