@@ -41,6 +41,28 @@ async def test_a_result_at_the_shutdown_deadline_is_sent(client: corvo.Client, q
     assert events.types() == ["started", "acked"]
 
 
+async def test_a_shutdown_releases_a_job_although_middleware_discards(client: corvo.Client, queue: str) -> None:
+    @corvo.job(queue)
+    def slow(_: None, job: corvo.SyncJob) -> None:
+        loop.call_soon_threadsafe(worker.stop)
+        while True:
+            job.raise_if_cancelled()
+            time.sleep(0.01)
+
+    async def discarding(job: corvo.Job, call_next) -> None:
+        try:
+            await call_next()
+        except Exception as error:
+            raise corvo.Discard() from error
+
+    loop = asyncio.get_running_loop()
+    added = await client.enqueue(slow, None)
+    worker = corvo.Worker(client, [slow], shutdown_timeout=0, signals=False)
+    worker.use(discarding)
+    await worker.run()
+    assert (await client.job(added.id)).state == "pending"
+
+
 async def test_async_and_blocking_handlers_return_typed_results(client: corvo.Client, queue: str) -> None:
     @corvo.job(queue)
     async def resize(task: Resize) -> Resize:

@@ -38,6 +38,10 @@ const turnMsMax = 10;
 /** Parsing a few payloads of this length takes as long as a round trip to the server. */
 const largePayloadText = 32 * 1024;
 
+/** Reports whether an error is the abort of a shutdown, or wraps it as Node's `AbortError` does. */
+const isShutdown = (error: unknown): boolean =>
+  [error, (error as Error | undefined)?.cause].some((one) => one instanceof CorvoError && one.reason === "SHUTDOWN");
+
 const copyOfContext = (): AsyncResource => new AsyncResource("corvo.attempt");
 
 /** The state that the components of a worker share. */
@@ -266,7 +270,8 @@ export class Deliveries {
       void this.release(delivery, verdict.how);
     }
     // An error that was caused by the shutdown is not the job's fault.
-    else if (verdict.by === undefined && delivery.interrupted && this.isGivingUp) void this.reportShutdown(delivery);
+    else if ((verdict.by === undefined || isShutdown(verdict.thrown)) && delivery.interrupted && this.isGivingUp)
+      void this.reportShutdown(delivery);
     else void this.fail(delivery, verdict.thrown, verdict.how);
   }
 

@@ -289,6 +289,18 @@ test("what does not finish in time is told by its signal and given back, and no 
     expect(await client.job(id)).toMatchObject({ state: "pending", attempt: 0, errors: [] });
 });
 
+test("a shutdown releases a job although onError discards every error", async () => {
+  const { worker } = make({ shutdownTimeoutMs: 0 });
+  const handler = (_: unknown, { signal }: JobContext) => {
+    worker.stop();
+    return new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+  };
+  worker.handle("discards", handler, { onError: (cause) => outcome.discard({ cause }) });
+  const { id } = await client.enqueue("discards", 1);
+  await worker.run();
+  expect(await client.job(id)).toMatchObject({ state: "pending", attempt: 0 });
+});
+
 test("a handler that is told to stop can store where it is", async () => {
   const { worker, events } = make({ shutdownTimeoutMs: 0 });
   worker.handle("last-words", async (_, { signal, checkpoint }) => {

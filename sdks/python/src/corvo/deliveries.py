@@ -25,7 +25,7 @@ from .flow import encode_reports
 from .frames import FrameLoop
 from .heartbeats import Held
 from .job import JobDefinition, OnError
-from .outcome import Continue, Discard, Done, Failed, Hold, Outcome, Suspend
+from .outcome import Continue, Discard, Done, Failed, Hold, Outcome, Retry, Suspend
 from .pool.options import PoolOptions
 from .pool.pool import Member, Pool
 from .prefetch import WAIT_MAX_S, Prefetch
@@ -94,6 +94,13 @@ class Handling:
     state: Any
     around: AroundJob | None
     pool: PoolOptions
+
+
+def _is_error(outcome: Outcome) -> bool:
+    """Whether a handler has failed, or middleware has turned its cancellation into a retry or a discard."""
+    if isinstance(outcome, (Retry, Discard)):
+        return isinstance(outcome.__cause__ or outcome.__context__, JobCancelledError)
+    return isinstance(outcome, Failed)
 
 
 class Deliveries:
@@ -353,7 +360,7 @@ class Deliveries:
             self._release(delivery)
         elif delivery.finished:
             return
-        elif lease_state.cancelled == "SHUTDOWN" and isinstance(outcome, Failed):
+        elif lease_state.cancelled == "SHUTDOWN" and _is_error(outcome):
             self._report(delivery, delivery.job._shutdown_outcome())
         else:
             self._conclude(delivery, outcome)
