@@ -145,8 +145,6 @@ function cleanupOptions(json: string): CleanupOptions {
 /** A list of dead letters ends with the task that reaches this size. */
 const pageCharsMax = 4 * 1024 * 1024;
 
-const schemas = { [Verb.RETRY]: RetryJobRequestSchema, [Verb.DELETE]: DeleteJobRequestSchema };
-
 /** Finds jobs of the caller with the read view, and changes them one by one. */
 class JobsOf {
   private readonly search;
@@ -200,7 +198,12 @@ class JobsOf {
   async each(call: Call, jobs: readonly JobSummary[], verb: Verb.RETRY | Verb.DELETE): Promise<number> {
     const done = jobs.map(async ({ id }) => {
       try {
-        await executeOwn(this.deps, call, verb, encode(schemas[verb], { jobId: id }));
+        // An overlapping replay may have run the task since it was listed.
+        const request =
+          verb === Verb.RETRY
+            ? encode(RetryJobRequestSchema, { jobId: id, ifState: ["dead"] })
+            : encode(DeleteJobRequestSchema, { jobId: id });
+        await executeOwn(this.deps, call, verb, request);
       } catch (cause) {
         if (cause instanceof RpcError && (cause.reason === "NOT_FOUND" || cause.reason === "WRONG_STATE")) return false;
         throw cause;
