@@ -84,3 +84,11 @@
     - fail: { id: $got.jobs.1.id, fence: $got.jobs.1.fence, error: broken }
     - fetch: { queues: [=after], waitMs: 0 }
       gives: { jobs: [{ batch: { id: $batch.batchId, counts: { total: 2, succeeded: 1, failed: 1 } } }] }
+
+- name: an ID that only looks like a reference by key finds no job
+  tags: [sdk]
+  steps:
+    - { enqueue: { queue: guessable, payload: 1, options: { uniqueKey: order-7 } }, as: job }
+    - { job: { id: "unique:guessable=order-7" }, fails: NOT_FOUND }
+    - { cancel: { id: "unique:guessable=order-7" }, fails: NOT_FOUND }
+    - { job: { id: { queue: guessable, uniqueKey: order-7 } }, gives: { id: $job.id, state: pending } }
