@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"sync/atomic"
 	"time"
 
 	"connectrpc.com/connect"
@@ -27,10 +28,28 @@ func (w *Worker) callHandler(ctx context.Context, d *Delivery) error {
 			do = withRollback(do)
 		}
 		for i := len(w.middleware) - 1; i >= 0; i-- {
-			do = w.middleware[i](do)
+			do = keepingSuccess(w.middleware[i], do)
 		}
 		return do(ctx, d)
 	}))
+}
+
+// keepingSuccess applies middleware to one attempt. Middleware such as `return RetryAfter(delay, next(ctx, d))` also wraps
+// the nil of a handler that has succeeded, which must not make the job run again.
+func keepingSuccess(middleware func(HandlerFunc) HandlerFunc, next HandlerFunc) HandlerFunc {
+	var hasSucceeded atomic.Bool
+	wrapped := middleware(func(ctx context.Context, d *Delivery) error {
+		err := next(ctx, d)
+		hasSucceeded.Store(err == nil)
+		return err
+	})
+	return func(ctx context.Context, d *Delivery) error {
+		err := wrapped(ctx, d)
+		if o, ok := err.(*outcome); ok && o.cause == nil && hasSucceeded.Load() && (o.kind == outcomeRetry || o.kind == outcomeDiscard) {
+			return nil
+		}
+		return err
+	}
 }
 
 // applyOnError lets the functions of [WithOnError] turn an error into an outcome.

@@ -274,3 +274,25 @@ func TestABudgetStopsAHandlerAndIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestMiddlewareThatWrapsEveryErrorKeepsASuccess(t *testing.T) {
+	client, queue := connect(t)
+	worker := corvo.NewWorker(client, corvo.WithSignals(false))
+	worker.Use(func(next corvo.HandlerFunc) corvo.HandlerFunc {
+		return func(ctx context.Context, d *corvo.Delivery) error { return corvo.RetryAfter(0, next(ctx, d)) }
+	})
+	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
+		if job.Attempt == 1 {
+			return corvo.RetryAfter(0, nil)
+		}
+		return nil
+	})
+	start(t, worker)
+	added, err := client.Enqueue(within(t), corvo.To(queue, 1))
+	must(t, err)
+	job, err := client.Finished(within(t), added.ID)
+	must(t, err)
+	if job.State != corvo.StateCompleted || job.Attempt != 2 {
+		t.Errorf("the job is %s after attempt %d", job.State, job.Attempt)
+	}
+}
