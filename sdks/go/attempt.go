@@ -28,15 +28,16 @@ func (w *Worker) callHandler(ctx context.Context, d *Delivery) error {
 			do = withRollback(do)
 		}
 		for i := len(w.middleware) - 1; i >= 0; i-- {
-			do = keepingSuccess(w.middleware[i], do)
+			do = applyMiddleware(w.middleware[i], do)
 		}
 		return do(ctx, d)
 	}))
 }
 
-// keepingSuccess applies middleware to one attempt. Middleware such as `return RetryAfter(delay, next(ctx, d))` also wraps
-// the nil of a handler that has succeeded, which must not make the job run again.
-func keepingSuccess(middleware func(HandlerFunc) HandlerFunc, next HandlerFunc) HandlerFunc {
+// applyMiddleware wraps the handler of one attempt. Middleware such as `return RetryAfter(delay, next(ctx, d))` also wraps
+// the nil of a handler that has succeeded, which must not make the job run again. The job cannot complete either, because
+// the middleware may have meant a failure of its own.
+func applyMiddleware(middleware func(HandlerFunc) HandlerFunc, next HandlerFunc) HandlerFunc {
 	var hasSucceeded atomic.Bool
 	wrapped := middleware(func(ctx context.Context, d *Delivery) error {
 		err := next(ctx, d)
@@ -46,7 +47,7 @@ func keepingSuccess(middleware func(HandlerFunc) HandlerFunc, next HandlerFunc) 
 	return func(ctx context.Context, d *Delivery) error {
 		err := wrapped(ctx, d)
 		if o, ok := err.(*outcome); ok && o.cause == nil && hasSucceeded.Load() && (o.kind == outcomeRetry || o.kind == outcomeDiscard) {
-			return nil
+			return Discard(errors.New("the handler succeeded, but middleware passed nil to RetryAfter or Discard; return nil for a success, or pass an error"))
 		}
 		return err
 	}

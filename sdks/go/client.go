@@ -157,10 +157,14 @@ func (c *Client) prepare(request proto.Message, options []CallOption) error {
 		return invalid("request_id", fmt.Sprintf("must have at most 128 bytes, not %d", len(o.requestID)))
 	}
 	message := request.ProtoReflect()
-	if err := unmarkKey(message); err != nil {
-		return err
-	}
 	fields := message.Descriptor().Fields()
+	if field := fields.ByName("job_id"); field != nil && message.Has(field) {
+		text, err := jobRefText(message.Get(field).String())
+		if err != nil {
+			return err
+		}
+		message.Set(field, protoreflect.ValueOfString(text))
+	}
 	if field := fields.ByName("request_id"); field != nil && message.Get(field).String() == "" {
 		if o.requestID == "" {
 			o.requestID = newRequestID()

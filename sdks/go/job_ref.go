@@ -4,41 +4,44 @@ package corvo
 
 import (
 	"context"
+	"crypto/hmac"
 	"crypto/rand"
+	"crypto/sha256"
 	"fmt"
 	"strings"
-
-	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
 // ByIdempotencyKey identifies the job that was enqueued with [WithIdempotencyKey]. Pass the result in place of a job's ID,
 // for example to [Client.Job], [Client.Finished], [Client.Signal], [Client.Cancel], [Client.Retry] or [Client.Delete].
 //
 // The result is valid only in this process, so store the key instead.
-func ByIdempotencyKey(key string) string { return "idempotency:" + key + keyMark }
+func ByIdempotencyKey(key string) string { return signed("idempotency:" + key) }
 
 // ByUniqueKey identifies the latest job that was enqueued in this queue with [WithUniqueKey]. Use it like [ByIdempotencyKey].
 func ByUniqueKey(queue, key string) string {
-	return "unique:" + queueEscaper.Replace(queue) + "=" + key + keyMark
+	return signed("unique:" + queueEscaper.Replace(queue) + "=" + key)
 }
 
-// keyMark ends each reference that this package has made. An ID often comes from an application's user, who must not
-// reach other jobs by guessing their keys.
-var keyMark = "#" + rand.Text()
+// signed appends a signature to a reference by key, which shows that this process has made it. An ID often comes from an
+// application's user, who must not reach other jobs by guessing their keys.
+func signed(key string) string {
+	mac := hmac.New(sha256.New, signingKey)
+	mac.Write([]byte(key))
+	return fmt.Sprintf("%s#%x", key, mac.Sum(nil)[:12])
+}
 
-// unmarkKey turns a request's reference by key into the API's form, and rejects an ID that only looks like one.
-func unmarkKey(request protoreflect.Message) error {
-	field := request.Descriptor().Fields().ByName("job_id")
-	if field == nil || !isKey(request.Get(field).String()) {
-		return nil
+var signingKey = []byte(rand.Text())
+
+// jobRefText returns an ID or a reference by key in the API's form. It rejects an ID that only looks like such a reference.
+func jobRefText(job string) (string, error) {
+	if !isKey(job) {
+		return job, nil
 	}
-	key, isMarked := strings.CutSuffix(request.Get(field).String(), keyMark)
-	if !isMarked {
-		message := fmt.Sprintf("no job has the ID %q; to find a job by its key, use ByIdempotencyKey or ByUniqueKey", key)
-		return &Error{Reason: NotFound, Code: "not_found", Message: message}
+	if end := strings.LastIndexByte(job, '#'); end >= 0 && hmac.Equal([]byte(job), []byte(signed(job[:end]))) {
+		return job[:end], nil
 	}
-	request.Set(field, protoreflect.ValueOfString(key))
-	return nil
+	message := fmt.Sprintf("no job has the ID %q; to find a job by its key, use ByIdempotencyKey or ByUniqueKey", job)
+	return "", &Error{Reason: NotFound, Code: "not_found", Message: message}
 }
 
 var queueEscaper = strings.NewReplacer("%", "%25", "=", "%3D")

@@ -46,7 +46,13 @@ func (c *Client) Jobs(ctx context.Context, ids ...string) ([]*JobInfo, error) {
 	var jobs []*JobInfo
 	var damaged []string
 	for len(ids) > 0 {
-		part := ids[:min(len(ids), perCall)]
+		part := make([]string, min(len(ids), perCall))
+		for i := range part {
+			var err error
+			if part[i], err = jobRefText(ids[i]); err != nil {
+				return nil, err
+			}
+		}
 		ids = ids[len(part):]
 		answer, err := call(ctx, c, c.rpc.job.BulkGetJobs, &corvov1.BulkGetJobsRequest{JobIds: part})
 		if err != nil {

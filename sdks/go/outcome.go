@@ -67,8 +67,8 @@ func (o *outcome) Unwrap() error { return o.cause }
 // Return the outcome from a handler. Like all outcomes, it also works when it is wrapped in another error.
 //
 // If err already decides what happens to the job, as another outcome, [ErrSuspended] or a step's final failure does,
-// RetryAfter returns it unchanged. Middleware can therefore pass it every error, and also the nil of a
-// handler that has succeeded.
+// RetryAfter returns it unchanged. Middleware can therefore pass it every error. If middleware passes nil after
+// the handler has succeeded, the job is dead, so that its work is not repeated.
 func RetryAfter(delay time.Duration, err error) error {
 	return unlessDecided(&outcome{kind: outcomeRetry, delay: max(delay, 0), cause: err})
 }

@@ -275,7 +275,7 @@ func TestABudgetStopsAHandlerAndIsNamed(t *testing.T) {
 	}
 }
 
-func TestMiddlewareThatWrapsEveryErrorKeepsASuccess(t *testing.T) {
+func TestMiddlewareThatWrapsASuccessDoesNotRepeatIt(t *testing.T) {
 	client, queue := connect(t)
 	worker := corvo.NewWorker(client, corvo.WithSignals(false))
 	worker.Use(func(next corvo.HandlerFunc) corvo.HandlerFunc {
@@ -292,7 +292,23 @@ func TestMiddlewareThatWrapsEveryErrorKeepsASuccess(t *testing.T) {
 	must(t, err)
 	job, err := client.Finished(within(t), added.ID)
 	must(t, err)
-	if job.State != corvo.StateCompleted || job.Attempt != 2 {
+	if job.State != corvo.StateDead || job.Attempt != 2 {
 		t.Errorf("the job is %s after attempt %d", job.State, job.Attempt)
+	}
+}
+
+func TestJobsAcceptsAKeyButNoTextThatLooksLikeOne(t *testing.T) {
+	client, queue := connect(t)
+	added, err := client.Enqueue(within(t), corvo.To(queue, 1), corvo.WithUniqueKey("order#7"))
+	must(t, err)
+	jobs, err := client.Jobs(within(t), corvo.ByUniqueKey(queue, "order#7"))
+	if err != nil || len(jobs) != 1 || jobs[0].ID != added.ID {
+		t.Error(jobs, err)
+	}
+	altered := strings.Replace(corvo.ByUniqueKey(queue, "order#8"), "order#8", "order#7", 1)
+	for _, forged := range []string{"unique:" + queue + "=order#7", altered} {
+		if _, err := client.Jobs(within(t), forged); !errors.Is(err, corvo.NotFound) {
+			t.Error(forged, err)
+		}
 	}
 }
