@@ -1,5 +1,7 @@
 // Runs one attempt: it calls the handler, and decides from the result or the error what to report to the server.
+
 import type { Delivery, JobContext } from "./delivery.js";
+import { CorvoError } from "./errors.js";
 import { scopes } from "./job-scope.js";
 import { type Middleware, through } from "./middleware.js";
 import { Outcome, type Verdict, verdictOn } from "./outcome.js";
@@ -77,6 +79,8 @@ export async function verdictOnError(
   context: JobContext,
   handling: Handling | undefined,
 ): Promise<Verdict> {
+  // The job is released, whatever `onError` does with the application's own errors.
+  if (isShutdown(thrown) && !(thrown instanceof Outcome)) return failed(thrown);
   try {
     const chosen = thrown instanceof Outcome ? thrown : await handling?.onError?.(thrown, context);
     return chosen ? verdictOn(chosen, context.job) : failed(thrown);
@@ -84,6 +88,17 @@ export async function verdictOnError(
     if (second instanceof Outcome) return verdictOnError(second, context, undefined);
     return failed(second);
   }
+}
+
+/** Reports whether an error is the abort of a shutdown, or has it among its causes, as Node's `AbortError` does. */
+export function isShutdown(error: unknown): boolean {
+  try {
+    for (let depth = 0, one = error; depth < 16 && one; depth++, one = (one as Error).cause)
+      if (one instanceof CorvoError && one.reason === "SHUTDOWN") return true;
+  } catch {
+    // A handler can throw anything, including an object whose getters throw.
+  }
+  return false;
 }
 
 /** A step that has failed for good, or was cancelled, would fail in every further attempt too. */

@@ -5,7 +5,7 @@ import { setMaxListeners } from "node:events";
 import { StepAction } from "@corvo/gen/corvo/v1/step_pb.js";
 import type { FetchBatchJob } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { AckFields } from "./agent.js";
-import { attempt, type Handling, verdictOnError } from "./attempt.js";
+import { attempt, type Handling, isShutdown, verdictOnError } from "./attempt.js";
 import type { CorvoClient } from "./client.js";
 import { Delivery } from "./delivery.js";
 import { CorvoError, isAboutContent, toCorvoError } from "./errors.js";
@@ -37,10 +37,6 @@ const reportsMax = 2_000;
 const turnMsMax = 10;
 /** Parsing a few payloads of this length takes as long as a round trip to the server. */
 const largePayloadText = 32 * 1024;
-
-/** Reports whether an error is the abort of a shutdown, or wraps it as Node's `AbortError` does. */
-const isShutdown = (error: unknown): boolean =>
-  [error, (error as Error | undefined)?.cause].some((one) => one instanceof CorvoError && one.reason === "SHUTDOWN");
 
 const copyOfContext = (): AsyncResource => new AsyncResource("corvo.attempt");
 

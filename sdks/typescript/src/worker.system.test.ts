@@ -295,7 +295,7 @@ test("a shutdown releases a job although onError discards every error", async ()
     worker.stop();
     return new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
   };
-  worker.handle("discards", handler, { onError: (cause) => outcome.discard({ cause }) });
+  worker.handle("discards", handler, { onError: () => outcome.discard() });
   const { id } = await client.enqueue("discards", 1);
   await worker.run();
   expect(await client.job(id)).toMatchObject({ state: "pending", attempt: 0 });

@@ -98,9 +98,12 @@ class Handling:
 
 def _is_error(outcome: Outcome) -> bool:
     """Whether a handler has failed, or middleware has turned its cancellation into a retry or a discard."""
-    if isinstance(outcome, (Retry, Discard)):
-        return isinstance(outcome.__cause__ or outcome.__context__, JobCancelledError)
-    return isinstance(outcome, Failed)
+    cause: BaseException | None = outcome if isinstance(outcome, (Retry, Discard)) else None
+    for _ in range(16):  # Causes can form a cycle.
+        if cause is None or isinstance(cause, JobCancelledError):
+            break
+        cause = cause.__cause__ or cause.__context__
+    return isinstance(outcome, Failed) or isinstance(cause, JobCancelledError)
 
 
 class Deliveries:
