@@ -1,6 +1,8 @@
 // Bundles what Node loads of the SDK. Hundreds of single modules take over ten megabytes more than the parts of them that are used.
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { fromBinary, toBinary } from "@bufbuild/protobuf";
+import { FileDescriptorProtoSchema } from "@bufbuild/protobuf/wkt";
 import { build } from "esbuild";
 
 const dist = fileURLToPath(new URL("dist", import.meta.url));
@@ -55,12 +57,19 @@ for (const [format, extension] of Object.entries({ esm: ".mjs", cjs: ".cjs" })) 
   });
 }
 
+/** Returns a descriptor's bytes without the methods' REST routes, access rules and CLI commands, which a client never reads. */
+function withoutMethodOptions(base64) {
+  const file = fromBinary(FileDescriptorProtoSchema, Buffer.from(base64, "base64"));
+  for (const { options } of file.service.flatMap(({ method }) => method)) delete options?.$unknown;
+  return Buffer.from(toBinary(FileDescriptorProtoSchema, file)).toString("latin1");
+}
+
 // The entry for browsers. Generated code embeds its descriptors as base64, which gzip compresses badly. Embedding the same
 // bytes as plain strings makes a page's download about 13 KB smaller.
 const withPlainDescriptor = ({ path }) => ({
   contents: readFileSync(path, "utf8").replace(
     /\bfileDesc\("([^"]+)"/,
-    (_, base64) => `fileDesc(btoa(${JSON.stringify(atob(base64))})`,
+    (_, base64) => `fileDesc(btoa(${JSON.stringify(withoutMethodOptions(base64))})`,
   ),
 });
 await build({
