@@ -27,8 +27,8 @@ it("lists every attempt with its worker and duration", async () => {
   const { page } = await open(`${server.url}/ui/jobs/${jobId}`);
   await page.getByRole("heading", { name: "Timeline" }).waitFor();
   expect(await page.locator(".attempt header").allTextContents()).toEqual([
-    expect.stringMatching(/^Attempt \d completed[\d:]+ on second[\d.]+ m?s$/),
-    expect.stringMatching(/^Attempt 1 failed[\d:]+ on first[\d.]+ m?s$/),
+    expect.stringMatching(/^Attempt \d completedat [\d:]+ on second[\d.]+ m?s$/),
+    expect.stringMatching(/^Attempt 1 failedat [\d:]+ on first[\d.]+ m?s$/),
   ]);
   const { job } = await server.rpc.job.getJob({ jobId });
   const { events } = await createClient(EventService, createConnectTransport({ baseUrl: server.url })).listEvents({

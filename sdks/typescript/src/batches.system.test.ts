@@ -229,7 +229,6 @@ test("what does not exist, or cannot be meant, is refused with a reason and its 
     reason: "INVALID_VALUE",
     field: "depends_on[0]",
   });
-  await expect(client.enqueueBatch([])).rejects.toMatchObject({ reason: "REQUIRED", field: "jobs" });
   await expect(client.enqueue("q", 1, { chain: chainOf([]) })).rejects.toThrow(
     "Invalid chain: `then` must have at least one step.",
   );

@@ -188,7 +188,7 @@ test("call: the result, the error of a job that died, and a limit on waiting", a
     await expect(client.call(square, -1)).rejects.toMatchObject({
       ...{ reason: "JOB_FAILED", message: "negative", job: expect.stringMatching(/^job_/) },
     });
-    const once = { requestId: "call-0" };
+    const once = { requestId: "call-0", maxAttempts: 2 };
     await expect(client.call(square, 0, { ...once, timeoutMs: 300 })).rejects.toMatchObject({ reason: "TIMEOUT" });
     await client.enqueue(square, 0, once); // the time may have been over before the job was added
     await events.until("started", 3);

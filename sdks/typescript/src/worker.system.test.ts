@@ -100,7 +100,10 @@ test("a quiet worker finishes what it has and fetches nothing until it is resume
   await run;
   expect(events.of("ordered").map(({ order }) => order)).toEqual(["quiet", "", "stop"]);
   expect((await client.jobs([first.id, second.id])).map(({ state }) => state)).toEqual(["completed", "completed"]);
+  expect((await client.workers()).map(({ id }) => id)).not.toContain("told");
   // It has said that it leaves: the order was for it and not for the next of that name.
+  await client.enqueue("told", 3);
+  expect(await client.fetch(["told"], { workerId: "told", waitMs: 0 })).toHaveLength(1);
   expect((await client.workers()).find(({ id }) => id === "told")?.order).toBe("");
   await expect(client.stopWorker("nobody")).rejects.toMatchObject({ reason: "NOT_FOUND", field: "id" });
 });
@@ -270,7 +273,7 @@ test("a handler can complete its job with artifacts, and all that is returned ab
   });
 });
 
-test("what does not finish in time is told by its signal and given back, and no attempt is counted", async () => {
+test("what does not finish in time is told by its signal and given back, unless it has a single attempt", async () => {
   const { worker, events } = make({ shutdownTimeoutMs: 50 });
   const reasons: unknown[] = [];
   worker.handle("hangs", (_, { signal }) => {
@@ -284,9 +287,9 @@ test("what does not finish in time is told by its signal and given back, and no 
   ]);
   await worker.run();
   expect(reasons).toMatchObject([{ reason: "SHUTDOWN" }, { reason: "SHUTDOWN" }]);
-  expect(events.aboutJobs.sort()).toEqual(["given_up", "given_up", "released", "released", "started", "started"]);
-  for (const { id } of [first, last])
-    expect(await client.job(id)).toMatchObject({ state: "pending", attempt: 0, errors: [] });
+  expect(events.aboutJobs.sort()).toEqual(["failed", "given_up", "given_up", "released", "started", "started"]);
+  expect(await client.job(first.id)).toMatchObject({ state: "pending", attempt: 0, errors: [] });
+  expect(await client.job(last.id)).toMatchObject({ state: "dead", attempt: 1 });
 });
 
 test("a shutdown releases a job although onError discards every error", async () => {
