@@ -25,7 +25,7 @@ func TestTheInnerOutcomeWins(t *testing.T) {
 }
 
 func TestAWrappedShutdownUsesNoAttempt(t *testing.T) {
-	d := &Delivery{lostBy: &Error{Reason: Shutdown}}
+	d := &Delivery{MaxAttempts: 3, lostBy: &Error{Reason: Shutdown}}
 	for err, wanted := range map[error]outcomeKind{
 		RetryAfter(time.Hour, context.Canceled): outcomeRelease,
 		Discard(d.lostBy):                       outcomeRelease,
