@@ -118,6 +118,10 @@ const requests: Record<string, () => Init | Promise<Init>> = {
   SetRetention: () => ({ name: fresh(), deadMs: 60_000n }),
   PutLimit: () => ({ name: fresh(), queues: ["q"] }),
   SetLimitKey: async () => ({ ...(await limit()), concurrency: 1 }),
+  PauseQueues: async () => ({ pattern: "unused.*" }),
+  ResumeQueues: async () => ({ pattern: "unused.*" }),
+  ClearQueues: async () => ({ pattern: "unused.*", confirm: "unused.*" }),
+  DestroyQueues: async () => ({ pattern: "unused.*", confirm: "unused.*" }),
   PauseLimitKey: limit,
   ResumeLimitKey: limit,
   SetGroupWeight: () => ({ name: fresh(), group: "g", weight: 2 }),
@@ -226,8 +230,9 @@ it("keeps no unknown field of a nested message", async () => {
     const inner = create(field.message!, parts[field.message!.name]);
     inner.$unknown = [{ no: 999, wireType: 2, data: Buffer.from([mark.length, ...Buffer.from(mark)]) }];
     // Dropping an unknown option of a flow would let the job run without a restriction, so that is an error.
+    // Only the server may set `callback_of`.
     const { status } = await call(method, { queue: "q", [field.localName]: inner });
-    expect(status, field.name).toBe(field.name === "flow" ? 400 : 200);
+    expect(status, field.name).toBe(["flow", "callback_of"].includes(field.name) ? 400 : 200);
     expect((await kept()).includes(mark), field.name).toBe(false);
   }
 });

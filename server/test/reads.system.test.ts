@@ -96,7 +96,7 @@ async function ask(transport: string, method: DescMethodUnary, minIndex: number)
 async function overRest(method: DescMethodUnary, json: Record<string, unknown>): Promise<Said | undefined> {
   const binding = restBindings(method, restExtensions)[0];
   if (binding === undefined) return undefined;
-  const path = binding.segments.map((part) => (typeof part === "string" ? part : "none")).join("/");
+  const path = binding.segments.map((part) => (typeof part === "string" ? part : (json.pattern ?? "none"))).join("/");
   const query = new URLSearchParams(binding.body === "none" ? (Object.entries(json) as [string, string][]) : []);
   const answer = await server.rest.call(binding.verb, `/${path}?${query}`, binding.body === "none" ? undefined : json);
   return {

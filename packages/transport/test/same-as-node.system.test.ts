@@ -64,6 +64,13 @@ beforeAll(async () => {
   ours = (await listener.listen(0)).port;
   node = createServer({ maxHeaderSize: 16 * 1024, keepAliveTimeout: 0 });
   node.maxHeadersCount = limits.headersMax + 1;
+  // Node leaves it to the application to resolve an absolute target, as RFC 9112 requires.
+  node.on("request", (request) => {
+    if (!/^http:/i.test(request.url!)) return;
+    const { pathname, search, hash } = new URL(request.url!);
+    request.headers.host = request.url!.split("/")[2];
+    request.url = pathname + search + hash;
+  });
   node.on("request", nodeEcho).listen(0, "127.0.0.1");
   await new Promise((resolve) => node.once("listening", resolve));
 });

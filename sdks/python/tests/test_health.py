@@ -83,7 +83,7 @@ async def test_an_endless_loop_does_not_keep_its_lease(queue: str, monkeypatch: 
 async def test_heartbeats_keep_a_worker_ready_that_fetches_nothing(
     client: corvo.Client, queue: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("corvo.deliveries.Deliveries.demand", lambda _: (0, 0))  # as with a long job in each slot
+    monkeypatch.setattr("corvo.deliveries.Deliveries._demand", lambda _: (0, 0))  # as with a long job in each slot
 
     @corvo.job(queue)
     async def long(task: int) -> None: ...

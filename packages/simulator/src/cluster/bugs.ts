@@ -27,13 +27,13 @@ export interface Search {
 export const bugs = {
   "answers before the sync": { seed: 5, kinds: ["blackout"], finding: /LogDamaged|RecoveryError|J1/ },
   "copies without finished jobs": { seed: 2, kinds: ["disk"], finding: /ArchiveDamaged|J1/ },
-  "lost commands reported as failed": { seed: 29, kinds: ["kill", "slowDisk"], finding: /all its acks were refused/ },
-  "commands sent again under another ID": { seed: 4, kinds: ["kill", "slowDisk"], finding: /J2|J3/ },
+  "lost commands reported as failed": { seed: 37, kinds: ["kill", "slowDisk"], finding: /all its acks were refused/ },
+  "commands sent again under another ID": { seed: 2, kinds: ["kill", "slowDisk"], finding: /J2|J3/ },
   "reads without a majority": { seed: 5, kinds: ["isolate", "heal"], finding: /a read saw entry/ },
   "votes with a damaged end of the log": { seed: 1, kinds: ["damage"], finding: /acknowledged entry/ },
   "newest commit index written with old entries": { seed: 13, kinds: ["kill", "slowDisk"], finding: /were committed/ },
   "learners promoted early": { seed: 6, kinds: ["grow", "isolate", "heal"], finding: /votes without entry/ },
-  "wall clock as log time": { seed: 1, kinds: ["clock"], finding: /log time is/ },
+  "wall clock as log time": { seed: 5, kinds: ["clock"], finding: /log time is/ },
   "limits lost at a change of leader": { seed: 1, kinds: ["handOver"], finding: /exceeded the/, flow: true },
 } satisfies Record<string, Search>;
 /** Two votes in one term need a power cut in the right millisecond: `votes.test.ts` aims at it. */

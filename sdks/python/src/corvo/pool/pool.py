@@ -339,7 +339,7 @@ def _forward(job: SyncJob[Any, Any], request: Request) -> Any:
         answer = run(job.connection.call(request.message, request.response, timeout=request.timeout))
     except CorvoError as error:
         return error
-    if isinstance(request.message, WriteStepsRequest) or getattr(request.message, "checkpoint_json", ""):
+    if isinstance(request.message, WriteStepsRequest) or getattr(request.message, "checkpoint_json", None):
         job._lease_state.can_resume = True
     if isinstance(answer, StepResponse) and answer.state != "active":
         job._lease_state.acknowledged = True
