@@ -253,7 +253,7 @@ export const plantedInSteps: Record<string, InjectedBug> = {
     }
     return outcome;
   }),
-  "a retry that loses the signals which its steps had taken": foundBy(9, ({ state }, command, run) => {
+  "a retry that loses the signals which its steps had taken": foundBy(7, ({ state }, command, run) => {
     const job = command.verb === "retry" ? state.jobs.get(command.jobId) : undefined;
     const signals = [...(job?.signals ?? [])];
     const outcome = run(command);

@@ -191,7 +191,8 @@ const wasLeftOpen = (step: Step): boolean => step.state === "cancelled" && step.
 export function reportToParent(state: State, child: Job, outcome: JobOutcome, result: string, error = ""): void {
   const isBelowUndo = hasCallerWithUndo(state, child);
   if (outcome !== "succeeded" && (child.isForced || isBelowUndo))
-    for (const call of callsThatMayRollBack(state, child, isBelowUndo || child.hadUndo)) markBlocking(child, call);
+    for (const call of callsThatMayRollBack(state, child, isBelowUndo || child.hadUndo === true))
+      markBlocking(child, call);
   const wasUndoing = outcome === "failed" && isUndoing(child);
   const wasRollingBack = outcome === "failed" && isRollbackUnfinished(child);
   const hasSkippedUndos = outcome !== "succeeded" && hasUndosLeft(child);
