@@ -288,7 +288,7 @@ export const plantedInSteps: Record<string, InjectedBug> = {
     for (const job of state.jobs.values()) job.steps = job.steps.filter(({ dormant }) => !dormant);
     return outcome;
   }),
-  "a limit that ends with its ancestor": foundBy(3, ({ state }, command, run) => {
+  "a limit that ends with its ancestor": foundBy(54, ({ state }, command, run) => {
     for (const { final } of state.totals.values())
       if (final) Object.assign(final, { budgets: [], maxCostNanos: Infinity });
     return run(command);
