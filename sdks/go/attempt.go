@@ -22,7 +22,7 @@ func (w *Worker) callHandler(ctx context.Context, d *Delivery) error {
 	if h == nil {
 		return fmt.Errorf("this worker has no handler for queue %q; add one with corvo.Handle", d.Queue)
 	}
-	return w.applyOnError(h, recoverPanic(func() error {
+	err := recoverPanic(func() error {
 		do := h.do
 		if d.currentRollback() != nil {
 			do = withRollback(do)
@@ -31,7 +31,16 @@ func (w *Worker) callHandler(ctx context.Context, d *Delivery) error {
 			do = applyMiddleware(w.middleware[i], do)
 		}
 		return do(ctx, d)
-	}))
+	})
+	if d.isCutOffBy(err) {
+		return err
+	}
+	return w.applyOnError(h, err)
+}
+
+// isCutOffBy reports whether the worker's shutdown has caused an error.
+func (d *Delivery) isCutOffBy(err error) bool {
+	return (errors.Is(err, context.Canceled) || errors.Is(err, Shutdown)) && d.endedBy(Shutdown)
 }
 
 // applyMiddleware wraps the handler of one attempt. Middleware such as `return RetryAfter(delay, next(ctx, d))` also wraps
@@ -46,7 +55,8 @@ func applyMiddleware(middleware func(HandlerFunc) HandlerFunc, next HandlerFunc)
 	})
 	return func(ctx context.Context, d *Delivery) error {
 		err := wrapped(ctx, d)
-		if o, ok := err.(*outcome); ok && o.cause == nil && hasSucceeded.Load() && (o.kind == outcomeRetry || o.kind == outcomeDiscard) {
+		var o *outcome
+		if errors.As(err, &o) && o.cause == nil && hasSucceeded.Load() && (o.kind == outcomeRetry || o.kind == outcomeDiscard) {
 			return Discard(errors.New("the handler succeeded, but middleware passed nil to RetryAfter or Discard; return nil for a success, or pass an error"))
 		}
 		return err
@@ -127,7 +137,7 @@ func endingOf(d *Delivery, err error) ending {
 	o := d.checkedOutcome(err)
 	switch o.kind {
 	case outcomeRetry, outcomeDiscard: // middleware may have wrapped the error that a shutdown has caused
-		if d.endedBy(Shutdown) && (errors.Is(o, context.Canceled) || errors.Is(o, Shutdown)) {
+		if d.isCutOffBy(o) {
 			o = d.shutdownOutcome()
 		}
 	case outcomeComplete, outcomeContinue, outcomeHold:

@@ -41,6 +41,8 @@ func (c *Client) Job(ctx context.Context, id string) (*JobInfo, error) {
 
 // Jobs returns several jobs in the order of their IDs. Jobs that do not exist are left out. If some jobs are damaged on
 // the server's disk, it returns the others together with an error that names them and has the reason DATA_LOST.
+//
+// An ID that only looks like a reference by key fails the whole call with [NotFound].
 func (c *Client) Jobs(ctx context.Context, ids ...string) ([]*JobInfo, error) {
 	const perCall = 20 // Each job can take 768 KiB.
 	var jobs []*JobInfo

@@ -56,3 +56,13 @@ func TestOnlyATimeLimitExceedsTheContextsDeadline(t *testing.T) {
 		}
 	}
 }
+
+func TestOnErrorDoesNotSeeAShutdown(t *testing.T) {
+	d := &Delivery{MaxAttempts: 3, lostBy: &Error{Reason: Shutdown}, handler: &handler{
+		do:      func(context.Context, *Delivery) error { return context.Canceled },
+		onError: func(error) error { return Discard(nil) },
+	}}
+	if got := endingOf(d, new(Worker).callHandler(t.Context(), d)).outcome.kind; got != outcomeRelease {
+		t.Errorf("the shutdown became %s", got)
+	}
+}

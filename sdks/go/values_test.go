@@ -279,7 +279,9 @@ func TestMiddlewareThatWrapsASuccessDoesNotRepeatIt(t *testing.T) {
 	client, queue := connect(t)
 	worker := corvo.NewWorker(client, corvo.WithSignals(false))
 	worker.Use(func(next corvo.HandlerFunc) corvo.HandlerFunc {
-		return func(ctx context.Context, d *corvo.Delivery) error { return corvo.RetryAfter(0, next(ctx, d)) }
+		return func(ctx context.Context, d *corvo.Delivery) error {
+			return errors.Join(corvo.RetryAfter(0, next(ctx, d)))
+		}
 	})
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
 		if job.Attempt == 1 {

@@ -292,14 +292,16 @@ test("what does not finish in time is told by its signal and given back, unless 
   expect(await client.job(last.id)).toMatchObject({ state: "dead", attempt: 1 });
 });
 
-test("a shutdown releases a job although onError discards every error", async () => {
+test.each(["onError", "middleware"])("a shutdown releases a job although %s discards every error", async (who) => {
   const { worker } = make({ shutdownTimeoutMs: 0 });
   const handler = (_: unknown, { signal }: JobContext) => {
     worker.stop();
     return new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
   };
-  worker.handle("discards", handler, { onError: () => outcome.discard() });
-  const { id } = await client.enqueue("discards", 1);
+  if (who === "middleware")
+    worker.use((_, next) => next().catch((cause) => outcome.discard({ cause: new Error("wrapped", { cause }) })));
+  worker.handle(`discards.${who}`, handler, { onError: () => outcome.discard() });
+  const { id } = await client.enqueue(`discards.${who}`, 1);
   await worker.run();
   expect(await client.job(id)).toMatchObject({ state: "pending", attempt: 0 });
 });
