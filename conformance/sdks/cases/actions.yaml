@@ -68,8 +68,6 @@
       as: job
     - retry: { id: $job.id, ifState: [dead, retrying] }
       fails: WRONG_STATE
-    - retry: { id: $job.id, ifState: [] }
-      fails: INVALID_ARGUMENT
     - { job: { id: $job.id }, gives: { state: $is } }
     - retry: { id: $job.id, ifState: [dead, $is] }
     - { job: { id: $job.id }, gives: { state: pending } }

@@ -36,11 +36,12 @@
     - { job: { id: { queue: "keys=%3D", uniqueKey: =k } }, gives: { id: $job.id } }
     - delete: { id: $job.id }
 
-- name: a reference by key is rejected if the key is empty
+- name: a call by key is rejected if the key or its list of states is empty
   tags: [sdk]
   steps:
     - { cancel: { id: { idempotencyKey: "" } }, fails: INVALID_VALUE }
     - { job: { id: { queue: =q, uniqueKey: "" } }, fails: INVALID_VALUE }
+    - { retry: { id: { idempotencyKey: =k }, ifState: [] }, fails: INVALID_ARGUMENT }
 
 - name: a delivery has the times of the enqueue and of the first plan, also in a retry
   tags: [sdk]
