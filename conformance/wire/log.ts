@@ -41,10 +41,10 @@ export async function readLog(dir: string): Promise<Logged[]> {
   return entries;
 }
 
-/** The server logs these commands by itself: time, leadership, scheduled runs and the steps of bulk tasks. */
+/** The server logs these commands by itself: time, leadership, scheduled runs, missing dependencies and bulk tasks. */
 export function isServersOwn(command: Command): boolean {
   return (
-    ["tick", "leadership", "scheduleSlots"].includes(command.verb) ||
+    ["tick", "leadership", "scheduleSlots", "failDependents"].includes(command.verb) ||
     (command.verb === "bulk" && command.of !== undefined)
   );
 }
@@ -53,6 +53,13 @@ export function isServersOwn(command: Command): boolean {
 export function withLater(command: Command, answer: Outcome): Command {
   if (command.verb !== "bulk" || answer.kind !== "bulk") return command;
   return { ...command, later: [...answer.outcomes.keys()].filter((i) => answer.outcomes[i] === "again") };
+}
+
+/** Applies a logged entry to the engine, after giving its commands the job IDs that only the engine knows. */
+export function applyLogged(engine: Subject, entry: Entry, bytes: Uint8Array, term: number): (Outcome | "again")[] {
+  for (const command of entry.commands)
+    if (command.verb === "failDependents") command.jobId = engine.dependencyId(command.serial);
+  return engine.applyBytes(entry, bytes, term);
 }
 
 /** Applies a log to the engine and the model, and returns the model. `each` is called after every entry. */
@@ -65,7 +72,7 @@ export function replayLog(log: readonly Logged[], each: (model: Model, entry: En
       engine.skip(entry.index, term);
       continue;
     }
-    const answers = engine.applyBytes(entry, bytes, term);
+    const answers = applyLogged(engine, entry, bytes, term);
     model.begin(entry.index, entry.clockMs);
     for (const [i, logged] of entry.commands.entries()) {
       const answer = answers[i];

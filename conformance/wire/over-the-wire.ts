@@ -20,7 +20,7 @@ import { decodeCommand, encodeCommand } from "../../packages/simulator/src/wire/
 import type { TestServer } from "../../server/test/harness.js";
 import { BulkCounts, isBulkOf, readTasks } from "./bulk.js";
 import { type Answer, Caller, pathOf } from "./caller.js";
-import { isServersOwn, type Logged, readLog, withLater } from "./log.js";
+import { applyLogged, isServersOwn, type Logged, readLog, withLater } from "./log.js";
 import { recordOf } from "./record.js";
 
 /** A fetch that finds no job is aborted after this time. */
@@ -231,7 +231,7 @@ function compare(
       engine.skip(entry.index, term);
       continue;
     }
-    const answers = engine.applyBytes(entry, bytes, term);
+    const answers = applyLogged(engine, entry, bytes, term);
     model.begin(entry.index, entry.clockMs);
     for (const [i, logged] of entry.commands.entries()) {
       const answer = answers[i];

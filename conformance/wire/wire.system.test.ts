@@ -3,6 +3,7 @@ import { Model } from "../../packages/simulator/src/model/model.js";
 import { serve } from "../../server/test/harness.js";
 import { proving, requestedSeed } from "../../tools/scale.js";
 import { forEachSeed } from "../../tools/seeded.js";
+import { readLog, replayLog } from "./log.js";
 import { nothingSeen, runOverTheWire } from "./over-the-wire.js";
 
 const steps = 60;
@@ -38,4 +39,16 @@ test("a server that counted attempts otherwise would be found out", async () => 
     return outcome;
   };
   await expect(runOverTheWire(await startServer(), 1, steps, nothingSeen(), model)).rejects.toThrow(/attempt/);
+});
+
+// Random programs reach this case only in some runs, because it depends on their jobs' random retry delays.
+test("the model follows the leader when it fails the dependents of a deleted job", async () => {
+  const server = await startServer();
+  const deleted = await server.rest.add("a");
+  const dependent = await server.rest.add("b", { depends_on: [deleted] });
+  await server.rest.delete(`jobs/${deleted}`);
+  await server.advance(10_000);
+  await expect.poll(async () => (await server.rest.get(`jobs/${dependent}`)).json.state).toBe("dead");
+  await server.stop();
+  expect(replayLog(await readLog(server.dir)).job(dependent)?.state).toBe("dead");
 });

@@ -48,7 +48,8 @@ test("golden logs hold every verb that random programs have", () => {
   const seen = new Set(
     golden().flatMap(({ entries }) => entries.flatMap(([, entry]) => verbsIn(Buffer.from(entry, "base64")))),
   );
-  expect(modelledVerbs.filter((verb) => !seen.has(logVerbOf(verb)))).toEqual([]);
+  // Only a real server's leader looks for missing dependencies.
+  expect(modelledVerbs.filter((verb) => !seen.has(logVerbOf(verb)))).toEqual(["failDependents"]);
 });
 
 function verbsIn(entry: Uint8Array): number[] {

@@ -98,6 +98,11 @@ export class Subject {
     return responses;
   }
 
+  /** Returns the ID of the job that a `failDependents` command names. Call it before you apply that command. */
+  dependencyId(serial: number): string | undefined {
+    return this.#engine.endedDependencies("").found.find((one) => one.serial === serial)?.jobId;
+  }
+
   /** Skips an entry that does not concern the engine. */
   skip(index: number, term: number): void {
     this.#engine.skip(index, term);

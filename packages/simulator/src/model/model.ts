@@ -32,7 +32,7 @@ import type { Handlers } from "./state.js";
 import { State } from "./state.js";
 import { jobRecord, queueRecord } from "./state-records.js";
 import { stepCommands } from "./step-verbs.js";
-import { nextTickMs, tick } from "./tick.js";
+import { failDependents, nextTickMs, tick } from "./tick.js";
 import { workerCommands } from "./worker-verbs.js";
 import {
   batchRecord,
@@ -58,6 +58,7 @@ const handlers: Handlers = {
   createBatch,
   sealBatch,
   setDepthLimit,
+  failDependents,
   bulk: (state, command) => bulk(state, command, (single) => dispatch(state, single)),
   bulkStart: startBulkTask,
   bulkCancel: cancelBulkTask,

@@ -3,6 +3,7 @@
 import { budgetDue, foldBuckets, nextFoldMs, releaseDue } from "./budgets.js";
 import { bulkTaskDueMs, forgetBulkTask } from "./bulk.js";
 import { noteInterruption } from "./cancellation.js";
+import type { Outcome } from "./command.js";
 import { failAttempt } from "./end-attempt.js";
 import { timeoutOf } from "./grant.js";
 import { groupOf } from "./groups.js";
@@ -10,6 +11,7 @@ import { scheduleDue, scheduleDueMs } from "./schedules.js";
 import type { Job, State } from "./state.js";
 import { finishStep, isOpen } from "./steps.js";
 import { finalError } from "./unfinished-undos.js";
+import { ended } from "./workflows.js";
 
 /**
  * Fires the timers that are due, in the order of their times. At the same time, leases expire first, then delayed jobs
@@ -30,6 +32,18 @@ export function tick(state: State): void {
     } else if (kind === "lease") endLease(state, job);
     else promote(state, job);
   }
+}
+
+/** Fails the jobs that still wait for a dependency that was deleted or purged, unless they are held. */
+export function failDependents(state: State, { jobId = "" }: { jobId?: string }): Outcome {
+  const cause = `The job depends on job ${jobId}, which was deleted or purged. Enqueue the job again without that dependency.`;
+  for (const job of [...state.jobs.values()]) {
+    if (ended(job) || job.state === "held" || !job.dependsOn.includes(jobId) || job.met.has(jobId)) continue;
+    const error = finalError(job, cause);
+    state.noteFailure(job, error, "");
+    state.die(job, error);
+  }
+  return { kind: "silent" };
 }
 
 /** Fails an attempt because its lease has expired or it has timed out. */

@@ -6,6 +6,7 @@ import { commandTable } from "@corvo/gen/corvo/commands.js";
 import { BulkChunkCommandSchema, BulkStartCommandSchema } from "@corvo/gen/corvo/internal/v1/bulk_pb.js";
 import {
   ContinueCallCommandSchema,
+  FailDependentsCommandSchema,
   FinishedJobCommandSchema,
   LeadershipCommandSchema,
   ScheduleSlotsCommandSchema,
@@ -44,6 +45,7 @@ const internalSchemas: Partial<Record<Verb, DescMessage>> = {
   bulk: BulkChunkCommandSchema,
   bulkStart: BulkStartCommandSchema,
   continueCall: ContinueCallCommandSchema,
+  failDependents: FailDependentsCommandSchema,
   leadership: LeadershipCommandSchema,
   scheduleSlots: ScheduleSlotsCommandSchema,
 };
