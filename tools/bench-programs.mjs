@@ -2,7 +2,7 @@
 // the other job queues. Those are installed into node_modules/.cache on first use, and are not dependencies of Corvo.
 import "./typescript-loader.mjs";
 import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { bytecodeCache } from "../sdks/python/environment.mjs";
 import { root, step } from "./lib.mjs";
@@ -35,6 +35,11 @@ const programs = {
   "corvo-python": (checkout) => pythonClient("corvo", join(checkout, "sdks/python/src"), checkout),
   "dramatiq-python": () => pythonPeer("dramatiq", "dramatiq[redis]==2.2.1"),
   "celery-python": () => pythonPeer("celery", "celery[redis]==5.7.0"),
+  async "celery-on-corvo"(checkout) {
+    const celery = await programs["celery-python"]();
+    const PYTHONPATH = [celery.env.PYTHONPATH, join(checkout, "sdks/python/src")].join(delimiter);
+    return { ...celery, env: { ...celery.env, PYTHONPATH, BENCH_BROKER: "corvo" } };
+  },
 
   async "slow-sync"() {
     const command = join(binaries, "slow-sync");

@@ -104,6 +104,16 @@ export const parts = {
     secondsMin: 60,
     longOnly: true,
   },
+  "celery-suite": {
+    about: "Celery's own integration tests with Corvo as the broker",
+    files: /\/celery-suite\./,
+    longOnly: true,
+  },
+  celery: {
+    about:
+      "10,000 Celery tasks with acks_late and 10,000 without it on three nodes while workers and leaders are killed",
+    files: /^conformance\/test\/cluster\/celery\./,
+  },
   sdks: {
     about: "every case with every SDK on one shard and on four, the SDKs' own tests, and Go's race detector",
     files: /^(conformance\/)?sdks\//,

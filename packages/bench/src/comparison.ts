@@ -112,6 +112,7 @@ export class Comparison {
     const loads = this.warmed.get(client) ?? new Set();
     const usesNode = products[product].client === "corvo" || shape.language === "TypeScript";
     // A pool starts anew for each turn, so it cannot be warmed up.
+    if (shape.usesCelery) return Math.ceil(seconds * 1000);
     if (load === "work" && shape.handlerMs > 0)
       return Math.ceil((shape.concurrency * seconds * 1000) / shape.handlerMs);
     if (!loads.has(load)) {
@@ -211,9 +212,9 @@ export class Comparison {
     }
   }
 
-  private clientProgram(product: Product, { language }: Shape): Promise<Program> {
+  private clientProgram(product: Product, shape: Shape): Promise<Program> {
     const checkout = product === "baseline" ? this.options.against : undefined;
-    return this.program(`${products[product].client}-${language.toLowerCase()}`, checkout);
+    return this.program(clientName(product, shape), checkout);
   }
 
   private program(name: string, checkout?: string): Promise<Program> {
@@ -222,7 +223,10 @@ export class Comparison {
 }
 
 const serverKey = (product: Product, shape: Shape) => `${products[product].server}-${shape.nodes}-${shape.syncDelayMs}`;
-const clientKey = (product: Product, shape: Shape) => `${product}-${shape.language}-${serverKey(product, shape)}`;
+const clientName = (product: Product, { usesCelery, language }: Shape) =>
+  usesCelery && product !== "celery" ? "celery-on-corvo" : `${products[product].client}-${language.toLowerCase()}`;
+const clientKey = (product: Product, shape: Shape) =>
+  `${product}-${clientName(product, shape)}-${serverKey(product, shape)}`;
 
 /** The backlog grows at most tenfold, because a small one can be worked off in one burst, which overstates the rate. */
 function nextBacklog(last: number, { perSecond = 0 }: Figures, { seconds }: Shape): number {

@@ -29,6 +29,8 @@ export interface Shape {
   concurrency: number;
   /** If it is true, each caller has its own client and connection. */
   hasSeparateClients?: boolean;
+  /** If it is true, Corvo is the broker of the same Celery worker that its peer uses. */
+  usesCelery?: boolean;
   payload: PayloadKind;
   /** The number of jobs in one call. */
   batch: number;
@@ -105,6 +107,13 @@ export const shapes: readonly Shape[] = [
   shape("worker", "work", "Go", 10, { must: 2, aim: 4 }),
   shape("worker", "work", "Python", 10, { must: 2, aim: 4 }),
   shape("CPU-bound jobs in a pool", "work", "Python", 2, { peers: ["celery"], handlerMs: 10, seconds: 3, must: 0.9 }),
+  shape("Celery's own worker", "work", "Python", 2, {
+    usesCelery: true,
+    peers: ["celery"],
+    seconds: 4,
+    must: 0.8,
+    aim: 1.5,
+  }),
   shape("enqueue to handler at 100 jobs/s", "latency", "TypeScript", 10, { perSecond: 100, seconds: 2 }),
   shape("enqueue to handler at 2,000 jobs/s", "latency", "TypeScript", 10, { perSecond: 2000, must: 1.5, aim: 2 }),
   shape("enqueue with 10 KB", "enqueue", "TypeScript", 10, { payload: "webhooks", seconds: 2, ...toBullMq(0.8, 1.2) }),

@@ -6,9 +6,16 @@ from celery import Celery
 from loads import compute, serve
 
 warnings.filterwarnings("ignore", ".*superuser privileges")
-URL = f"redis://{os.environ['BENCH_SERVER']}"
-client = redis.Redis.from_url(URL)
-app = Celery(broker=URL)
+SERVER, ON_CORVO = os.environ["BENCH_SERVER"], os.environ.get("BENCH_BROKER") == "corvo"
+if ON_CORVO:
+    import corvo.celery
+
+    client = corvo.connect_sync(SERVER)
+    app = Celery(broker=SERVER.replace("http", "corvo"))
+    corvo.celery.install(app)
+else:
+    client = redis.Redis.from_url(f"redis://{SERVER}")
+    app = Celery(broker=f"redis://{SERVER}")
 task = app.task(name="compute", ignore_result=True)(compute)
 
 
@@ -28,6 +35,9 @@ class Queue:
         return f"celery -q -A celery_client worker -P prefork -c {processes} -Q {self.name} -l error {alone}"
 
     def unfinished(self):
+        if ON_CORVO:
+            info = client.queue(self.name)
+            return info.pending + info.active + info.retrying + info.dead
         return client.llen(self.name) + client.hlen("unacked")
 
 

@@ -49,7 +49,7 @@ def enqueue(queue, command):
 
 
 def work(queue, command):
-    if command.get("handlerMs"):
+    if command.get("handlerMs") or not hasattr(queue, "work"):
         return work_in_pool(queue, command)
     starts, handled = [], threading.Event()
 

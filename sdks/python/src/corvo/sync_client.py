@@ -236,6 +236,7 @@ class SyncClient(SyncClientBase):
     subscribe = iterating(Client.subscribe)
     fetch = blocking(Client.fetch)
     ack = blocking(Client.ack)
+    ack_many = blocking(Client.ack_many)
     fail = blocking(Client.fail)
     release = blocking(Client.release)
     commit = blocking(Client.commit)

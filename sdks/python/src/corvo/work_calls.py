@@ -134,6 +134,7 @@ class WorkCalls(EnqueueCalls):
         wait: Duration = 20,
         worker_id: str = "",
         hostname: str = "",
+        free_slots: int | None = None,
     ) -> list[FetchedJob[Any]]:
         """Leases jobs, for applications that do not use `Worker`. Returns an empty list if no job arrives in time.
 
@@ -145,6 +146,8 @@ class WorkCalls(EnqueueCalls):
             lease: How long the jobs are reserved for you unless you send a heartbeat, 1 to 86,400 seconds.
             wait: How long to wait if no job is available, 0 to 60 seconds.
             worker_id, hostname: The names that the dashboard shows for this worker, each at most 255 bytes.
+            free_slots: How many of the jobs you can start at once. Start those first. Beyond that number, you get only
+                jobs that may wait, and so none with limits or a group. With 0, the call does not wait. Default: all.
         """
         request = pb.LifecycleStreamRequest(
             queues=[queue_of(queue) for queue in queues],
@@ -153,6 +156,7 @@ class WorkCalls(EnqueueCalls):
             lease_duration=math.ceil(seconds("lease", lease, 1, 86_400)),
             fetch_count=whole("count", count, 1, 10_000),
             wait_ms=max(1, millis("wait", seconds("wait", wait, 0, 60))),
+            free_slots=None if free_slots is None else whole("free_slots", free_slots, 0, 10_000),
             retry_id=new_request_id(),
         )
         if not queues:
@@ -209,6 +213,19 @@ class WorkCalls(EnqueueCalls):
         )
         answer = await self._connection.call(request, pb.AckResponse)
         return Acked(answer.state or "completed", answer.hold_reason or None)
+
+    async def ack_many(self, jobs: Sequence[FetchedJob[Any]], *, request_id: str | None = None) -> list[bool]:
+        """Completes up to 10,000 jobs from `fetch` in one request, without results.
+
+        Returns:
+            For each job, whether it was completed. It is False if the job was cancelled or its lease has expired.
+        """
+        if not jobs:
+            return []
+        items = [pb.AckBatchItem(job_id=job.id, fence=job.fence) for job in jobs]
+        request = pb.AckBatchRequest(items=items, request_id=request_id or new_request_id())
+        answer = await self._connection.call(request, pb.AckBatchResponse)
+        return [outcome == pb.ACK_OUTCOME_ACKED for outcome in answer.outcomes]
 
     async def fail(
         self,

@@ -1,0 +1,63 @@
+// Runs Celery's own integration tests with Corvo as the broker, and a real Redis for the results. A test that fails must
+// also fail with Redis as the broker, or be one of the differences that the guide describes.
+import { readFileSync, writeFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { expect, test } from "vitest";
+import { install, redisServer, run } from "../../conformance/deploy/programs.js";
+import { serveRedis } from "../../conformance/deploy/redis.js";
+import { serveInRealTime } from "../../server/test/harness.js";
+import { environment, here, prepare } from "./environment.mjs";
+
+const [, version] = /^celery==(.+)$/m.exec(readFileSync(join(here, "requirements.txt"), "utf8"))!;
+const files = ["tasks", "canvas", "inspect"].map((name) => `t/integration/test_${name}.py`);
+const plugins = ["pytest-rerunfailures==16.7", "pytest-timeout==2.4.0", "pytest-order==1.5.0"];
+
+/** The tests that fail because of a difference in docs/frameworks/celery.md. */
+const differences: Record<string, string> = {
+  "t/integration/test_inspect.py::test_Inspect::test_scheduled": "Delayed tasks wait on the server.",
+};
+
+test("each of Celery's integration tests that passes with Redis passes with Corvo", async (context) => {
+  const python = await prepare();
+  const pip = (...args: string[]) => run(python, ["-m", "pip", ...args, "--quiet", "--no-deps"]);
+  const suite = await install(`celery-suite-${version}`, async (into) => {
+    await pip("download", "--no-binary", "celery", "--dest", into, `celery==${version}`);
+    await run(
+      "tar",
+      ["-xzf", `celery-${version}.tar.gz`, "--strip-components=1", "--wildcards", "*/t/*", "*/pyproject.toml"],
+      { cwd: into },
+    );
+    await pip("install", "--target", join(into, "plugins"), ...plugins);
+  });
+  // The suite's defaults are too short for a busy machine.
+  writeFileSync(join(suite, "integration-tests-config.json"), JSON.stringify({ worker_proc_alive_timeout: 60 }));
+  const redisProgram = await redisServer(context);
+
+  async function runSuite(broker: "corvo" | "redis", tests: string[], share = "0/1") {
+    const redisPort = await serveRedis(redisProgram);
+    const redis = `redis://127.0.0.1:${redisPort}`;
+    const server = broker === "corvo" && (await serveInRealTime({ "max-payload-size": "4MiB" }));
+    const env: NodeJS.ProcessEnv = {
+      ...environment(),
+      TEST_BROKER: server ? server.url.replace("http", "corvo") : redis,
+      TEST_BACKEND: redis,
+      REDIS_HOST: "127.0.0.1",
+      REDIS_PORT: String(redisPort),
+      SHARE: share,
+    };
+    env.PYTHONPATH = [env.PYTHONPATH, join(here, "tests/with_celery"), join(suite, "plugins")].join(delimiter);
+    const load = ["no:cacheprovider", "celery.contrib.pytest", "upstream_plugin"].flatMap((name) => ["-p", name]);
+    const args = ["-m", "pytest", "-q", "-rfE", "--color=no", "--tb=short", "--show-capture=no", ...load, ...tests];
+    const { stdout } = await run(python, args, { cwd: suite, env, maxBuffer: 2 ** 28 }).catch((error) => error);
+    const summary = /^.*\d+ (?:passed|failed).* in [\d.]+s.*$/m.exec(stdout)?.[0] ?? expect.fail(stdout);
+    const failed = [...stdout.matchAll(/^(?:FAILED|ERROR) (t\/\S+?::.+?)(?: - .*)?$/gm)].map(([, id]) => id as string);
+    console.log(`With ${broker}: ${failed.length > 0 ? stdout : summary}`);
+    return { passed: Number(/(\d+) passed/.exec(summary)?.[1] ?? 0), failed };
+  }
+
+  const runs = await Promise.all([0, 1, 2, 3].map((share) => runSuite("corvo", files, `${share}/4`)));
+  const failed = [...new Set(runs.flatMap((one) => one.failed))];
+  const withRedis = failed.length > 0 ? (await runSuite("redis", failed)).failed : [];
+  expect(failed.filter((id) => !withRedis.includes(id)).sort()).toEqual(Object.keys(differences).sort());
+  expect(runs.reduce((sum, { passed }) => sum + passed, 0)).toBeGreaterThan(250);
+}, 3_600_000);

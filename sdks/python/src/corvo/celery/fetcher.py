@@ -1,0 +1,163 @@
+"""The thread that fetches jobs for the consumers of one channel."""
+
+from __future__ import annotations
+
+import random
+import threading
+import time
+from collections.abc import Callable
+from contextlib import suppress
+
+import corvo
+
+from . import broadcasts
+from .leases import Delivery, Leases, log, process_id
+from .settings import is_temporary
+
+_WAIT_S = 1.0
+"""How long a fetch waits for a job, and so how long it takes to notice a shutdown or a new queue."""
+_COUNT_MAX = 100
+_QUEUES_MAX = 100
+"""The server's limit for one fetch."""
+_REGISTER_S = 20.0
+_SWEEP_S = 300.0
+
+
+class Fetcher:
+    """Fetches as many jobs as the prefetch count allows, and passes them to `arrived`.
+
+    Attributes:
+        queues: The queues to fetch from. The channel replaces this tuple when its consumers change.
+        listening: The channel's temporary queues for broadcasts, which exist for as long as it is open.
+        prefetch_count: The most jobs without an outcome that the channel may have, or 0 for the default of 100.
+        concurrency: Returns how many tasks the worker can run at once. It is None unless the channel serves a pool.
+        unfinished: The jobs that have no outcome yet.
+    """
+
+    def __init__(self, leases: Leases, number: int, arrived: Callable[[Delivery | Exception], None]) -> None:
+        self.leases = leases
+        self.queues: tuple[str, ...] = ()
+        self.listening: tuple[str, ...] = ()
+        self.prefetch_count = 0
+        self.concurrency: Callable[[], int] | None = None
+        self.unfinished: set[Delivery] = set()
+        self._number = number
+        self._arrived = arrived
+        self._turn = 0
+        self._is_closed = False
+        self._changed = threading.Event()
+        self._thread = threading.Thread(target=self._run, name="corvo-fetcher", daemon=True)
+        self._register_at = time.monotonic() + _REGISTER_S
+        self._sweep_at = time.monotonic() + random.uniform(0, _SWEEP_S)
+
+    def wake(self) -> None:
+        """Makes the thread act on changed attributes."""
+        if self.queues and not self._thread.ident:
+            self._thread.start()
+        self._changed.set()
+
+    def listen(self, queue: str) -> None:
+        """Creates a temporary queue that senders find as soon as this call returns."""
+        broadcasts.register(self.leases.client, queue)
+        self.listening += (queue,)
+        for delivery in self.fetch([queue], 1, wait=0):
+            self._arrived(delivery)
+
+    def close(self) -> None:
+        """Stops fetching, releases the jobs that are not in the pool, and deletes the temporary queues."""
+        self._is_closed = True
+        self._changed.set()
+        if self._thread.ident and self._thread is not threading.current_thread():
+            self._thread.join(_WAIT_S + self.leases.settings.timeout)
+        for delivery in sorted(self.unfinished.copy(), key=lambda one: one.job.id, reverse=True):
+            if not delivery.is_in_pool:
+                delivery.release(unstarted=True)
+        self.leases.flush()
+        with suppress(corvo.CorvoError):  # Another listener deletes them later.
+            for queue in self.listening:
+                self.leases.client.with_options(tries=1).destroy_queue(queue)
+
+    def fetch(self, queues: list[str], count: int, wait: float, free_slots: int | None = None) -> list[Delivery]:
+        """Leases jobs. A fetch counts for its queues' listeners only if it has its own worker ID."""
+        worker = self.leases.worker if self.concurrency else None
+        jobs = self.leases.client.fetch(
+            queues,
+            count=count,
+            lease=self.leases.settings.lease,
+            wait=wait,
+            worker_id=worker.worker_id
+            if worker
+            else f"{process_id()}:control-{self._number}"
+            if self.listening
+            else "",
+            hostname=worker.hostname if worker else "",
+            free_slots=free_slots,
+        )
+        deliveries = [self.leases.add(job, self._ended) for job in jobs]
+        self.unfinished.update(deliveries)
+        return deliveries
+
+    def _ended(self, delivery: Delivery) -> None:
+        self.unfinished.discard(delivery)
+        self._changed.set()
+
+    def _run(self) -> None:
+        while not self._is_closed:
+            try:
+                self._changed.clear()
+                self._maintain_queues()
+                if not self._fetch_more():
+                    self._changed.wait(_WAIT_S)
+            except Exception as error:  # noqa: BLE001 - the consumer's thread raises it
+                if isinstance(error, corvo.CorvoError) and is_temporary(error):
+                    log.warning("Could not fetch jobs, and will try again: %s", error)
+                elif isinstance(error, corvo.PermissionDeniedError) and self._has_only_temporary_queues():
+                    broadcasts.warn_without_permission()
+                else:
+                    self._arrived(error)
+                time.sleep(1)
+
+    def _has_only_temporary_queues(self) -> bool:
+        return all(queue.startswith(broadcasts.PREFIX) for queue in self.queues)
+
+    def _fetch_more(self) -> bool:
+        """Returns whether another fetch should follow at once."""
+        queues, held = list(self.queues), len(self.unfinished)
+        concurrency = self.concurrency() if self.concurrency else None
+        room = (self.prefetch_count or max(_COUNT_MAX, concurrency or 0)) - held
+        count = min(room, _COUNT_MAX)
+        free_slots = count if concurrency is None else max(0, min(count, concurrency - held))
+        # While the pool is busy, it is cheaper to let half of the prefetched jobs start, and replace them together.
+        if not queues or count <= 0 or (concurrency and not free_slots and count < min(_COUNT_MAX, held - concurrency)):
+            return False
+        if not self.leases.settings.has_strict_order:
+            self._turn = (self._turn + 1) % len(queues)
+            queues = queues[self._turn :] + queues[: self._turn]
+        deliveries: list[Delivery] = []
+        for at in range(0, len(queues), _QUEUES_MAX):
+            is_last = at + _QUEUES_MAX >= len(queues)
+            if deliveries := self.fetch(queues[at : at + _QUEUES_MAX], count, _WAIT_S if is_last else 0, free_slots):
+                break
+        for delivery in deliveries:
+            job = delivery.job
+            if job.attempt == 1 and job.last_checkpoint:
+                self._forget_start(job)
+            self._arrived(delivery)
+        return bool(deliveries or free_slots)
+
+    def _forget_start(self, job: corvo.FetchedJob[object]) -> None:
+        """A job that an operator has retried still has the checkpoint which says that its task has started."""
+        with suppress(corvo.CorvoError):
+            self.leases.client.heartbeat({job.id: corvo.Heartbeat(fence=job.fence, lease=job.lease, checkpoint={})})
+
+    def _maintain_queues(self) -> None:
+        """Recreates this channel's temporary queues if they were deleted during an outage, and sweeps the others."""
+        now = time.monotonic()
+        if self.listening and now > self._register_at:
+            self._register_at = now + _REGISTER_S
+            with suppress(corvo.CorvoError):
+                for queue in self.listening:
+                    broadcasts.register(self.leases.client, queue)
+                if now > self._sweep_at:
+                    self._sweep_at = now + _SWEEP_S
+                    broadcasts.sweep(self.leases.client)

@@ -1,0 +1,90 @@
+"""Turns Celery's broker URL and transport options into a client."""
+
+from __future__ import annotations
+
+import os
+from dataclasses import dataclass, field
+from functools import cache
+from pathlib import Path
+from typing import Any
+from urllib.parse import unquote, urlsplit
+
+from celery.exceptions import ImproperlyConfigured
+
+import corvo
+
+
+@dataclass(frozen=True, slots=True)
+class Settings:
+    """The validated settings of a connection. A worker passes them to the processes of its pool."""
+
+    urls: tuple[str, ...]
+    api_key: str | None = field(repr=False)
+    tls: corvo.Tls = field(repr=False)
+    namespace: str | None
+    lease: float
+    timeout: float
+    is_zero_highest: bool
+    has_strict_order: bool
+
+    def connect(self) -> corvo.SyncClient:
+        """Returns a new client."""
+        return corvo.connect_sync(
+            self.urls, api_key=self.api_key, namespace=self.namespace, timeout=self.timeout, tls=self.tls
+        )
+
+
+shared_client = cache(Settings.connect)
+"""Returns the process's client for these settings. Celery opens many connections, and a client survives a fork."""
+
+
+def settings_of(connection: Any) -> Settings:
+    """Reads the settings of a kombu connection. Raises `ImproperlyConfigured` for an invalid one."""
+    options = connection.transport_options
+    urls = [urlsplit(url) for url in connection.alt or [connection.hostname]]
+    if any(url.scheme not in ("corvo", "corvos") or url.query or url.path.strip("/").isdigit() for url in urls):
+        raise ImproperlyConfigured(
+            "Invalid broker URL: write it as corvo://HOST:PORT or corvos://HOST:PORT, without a database number or a "
+            "query, and separate the nodes of a cluster with semicolons."
+        )
+    # Other brokers' options are tolerated so that you can switch back, but these two keep applications apart.
+    if name := next((name for name in ("global_keyprefix", "queue_name_prefix") if options.get(name)), None):
+        raise ImproperlyConfigured(f"Corvo does not support the transport option {name}. Use namespace instead.")
+    if connection.ssl and any(url.scheme == "corvo" for url in urls):
+        raise ImproperlyConfigured("broker_use_ssl is set, so the broker URL must start with corvos://.")
+    lease = options.get("lease", 60)
+    if not isinstance(lease, (int, float)) or not 3 <= lease <= 86_400:
+        raise ImproperlyConfigured(f"The transport option lease is {lease!r}, but must be 3 to 86,400 seconds.")
+    files = connection.ssl if isinstance(connection.ssl, dict) else {}
+    ca, cert, key = (files.get(name) or files.get(f"ssl_{name}") for name in ("ca_certs", "certfile", "keyfile"))
+    orders = ("redis", "rabbitmq") if "priority_steps" in options else ("rabbitmq", "redis")
+    return Settings(
+        urls=tuple(
+            f"{url.scheme.replace('corvo', 'http')}://{url.netloc.rpartition('@')[2]}{url.path}" for url in urls
+        ),
+        api_key=unquote(urls[0].password or urls[0].username or "")
+        or connection.password
+        or os.environ.get("CORVO_API_KEY"),
+        tls=corvo.Tls(ca=_read(ca), cert=_read(cert), key=_read(key)),
+        namespace=options.get("namespace"),
+        lease=lease,
+        timeout=options.get("timeout", 10),
+        is_zero_highest=_choice(options, "priority_order", *orders) == "redis",
+        has_strict_order=_choice(options, "queue_order_strategy", "round_robin", "priority") == "priority",
+    )
+
+
+def _read(path: str | None) -> bytes | None:
+    return Path(path).read_bytes() if path else None
+
+
+def _choice(options: dict[str, Any], name: str, default: str, other: str) -> str:
+    value: str = options.get(name, default)
+    if value not in (default, other):
+        raise ImproperlyConfigured(f"The transport option {name} is {value!r}, but must be {default!r} or {other!r}.")
+    return value
+
+
+def is_temporary(error: corvo.CorvoError) -> bool:
+    """Whether a request may succeed if it is sent again with the same request ID."""
+    return error.retryable or error.outcome_unknown

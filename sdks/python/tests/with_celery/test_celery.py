@@ -1,0 +1,383 @@
+"""Real Celery workers with Corvo as their broker."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+import pickle
+import signal
+import subprocess
+import sys
+import uuid
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import asynccontextmanager
+from dataclasses import dataclass, field
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import Any
+
+import pytest
+from celery import chord
+from celery.exceptions import ImproperlyConfigured
+from kombu import Connection
+from kombu.exceptions import OperationalError
+from programs import Program, python
+from real_server import RealServer
+from scale import scaled
+from shop import create_app
+
+import corvo
+from corvo.celery import broadcasts
+
+LEASE = 3
+
+
+@dataclass
+class Shop:
+    """An application with its own queue. The test sends its tasks, and `worker` runs them."""
+
+    url: str
+    queue: str
+    folder: Path
+    settings: dict[str, Any] = field(default_factory=dict)
+
+    def __post_init__(self) -> None:
+        self.options = {"broker": self.url.replace("http", "corvo"), "queue": self.queue, "folder": str(self.folder)}
+        self.app = create_app(**self.options, **self.settings)
+        self.app.backend.get_state("none")  # This creates the tables before several processes try to.
+        self.client = corvo.connect_sync(self.url)
+
+    def __getattr__(self, name: str) -> Any:
+        return self.app.tasks[name]
+
+    @asynccontextmanager
+    async def worker(self, *flags: str, name: str = "", **variables: str) -> AsyncIterator[Program]:
+        words = ("-m", "celery", "-A", "shop", "worker", "-l", "info", "-n", f"{name or uuid.uuid4().hex[:6]}@test")
+        settings = json.dumps({**self.options, **self.settings})
+        async with python(Path(__file__).parent, *words, "-c", "2", *flags, SHOP=settings, **variables) as worker:
+            await worker.prints(r"@test ready\.")
+            yield worker
+
+    def jobs(self, result: Any) -> list[corvo.JobInfo]:
+        found = self.client.search.jobs(corvo.JobFilter(tags={"task_id": result.id}))
+        return [self.client.job(one.id) for one in found][::-1]
+
+    def ended(self, result: Any) -> corvo.JobInfo:
+        return self.client.finished(self.jobs(result)[0].id, timeout=60)
+
+    def finish(self, *names: str) -> None:
+        for name in names:
+            (self.folder / name).touch()
+
+
+@pytest.fixture
+def open_shop(server: RealServer, queue: str, tmp_path: Path) -> Iterator[Callable[..., Shop]]:
+    shops: list[Shop] = []
+
+    def create(url: str = server.url, **settings: Any) -> Shop:
+        shops.append(Shop(url, queue, tmp_path, settings))
+        return shops[-1]
+
+    yield create
+    for shop in shops:
+        shop.app.close()
+        shop.client.close()
+
+
+async def printed(worker: Program, *lines: str) -> None:
+    """Waits until the tasks have printed these lines, in any order."""
+    while not all(f"> {line}\n" in worker.output for line in lines):
+        await worker.prints("> ")
+
+
+def error_of(job: corvo.JobInfo) -> str:
+    assert job.state == "dead"
+    return job.errors[-1].error
+
+
+@pytest.mark.parametrize("pool", ["prefork", "threads", "gevent"])
+async def test_each_pool_runs_chains_and_chords_and_reports_failures(open_shop: Any, pool: str) -> None:
+    shop = open_shop(result_chord_retry_interval=0.1)
+    async with shop.worker("-P", pool, name=shop.queue) as worker:
+        (shop.add.s(1, 2) | shop.add.s(10)).delay()
+        chord([shop.add.s(20, 1), shop.add.s(20, 2)], shop.total.s()).apply_async(interval=0.1)
+        await printed(worker, "add 3 10", "total 43")
+        node = f"{shop.queue}@test"
+        assert shop.app.control.ping([node], timeout=30) == [{node: {"ok": "pong"}}]
+
+        declined = shop.charge.delay()
+        job = shop.ended(declined)
+        assert (error_of(job), job.attempt) == ("RuntimeError: the card was declined", 1)
+        assert "in charge" in (job.errors[0].backtrace or "")
+        shop.finish("repaired")
+        shop.client.retry(job.id)
+        assert (shop.ended(declined).state, declined.state) == ("completed", "SUCCESS")
+
+        # A warm shutdown finishes the running tasks, and returns the prefetched one without using up a delivery.
+        results = [shop.hold.delay(name) for name in "abc"]
+        await printed(worker, "started a", "started b")
+        worker.process.terminate()
+        await worker.prints("Warm shutdown")
+        shop.finish(*"abc")
+        assert await worker.exit_code() == 0
+    ends = [(job.state, job.errors) for result in results for job in shop.jobs(result)]
+    assert ends == [("completed", [])] * 2 + [("completed" if "> started c" in worker.output else "pending", [])]
+    assert shop.client.count_queues(f"{broadcasts.PREFIX}celery.pidbox.*").active == 0
+
+
+async def test_each_end_of_a_task_gives_its_job_the_right_state(open_shop: Any) -> None:
+    shop = open_shop()
+    async with shop.worker("--without-mingle") as worker:
+        ends = {how: shop.end_with.delay(how) for how in ("ignore", "retry", "requeue", "reject", "crash")}
+        too_slow = shop.hold_briefly.delay("never")
+        expired = shop.add.apply_async((1, 1), expires=datetime.now(UTC) - timedelta(seconds=1))
+        await printed(worker, "ended retry", "ended requeue")
+        assert [shop.ended(ends[how]).result for how in ("ignore", "retry")] == ["ignored", "retried as a new job"]
+        assert len(shop.jobs(ends["retry"])) == 2
+        assert shop.ended(ends["requeue"]).state == "completed"
+        assert error_of(shop.ended(ends["reject"])).startswith("Reject: ")
+        assert error_of(shop.ended(ends["crash"])).startswith("WorkerLostError: ")
+        assert error_of(shop.ended(too_slow)).startswith("TimeLimitExceeded: ")
+        assert shop.ended(expired).state == "cancelled"
+
+        running, _, prefetched = (shop.hold.delay(name) for name in ("running", "busy", "prefetched"))
+        await printed(worker, "started running", "started busy")
+        while f"{prefetched.id}] received" not in worker.output:
+            await worker.prints("received")
+        shop.client.cancel(shop.jobs(prefetched)[0].id)
+        running.revoke(terminate=True)
+        assert shop.ended(running).release_reason == "The task has been terminated."
+
+        # Bad input becomes a dead job, and the worker continues.
+        def error_of_job(payload: Any) -> str:
+            return error_of(shop.client.finished(shop.client.enqueue(shop.queue, payload).id, timeout=60))
+
+        message = shop.jobs(expired)[0].payload
+        message["headers"]["expires"] = None
+        message["headers"]["id"] = "another"
+        for payload in ({"order": 7}, "text", None, {**message, "headers": 5}):
+            assert "is not a Celery message" in error_of_job(payload)
+        assert "could not be decoded" in error_of_job({**message, "body": "{"})
+        assert "could not accept" in error_of_job({**message, "body": "[1]"})
+        assert "'nobody' is not registered" in error_of(shop.ended(shop.app.send_task("nobody")))
+        assert "Refusing to deserialize" in error_of(shop.ended(shop.add.apply_async((1, 1), serializer="pickle")))
+        assert shop.ended(shop.add.apply_async(("Peña", "\0"), compression="gzip")).state == "completed"
+
+        routed = shop.add.apply_async((5, 5), exchange=f"{shop.queue}.topic", routing_key="orders.new")
+        assert shop.ended(routed).queue == f"{shop.queue}.orders"
+        await printed(worker, "add 5 5")
+        assert "> add 1 1" not in worker.output
+        assert "> started prefetched" not in worker.output
+
+
+@pytest.mark.parametrize("pool", ["prefork", "gevent"])
+async def test_delayed_and_long_tasks_run_once(open_shop: Any, pool: str) -> None:
+    """The long task keeps the CPU busy, which under gevent stops all other greenlets."""
+    shop, seconds = open_shop(broker_transport_options={"lease": LEASE}), LEASE * scaled(2, 20)
+    async with shop.worker("-P", pool, "--without-mingle") as worker:
+        results = [shop.spin.delay(seconds), shop.add.apply_async((1, 2), countdown=seconds)]
+        assert shop.jobs(results[1])[0].state == "scheduled"
+        early = shop.add.apply_async((3, 4), countdown=3600)
+        shop.client.retry(shop.jobs(early)[0].id)
+        for result in (*results, early):
+            job = shop.client.finished(shop.jobs(result)[0].id, timeout=seconds + 60)
+            assert job.state == "completed"
+    assert shop.jobs(results[0])[0].attempt == 1
+    assert [worker.output.count(text) for text in ("> spin", "> add 1 2", "> add 3 4")] == [1, 1, 1]
+
+
+async def test_a_killed_workers_tasks_run_again_only_with_acks_late_or_if_they_had_not_started(open_shop: Any) -> None:
+    shop = open_shop(broker_transport_options={"lease": LEASE})
+    early, late = shop.hold.delay("early"), shop.hold_late.delay("late")
+    prefetched = shop.hold.delay("prefetched")
+    async with shop.worker("--without-mingle") as worker:
+        await printed(worker, "started early", "started late")
+        assert shop.jobs(prefetched)[0].state == "active"
+    shop.finish("early", "late", "prefetched")
+    async with shop.worker("--without-mingle") as worker:
+        assert [shop.ended(result).state for result in (late, prefetched)] == ["completed", "completed"]
+        assert "does not have acks_late" in error_of(shop.ended(early))
+        shop.add.delay(1, 2)
+        await printed(worker, "add 1 2")
+        assert "> started early" not in worker.output
+        shop.client.retry(shop.jobs(early)[0].id)
+        assert shop.ended(early).state == "completed"
+
+
+async def test_a_cold_shutdown_does_not_repeat_a_task_without_acks_late(open_shop: Any) -> None:
+    shop = open_shop()
+    results = [shop.hold.delay("early"), shop.hold_late.delay("late"), shop.hold.delay("prefetched")]
+    async with shop.worker("--without-mingle") as worker:
+        await printed(worker, "started early", "started late")
+        worker.process.send_signal(signal.SIGQUIT)
+        await worker.exit_code()
+    assert [shop.jobs(result)[0].state for result in results] in (
+        ["dead", again, "pending"] for again in ("pending", "retrying")
+    )
+
+
+async def test_a_limit_holds_across_workers_with_celerys_default_settings(open_shop: Any) -> None:
+    shop = open_shop(has_broadcast_queue=True)
+    shop.client.limits.put(shop.queue, queues=[shop.queue], concurrency=2)
+    async with shop.worker("-c", "3") as one, shop.worker("-c", "3", "-P", "threads") as other:
+        results = [shop.hold_limited.delay(str(n)) for n in range(5)]
+        # This sender does not know the task, so the worker has to apply the limit.
+        corvo.celery.messages.apps.discard(shop.app)
+        results.append(shop.app.send_task("hold_limited", ["5"]))
+        corvo.celery.install(shop.app)
+        assert shop.ended(results[5]).state == "completed"
+        shop.add.apply_async((1, 2), queue=f"{shop.queue}.all")
+        await asyncio.gather(printed(one, "add 1 2"), printed(other, "add 1 2"))
+        queue = shop.client.queue(shop.queue)
+        assert (queue.active, queue.pending) == (2, 4)
+        shop.finish(*"012345")
+        for result in results:
+            assert shop.client.finished(shop.jobs(result)[-1].id, timeout=60).state == "completed"
+
+
+async def test_a_revocation_outlives_the_workers_and_fails_the_tasks_chord(open_shop: Any) -> None:
+    shop = open_shop()
+    delayed, pending = shop.add.apply_async((1, 1), countdown=3600), shop.add.s(2, 2)
+    chord([pending], shop.total.s().on_error(shop.report.s())).apply_async(interval=0.1)
+    [header] = shop.client.search.jobs(corvo.JobFilter(queue=shop.queue, state=["pending"], tags={"task": "add"}))
+    shop.app.control.revoke([delayed.id, shop.client.job(header.id).tags["task_id"]])
+    assert shop.jobs(delayed)[0].state == "cancelled"
+    async with shop.worker("--without-mingle") as worker:
+        await printed(worker, "reported ChordError")
+        assert delayed.state == "REVOKED"
+        assert "> add" not in worker.output
+
+
+async def test_beat_and_events_and_the_rpc_backend(open_shop: Any) -> None:
+    schedule = {"often": {"task": "add", "schedule": 0.5, "args": [7, 7]}}
+    shop = open_shop(beat_schedule=schedule)
+    async with shop.worker("--without-mingle", "-E", "-B", "-s", str(shop.folder / "beat")) as worker:
+        await printed(worker, "add 7 7")
+        with shop.app.connection() as connection:
+            receiver = shop.app.events.Receiver(connection, routing_key="task.#")
+            types: set[str] = set()
+            receiver.handlers["*"] = lambda event: types.add(event["type"])
+            events = receiver.itercapture(wakeup=False)
+            while "task-succeeded" not in types:
+                next(events)
+            events.close()
+        assert all(name.startswith("task-") for name in types)
+    with Connection(shop.options["broker"]) as connection, connection.SimpleQueue(str(uuid.uuid4())) as results:
+        results.put("done")
+        assert results.get(timeout=30).delivery_tag.job.queue.startswith(broadcasts.PREFIX)
+
+
+async def test_a_worker_waits_for_the_server_and_a_sender_gets_celerys_own_error(open_shop: Any) -> None:
+    server = RealServer()
+    try:
+        shop = open_shop(server.url, broker_transport_options={"timeout": 0.2}, task_publish_retry=False)
+        async with shop.worker("--without-mingle") as worker:
+            running = shop.hold.delay("a")
+            await printed(worker, "started a")
+            server.kill()
+            shop.finish("a")
+            await worker.prints("Could not report the outcome")
+            with pytest.raises(OperationalError):
+                shop.add.delay(1, 1)
+            server.start()
+            assert (shop.ended(running).state, shop.ended(shop.add.delay(1, 2)).state) == ("completed", "completed")
+    finally:
+        server.stop()
+
+
+async def test_tasks_run_with_a_worker_key_and_remote_control_needs_the_documented_role(open_shop: Any) -> None:
+    server = RealServer("--admin-password", password := uuid.uuid4().hex)
+    try:
+        admin = corvo.connect_sync(server.url, api_key=password)
+        plain, full, app = (
+            admin.access.create_key(name, role=name.rstrip("2")) for name in ("worker", "worker2", "app")
+        )
+        admin.access.set_role("celery", [corvo.Permission(resource="queues", actions=["read", "delete"])])
+        admin.access.assign_role(full.key_hash, "celery")
+        shop = open_shop(server.url)
+        sender = create_app(**{**shop.options, "broker": shop.options["broker"].replace("//", f"//:{app.key}@")})
+        async with shop.worker(CORVO_API_KEY=plain.key) as worker, shop.worker(name="full", CORVO_API_KEY=full.key):
+            assert sender.control.ping(timeout=30, limit=1) == [{"full@test": {"ok": "pong"}}]
+            sender.control.cancel_consumer(shop.queue, reply=True, timeout=30, limit=1)
+            sender.tasks["add"].apply_async((1, 2), countdown=2)
+            await printed(worker, "add 1 2")
+        assert worker.output.count("remote control and events are off") == 1
+        assert plain.key not in worker.output
+        weak = create_app(**{**shop.options, "broker": shop.options["broker"].replace("//", f"//:{plain.key}@")})
+        for command in (weak.control.shutdown, lambda: weak.control.revoke("a")):
+            with pytest.raises(corvo.PermissionDeniedError):
+                command()
+    finally:
+        server.stop()
+
+
+def test_a_sender_gets_an_error_at_once_for_a_task_that_cannot_be_stored(open_shop: Any) -> None:
+    shop = open_shop()
+    with pytest.raises(corvo.PayloadTooLargeError):
+        shop.add.delay("x" * 300_000, "")
+    with pytest.raises(ValueError, match="has a sequence"):
+        shop.in_order.delay()
+    with pytest.raises(ValueError, match="No queue is bound"):
+        shop.add.apply_async((1, 2), exchange=f"{shop.queue}.topic", routing_key="refunds.new")
+    assert shop.client.count_queues(f"{shop.queue}*").pending == 0
+    [distant] = shop.jobs(shop.add.apply_async((1, 2), countdown=400 * 86_400))
+    assert distant.scheduled_at and distant.scheduled_at > datetime.now(UTC) + timedelta(days=399)
+
+
+def test_a_lost_response_does_not_duplicate_a_task(open_shop: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    shop, enqueue, lost = open_shop(), corvo.SyncClient.enqueue, [corvo.UnavailableError("lost", reason="UNAVAILABLE")]
+
+    def lose_response(*args: Any, **options: Any) -> Any:
+        enqueued = enqueue(*args, **options)
+        if lost:
+            raise lost.pop()
+        return enqueued
+
+    monkeypatch.setattr(corvo.SyncClient, "enqueue", lose_response)
+    assert len(shop.jobs(shop.add.apply_async((1, 2), countdown=5))) == 1
+    assert not lost
+
+
+@pytest.mark.parametrize(
+    ("options", "order"),
+    [({}, [9, 5, 0]), ({"priority_order": "redis"}, [0, 5, 9]), ({"priority_steps": [0]}, [0, 5, 9])],
+)
+def test_priorities_and_bodies_arrive_as_they_were_sent(open_shop: Any, options: Any, order: list[int]) -> None:
+    shop, body = open_shop(), pickle.dumps(os.getcwd)
+    with Connection(shop.options["broker"], transport_options=options) as connection:
+        for priority in (5, 0, 9):
+            connection.Producer().publish(body, shop.queue, priority=priority, content_type="application/data")
+        messages = [connection.default_channel.basic_get(shop.queue) for _ in order]
+    assert [(message.properties["priority"], message.body) for message in messages] == [(n, body) for n in order]
+    assert shop.client.queue(shop.queue).pending == 3
+
+
+@pytest.mark.parametrize(
+    ("url", "options"),
+    [("/0", {}), ("", {"lease": 1}), ("", {"global_keyprefix": "staging"}), ("", {"priority_order": "up"})],
+)
+def test_invalid_settings_are_rejected(open_shop: Any, url: str, options: dict[str, Any]) -> None:
+    with pytest.raises(ImproperlyConfigured):
+        Connection(open_shop().options["broker"] + url, transport_options=options).connect()
+
+
+def test_abandoned_temporary_queues_are_deleted(monkeypatch: pytest.MonkeyPatch) -> None:
+    server = RealServer()
+    try:
+        client = corvo.connect_sync(server.url)
+        used, abandoned = broadcasts.listener_queue("events"), broadcasts.listener_queue("events")
+        unread = broadcasts.stored_name(str(uuid.uuid4()))
+        for queue in (used, abandoned, unread, "tasks"):
+            client.enqueue(queue, {})
+        client.fetch([used], worker_id="listener")
+        assert broadcasts.listeners(client, "events") == [used]
+        monkeypatch.setattr(broadcasts, "_ABANDONED_AFTER", timedelta(0))
+        broadcasts.sweep(client)
+        assert {queue.name for queue in client.queues()} == {used, unread, "tasks"}
+    finally:
+        server.stop()
+
+
+def test_the_core_sdk_does_not_load_celery() -> None:
+    subprocess.run([sys.executable, "-c", "import corvo, sys; assert 'kombu' not in sys.modules"], check=True)
