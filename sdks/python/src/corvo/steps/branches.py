@@ -112,7 +112,9 @@ class Branches:
             joined = stacks.joined_by(chains[task], self.by_task[task].awaited)
             if joined is None:
                 return Obstacle(self._place(chains[task]))
-            if primitive := stacks.primitive_of(chains[task]):
+            if senders := stacks.senders_to(chains[task], chains):
+                joined = senders
+            elif primitive := stacks.primitive_of(chains[task]):
                 blocked[task] = primitive
                 continue
             if outside := [one for one in joined if one not in chains and one not in self.in_steps]:

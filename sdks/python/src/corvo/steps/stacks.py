@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import gc
 import sysconfig
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from types import AsyncGeneratorType, CellType, CoroutineType, FrameType, GeneratorType, MethodType
 from typing import Any
 
@@ -19,6 +19,7 @@ _LIBRARIES = tuple(path for name, path in sysconfig.get_paths().items() if name 
 _PRIMITIVES = (asyncio.Lock, asyncio.Semaphore, asyncio.Event, asyncio.Condition, asyncio.Queue)
 _JOINS = ("_wait", "wait_for", "_cancel_and_wait")
 """The functions in which `asyncio.wait` and `asyncio.wait_for` wait for other tasks."""
+_STREAM_RECEIVE = "MemoryObjectReceiveStream.receive"
 _TIMEOUTS = ("Timeout", "as_completed", "_AsCompletedIterator", "CancelScope")
 """The objects of asyncio and AnyIO that keep the timer of a timeout."""
 
@@ -72,6 +73,20 @@ def joined_by(chain: Chain, awaited: object) -> list[Any] | None:
         values = (one for value in held_by(chain[-1:]) for one in (value if isinstance(value, set) else [value]))
         return _leaves(one for one in values if asyncio.isfuture(one) and one is not awaited)
     return _leaves([awaited])
+
+
+def senders_to(chain: Chain, chains: Mapping[Any, Chain]) -> list[Any]:
+    """Returns the other tasks that can send to the AnyIO memory stream from which a coroutine is receiving."""
+    stream = next((one.f_locals["self"] for _, one in chain if one.f_code.co_qualname == _STREAM_RECEIVE), None)
+
+    def can_send(other: Chain) -> bool:
+        held = list(held_by(other))
+        for _ in range(2):  # The stream may be in a variable, in an attribute, or in an object's `__dict__`.
+            held += gc.get_referents(*(one for one in held if type(one) is dict or type(one).__module__ != "builtins"))
+        ends = (one for one in held if type(one).__name__ == "MemoryObjectSendStream")
+        return any(getattr(one, "_state", None) is getattr(stream, "_state", ()) for one in ends)
+
+    return [task for task, other in chains.items() if other is not chain and can_send(other)] if stream else []
 
 
 def left_by(awaited: object) -> list[Any]:
