@@ -13,6 +13,7 @@ from .attempt import AroundJob as AroundJob, Middleware as Middleware
 from .client import Client as Client, connect as connect
 from .connection import SDK_VERSION
 from .cron import Cron as Cron
+from .current import current_job as current_job, current_step as current_step
 from .delivery import Job as Job, SyncJob as SyncJob
 from .enqueue_calls import Batch as Batch, Callback as Callback, add as add
 from .errors import (

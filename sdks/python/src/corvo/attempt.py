@@ -112,8 +112,8 @@ async def call_handler(definition: JobDefinition[Any, Any], job: Job[Any, Any], 
         async with manager:
             return await call_handler(definition, job)
     with manager:
-        if is_job_used:
-            context.owner = asyncio.current_task() if definition.is_async else threading.get_ident()
+        context.get_job = (lambda: given) if is_job_used or definition.is_async else job.for_thread
+        context.owner = asyncio.current_task() if definition.is_async else threading.get_ident()
         try:
             returned = definition(*(job.payload, given)[: definition.takes])
             if definition.is_async and definition.takes == 2:

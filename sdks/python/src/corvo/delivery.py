@@ -78,7 +78,7 @@ class LeaseState:
 class _Held(FetchedJob[In], Generic[In, State]):
     """The shared base of `Job` and `SyncJob`."""
 
-    __slots__ = ("_context", "_lease_state", "connection", "state")
+    __slots__ = ("__weakref__", "_context", "_lease_state", "connection", "state")
 
     def __init__(self, context: StepContext, read: Callable[[str], In], connection: Connection, state: State) -> None:
         super().__init__(context.job, read)

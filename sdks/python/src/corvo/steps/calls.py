@@ -175,6 +175,14 @@ class Steps:
         )
         return await self._decode(record or await self._run(execution, step, function, codec), codec)
 
+    def has_step(self, name: str) -> bool:
+        """Whether the job has a record of this step, finished or not. Do not await it.
+
+        The answer can differ in a replay, so use it only to detect that code has changed, and use `patched` to choose
+        between old and new code.
+        """
+        return self._context.start().has_step(name)
+
     async def sleep(self, name: str, duration: Duration) -> None:
         """Waits for a duration, counted from the first time that the job reached this step. It may be negative."""
         await self._wait(name, duration)

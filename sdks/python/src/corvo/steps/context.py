@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import concurrent.futures
 import threading
-from collections.abc import Coroutine, Sequence
+from collections.abc import Callable, Coroutine, Sequence
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -38,6 +38,7 @@ class StepContext:
 
     Attributes:
         owner: The task of an `async def` handler or the thread ID of a `def` handler, while the handler runs.
+        get_job: Returns the job for `current_job`, from the start of the handler until the attempt is over.
         on_error: The functions that turn an exception into an outcome.
         is_closed: True when the attempt is over.
         branches: The handler's tasks, if it takes the job as an argument.
@@ -50,6 +51,7 @@ class StepContext:
 
     execution: Execution | None = None
     owner: asyncio.Task[Any] | int | None = None
+    get_job: Callable[[], Any] | None = None
     on_error: Sequence[OnError | None] = ()
     _cancelled_task: asyncio.Task[Any] | None = None
     _is_loaded = is_closed = False
@@ -183,6 +185,6 @@ class StepContext:
 
     def close(self) -> None:
         """Rejects the steps and output of tasks and threads that outlive the attempt."""
-        self.is_closed = True
+        self.is_closed, self.get_job = True, None
         if self.execution:
             post(self.execution.loop, self.execution.close)

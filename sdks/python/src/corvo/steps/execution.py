@@ -149,6 +149,10 @@ class Execution:
         generation = self._journal.records.generations.get(name, 0)
         return f"{self._job.job_id}/{self._job.agent.iteration or 1}{f'.{generation}' if generation else ''}/{name}"
 
+    def has_step(self, name: str) -> bool:
+        """Whether the job has a record of a step."""
+        return name in self._journal.records.by_name
+
     def _record(self, name: str) -> pb.StepRecord:
         return self._journal.records.get(name)
 

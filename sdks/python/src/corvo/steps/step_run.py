@@ -12,6 +12,7 @@ from typing import Any, Generic
 from typing_extensions import TypeVar
 
 from corvo.v1 import step_pb2 as pb
+from corvo.v1.output_pb2 import OUTPUT_KIND_TEXT, OutputEntry
 
 from ..connection import fill
 from ..errors import CorvoError, Interrupted, JobCancelledError
@@ -68,8 +69,12 @@ class StepRun:
             raise Interrupted
 
     def write(self, text: str) -> None:
-        """Streams text, such as a model's tokens, to the job's output."""
-        self._context.emit(text_entries(text), self)
+        """Streams text, such as a model's tokens, to the job's output.
+
+        The first call replaces what the step's earlier attempts have written, even if `text` is empty.
+        """
+        is_only_reset = text == "" and not self._has_streamed
+        self._context.emit([OutputEntry(kind=OUTPUT_KIND_TEXT)] if is_only_reset else text_entries(text), self)
 
     def data(self, value: Any) -> None:
         """Adds a JSON value of up to 64 KiB to the job's output. Any other value is replaced by a warning."""
