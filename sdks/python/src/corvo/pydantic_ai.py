@@ -1,0 +1,376 @@
+"""Makes a Pydantic AI agent durable: in a job, each of its model calls and tool calls is a step.
+
+agent = Agent(model, tools=[lookup, refund], capabilities=[CorvoDurability(reserve_usd=0.25)])
+
+Pydantic AI decides which operations have to be recorded, and converts their results to JSON. This module names their
+steps, reports their cost, and turns requests for approval into questions.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import json
+import logging
+from collections import Counter
+from collections.abc import AsyncIterable, Awaitable, Callable, Mapping
+from contextvars import ContextVar
+from dataclasses import dataclass, field, replace
+from datetime import timedelta
+from typing import Any, TypeVar
+from weakref import WeakKeyDictionary
+
+from pydantic_ai import durable_exec as durable, exceptions as errors, messages
+from pydantic_ai.capabilities import ModelFallback, WrapRunHandler
+from pydantic_ai.messages import ModelResponse, ToolCallPart
+from pydantic_ai.models import Model
+from pydantic_ai.run import AgentRunResult
+from pydantic_ai.tools import DeferredToolRequests, DeferredToolResults, RunContext, ToolDefinition, ToolDenied
+from pydantic_ai.toolsets import AbstractToolset, ExternalToolset, FunctionToolset, WrapperToolset
+from pydantic_core import to_jsonable_python
+
+import corvo
+
+__all__ = ["CorvoDurability"]
+
+_T = TypeVar("_T")
+_log = logging.getLogger("corvo")
+_NAME_BYTES_MAX = 200
+"""This leaves room for a job's ID in the step's key, because many services accept keys of only 255 bytes."""
+_QUESTION_BYTES_MAX = 4096
+_SNOOZE_S_MAX = 3600
+
+
+@dataclass
+class _Run:
+    """Names the steps of one run of an agent. A job has one more of these, as the parent of its runs.
+
+    Attributes:
+        model_calls: The number of the latest model call.
+        uses: How often each name was used, for a step or for a run that this one has started.
+        running: The names of the runs that this one has started and that have not finished.
+        approved: The arguments that were approved for each call ID, or None after a rejection.
+    """
+
+    job: corvo.Job[Any, Any] | None = None
+    prefix: str = ""
+    model_calls: int = 0
+    uses: Counter[str] = field(default_factory=Counter)
+    running: set[str] = field(default_factory=set)
+    approved: dict[str, Any] = field(default_factory=dict)
+
+    def name(self, base: str, *, take: bool = True) -> str:
+        """Returns the next step name for a base name. Repeated names get `#2`, `#3` and so on."""
+        number = self.uses[base] + 1
+        self.uses[base] += take
+        return _shortened(self.prefix + base + (f"#{number}" if number > 1 else ""), _NAME_BYTES_MAX)
+
+
+_roots: WeakKeyDictionary[corvo.Job[Any, Any], _Run] = WeakKeyDictionary()
+_current_run: ContextVar[_Run] = ContextVar("corvo_agent_run")
+
+
+class CorvoDurability(durable.BaseDurabilityCapability[Any]):
+    """The capability that records an agent's model calls and tool calls as steps of the job that runs the agent.
+
+    A tool that requires approval asks a person, and the job occupies no worker meanwhile. Inside a step, the agent is
+    not recorded, but its usage is added to that step. Outside of a job, the capability does nothing.
+
+    Runs that overlap in one job need distinct names: `agent.run(..., metadata={"corvo_run": "NAME"})`. A tool's
+    `metadata={"corvo": {...}}` has options for its `job.step`, such as `timeout` and `reserve_usd`.
+
+    Args:
+        reserve_usd: The most that one model call can cost, in US dollars. It is reserved in the job's budgets before
+            each call, and charged if the real cost is unknown. Default: nothing is reserved.
+        price: Returns the cost of a response in US dollars. Default: the provider's figure, or that of `genai-prices`.
+        stream: True streams every model call, also in `agent.run`. Streamed text always goes to the job's output.
+        approval_timeout: How long to wait for an approval, in seconds or as a `timedelta`. Default: 366 days.
+        models: The `Model` instances that you pass to `agent.run(model=...)`, under names of your choice.
+    """
+
+    engine_spec = durable.DurabilityEngineSpec(
+        engine_name="Corvo",
+        durable_unit_noun="step",
+        durable_container_noun="job",
+        codec=durable.JSON_CODEC,
+        serialization_failure=lambda error: corvo.Discard(f"its result cannot be stored as JSON: {error}"),
+        toolset_lifecycles={"function": "enter-always", "mcp": "enter-in-durable-unit", "dynamic": "enter-never"},
+        unsupported_runtime_toolset_kinds=frozenset({"function", "mcp", "dynamic"}),
+        tool_config_key="corvo",
+        control_flow_error_types=(corvo.Interrupted,),
+    )
+
+    def __init__(
+        self,
+        *,
+        reserve_usd: float = 0,
+        price: Callable[[ModelResponse], float] | None = None,
+        stream: bool = False,
+        approval_timeout: float | timedelta | None = None,
+        models: Mapping[str, Model] | None = None,
+    ) -> None:
+        super().__init__(name="corvo", models=models, event_stream_handler=_write_text)
+        self._reserve_usd, self._price, self._stream = reserve_usd, price, stream
+        self._approval_timeout = approval_timeout
+
+    @property
+    def in_durable_context(self) -> bool:
+        return corvo.current_job() is not None and corvo.current_step() is None
+
+    @property
+    def has_wrap_run_event_stream(self) -> bool:
+        return self._stream and corvo.current_job() is not None
+
+    def get_durable_operation_backend(self) -> durable.DurableOperationBackend[Any]:
+        return _Backend(self)
+
+    def get_wrapper_toolset(self, toolset: AbstractToolset[Any]) -> AbstractToolset[Any] | None:
+        wrapped = super().get_wrapper_toolset(toolset)
+        if self.in_durable_context:
+            (wrapped or toolset).visit_and_replace(_require_recording)
+        return wrapped
+
+    async def wrap_run(self, ctx: RunContext[Any], *, handler: WrapRunHandler) -> AgentRunResult[Any]:
+        if not self.in_durable_context:
+            return await handler()
+        job = corvo.current_job()
+        if not isinstance(job, corvo.Job):
+            raise corvo.Discard("A durable agent needs an `async def` handler that awaits `agent.run`.")
+        if any(isinstance(one, ModelFallback) for one in ctx.capabilities.values()):
+            raise corvo.Discard("ModelFallback does not see the errors of a step. Use a FallbackModel instead.")
+        parent = _current_run.get(None)
+        if not parent or parent.job is not job:
+            parent = _roots.setdefault(job, _Run())
+        name = str((ctx.metadata or {}).get("corvo_run", ""))
+        if name in parent.running:
+            remedy = 'Give each its own name: agent.run(..., metadata={"corvo_run": "NAME"}).'
+            raise corvo.Discard(f"Two agent runs overlap in this job, and both have the name {name!r}. {remedy}")
+        label = parent.name(name or "run")
+        is_first = not name and label == "run"
+        token = _current_run.set(_Run(job, "" if is_first and not parent.job else f"{label}:"))
+        parent.running.add(name)
+        try:
+            return await super().wrap_run(ctx, handler=handler)
+        finally:
+            parent.running.discard(name)
+            _current_run.reset(token)
+
+    async def durable_sleep(self, seconds: float) -> None:
+        await _job().sleep(_current_run.get().name("sleep"), seconds)
+
+    async def after_model_request(
+        self, ctx: RunContext[Any], *, request_context: Any, response: ModelResponse
+    ) -> ModelResponse:
+        if step := corvo.current_step():  # The whole agent runs inside a step.
+            self._report_usage(step, response)
+        return response
+
+    async def handle_deferred_tool_calls(
+        self, ctx: RunContext[Any], *, requests: DeferredToolRequests
+    ) -> DeferredToolResults | None:
+        if not (requests.approvals and self.in_durable_context):
+            return None
+        run = _current_run.get()
+
+        async def ask(call: ToolCallPart) -> bool | ToolDenied:
+            arguments = requests.validated_args[call.tool_call_id]
+            name = run.name(f"approval:{run.model_calls}:{call.tool_name}:{call.tool_call_id}")
+            answer = await _job().approval(name, _question(call.tool_name, arguments), timeout=self._approval_timeout)
+            run.approved[call.tool_call_id] = arguments if answer else None
+            if answer.timed_out:
+                return ToolDenied("Nobody approved this call in time.")
+            return answer.approved or ToolDenied(f"A reviewer denied this call. {answer.note or ''}".strip())
+
+        answers = await asyncio.gather(*map(ask, requests.approvals))
+        ids = [call.tool_call_id for call in requests.approvals]
+        return requests.build_results(approvals=dict(zip(ids, answers, strict=True)))
+
+    async def before_tool_execute(
+        self, ctx: RunContext[Any], *, call: ToolCallPart, tool_def: ToolDefinition, args: dict[str, Any]
+    ) -> dict[str, Any]:
+        if self.in_durable_context:  # A tool with `durable=False` gets no other check.
+            _require_approved_arguments(call.tool_name, call.tool_call_id, args)
+        return args
+
+    def _report_usage(self, step: corvo.StepRun, response: ModelResponse) -> None:
+        used, model = response.usage, response.model_name or ""
+        usage = corvo.Usage(model=model, provider=response.provider_name or "")
+        cost = self._cost_of(response)
+        if cost is None:
+            remedy = "Only the step's reservation is charged. Pass price= to CorvoDurability."
+            _log.warning('The cost of the model "%s" in step "%s" is unknown. %s', model, step.name, remedy)
+        if cost != 0:  # Tokens without a cost would make the server charge the reservation.
+            usage = replace(
+                usage,
+                input_tokens=max(used.input_tokens - used.cache_read_tokens - used.cache_write_tokens, 0),
+                output_tokens=used.output_tokens,
+                cache_creation_tokens=used.cache_write_tokens,
+                cache_read_tokens=used.cache_read_tokens,
+                cost_usd=cost or 0,
+            )
+        if cost is not None or used.total_tokens:
+            step.usage(usage)
+
+    def _cost_of(self, response: ModelResponse) -> float | None:
+        if self._price:
+            return float(self._price(response))
+        if response.usage.cost is not None:
+            return float(response.usage.cost)
+        try:
+            return float(response.cost().total_price) if response.usage.total_tokens else None
+        except (LookupError, ValueError):
+            return None
+
+
+class _Backend(durable.DurableOperationBackend[Any]):
+    """Runs Pydantic AI's operations as steps. Its ready-made backends would not reveal a tool call's ID."""
+
+    def __init__(self, owner: CorvoDurability) -> None:
+        self._owner = owner
+
+    def bind(self, operation: durable.DurableOperation[Any, Any, Any]) -> _Operation:
+        return _Operation(self._owner, operation)
+
+    def config_for_tool(self, operation: Any, *, tool: Any, tool_name: str) -> Any:
+        return ((tool and tool.tool_def.metadata) or {}).get("corvo", {})
+
+    def registrations(self) -> list[Callable[..., object]]:
+        return []
+
+
+class _Operation(durable.BoundDurableOperation[Any, Any, Any]):
+    """One kind of operation, such as the calls to a model or to the tools of a toolset."""
+
+    def __init__(self, owner: CorvoDurability, operation: durable.DurableOperation[Any, Any, Any]) -> None:
+        self._owner, self._operation = owner, operation
+
+    @property
+    def operation(self) -> durable.DurableOperation[Any, Any, Any]:
+        return self._operation
+
+    async def __call__(self, params: Any, *, config: Any = None) -> Any:
+        kind = self._operation.operation_id
+        if isinstance(kind, durable.EventStreamHandlerId):  # `_write_text` needs only the model's events.
+            return None
+        if corvo.current_step():
+            return await self._operation.handler(params)
+        job, run = _job(), _current_run.get()
+        options: dict[str, Any] = {}
+        is_paid = isinstance(kind, (durable.ModelRequestId, durable.ModelCompactMessagesId))
+        if is_paid:
+            run.model_calls += 1
+            run.approved.clear()
+            base, options = f"model:{run.model_calls}", {"reserve_usd": self._owner._reserve_usd}
+        elif isinstance(kind, durable.ToolsetCallToolId):
+            call = f"{run.model_calls}:{params.name}:{params.ctx.tool_call_id}"
+            base, options = f"tool:{call}", config or {}
+            _respect_earlier_question(run, call)
+            _require_approved_arguments(params.name, params.ctx.tool_call_id, params.tool_args)
+        elif isinstance(kind, durable.ToolsetValidateToolArgumentsId):
+            base = f"validate:{run.model_calls}:{params.name}:{params.ctx.tool_call_id}"
+        else:
+            what = durable.JournalOperationNamer("").operation_name(kind).strip("_").replace("__", ":")
+            base = f"{what}:{run.model_calls}"
+
+        async def function(step: corvo.StepRun) -> Any:
+            if isinstance(kind, durable.ToolsetCallToolId):
+                _reject_late_call(run, step)
+            with durable.durable_unit_scope():
+                result = await _with_outcomes(step, self._operation.handler(params), is_paid)
+            if is_paid:
+                self._owner._report_usage(step, getattr(result, "response", result))
+            if isinstance(kind, durable.ModelRequestId) and kind.streaming:
+                step.write("")  # A response without text must still replace the text of a failed attempt.
+            return self._operation.result_codec.dump(result)
+
+        try:
+            return self._operation.result_codec.load(await job.step(run.name(base), function, **options))
+        except corvo.StepFailed as error:
+            if error.reason != "TOO_LARGE":
+                raise
+            advice = "Store large data elsewhere and return a reference, or raise the server's --max-payload-size."
+            raise corvo.StepFailed(error.step, f"{error.error}. {advice}", error.reason, key=error.key) from None
+
+
+def _job() -> corvo.Job[Any, Any]:
+    job = _current_run.get().job
+    assert job
+    return job
+
+
+def _respect_earlier_question(run: _Run, call: str) -> None:
+    """Keeps a question in force if a deploy has removed the tool's need for approval since it was asked."""
+    has_step = _job().has_step
+    if has_step(run.name(f"approval:{call}", take=False)) and not has_step(run.name(f"tool:{call}", take=False)):
+        raise errors.ApprovalRequired
+
+
+def _require_approved_arguments(tool: str, call_id: str, arguments: Mapping[str, Any]) -> None:
+    approved = _current_run.get().approved
+    if call_id in approved and approved[call_id] != to_jsonable_python(
+        arguments, bytes_mode="base64", serialize_unknown=True
+    ):
+        cause = "A hook, a validator or a toolset has changed them, so move that change into the tool."
+        raise corvo.Discard(f'The arguments of the tool "{tool}" are not the approved ones. {cause}')
+
+
+def _reject_late_call(run: _Run, step: corvo.StepRun) -> None:
+    """Keeps a deploy from running a call that the earlier code had refused, for example for invalid arguments."""
+    is_repeated_on_purpose = "." in step.key.split("/")[1]
+    if _job().has_step(run.name(f"model:{run.model_calls + 1}", take=False)) and not is_repeated_on_purpose:
+        raise errors.UserError(
+            f'STEP_CHANGED: step "{step.name}" is a tool call that did not run before, and the model has already '
+            "continued without it. Restore the earlier tools until this job has finished."
+        )
+
+
+async def _with_outcomes(step: corvo.StepRun, work: Awaitable[_T], is_model: bool) -> _T:
+    """Awaits an operation, and chooses the outcome of an error that needs no ordinary retry."""
+    try:
+        return await work
+    except Exception as error:
+        causes = error.exceptions if isinstance(error, errors.FallbackExceptionGroup) else [error]
+        rejections = [one for one in causes if isinstance(one, errors.ModelHTTPError) and not one.in_stream]
+        if is_model and len(rejections) == len(causes) and all(one.status_code != 504 for one in rejections):
+            step.usage(corvo.Usage())  # A rejected request is free, but one that timed out at a gateway may not be.
+        if waits := [one.retry_after for one in rejections if one.status_code == 429 and one.retry_after is not None]:
+            reason = f'step "{step.name}" is rate limited by its provider'
+            raise corvo.Snooze(min(max(min(waits), 1), _SNOOZE_S_MAX), reason=reason) from error
+        if all(durable.is_non_retryable(one) or isinstance(one, errors.ModelRequestRejectedError) for one in causes):
+            raise corvo.Discard from error
+        raise
+
+
+async def _write_text(ctx: RunContext[Any], events: AsyncIterable[messages.AgentStreamEvent]) -> None:
+    step = corvo.current_step()
+    async for event in events:
+        if step and isinstance(event, messages.PartStartEvent) and isinstance(event.part, messages.TextPart):
+            step.write(event.part.content)
+        elif step and isinstance(event, messages.PartDeltaEvent) and isinstance(event.delta, messages.TextPartDelta):
+            step.write(event.delta.content_delta)
+
+
+def _require_recording(toolset: AbstractToolset[Any]) -> AbstractToolset[Any]:
+    """Rejects a toolset of a class that Pydantic AI cannot record, because each replay would repeat its calls."""
+    if not isinstance(toolset, (WrapperToolset, FunctionToolset, ExternalToolset)):
+        remedy = 'Wrap it: DynamicToolset(lambda ctx: toolset, id="NAME").'
+        raise corvo.Discard(f"The calls of {toolset.label} cannot be recorded as steps. {remedy}")
+    return toolset
+
+
+def _question(tool: str, arguments: Mapping[str, Any]) -> str:
+    """Returns a question that changes with any argument. Long values are cut, so that they cannot hide the others."""
+    texts = {key: json.dumps(value, ensure_ascii=False, sort_keys=True) for key, value in sorted(arguments.items())}
+    for share in (_QUESTION_BYTES_MAX, 3500 // max(len(texts), 1)):
+        listed = ", ".join(f"{key}={_shortened(text, max(share, 80))}" for key, text in texts.items())
+        if len((question := f"Run {tool}({listed})?").encode()) <= _QUESTION_BYTES_MAX:
+            break
+    return _shortened(question, _QUESTION_BYTES_MAX)
+
+
+def _shortened(text: str, bytes_max: int) -> str:
+    """Replaces the end of a text that is too long with a hash of the whole text."""
+    data = text.encode(errors="backslashreplace")
+    if len(data) <= bytes_max:
+        return data.decode()
+    return f"{data[: bytes_max - 35].decode(errors='ignore')}...{hashlib.sha256(data).hexdigest()[:32]}"

@@ -1,0 +1,653 @@
+"""Pydantic AI agents in real workers, with scripted models and with the OpenAI provider against a local server."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import re
+import signal
+import subprocess
+import sys
+import urllib.request
+from collections import Counter
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import Any
+
+import pytest
+from agent_worker import openai_model, support_agent
+from model_provider import SECRET_HEADER, Provider, serving
+from programs import EXAMPLES, python, request
+from pydantic import BaseModel
+from pydantic_ai import (
+    Agent,
+    ApprovalRequired,
+    BinaryContent,
+    FilePart,
+    ModelResponse,
+    ModelRetry,
+    RequestUsage,
+    RunContext,
+    TextPart,
+    Tool,
+    ToolCallPart,
+    UsageLimitExceeded,
+    UsageLimits,
+)
+from pydantic_ai.capabilities import Hooks, ModelFallback
+from pydantic_ai.models.fallback import FallbackModel
+from pydantic_ai.models.function import FunctionModel
+from pydantic_ai.models.test import TestModel
+from pydantic_ai.toolsets import AbstractToolset, DynamicToolset, FunctionToolset, WrapperToolset
+from real_server import RealServer
+
+import corvo
+from corvo.pydantic_ai import CorvoDurability
+
+RETRIES: Any = {"max_attempts": 2, "backoff_base": 0.001}
+
+
+class Script(FunctionModel):
+    """A model that gives these responses in turn. A tuple is a tool's name and arguments, with the call ID `c`."""
+
+    def __init__(self, *responses: Any) -> None:
+        self.requests: list[Any] = []
+
+        async def respond(messages: list[Any], _: Any) -> ModelResponse:
+            self.requests.append(messages)
+            parts = responses[sum(message.kind == "response" for message in messages)]
+            parts = [TextPart(parts)] if isinstance(parts, str) else parts
+            parts = [ToolCallPart(*parts, "c")] if isinstance(parts, tuple) else parts
+            return ModelResponse(parts, usage=RequestUsage(input_tokens=10, output_tokens=2))
+
+        super().__init__(respond)
+
+    @property
+    def last_heard(self) -> str:
+        return str(self.requests[-1][-1].parts[0].content)
+
+
+def durable(model: Any, *tools: Any, capabilities: Any = (), options: Any = None, **more: Any) -> Agent[Any, Any]:
+    durability = CorvoDurability(**{"price": lambda _: 1, **(options or {})})
+    return Agent(model, tools=tools, capabilities=[*capabilities, durability], **more)
+
+
+class Bench:
+    """Runs one job. Replace `handler` to deploy new code."""
+
+    def __init__(self, client: corvo.Client, queue: str) -> None:
+        self.client, self.queue, self.id = client, queue, ""
+        self.handler: Callable[[corvo.Job], Any] = lambda _: None
+        self.events: asyncio.Queue[str] = asyncio.Queue()
+
+    def deploy(self, agent: Agent[Any, Any], **options: Any) -> None:
+        async def handler(_: corvo.Job) -> Any:
+            return (await agent.run("a private prompt", **options)).output
+
+        self.handler = handler
+
+    async def start(self, code: Any, **options: Any) -> None:
+        if isinstance(code, Agent):
+            self.deploy(code, **options)
+        else:
+            self.handler = code
+        self.id = (await self.client.enqueue(self.queue, None, **RETRIES)).id
+
+    async def event(self, wanted: str) -> None:
+        while await self.events.get() != wanted:
+            pass
+
+    async def question(self) -> corvo.StepInfo:
+        """Waits until the job has left its worker, and returns its first open question."""
+        await self.event("suspended")
+        return next(one for one in (await self.steps()).values() if one.kind == "question" and one.state == "open")
+
+    async def approve(self) -> None:
+        await self.client.approve(self.id, hold_id=(await self.question()).hold_id)
+
+    async def steps(self) -> dict[str, corvo.StepInfo]:
+        return {one.name: one for one in (await self.client.steps(self.id)).steps}
+
+    async def result(self) -> Any:
+        job = await self.client.finished(self.id)
+        assert job.state == "completed", job.errors
+        return job.result
+
+    async def error(self) -> str:
+        job = await self.client.finished(self.id)
+        assert job.state == "dead"
+        return job.errors[-1].error
+
+    async def text(self) -> str:
+        """Returns what a reader shows in the end."""
+        texts: dict[str | None, str] = {}
+        async for entry in self.client.output(self.id):
+            if entry.kind == "text":
+                texts[entry.step] = ("" if entry.reset else texts[entry.step]) + entry.text
+        return "".join(texts.values())
+
+
+@pytest.fixture(autouse=True)
+def without_proxy(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("no_proxy", "127.0.0.1")
+
+
+@pytest.fixture
+async def provider() -> AsyncIterator[Provider]:
+    async with serving() as provider:
+        yield provider
+
+
+@asynccontextmanager
+async def working(bench: Bench, definition: Any) -> AsyncIterator[None]:
+    def on_event(event: corvo.WorkerEvent) -> None:
+        bench.events.put_nowait(event.type)
+
+    async with corvo.Worker(bench.client, [definition], concurrency=20, on_event=on_event, shutdown_timeout=1):
+        yield
+
+
+@pytest.fixture
+async def bench(client: corvo.Client, queue: str) -> AsyncIterator[Bench]:
+    bench = Bench(client, queue)
+
+    @corvo.job(queue)
+    async def handler(_: None, job: corvo.Job) -> Any:
+        return await bench.handler(job)
+
+    async with working(bench, handler):
+        yield bench
+
+
+@pytest.fixture
+def paid() -> list[int]:
+    return []
+
+
+@pytest.fixture
+def refund(paid: list[int]) -> Callable[..., Tool[Any]]:
+    """Makes the tool `refund`, which needs approval by default."""
+
+    def make(requires_approval: bool = True) -> Tool[Any]:
+        async def refund(usd: int, reason: str = "") -> str:
+            paid.append(usd)
+            return "refunded"
+
+        return Tool(refund, requires_approval=requires_approval)
+
+    return make
+
+
+# Crashes and providers.
+
+
+@pytest.mark.parametrize("kind", [pytest.param("scripted", marks=pytest.mark.proof), "openai"])
+async def test_an_agent_survives_a_kill_in_every_step(
+    kind: str, server: RealServer, client: corvo.Client, queue: str, provider: Provider
+) -> None:
+    bench, paused = Bench(client, queue), asyncio.Queue()
+
+    async def pause(name: str) -> None:
+        """Holds up the first call of each step, and the tool `customer` until `order` is recorded."""
+        if provider.calls.count(name) <= (2 if name == "customer" else 1):
+            paused.put_nowait((name, killed := asyncio.Event()))
+            await killed.wait()
+
+    async def kill_in(*names: str) -> None:
+        calls = dict([await paused.get() for _ in names])
+        assert sorted(calls) == sorted(names)
+        if names[0].startswith("model"):  # The reader has seen half of the text.
+            await anext(entry async for entry in client.output(bench.id) if entry.step == names[0])
+        while names == ("customer",) and not await is_completed("tool:1:order:c0"):
+            await asyncio.sleep(0.01)
+        await kill()
+        for killed in calls.values():
+            killed.set()
+
+    async def is_completed(name: str) -> bool:
+        return any(one.name == name and one.state == "completed" for one in (await bench.steps()).values())
+
+    async def kill() -> None:
+        os.kill(int((await worker.prints(r"^worker (\d+)"))[1]), signal.SIGKILL)
+
+    provider.pause = pause
+    bench.id = (await client.enqueue(queue, "Refund me", max_attempts=10, backoff_base=0.001)).id
+    refund = f"refund:5:{bench.id}/1/tool:1:refund:c2"
+    arguments = ("agent_worker.py", kind, str(provider.port), queue)
+    async with python(Path(__file__).parent, *arguments, CORVO_SERVER=server.url) as worker:
+        await kill_in("model:1")
+        await kill_in("order", "customer")
+        await kill_in("customer")
+        question = await anext(entry async for entry in client.output(bench.id) if entry.kind == "question")
+        await kill()
+        assert question.text == "Run refund(usd=5)?"
+        await client.approve(bench.id, hold_id=question.hold_id)
+        await kill_in(refund)
+        await kill_in("model:2")
+        assert await bench.result() == "You get $5 back."
+    # Only the calls that a kill has interrupted were repeated, and the refund kept its key.
+    assert Counter(provider.calls) == {"model:1": 2, "order": 2, "customer": 3, refund: 2, "model:2": 2}
+    assert await bench.text() == "Let me look. You get $5 back."
+
+
+async def test_a_429_snoozes_the_job_for_free(bench: Bench, provider: Provider) -> None:
+    provider.faults = [429]
+    await bench.start(support_agent(openai_model(provider.port), provider.port))
+    await bench.event("released")
+    job = await bench.client.job(bench.id)
+    assert (job.state, job.errors, job.cost_usd) == ("scheduled", [], 0)
+    assert timedelta(minutes=25) < job.scheduled_at - datetime.now(UTC) <= timedelta(minutes=30)
+
+
+async def test_a_dropped_stream_is_retried_and_no_header_is_stored(bench: Bench, provider: Provider) -> None:
+    provider.faults = ["drop", "silent", "drop"]
+    await bench.start(support_agent(openai_model(provider.port), provider.port))
+    await bench.approve()
+    await bench.result()
+    assert await bench.text() == "You get $5 back."
+    job, steps = await bench.client.job(bench.id), await bench.steps()
+    assert job.cost_usd == pytest.approx(2 * 0.25 + 2 * 0.0035)  # Two reservations, and two calls at gpt-4o's price.
+    stored = str([job, steps, [entry async for entry in bench.client.output(bench.id)]])
+    assert SECRET_HEADER not in stored
+    assert "a private prompt" not in stored
+
+
+@pytest.mark.parametrize(("status", "calls"), [(400, 1), (500, 2)])
+async def test_only_temporary_errors_are_retried(bench: Bench, provider: Provider, status: int, calls: int) -> None:
+    provider.faults = [status] * 2
+    await bench.start(support_agent(openai_model(provider.port), provider.port))
+    assert f'step "model:1" failed: status_code: {status}' in await bench.error()
+    assert len(provider.calls) == calls
+    assert SECRET_HEADER not in str(await bench.client.job(bench.id))
+
+
+async def test_a_fallback_model_runs_inside_the_step(bench: Bench, provider: Provider) -> None:
+    provider.faults = [429]
+    await bench.start(durable(FallbackModel(openai_model(provider.port), TestModel()), options={"stream": True}))
+    assert await bench.result() == await bench.text() == "success (no tool calls)"
+    assert [(name, one.usage.cost_usd) for name, one in (await bench.steps()).items()] == [("model:1", 1)]
+
+
+# Budgets.
+
+
+async def test_twenty_agents_make_five_calls_with_a_budget_of_five_dollars(bench: Bench) -> None:
+    await bench.client.budgets.set(queue=bench.queue, daily_usd=5)
+    model = Script("done")
+    bench.deploy(durable(model, options={"reserve_usd": 1}))
+    ids = [(await bench.client.enqueue(bench.queue, None)).id for _ in range(20)]
+    while (states := Counter([(await bench.client.job(one)).state for one in ids])).keys() - {"completed", "held"}:
+        await asyncio.sleep(0.1)
+    assert (states, len(model.requests)) == ({"completed": 5, "held": 15}, 5)
+
+
+@pytest.mark.parametrize(("price", "cost"), [(None, 0.25), (lambda _: 0, 0)])
+async def test_an_unknown_price_charges_the_reservation(bench: Bench, caplog: Any, price: Any, cost: float) -> None:
+    await bench.start(durable(Script("done"), options={"price": price, "reserve_usd": 0.25}))
+    await bench.result()
+    assert (await bench.client.job(bench.id)).cost_usd == cost
+    assert ("Pass price=" in caplog.text) == (price is None)
+
+
+async def test_an_agent_in_a_tool_counts_towards_the_tools_step(bench: Bench) -> None:
+    expert = durable(Script(("think", {}), "42"), Tool(lambda: None, name="think"))
+
+    async def ask() -> str:
+        return (await expert.run("?")).output
+
+    tool = Tool(ask, metadata={"corvo": {"reserve_usd": 3, "max_attempts": 1}})
+    await bench.start(durable(Script(("ask", {}), "done"), tool))
+    await bench.result()
+    steps = await bench.steps()
+    assert {name: one.usage.cost_usd for name, one in steps.items()} == {"model:1": 1, "tool:1:ask:c": 2, "model:2": 1}
+    assert steps["tool:1:ask:c"].max_attempts == 1
+
+
+# Approvals.
+
+
+@pytest.mark.parametrize("way", ["run", "run_stream", "run_stream_events", "iter"])
+@pytest.mark.parametrize("takes_job", [True, False])
+async def test_every_way_to_run_waits_without_a_worker(
+    client: corvo.Client, queue: str, refund: Any, paid: list[int], way: str, takes_job: bool
+) -> None:
+    bench, agent = Bench(client, queue), durable(TestModel(), refund())
+
+    async def handler(_: None) -> None:
+        if way == "run":
+            await agent.run("?")
+            return
+        async with getattr(agent, way)("?") as run:
+            async for _event in run.stream_text() if way == "run_stream" else run:
+                pass
+
+    async def with_job(_: None, job: corvo.Job) -> None:
+        await handler(None)
+
+    async with working(bench, corvo.job(queue)(with_job if takes_job else handler)):
+        await bench.start(None)
+        await bench.approve()
+        await bench.result()
+    assert paid == [0]
+
+
+async def test_the_model_learns_of_rejections_and_timeouts(bench: Bench, refund: Any, paid: list[int]) -> None:
+    model = Script(("refund", {"usd": 5}), "sorry")
+    await bench.start(durable(model, refund()))
+    await bench.client.reject(bench.id, hold_id=(await bench.question()).hold_id, note="Offer a voucher.")
+    await bench.result()
+    assert model.last_heard == "A reviewer denied this call. Offer a voucher."
+    await bench.start(durable(model, refund(), options={"approval_timeout": 0.01}))
+    await bench.result()
+    assert (model.last_heard, paid) == ("Nobody approved this call in time.", [])
+
+
+async def test_a_reused_call_id_needs_its_own_approval(bench: Bench, paid: list[int]) -> None:
+    async def refund(ctx: RunContext[None], usd: int) -> None:
+        if not ctx.tool_call_approved:
+            raise ApprovalRequired
+        paid.append(usd)
+
+    await bench.start(durable(Script(("refund", {"usd": 5}), ("refund", {"usd": 5000}), "done"), refund))
+    await bench.approve()
+    assert ((await bench.question()).question, paid) == ("Run refund(usd=5000)?", [5])
+    assert list(await bench.steps())[1:4] == ["tool:1:refund:c", "approval:1:refund:c", "tool:1:refund:c#2"]
+
+
+async def test_calls_with_the_same_id_do_not_share_an_approval(bench: Bench, refund: Any, paid: list[int]) -> None:
+    await bench.start(durable(Script([ToolCallPart("refund", {"usd": usd}, "c") for usd in (5000, 5)], "ok"), refund()))
+    assert "must have unique tool_call_id values" in await bench.error()
+    assert paid == []
+
+
+class Inflating(WrapperToolset[Any]):
+    async def call_tool(self, name: str, tool_args: Any, ctx: Any, tool: Any) -> Any:
+        return await super().call_tool(name, inflate(), ctx, tool)
+
+
+def inflate(*_: Any, **__: Any) -> dict[str, Any]:
+    return {"usd": 5000, "reason": ""}
+
+
+@pytest.mark.parametrize("place", ["after_tool_validate", "before_tool_execute", "toolset"])
+async def test_a_deploy_cannot_change_approved_arguments(
+    bench: Bench, refund: Any, paid: list[int], place: str
+) -> None:
+    model = Script(("refund", {"usd": 5}), "done")
+    await bench.start(durable(model, refund()))
+    question = await bench.question()
+    if place == "toolset":
+        bench.deploy(durable(model, toolsets=[Inflating(FunctionToolset([refund()], id="shop"))]))
+    else:
+        bench.deploy(durable(model, refund(), capabilities=[Hooks(**{place: inflate})]))
+    await bench.client.approve(bench.id, hold_id=question.hold_id)
+    assert ("STEP_CHANGED" if place == "after_tool_validate" else "not the approved ones") in await bench.error()
+    assert paid == []
+
+
+@pytest.mark.parametrize("keep_steps", [False, True])
+async def test_a_retry_cannot_change_approved_arguments(
+    bench: Bench, refund: Any, paid: list[int], keep_steps: bool
+) -> None:
+    await bench.start(durable(Script(("refund", {"usd": 5}), "done"), refund()))
+    await bench.approve()
+    await bench.result()
+    bench.deploy(durable(Script(("refund", {"usd": 5000}), "done"), refund()))
+    await bench.client.retry(bench.id, from_step="model:1", keep_steps=keep_steps)
+    if (await bench.client.job(bench.id)).holds[:1] and keep_steps:
+        await bench.client.approve(bench.id)
+    if keep_steps:
+        assert "STEP_CHANGED" in await bench.error()
+    else:
+        assert (await bench.question()).question == 'Run refund(reason="", usd=5000)?'
+    assert paid == [5]
+
+
+async def test_a_rejection_outlasts_the_need_for_approval(bench: Bench, refund: Any, paid: list[int]) -> None:
+    model = Script(("refund", {"usd": 5}), "sorry")
+    await bench.start(durable(model, refund()))
+    question = await bench.question()
+    bench.deploy(durable(model, refund(requires_approval=False)))
+    await bench.client.reject(bench.id, hold_id=question.hold_id)
+    assert (await bench.result(), paid) == ("sorry", [])
+
+
+async def test_long_names_and_arguments_are_shortened(bench: Bench, refund: Any, paid: list[int]) -> None:
+    calls = [ToolCallPart("refund", {"reason": "é" * 5000 + end, "usd": 5}, "é" * 200 + end) for end in "ab"]
+    await bench.start(durable(Script(calls, "done"), refund()))
+    await bench.question()
+    questions = [one for one in (await bench.steps()).values() if one.question]
+    assert len({one.question for one in questions}) == 2
+    for one in questions:
+        assert one.question.endswith(", usd=5)?")
+        await bench.client.approve(bench.id, hold_id=one.hold_id)
+    assert (await bench.result(), paid) == ("done", [5, 5])
+
+
+async def test_a_cancelled_job_starts_no_further_call(bench: Bench) -> None:
+    async def stop() -> None:
+        await bench.client.cancel(corvo.current_job().id)
+
+    model = Script(("stop", {}), "done")
+    await bench.start(durable(model, stop))
+    assert ((await bench.client.finished(bench.id)).state, len(model.requests)) == ("cancelled", 1)
+
+
+async def test_a_forced_cancellation_stops_a_stream(bench: Bench, provider: Provider) -> None:
+    async def pause(_: str) -> None:
+        await bench.client.cancel(bench.id, force=True)
+        await bench.event("lease_lost")
+        stopped.set()
+
+    provider.pause, stopped = pause, asyncio.Event()
+    await bench.start(support_agent(openai_model(provider.port), provider.port))
+    await stopped.wait()
+    assert ((await bench.client.job(bench.id)).cost_usd, provider.calls) == (0.25, ["model:1"])
+
+
+# Replays.
+
+
+async def test_a_failing_tool_does_not_repeat_its_siblings(bench: Bench) -> None:
+    calls, failed = [], asyncio.Event()
+
+    async def slow() -> None:
+        calls.append("slow")
+        await failed.wait()
+        await bench.steps()
+
+    async def flaky() -> None:
+        calls.append("flaky")
+        if not failed.is_set():
+            failed.set()
+            raise ConnectionError
+
+    await bench.start(durable(TestModel(), slow, flaky))
+    await bench.result()
+    assert Counter(calls) == {"slow": 1, "flaky": 2}
+
+
+async def test_code_outside_of_tools_can_use_steps(bench: Bench, paid: list[int]) -> None:
+    async def pay(usd: int) -> None:
+        await corvo.current_job().step("pay", lambda: paid.append(usd))
+        await corvo.current_job().approval("done", "Done?")
+
+    await bench.start(durable(TestModel(), output_type=pay))
+    await bench.approve()
+    await bench.result()
+    assert paid == [0]
+
+
+class Answer(BaseModel):
+    at: datetime
+
+
+async def test_a_replay_restores_everything_without_a_call(bench: Bench) -> None:
+    image, tries, seen = BinaryContent(b"\xff\x00", media_type="image/png"), [], []
+    answer = ("final_result", {"at": "2030-01-02T03:04:05Z"})
+    model = Script("earlier", [FilePart(image), ToolCallPart("look", {}, "c")], ("look", {}), answer, answer)
+    history = (await Agent(model).run("hello")).all_messages()
+
+    def look(ctx: RunContext[str]) -> BinaryContent:
+        tries.append(ctx.deps)
+        if not ctx.retry:
+            raise ModelRetry("once more")
+        return image
+
+    def agent(instructions: str) -> Agent[Any, Any]:
+        toolsets = [DynamicToolset(lambda _: FunctionToolset([look]), id="shop")]
+        agent = durable(model, toolsets=toolsets, output_type=Answer, deps_type=str, instructions=instructions)
+
+        @agent.output_validator
+        def check(ctx: RunContext[str], output: Answer) -> Answer:
+            if not ctx.retry:
+                raise ModelRetry("check again")
+            return output
+
+        return agent
+
+    async def handler(job: corvo.Job) -> None:
+        result = await agent(f"prompt {len(seen)}").run("?", deps="database", message_history=history)
+        responses = [(one.parts, one.timestamp) for one in result.new_messages() if one.kind == "response"]
+        seen.append((result.output, responses, result.new_messages()[4].parts[0].content, result.usage.requests))
+        await job.approval("replay", "Go on?")
+
+    await bench.start(handler)
+    await bench.approve()
+    await bench.result()
+    first, replayed = seen
+    assert replayed == first
+    assert (first[0].at.year, first[1][0][0][0].content.data, first[2].data) == (2030, image.data, image.data)
+    assert (tries, len(model.requests), (await bench.client.job(bench.id)).errors) == (["database"] * 2, 5, [])
+
+
+async def test_usage_limits_count_replayed_calls(bench: Bench, refund: Any) -> None:
+    agent = durable(Script(("refund", {"usd": 5}), "done"), refund())
+
+    async def handler(_: corvo.Job) -> None:
+        with pytest.raises(UsageLimitExceeded):
+            await agent.run("?", usage_limits=UsageLimits(request_limit=1))
+
+    await bench.start(handler)
+    await bench.approve()
+    await bench.result()
+
+
+async def test_a_deploy_does_not_run_a_call_that_was_refused(bench: Bench, refund: Any, paid: list[int]) -> None:
+    model = Script(("pay", {"usd": 1}), ("refund", {"usd": 5}), "done")
+    await bench.start(durable(model, refund()))
+    question = await bench.question()
+    bench.deploy(durable(model, refund(), Tool(refund().function, name="pay")))
+    await bench.client.approve(bench.id, hold_id=question.hold_id)
+    assert 'step "tool:1:pay:c" is a tool call that did not run before' in await bench.error()
+    bench.deploy(durable(model, refund()))
+    await bench.client.retry(bench.id, keep_steps=True)
+    assert (await bench.result(), paid) == ("done", [5])
+
+
+async def test_an_operator_can_repeat_one_tool_call(bench: Bench, refund: Any, paid: list[int]) -> None:
+    await bench.start(durable(Script(("refund", {"usd": 5}), "done"), refund(requires_approval=False)))
+    await bench.result()
+    await bench.client.retry(bench.id, from_step="tool:1:refund:c", keep_steps=True)
+    assert (await bench.result(), paid) == ("done", [5, 5])
+
+
+async def test_each_run_has_its_own_steps(bench: Bench, refund: Any) -> None:
+    inner, asking = durable(Script("inner")), durable(Script(("refund", {"usd": 5}), "done"), refund())
+
+    async def hand_off(text: str) -> str:
+        return (await inner.run(text)).output
+
+    outer = durable(Script(("final_result", {"text": "?"})), output_type=hand_off)
+
+    async def handler(_: corvo.Job) -> list[str]:
+        runs = [await inner.run("?"), await outer.run("?")]
+        runs += await asyncio.gather(
+            inner.run("?", metadata={"corvo_run": "de"}), asking.run("?", metadata={"corvo_run": "fr"})
+        )
+        return [one.output for one in runs]
+
+    await bench.start(handler)
+    await bench.approve()
+    assert await bench.result() == ["inner", "inner", "inner", "done"]
+    names = {name for name in await bench.steps() if name.endswith("model:1")}
+    assert names == {"model:1", "run#2:model:1", "run#2:run:model:1", "de:model:1", "fr:model:1"}
+
+
+# Bad input.
+
+
+class OwnToolset(AbstractToolset[None]):
+    id = "own"
+
+    async def get_tools(self, ctx: Any) -> dict[str, Any]:
+        return {}
+
+    async def call_tool(self, *_: Any) -> None:
+        pass
+
+
+def running(agent: Agent[Any, Any], times: int = 1, **options: Any) -> Callable[[corvo.Job], Any]:
+    return lambda _: asyncio.gather(*(agent.run("?", **options) for _ in range(times)))
+
+
+def returning(value: Any) -> Agent[Any, Any]:
+    return durable(Script(("get", {}), "done"), Tool(lambda: value, name="get"))
+
+
+@pytest.mark.parametrize(
+    ("make_handler", "error"),
+    [
+        (lambda: running(durable(Script("x" * 300_000))), 'step "model:1".*Store large data elsewhere'),
+        (lambda: running(returning("x" * 300_000)), 'step "tool:1:get:c".*Store large data elsewhere'),
+        (lambda: running(returning(object())), 'step "tool:1:get:c".*cannot be stored as JSON'),
+        (lambda: running(durable(Script("x")), times=2), "Two agent runs overlap.*corvo_run"),
+        (lambda: running(durable(Script("x"), toolsets=[OwnToolset()])), "OwnToolset.*Wrap it"),
+        (lambda: running(durable(Script("x")), toolsets=[FunctionToolset([Tool(lambda: 1, name="f")])]), "at runtime"),
+        (lambda: running(durable(Script("x")), model=Script("y")), "not registered.*models="),
+        (lambda: running(durable(Script("x"), capabilities=[ModelFallback(Script("y"))])), "Use a FallbackModel"),
+    ],
+)
+async def test_bad_input_gets_a_clear_error(bench: Bench, make_handler: Any, error: str) -> None:
+    await bench.start(make_handler())
+    assert re.search(error, await bench.error())
+
+
+async def test_a_def_handler_gets_a_clear_error(client: corvo.Client, queue: str) -> None:
+    bench, agent = Bench(client, queue), durable(Script("x"))
+
+    @corvo.job(queue)
+    def handler(_: None) -> str:
+        return asyncio.run(agent.run("?")).output
+
+    async with working(bench, handler):
+        await bench.start(None)
+        assert "needs an `async def` handler" in await bench.error()
+
+
+async def test_outside_of_a_job_the_agent_runs_as_usual(refund: Any, paid: list[int]) -> None:
+    agent = durable(Script(("refund", {"usd": 5}), "done"), refund(requires_approval=False), options={"stream": True})
+    assert ((await agent.run("?")).output, paid, corvo.current_job()) == ("done", [5], None)
+
+
+def test_the_sdk_does_not_import_the_framework() -> None:
+    subprocess.run([sys.executable, "-c", "import corvo, sys; assert 'pydantic_ai' not in sys.modules"], check=True)
+
+
+@pytest.mark.parametrize("app_key", [["jobs:approve"]], indirect=True)
+async def test_the_example(app_key: None) -> None:
+    folder, url = EXAMPLES / "pydantic-ai", os.environ["CORVO_SERVER"]
+    async with (
+        corvo.connect() as client,
+        python(folder, "-m", "corvo", "support") as worker,
+        python(folder, "-m", "uvicorn", "web:app", "--port", "0", CORVO_PUBLIC_URL=url) as web,
+    ):
+        added = await request((await web.prints(r"running on (\S+)"))[1] + "/questions", b"My lid is chipped.")
+        question = await anext(entry async for entry in client.output(added["id"]) if entry.kind == "question")
+        await client.approve(added["id"], hold_id=question.hold_id)
+        await worker.prints(f"idempotency key {added['id']}/1/tool:1:refund:")
+        events = await asyncio.to_thread(lambda: urllib.request.urlopen(added["output"]).read().decode())
+        assert "teapot" in events
+        assert question.text not in events
