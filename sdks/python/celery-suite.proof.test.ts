@@ -33,7 +33,7 @@ test("each of Celery's integration tests that passes with Redis passes with Corv
   writeFileSync(join(suite, "integration-tests-config.json"), JSON.stringify({ worker_proc_alive_timeout: 60 }));
   const redisProgram = await redisServer(context);
 
-  async function runSuite(broker: "corvo" | "redis", tests: string[], share = "0/1") {
+  async function runSuite(broker: "corvo" | "redis", share: string) {
     const redisPort = await serveRedis(redisProgram);
     const redis = `redis://127.0.0.1:${redisPort}`;
     const server = broker === "corvo" && (await serveInRealTime({ "max-payload-size": "4MiB" }));
@@ -47,7 +47,7 @@ test("each of Celery's integration tests that passes with Redis passes with Corv
     };
     env.PYTHONPATH = [env.PYTHONPATH, join(here, "tests/with_celery"), join(suite, "plugins")].join(delimiter);
     const load = ["no:cacheprovider", "celery.contrib.pytest", "upstream_plugin"].flatMap((name) => ["-p", name]);
-    const args = ["-m", "pytest", "-q", "-rfE", "--color=no", "--tb=short", "--show-capture=no", ...load, ...tests];
+    const args = ["-m", "pytest", "-q", "-rfE", "--color=no", "--tb=short", "--show-capture=no", ...load, ...files];
     const { stdout } = await run(python, args, { cwd: suite, env, maxBuffer: 2 ** 28 }).catch((error) => error);
     const summary = /^.*\d+ (?:passed|failed).* in [\d.]+s.*$/m.exec(stdout)?.[0] ?? expect.fail(stdout);
     const failed = [...stdout.matchAll(/^(?:FAILED|ERROR) (t\/\S+?::.+?)(?: - .*)?$/gm)].map(([, id]) => id as string);
@@ -55,9 +55,15 @@ test("each of Celery's integration tests that passes with Redis passes with Corv
     return { passed: Number(/(\d+) passed/.exec(summary)?.[1] ?? 0), failed };
   }
 
-  const runs = await Promise.all([0, 1, 2, 3].map((share) => runSuite("corvo", files, `${share}/4`)));
-  const failed = [...new Set(runs.flatMap((one) => one.failed))];
-  const withRedis = failed.length > 0 ? (await runSuite("redis", failed)).failed : [];
-  expect(failed.filter((id) => !withRedis.includes(id)).sort()).toEqual(Object.keys(differences).sort());
-  expect(runs.reduce((sum, { passed }) => sum + passed, 0)).toBeGreaterThan(250);
+  // Some tests depend on those before them, so Redis gets the same share as Corvo.
+  const results = await Promise.all(
+    ["0/4", "1/4", "2/4", "3/4"].map(async (share) => {
+      const { passed, failed } = await runSuite("corvo", share);
+      const isExplained = failed.every((id) => id in differences);
+      const withRedis = isExplained ? [] : (await runSuite("redis", share)).failed;
+      return { passed, failed: failed.filter((id) => !withRedis.includes(id)) };
+    }),
+  );
+  expect([...new Set(results.flatMap(({ failed }) => failed))].sort()).toEqual(Object.keys(differences).sort());
+  expect(results.reduce((sum, { passed }) => sum + passed, 0)).toBeGreaterThan(290);
 }, 3_600_000);

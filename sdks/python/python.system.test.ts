@@ -57,8 +57,12 @@ test.each(["mypy", "pyright"])(
 
 test("its own tests pass against real servers", async () => {
   const env = { ...environment(), ...smallFilesEnv, DATABASE_URL };
-  // Without `norecursedirs`, pytest also finds the tests of Django, which need that database.
-  const output = await run(python, ["-m", "pytest", "-q", "-p", "no:cacheprovider", "-o", "norecursedirs="], { env });
+  // With this `norecursedirs`, pytest also finds the tests of Django, which need that database.
+  const output = await run(
+    python,
+    ["-m", "pytest", "-q", "-p", "no:cacheprovider", "-o", "norecursedirs=with_celery"],
+    { env },
+  );
   expect(output).not.toMatch(/skipped|xfailed/);
 }, 600_000);
 

@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 import { environment, here, prepare } from "../../../sdks/python/environment.mjs";
 import { cleanUps } from "../../../server/test/clean-up.js";
 import { temporaryDirectory } from "../../../server/test/harness.js";
-import { scaled } from "../../../tools/scale.js";
+import { longProof, scaled } from "../../../tools/scale.js";
 import { run } from "../../deploy/programs.js";
 import { leaderOf, threeVoters, until, voting } from "./nodes.js";
 
@@ -68,6 +68,7 @@ test("with acks_late every task finishes, and without it none starts twice and n
   }
   console.log(`${total} tasks, ${kills} killed workers, ${dead.size} dead tasks without acks_late`);
   expect((await client.queue("celery")).enqueued).toBe(total);
+  if (longProof) expect(dead.size).toBeGreaterThan(0);
   expect(starts.length).toBe(new Set(starts).size);
   const unfinished = Array.from({ length: total }, (_, number) => number).filter((number) => !ends.has(number));
   expect(unfinished.filter((number) => number % 2 === 1 || !dead.has(number))).toEqual([]);

@@ -6,12 +6,14 @@
 import os
 import sys
 import time
+import warnings
 from pathlib import Path
 
 from celery import Celery
 
 import corvo.celery
 
+warnings.filterwarnings("ignore", ".*superuser privileges")
 app = Celery("ledger", broker=os.environ["BROKER"], broker_transport_options={"lease": 5}, worker_proc_alive_timeout=60)
 corvo.celery.install(app)
 

@@ -6,6 +6,7 @@ import asyncio
 import json
 import os
 import pickle
+import re
 import signal
 import subprocess
 import sys
@@ -18,14 +19,14 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from celery import chord
+from celery import chord, signals
 from celery.exceptions import ImproperlyConfigured
 from kombu import Connection
 from kombu.exceptions import OperationalError
-from programs import Program, python
+from programs import EXAMPLES, Program, python
 from real_server import RealServer
 from scale import scaled
-from shop import create_app
+from shop import create_app, limited
 
 import corvo
 from corvo.celery import broadcasts
@@ -81,6 +82,7 @@ def open_shop(server: RealServer, queue: str, tmp_path: Path) -> Iterator[Callab
 
     yield create
     for shop in shops:
+        corvo.celery.messages.apps.discard(shop.app)
         shop.app.close()
         shop.client.close()
 
@@ -290,10 +292,8 @@ async def test_tasks_run_with_a_worker_key_and_remote_control_needs_the_document
     server = RealServer("--admin-password", password := uuid.uuid4().hex)
     try:
         admin = corvo.connect_sync(server.url, api_key=password)
-        plain, full, app = (
-            admin.access.create_key(name, role=name.rstrip("2")) for name in ("worker", "worker2", "app")
-        )
-        admin.access.set_role("celery", [corvo.Permission(resource="queues", actions=["read", "delete"])])
+        plain, full, app = (admin.access.create_key(name, role=name.rstrip("2")) for name in ("worker", "app2", "app"))
+        admin.access.set_role("celery", [corvo.Permission(resource="queues", actions=["delete"])])
         admin.access.assign_role(full.key_hash, "celery")
         shop = open_shop(server.url)
         sender = create_app(**{**shop.options, "broker": shop.options["broker"].replace("//", f"//:{app.key}@")})
@@ -309,7 +309,21 @@ async def test_tasks_run_with_a_worker_key_and_remote_control_needs_the_document
             with pytest.raises(corvo.PermissionDeniedError):
                 command()
     finally:
+        corvo.celery.messages.apps.clear()
         server.stop()
+
+
+async def test_the_example_works_as_its_readme_says(server: RealServer) -> None:
+    folder, broker = EXAMPLES / "celery", server.url.replace("http", "corvo")
+    [code] = re.findall(r'shell -c "(.*)"', (folder / "README.md").read_text())
+    async with python(folder, "manage.py", "shell", "-c", code, CELERY_BROKER_URL=broker) as shell:
+        assert await shell.exit_code() == 0
+    async with python(folder, "-m", "celery", "-A", "shop", "worker", "-c", "1", CELERY_BROKER_URL=broker) as worker:
+        await worker.prints("Sent INV-1 to ada@example.com")
+        with corvo.connect_sync(server.url) as client:
+            await worker.prints("raised unexpected")
+            [found] = client.search.jobs(corvo.JobFilter(queue="celery", payload_contains="'number': 'INV-2'"))
+            assert error_of(client.finished(found.id, timeout=60)) == "ValueError: 'grace' is not an email address"
 
 
 def test_a_sender_gets_an_error_at_once_for_a_task_that_cannot_be_stored(open_shop: Any) -> None:
@@ -337,6 +351,29 @@ def test_a_lost_response_does_not_duplicate_a_task(open_shop: Any, monkeypatch: 
     monkeypatch.setattr(corvo.SyncClient, "enqueue", lose_response)
     assert len(shop.jobs(shop.add.apply_async((1, 2), countdown=5))) == 1
     assert not lost
+
+
+def test_a_connection_that_has_stopped_consuming_does_not_keep_a_message(open_shop: Any) -> None:
+    shop = open_shop()
+    with Connection(shop.options["broker"]) as idle, Connection(shop.options["broker"]) as reading:
+        with idle.SimpleQueue(shop.queue) as queue:
+            for _ in range(2):  # The next fetch is waiting on the server when the consumer is cancelled.
+                queue.put("first")
+                queue.get(timeout=30).ack()
+        with reading.SimpleQueue(shop.queue) as queue:
+            queue.put("second")
+            assert queue.get(timeout=30).payload == "second"
+
+
+def test_a_signal_can_send_another_task(open_shop: Any) -> None:
+    shop = open_shop()
+    shop.client.limits.put(shop.queue, queues=[shop.queue], concurrency=1)
+    handler = signals.before_task_publish.connect(lambda **_: shop.add.delay(1, 2), sender="hold_limited", weak=False)
+    try:
+        [job] = shop.jobs(shop.hold_limited.apply_async(["a"], countdown=3600))
+    finally:
+        signals.before_task_publish.disconnect(handler, sender="hold_limited")
+    assert (job.state, job.flow) == ("scheduled", limited(shop.queue))
 
 
 @pytest.mark.parametrize(

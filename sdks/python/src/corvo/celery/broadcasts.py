@@ -39,11 +39,6 @@ def listener_queue(exchange: str) -> str:
     return f"{PREFIX}{exchange}.{uuid.uuid4().hex[:16]}"
 
 
-def register(client: corvo.SyncClient, queue: str) -> None:
-    """Creates a listener's queue, unless it exists."""
-    client.set_retention(queue, completed=0, cancelled=0)
-
-
 def listeners(client: corvo.SyncClient, exchange: str) -> list[str]:
     """Returns the queues of an exchange's listeners."""
     start = f"{PREFIX}{exchange}."

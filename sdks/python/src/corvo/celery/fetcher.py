@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 
 import corvo
@@ -27,7 +27,7 @@ class Fetcher:
     """Fetches as many jobs as the prefetch count allows, and passes them to `arrived`.
 
     Attributes:
-        queues: The queues to fetch from. The channel replaces this tuple when its consumers change.
+        queues: The queues to fetch from.
         listening: The channel's temporary queues for broadcasts, which exist for as long as it is open.
         prefetch_count: The most jobs without an outcome that the channel may have, or 0 for the default of 100.
         concurrency: Returns how many tasks the worker can run at once. It is None unless the channel serves a pool.
@@ -41,7 +41,7 @@ class Fetcher:
         self.prefetch_count = 0
         self.concurrency: Callable[[], int] | None = None
         self.unfinished: set[Delivery] = set()
-        self._number = number
+        self._listener_id = f"{process_id()}:listener-{number}"
         self._arrived = arrived
         self._turn = 0
         self._is_closed = False
@@ -56,12 +56,22 @@ class Fetcher:
             self._thread.start()
         self._changed.set()
 
+    def use_queues(self, queues: Iterable[str]) -> None:
+        """Changes the queues to fetch from."""
+        self.queues = tuple(queues)
+        self._release_unwanted(self.unfinished.copy())
+        self.wake()
+
     def listen(self, queue: str) -> None:
         """Creates a temporary queue that senders find as soon as this call returns."""
-        broadcasts.register(self.leases.client, queue)
+        self._register((*self.listening, queue))
         self.listening += (queue,)
-        for delivery in self.fetch([queue], 1, wait=0):
-            self._arrived(delivery)
+
+    def _register(self, queues: tuple[str, ...]) -> None:
+        """Senders skip a queue that has had no worker for a minute, and a busy worker does not fetch."""
+        for queue in queues:
+            self.leases.client.set_retention(queue, completed=0, cancelled=0)
+        self.leases.client.heartbeat({}, worker=corvo.WorkerFacts(worker_id=self._listener_id, queues=queues))
 
     def close(self) -> None:
         """Stops fetching, releases the jobs that are not in the pool, and deletes the temporary queues."""
@@ -78,18 +88,14 @@ class Fetcher:
                 self.leases.client.with_options(tries=1).destroy_queue(queue)
 
     def fetch(self, queues: list[str], count: int, wait: float, free_slots: int | None = None) -> list[Delivery]:
-        """Leases jobs. A fetch counts for its queues' listeners only if it has its own worker ID."""
+        """Leases jobs, and starts to renew their leases."""
         worker = self.leases.worker if self.concurrency else None
         jobs = self.leases.client.fetch(
             queues,
             count=count,
             lease=self.leases.settings.lease,
             wait=wait,
-            worker_id=worker.worker_id
-            if worker
-            else f"{process_id()}:control-{self._number}"
-            if self.listening
-            else "",
+            worker_id=worker.worker_id if worker else self._listener_id if self.listening else "",
             hostname=worker.hostname if worker else "",
             free_slots=free_slots,
         )
@@ -143,7 +149,14 @@ class Fetcher:
             if job.attempt == 1 and job.last_checkpoint:
                 self._forget_start(job)
             self._arrived(delivery)
+        self._release_unwanted(deliveries)
         return bool(deliveries or free_slots)
+
+    def _release_unwanted(self, deliveries: Iterable[Delivery]) -> None:
+        """Releases the jobs whose consumer has gone, because nobody may ever read from this connection again."""
+        for delivery in sorted(deliveries, key=lambda one: one.job.id, reverse=True):
+            if delivery.job.queue not in self.queues and not delivery.is_delivered:
+                delivery.release(unstarted=True)
 
     def _forget_start(self, job: corvo.FetchedJob[object]) -> None:
         """A job that an operator has retried still has the checkpoint which says that its task has started."""
@@ -156,8 +169,7 @@ class Fetcher:
         if self.listening and now > self._register_at:
             self._register_at = now + _REGISTER_S
             with suppress(corvo.CorvoError):
-                for queue in self.listening:
-                    broadcasts.register(self.leases.client, queue)
+                self._register(self.listening)
                 if now > self._sweep_at:
                     self._sweep_at = now + _SWEEP_S
                     broadcasts.sweep(self.leases.client)

@@ -39,6 +39,7 @@ class Delivery:
 
     Attributes:
         on_end: Is called when the job gets an outcome, so that another job can be fetched.
+        is_delivered: A consumer has received the message.
         is_in_pool: Celery has passed the task to its pool. The task's end then decides the job's outcome, and not
             Celery's acknowledgement, which by default comes before the task runs.
         has_ended: The job has an outcome.
@@ -47,6 +48,7 @@ class Delivery:
     job: corvo.FetchedJob[Any]
     leases: Leases
     on_end: Callable[[Delivery], None]
+    is_delivered: bool = False
     is_in_pool: bool = False
     has_ended: bool = False
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import base64
 import json
-import uuid
 from contextvars import ContextVar
+from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import Any, NamedTuple
+from typing import Any
 from weakref import WeakSet
 
 from celery import current_app, signals
@@ -26,14 +26,19 @@ apps: WeakSet[Any] = WeakSet()
 """The applications that were passed to `install`."""
 
 
-class TaskCall(NamedTuple):
-    """A task that Celery is sending. Its `request_id` stays the same when Celery retries that."""
+@dataclass(slots=True)
+class TaskCall:
+    """The task that a message calls.
+
+    Attributes:
+        arguments: Its positional and keyword arguments, if this process is sending it through Celery.
+        request_id: Stays the same while Celery retries the sending.
+    """
 
     name: str
     id: str
-    args: Any
-    kwargs: Any
-    request_id: str
+    arguments: tuple[Any, Any] | None = None
+    request_id: str | None = None
 
     @property
     def app(self) -> Any:
@@ -41,19 +46,21 @@ class TaskCall(NamedTuple):
         return next((app for app in apps if self.name in app.tasks), current_app)
 
 
-_sending: ContextVar[TaskCall | None] = ContextVar("corvo_sending", default=None)
+_sending: ContextVar[tuple[TaskCall, ...]] = ContextVar("corvo_sending", default=())
+"""The tasks that are being sent. There are several if a signal's handler sends one, or if sending has failed."""
 
 
 def _remember_call(sender: str, body: Any, headers: dict[str, Any], **_: Any) -> None:
     """Keeps the arguments for `corvo_flow`. Celery swallows a signal's exceptions, so that function runs later."""
-    if "id" in headers:
-        _sending.set(TaskCall(sender, headers["id"], body[0], body[1], uuid.uuid4().hex))
-    else:  # Celery's first message protocol has no headers.
-        _sending.set(TaskCall(sender, body["id"], body["args"], body["kwargs"], uuid.uuid4().hex))
+    if isinstance(body, dict):  # Celery's first message protocol has no headers.
+        call = TaskCall(sender, body["id"], (body["args"], body["kwargs"]))
+    else:
+        call = TaskCall(sender, headers["id"], (body[0], body[1]))
+    _sending.set((call, *_sending.get()[:3]))
 
 
 def _forget_call(**_: Any) -> None:
-    _sending.set(None)
+    _sending.set(_sending.get()[1:])
 
 
 signals.before_task_publish.connect(_remember_call)
@@ -62,9 +69,10 @@ signals.after_task_publish.connect(_forget_call)
 
 def call_of(message: dict[str, Any]) -> TaskCall | None:
     """Returns the task that a message calls, or None if it is another kind of message, such as an event."""
-    call = _sending.get()
-    task_id = message["headers"].get("id") or message["properties"].get("correlation_id")
-    return call if call and call.id == task_id else None
+    headers = message["headers"]
+    task_id = headers.get("id") or message["properties"].get("correlation_id")
+    call = next((call for call in _sending.get() if call.id == task_id), None)
+    return call or (TaskCall(headers["task"], task_id) if task_id and "task" in headers else None)
 
 
 def flow_of(task: Any, args: Any, kwargs: Any) -> corvo.Flow | None:
@@ -93,7 +101,7 @@ def options_of(message: dict[str, Any], call: TaskCall | None, settings: Setting
     }
     if call:
         options["tags"] = {"task": call.name, "task_id": call.id}
-        if flow := flow_of(call.app.tasks.get(call.name), call.args, call.kwargs):
+        if call.arguments and (flow := flow_of(call.app.tasks.get(call.name), *call.arguments)):
             options["flow"] = flow
         if eta := message["headers"].get("eta"):
             options["scheduled_at"] = maybe_make_aware(maybe_iso8601(eta), call.app.conf.timezone)

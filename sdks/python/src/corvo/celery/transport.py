@@ -117,11 +117,13 @@ class Channel(virtual.Channel):
         """Enqueues one job for each queue that the message is routed to, atomically."""
         properties, call = message["properties"], call_of(message)
         properties["delivery_info"].update(exchange=exchange, routing_key=routing_key)
-        # kombu passes the same properties when it retries, so a lost response cannot duplicate a message.
-        request_id = call.request_id if call else properties.setdefault("delivery_tag", uuid.uuid4().hex)
+        # A retry must have the same request ID. kombu retries with the same properties, and Celery with the same call.
+        request_id = properties.setdefault("delivery_tag", (call and call.request_id) or uuid.uuid4().hex)
+        if call:
+            call.request_id = request_id
+        queues = self._bound_queues(exchange, routing_key, call)
         payload, kind = payload_of(message), self.typeof(exchange).type
         with _connection_errors():
-            queues = self._bound_queues(exchange, routing_key, call)
             if not queues and kind == "topic" and not call:
                 self.connection.events.send(exchange, payload)
                 return
@@ -137,9 +139,11 @@ class Channel(virtual.Channel):
                 request_id += hashlib.sha256(repr(queues).encode()).hexdigest()[:8]
             options = options_of(message, call, self.settings)
             if len(queues) == 1:
-                self.client.enqueue(queues[0], payload, **{**options, "request_id": request_id})  # type: ignore[arg-type]
+                self.client.enqueue(queues[0], payload, **{**options, "request_id": request_id})
             else:
                 self.client.enqueue_many([corvo.add(one, payload, **options) for one in queues], request_id=request_id)
+        if call:
+            call.request_id = None
 
     def _bound_queues(self, exchange: str, routing_key: str, call: TaskCall | None) -> list[str]:
         if exchange and call:  # Other brokers know the bindings that the workers have declared.
@@ -182,8 +186,7 @@ class Channel(virtual.Channel):
 
     def _update_fetcher(self) -> None:
         if self._pid == os.getpid():
-            self.fetcher.queues = tuple(self._consumed)
-            self.fetcher.wake()
+            self.fetcher.use_queues(self._consumed)
 
     def basic_get(self, queue: str, no_ack: bool = False, **_: Any) -> Message | None:
         """Returns a queue's next message, or None if it is empty."""
@@ -222,6 +225,7 @@ class Channel(virtual.Channel):
         return bool(kind.lookup([kind.prepare_bind(queue, exchange, pattern, None)], exchange, routing_key, None))
 
     def _message(self, delivery: Delivery, no_ack: bool) -> Message | None:
+        delivery.is_delivered = True
         try:
             message = Message(delivery, self)
         except Exception as error:  # noqa: BLE001 - the payload can be anything
