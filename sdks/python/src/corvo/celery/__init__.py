@@ -22,10 +22,11 @@ from kombu.transport import TRANSPORT_ALIASES
 
 from .control import Control
 from .messages import apps
-from .transport import Transport as Transport
 from .worker import TrackTasks, with_mixin
 
-TRANSPORT_ALIASES.update(corvo="corvo.celery:Transport", corvos="corvo.celery:Transport")
+__all__ = ["install"]
+
+TRANSPORT_ALIASES.update(corvo="corvo.celery.transport:Transport", corvos="corvo.celery.transport:Transport")
 
 
 def install(app: Any) -> None:
