@@ -250,6 +250,14 @@ async def test_values_errors_logs_and_spans_reach_the_worker(worker, call, clien
     assert program.output.count("INFO ocr: reading a scan") == 1
 
 
+async def test_a_failure_logs_one_traceback_that_starts_in_the_handler(worker, call) -> None:
+    async with worker("--processes 1") as program:
+        with pytest.raises(corvo.JobFailedError):
+            await call("raise")
+        await program.prints(", in work")
+    assert program.output.count("Traceback") == 1 and "attempt.py" not in program.output
+
+
 async def test_options_that_cannot_work_are_rejected(client: corvo.Client) -> None:
     async def on_loop() -> None: ...
 

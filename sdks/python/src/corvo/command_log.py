@@ -11,6 +11,7 @@ from typing import Any
 
 from .client import Client
 from .errors import CorvoError
+from .failures import frames_to_show
 from .fetched_job import FetchedJob
 from .outcome import Outcome
 from .worker_options import WorkerEvent, log, log_event
@@ -64,7 +65,8 @@ class WorkerLog:
         if event.type == "acked":
             log.info("%s completed in %.3f s", self._describe(job), seconds)
         elif event.type == "failed":
-            raised = None if isinstance(event.error, Outcome) else event.error
+            error = None if isinstance(event.error, Outcome) else event.error
+            raised = None if error is None else (type(error), error, frames_to_show(error))
             attempt = f"attempt {job.attempt} of {job.attempt + job.attempts_left}"
             text = "%s failed (%s) and is now %s: %s"
             log.error(text, self._describe(job), attempt, event.detail, event.error, exc_info=raised)

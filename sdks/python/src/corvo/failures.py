@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import traceback
 from collections.abc import Sequence
+from types import TracebackType
 
 from .errors import JobCancelled, StepFailed
 from .job import OnError
@@ -11,6 +12,8 @@ from .outcome import Discard, Failed, Outcome, Retry, text_of
 
 TEXT_MAX = 64 * 1024
 """The server truncates longer text."""
+PROCESS_NOTE = "In the handler's process:"
+"""Starts the note that holds the traceback of an exception from the process pool."""
 
 
 def outcome_in(error: BaseException) -> Outcome | None:
@@ -63,7 +66,18 @@ def described(outcome: Outcome) -> tuple[str, str]:
     text = text_of(cause)
     if not text or isinstance(cause, (KeyError, SystemExit)):  # "'name'" and "1" say little
         text = "".join(traceback.format_exception_only(cause)).strip()
-    return _sent(reason or text), _sent("".join(traceback.format_exception(cause))[-TEXT_MAX:])
+    lines = traceback.format_exception(type(cause), cause, frames_to_show(cause))
+    return _sent(reason or text), _sent("".join(lines)[-TEXT_MAX:])
+
+
+def frames_to_show(error: BaseException) -> TracebackType | None:
+    """Returns an exception's traceback without the SDK's frames that lead to the application's code."""
+    if any(str(note).startswith(PROCESS_NOTE) for note in getattr(error, "__notes__", ())):
+        return None  # The worker has only raised the exception again.
+    frames = error.__traceback__
+    while frames and frames.tb_frame.f_globals.get("__name__", "").partition(".")[0] in ("corvo", "concurrent"):
+        frames = frames.tb_next
+    return frames or error.__traceback__
 
 
 def _sent(text: str) -> str:

@@ -25,7 +25,7 @@ from corvo.v1.worker_pb2 import StepResponse
 from ..attempt import AroundJob
 from ..delivery import Job, SyncJob
 from ..errors import CorvoError, Interrupted
-from ..failures import described
+from ..failures import PROCESS_NOTE, described
 from ..job import JobDefinition, OnError
 from ..outcome import Done, Failed, Outcome
 from ..payload import MISSING
@@ -370,5 +370,5 @@ def _exception(pickled: bytes, outcome: Outcome) -> BaseException:
     if isinstance(error, StopIteration):  # A coroutine cannot raise it.
         error = RuntimeError(text)
     with suppress(Exception):  # A frozen exception takes no note.
-        error.add_note(f"In the handler's process:\n{backtrace.rstrip()}")
+        error.add_note(f"{PROCESS_NOTE}\n{backtrace.rstrip()}")
     return error
