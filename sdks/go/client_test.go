@@ -28,7 +28,7 @@ func TestEnqueueRefusesBeforeSending(t *testing.T) {
 	client, err := corvo.Connect(corvo.WithURL("http://127.0.0.1:1")) // no server is there
 	must(t, err)
 	for field, options := range map[string][]corvo.EnqueueOption{
-		"max_attempts": {corvo.WithMaxAttempts(-1)}, "delay": {corvo.WithDelay(-time.Second)},
+		"max_attempts": {corvo.WithMaxAttempts(-1)}, "delay": {corvo.WithDelay(400 * 24 * time.Hour)},
 		"unique_key": {corvo.WithUniqueKey(strings.Repeat("k", 256))}, "chain.then": {corvo.WithChain(corvo.Chain{})},
 		"checkpoint": {corvo.WithCheckpoint(func() {})}, "priority": {corvo.WithPriority(corvo.LowPriority(10))},
 		"parent_id": {corvo.WithParentID("\xff")},

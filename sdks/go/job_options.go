@@ -142,9 +142,10 @@ func WithBackoffMax(d time.Duration) EnqueueOption {
 	})
 }
 
-// WithDelay sets how long the job waits before it can run, up to 366 days. You cannot combine it with
-// [WithScheduledAt]. Default: 0.
+// WithDelay sets how long the job waits before it can run, up to 366 days. A negative delay counts as 0. You cannot
+// combine it with [WithScheduledAt]. Default: 0.
 func WithDelay(d time.Duration) EnqueueOption {
+	d = max(d, 0)
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		job.DelayMs = milliseconds(d)
 		return span("delay", d)
@@ -162,12 +163,12 @@ func WithScheduledAt(t time.Time) EnqueueOption {
 	})
 }
 
-// WithUniqueKey prevents duplicates. While an unfinished job in the same queue has this key (at most 255 bytes),
+// WithUniqueKey prevents duplicates. While an unfinished job in the same queue has this key (1 to 255 bytes),
 // Enqueue creates nothing and returns that job with Duplicate set. Default: none.
 func WithUniqueKey(key string) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		job.UniqueKey = key
-		return atMost("unique_key", key, 255)
+		return checkKey("unique_key", key)
 	})
 }
 
@@ -180,14 +181,22 @@ func WithUniquePeriod(d time.Duration) EnqueueOption {
 	})
 }
 
-// WithIdempotencyKey sets a key of at most 255 bytes. While the job is unfinished, and for at least 24 hours,
+// WithIdempotencyKey sets a key of 1 to 255 bytes. While the job is unfinished, and for at least 24 hours,
 // another enqueue with this key in any queue of the
 // namespace creates nothing and returns this job as a duplicate, even after the job has finished. Default: none.
 func WithIdempotencyKey(key string) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		job.IdempotencyKey = key
-		return atMost("idempotency_key", key, 255)
+		return checkKey("idempotency_key", key)
 	})
+}
+
+// checkKey rejects an empty key. The server cannot tell it from no key, so it would accept every duplicate.
+func checkKey(field, key string) error {
+	if key == "" {
+		return invalid(field, "is empty; pass a key, or omit the option")
+	}
+	return atMost(field, key, 255)
 }
 
 // WithCallbackURL sets an http or https URL of at most 2,048 bytes. It receives a POST, like that of a webhook, when the job

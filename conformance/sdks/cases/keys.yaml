@@ -43,6 +43,12 @@
     - { job: { id: { queue: =q, uniqueKey: "" } }, fails: INVALID_VALUE }
     - { retry: { id: { idempotencyKey: =k }, ifState: [] }, fails: INVALID_ARGUMENT }
 
+- name: an enqueue is rejected if its key is empty
+  tags: [sdk]
+  steps:
+    - { enqueue: { queue: =q, payload: 1, options: { uniqueKey: "" } }, fails: INVALID_ARGUMENT }
+    - { enqueue: { queue: =q, payload: 1, options: { idempotencyKey: "" } }, fails: INVALID_ARGUMENT }
+
 - name: a delivery has the times of the enqueue and of the first plan, also in a retry
   tags: [sdk]
   steps:

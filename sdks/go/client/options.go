@@ -30,6 +30,9 @@ func WithPriority(priority string) EnqueueOption {
 
 // WithUniqueKey makes the job unique in its queue, for so many seconds after its end.
 func WithUniqueKey(key string, period int) EnqueueOption {
+	if key == "" { // In Corvo 0.3, an empty key means that the job is not unique.
+		return corvo.WithOptions()
+	}
 	return all{corvo.WithUniqueKey(key), corvo.WithUniquePeriod(time.Duration(period) * time.Second)}.option()
 }
 

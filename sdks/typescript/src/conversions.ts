@@ -106,6 +106,9 @@ export function checkedDelayMs(name: string, ms: number): number {
   throw new RangeError(`Invalid ${name} ${ms}: use 0 to ${delayMsMax} ms (366 days).`);
 }
 
+/** A delay that is computed from a date, such as one in `Retry-After`, is negative once that date has passed. */
+export const remainingMs = (name: string, ms: number): number => checkedDelayMs(name, ms < 0 ? 0 : ms);
+
 /** Parses JSON text. The API uses an empty string for a missing value, for which this returns `empty`. */
 export function parseJson(text: string, empty?: unknown): unknown {
   return text === "" ? empty : parseWithBigInts(text);

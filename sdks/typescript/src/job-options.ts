@@ -12,7 +12,6 @@ import {
   JobOptionsSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import {
-  checkedDelayMs,
   checkedList,
   checkedPriority,
   checkedQueue,
@@ -22,6 +21,7 @@ import {
   defined,
   mapValues,
   parseJson,
+  remainingMs,
   validDate,
 } from "./conversions.js";
 import { emptyEnqueueRequest } from "./converters.gen.js";
@@ -54,7 +54,7 @@ export interface EnqueueOptions {
   /** How long `uniqueKey` keeps blocking duplicates after the job has completed, in seconds. Default: 0. */
   uniquePeriodSeconds?: number;
   /**
-   * Up to 255 bytes. While the job is unfinished, and for at least 24 hours,
+   * A key of 1 to 255 bytes. While the job is unfinished, and for at least 24 hours,
    * another enqueue with this key adds nothing and returns this job as a duplicate, even after
    * the job has finished. The key applies to all queues of the namespace. Default: none.
    */
@@ -80,8 +80,8 @@ export interface EnqueueOptions {
    */
   backoffMaxMs?: number;
   /**
-   * How long the job waits before it can run, in ms, up to 366 days. You cannot combine it with `scheduledAt`. Default:
-   * 0.
+   * How long the job waits before it can run, in ms, up to 366 days. A negative delay counts as 0. You cannot combine it
+   * with `scheduledAt`. Default: 0.
    */
   delayMs?: number;
   /** The earliest time at which the job can run. Default: now. */
@@ -173,12 +173,18 @@ function option<Name extends Field, Value>(
   return { field, encode, decode };
 }
 
+/** The server cannot tell an empty key from no key, so it would accept every duplicate. */
+function checkedKey(key: string, name: string): string {
+  if (key === "") throw new RangeError(`Invalid ${name}: it is empty. Pass a key, or leave ${name} out.`);
+  return checkedText(key, name);
+}
+
 const optionFields = {
   traceparent: option("traceparent", checkedText),
   priority: option("priority", checkedPriority),
-  uniqueKey: option("uniqueKey", checkedText),
+  uniqueKey: option("uniqueKey", checkedKey),
   uniquePeriodSeconds: option("uniquePeriod", wholeNumber),
-  idempotencyKey: option("idempotencyKey", checkedText),
+  idempotencyKey: option("idempotencyKey", checkedKey),
   callbackUrl: option("callbackUrl", checkedText),
   creator: option("creator", checkedText),
   ending: option("ending", encodeEnding, ({ state, resultJson, error, attempts }) =>
@@ -194,7 +200,7 @@ const optionFields = {
   backoffMaxMs: option("retryMaxDelay", backoffMax, (duration) =>
     duration === "0s" ? Number.POSITIVE_INFINITY : parseDurationMs(duration),
   ),
-  delayMs: option("delayMs", (ms: number, name) => BigInt(checkedDelayMs(name, ms))),
+  delayMs: option("delayMs", (ms: number, name) => BigInt(remainingMs(name, ms))),
   scheduledAt: option("scheduledAt", (date: Date, name) => timestampFromDate(validDate(name, date)), timestampDate),
   expireAfterMs: option("expireAfterMs", timeAllowed),
   flow: option("flow", encodeFlow, decodeFlowOptions),

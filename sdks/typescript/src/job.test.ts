@@ -63,7 +63,7 @@ test("delays: of a new job, of a retry, of a release; final failures and cancell
   await client.release(other.id, { cancel: true, reason: "withdrawn" });
   expect(await client.job(other.id)).toMatchObject({ state: "cancelled", releaseReason: "withdrawn" });
   await expect(client.enqueue(queue, 3, { delayMs: 1, scheduledAt: new Date() })).rejects.toThrow(/cannot have both/);
-  await expect(client.enqueue(queue, 3, { delayMs: -1 })).rejects.toThrow(
-    /Invalid delayMs -1: use 0 to 31622400000 ms/,
+  await expect(client.enqueue(queue, 3, { delayMs: Number.NaN })).rejects.toThrow(
+    /Invalid delayMs NaN: use 0 to 31622400000 ms/,
   );
 });

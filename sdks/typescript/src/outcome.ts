@@ -1,6 +1,6 @@
 // Outcomes, which a handler returns or throws to choose what happens to its job.
 import { type AckFields, type IterationOptions, usageReport } from "./agent.js";
-import { checkedDelayMs } from "./conversions.js";
+import { remainingMs } from "./conversions.js";
 import { recognizeInAllCopies } from "./copies.js";
 import type { FetchedJob } from "./fetched-job.js";
 import { jsonText } from "./json.js";
@@ -62,9 +62,6 @@ const outcomeOptionNames: Record<Ending["kind"], Record<string, true>> = {
 function unlessDecided(ending: Ending & { cause?: unknown }): Outcome {
   return ending.cause instanceof Outcome ? ending.cause : new Outcome(ending);
 }
-
-/** A delay that is computed from a date, such as one in `Retry-After`, is negative once that date has passed. */
-const remainingMs = (name: string, ms: number): number => checkedDelayMs(name, ms < 0 ? 0 : ms);
 
 /** Without a pause, a rate-limited job would call its API in a tight loop. */
 const briefPauseMs = 1000;

@@ -35,6 +35,12 @@ def seconds(name: str, value: Duration, least: float = 0, most: float = YEAR) ->
     return float(number)
 
 
+def remaining(name: str, delay: Duration, most: float = YEAR) -> float:
+    """Converts a delay to seconds. One that is computed from a date is negative once that date has passed."""
+    number = delay.total_seconds() if isinstance(delay, timedelta) else delay
+    return 0.0 if number < 0 else seconds(name, number, 0, most)
+
+
 def millis(name: str, value: Duration | None, least: float = 0) -> int:
     """Converts a duration to whole milliseconds, rounded up. None becomes 0."""
     # Rounded first, because 0.07 * 1000 is a little more than 70.

@@ -17,7 +17,7 @@ from typing_extensions import TypeVar
 
 from corvo.v1 import worker_pb2 as pb
 
-from .conversions import Duration, items, millis, one_of, queue_name, seconds, short, timestamp, whole
+from .conversions import Duration, items, millis, one_of, queue_name, remaining, seconds, short, timestamp, whole
 from .flow import DAY, Flow, encode_flow, merged, merging_mode
 from .payload import MISSING, Codec, object_json, optional_json, parsed
 from .trace import active_traceparent
@@ -60,9 +60,10 @@ class JobOptions(TypedDict, Generic[In], total=False):
         backoff_base: The delay after the first failed attempt, before jitter. Default: 5 seconds.
         backoff_max: The longest delay between attempts. Use `math.inf` for no limit. Default: 600 seconds, or no
             limit if `backoff_base` is longer than that.
-        delay: How long the job waits before it can run. You cannot combine it with `scheduled_at`.
+        delay: How long the job waits before it can run. A negative delay counts as 0. You cannot combine it with
+            `scheduled_at`.
         scheduled_at: The earliest time at which the job can run. It must have a time zone.
-        unique_key: Prevents duplicates. While an unfinished job in the same queue has this key (up to 255 bytes),
+        unique_key: Prevents duplicates. While an unfinished job in the same queue has this key (1 to 255 bytes),
             `enqueue` creates nothing and returns that job as a `duplicate`.
         unique_period: How long `unique_key` keeps blocking duplicates after the job has completed. Default: 0.
         expire_after: If no worker has fetched the job after this time, the job is dead. By default, it never expires.
@@ -114,7 +115,7 @@ class EnqueueOptions(JobOptions, total=False):
     Attributes:
         request_id: Makes it safe for your application to retry the call. For one hour, a request with the same ID (up
             to 128 bytes) returns the first response and creates no second job.
-        idempotency_key: Up to 255 bytes. While the job is unfinished, and for at least 24 hours,
+        idempotency_key: A key of 1 to 255 bytes. While the job is unfinished, and for at least 24 hours,
             another enqueue with this key adds nothing and returns the first
             job, whatever its payload and options.
         ending: Imports a job that another system has already processed. It is stored with this outcome, and never runs.
@@ -297,6 +298,13 @@ def _duration(name: str, value: Duration) -> str:
     return f"{millis(name, value)}ms"
 
 
+def _key(name: str, key: str) -> str:
+    """The server cannot tell an empty key from no key, so it would accept every duplicate."""
+    if key == "":
+        raise ValueError(f"{name} is empty; pass a key, or leave {name} out")
+    return short(name, key)
+
+
 def _time_allowed(name: str, value: Duration, most: float = 366 * DAY) -> int:
     """The server reads 0 as no limit, but a caller who has computed it means that no time is left."""
     if (value.total_seconds() if isinstance(value, timedelta) else value) <= 0:
@@ -363,9 +371,9 @@ OPTION_FIELDS: dict[str, tuple[str, Callable[[str, Any], Any]]] = {
     "backoff": ("retry_backoff", partial(one_of, words=get_args(Backoff))),
     "backoff_base": ("retry_base_delay", _duration),
     "backoff_max": ("retry_max_delay", _backoff_max),
-    "delay": ("delay_ms", millis),
+    "delay": ("delay_ms", lambda name, value: millis(name, remaining(name, value))),
     "scheduled_at": ("scheduled_at", timestamp),
-    "unique_key": ("unique_key", short),
+    "unique_key": ("unique_key", _key),
     "unique_period": ("unique_period", lambda name, value: math.ceil(seconds(name, value))),
     "expire_after": ("expire_after_ms", _time_allowed),
     "time_limit": ("time_limit_ms", partial(_time_allowed, most=DAY)),
@@ -382,7 +390,7 @@ OPTION_FIELDS: dict[str, tuple[str, Callable[[str, Any], Any]]] = {
     "callback_url": ("callback_url", _unchanged),
     "creator": ("creator", _unchanged),
     "request_id": ("request_id", partial(short, most=128)),
-    "idempotency_key": ("idempotency_key", short),
+    "idempotency_key": ("idempotency_key", _key),
     "ending": ("ending", lambda _, value: _ending(value)),
 }
 """For each of `EnqueueOptions`, its field in the request, and a function that checks and converts its value."""

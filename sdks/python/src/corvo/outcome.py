@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import timedelta
 from typing import Any
 
-from .conversions import YEAR, Duration, seconds
+from .conversions import YEAR, Duration, remaining
 from .flow import DAY
 from .payload import MISSING
 from .types_gen import Artifact
@@ -46,12 +45,6 @@ def _revived(kind: type[Outcome], args: tuple[Any, ...], state: dict[str, Any]) 
     return outcome
 
 
-def _remaining(name: str, delay: Duration, most: float) -> float:
-    """Converts a delay to seconds. One that is computed from a date is negative once that date has passed."""
-    number = delay.total_seconds() if isinstance(delay, timedelta) else delay
-    return 0.0 if number < 0 else seconds(name, number, 0, most)
-
-
 class Retry(Outcome):
     """Fails the attempt, and retries the job after a delay that you choose. After the last attempt, the job is dead.
 
@@ -62,7 +55,7 @@ class Retry(Outcome):
     """
 
     def __init__(self, after: Duration | None = None, reason: str = "") -> None:
-        self.after = None if after is None else _remaining("after", after, YEAR)
+        self.after = None if after is None else remaining("after", after, YEAR)
         self.reason = reason
         super().__init__(reason or "the handler requested a retry")
 
@@ -77,7 +70,7 @@ class Snooze(Outcome):
     """
 
     def __init__(self, delay: Duration, *, reason: str = "", checkpoint: Any = MISSING) -> None:
-        self.delay = _remaining("delay", delay, YEAR)
+        self.delay = remaining("delay", delay, YEAR)
         self.reason, self.checkpoint = reason, checkpoint
         super().__init__(reason or f"snoozed for {self.delay:g} s")
 
@@ -129,7 +122,7 @@ class RateLimited(Release):
 
     def __init__(self, limit: str, pause: Duration, *, checkpoint: Any = MISSING) -> None:
         # Without a pause, the job would call its API in a tight loop.
-        self.limit, self.pause = limit, _remaining("pause", pause, DAY) or 1.0
+        self.limit, self.pause = limit, remaining("pause", pause, DAY) or 1.0
         super().__init__(checkpoint=checkpoint)
         self.args = (f"rate limited by {limit!r} for {self.pause:g} s",)
 
