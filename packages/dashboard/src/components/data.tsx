@@ -20,7 +20,7 @@ export function StateMark({
   return (
     <span className={`state s-${state} ${chip ? "chip" : ""}`}>
       <Icon name={icon ?? state} />
-      {word ?? state}
+      <span>{word ?? state}</span>
     </span>
   );
 }

@@ -11,8 +11,10 @@ import { Icon } from "../../components/icon.js";
 import { JsonView } from "../../components/json-view.js";
 import { Empty, Loaded } from "../../components/panel-state.js";
 import { type Column, DataTable } from "../../components/table.js";
+import { Link } from "../../router/link.js";
 import { at, navigate } from "../../router/location.js";
 import { isShortcut } from "../../shell/keys.js";
+import { jobsWhere } from "../../words/addresses.js";
 import { exact } from "../../words/numbers.js";
 import { stateName } from "../../words/states.js";
 import { summaryText } from "../../words/why.js";
@@ -20,6 +22,7 @@ import type { BulkAction } from "../bulk/actions.js";
 import { PlanDialog, type Scope } from "../bulk/plan-dialog.js";
 import { BulkBar } from "./bulk-bar.js";
 import { columnsNamed } from "./columns.js";
+import { keySearches, readQuery } from "./query.js";
 import type { ListedJob } from "./rows.js";
 import type { useJobs } from "./use-jobs.js";
 
@@ -149,7 +152,18 @@ function selection(
 }
 
 function NoJobs({ query }: { query: string }) {
-  if (query !== "") return <Empty title="No matching jobs">Remove a filter to see more jobs.</Empty>;
+  if (query !== "")
+    return (
+      <Empty title="No matching jobs">
+        Remove a filter to see more jobs.
+        {keySearches(readQuery(query, 0)).map(({ kind, text }) => (
+          <span key={kind}>
+            <br />
+            <Link to={jobsWhere(text)}>Search by {kind} instead</Link>
+          </span>
+        ))}
+      </Empty>
+    );
   return (
     <Empty title="No jobs yet" command={`corvo enqueue hello '{"hi":1}'`}>
       Enqueue a job and it will appear here.

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { addTerm, readQuery, removeTerm, setTerm, tagNames } from "./query.js";
+import { addTerm, keySearches, readQuery, removeTerm, setTerm, tagNames } from "./query.js";
 
 const nowMs = Date.parse("2026-01-02T12:00:00Z");
 
@@ -15,6 +15,13 @@ it("changes single conditions and keeps the others as they were written", () => 
   expect(setTerm(query, "state", "held")).toBe(`tag.a:"b c" queue:q state:held`);
   expect(setTerm(query, "queue", "")).toBe(`state:dead tag.a:"b c"`);
   expect(removeTerm(query, query.terms[1])).toBe("state:dead queue:q");
+});
+
+it("offers to search for a value as the other kinds of key", () => {
+  const offers = (text: string) => keySearches(readQuery(text, nowMs)).map((search) => search.text);
+  expect(offers(addTerm("queue:q", "order-7"))).toEqual(["queue:q key:order-7", "queue:q idempotency:order-7"]);
+  expect(offers(`key:"a b"`)).toEqual([`idempotency:"a b"`]);
+  expect(offers("state:dead")).toEqual([]);
 });
 
 it("takes a bare word for an id or for text in payloads", () => {

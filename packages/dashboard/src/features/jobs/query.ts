@@ -38,6 +38,16 @@ export function addTerm(text: string, typed: string): string {
   return `${text} ${term}`.trim();
 }
 
+/** If a condition's value could be a job's key, returns the queries that search for it as another kind of key. */
+export function keySearches(query: Pick<Query, "terms">): { kind: string; text: string }[] {
+  const term = query.terms.findLast(({ name }) => ["payload", "key", "idempotency"].includes(name));
+  if (term === undefined) return [];
+  const others = { terms: query.terms.filter((other) => other !== term) };
+  return Object.entries({ key: "unique key", idempotency: "idempotency key" })
+    .filter(([name]) => name !== term.name)
+    .map(([name, kind]) => ({ kind, text: setTerm(others, name, term.value) }));
+}
+
 export function withoutTerm(query: Pick<Query, "terms">, name: string): string {
   return query.terms
     .filter((term) => term.name !== name)

@@ -111,10 +111,13 @@ function Numbers({ totals, queues }: { totals: LiveTotals; queues: readonly Queu
           </>
         }
       />
+      {/* The server knows only the upper bound of a histogram's bucket, and the buckets for long waits are wide. */}
       <Stat
         title="Wait time (p95)"
-        value={totals.waitP95Ms > 0n ? duration(Number(totals.waitP95Ms)) : undefined}
-        note={totals.waitMedianMs > 0n ? `median ${duration(Number(totals.waitMedianMs))}` : "no jobs started recently"}
+        value={totals.waitP95Ms > 0n ? `≤ ${duration(Number(totals.waitP95Ms))}` : undefined}
+        note={
+          totals.waitMedianMs > 0n ? `median ≤ ${duration(Number(totals.waitMedianMs))}` : "no jobs started recently"
+        }
       />
       <Stat
         title="Cost today (UTC)"
