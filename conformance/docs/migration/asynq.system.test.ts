@@ -12,7 +12,7 @@ const source = readFileSync(join(import.meta.dirname, "with_asynq.go"), "utf8");
 guide.checkProgram(source, async () => {
   const cwd = temporaryDirectory();
   writeGoModule(cwd);
-  writeFileSync(join(cwd, "main.go"), `${source}\n${guide.code("func forward")}`);
+  writeFileSync(join(cwd, "main.go"), [source, guide.code("func forward"), guide.code("type SyncAccount")].join("\n"));
   await run("go", ["get", "github.com/hibiken/asynq@v0.26.0"], { cwd });
   await run("go", ["build", "-o", "cases", "."], { cwd });
   return { command: [join(cwd, "cases")] };

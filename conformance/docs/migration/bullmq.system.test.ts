@@ -466,21 +466,77 @@ compare("a unique key is free when its job has finished", ["`jobId` with", "`ded
   for (const name of "ab") expect((await corvo.enqueue(name, 1, { uniqueKey: "k" })).duplicate).toBe(false);
 });
 
-compare("a job is removed and added again", ["`jobId` of a job", "`job.remove()`"], async () => {
-  await (await queue.add("a", 1, { jobId: "k" })).remove();
-  const job = await queue.add("a", 2, { jobId: "k" });
-  async function replace(key: object) {
-    await corvo.cancel((await corvo.enqueue("q", 1, key)).id);
-    return await corvo.enqueue("q", 2, key);
+compare("a finished job blocks its ID until it is removed", ["`jobId` of a job", "`job.remove()` |"], async () => {
+  const key = { idempotencyKey: "k" };
+  const add = (n: number) =>
+    Promise.all([queue.add("a", n, { jobId: "k" }), corvo.enqueue("q", n, { ...key, maxAttempts: 1 })]);
+  const remove = async () => Promise.all([(await queue.getJob("k")).remove(), corvo.delete(key)]);
+  for (const finish of [[], [bullComplete, corvoComplete], [bullFail, corvoFail]]) {
+    await add(1);
+    for (const side of finish) await side();
+    await add(2);
+    both((await queue.getJob("k")).data, (await corvo.job(key)).payload, 1);
+    await remove();
   }
-  expect((await replace({ idempotencyKey: "k" })).duplicate).toBe(true);
-  const { id } = await replace({ uniqueKey: "k" });
-  both(await bullTake(), await corvoTake(), [2]);
-
+  const [job] = await add(3);
+  both(await bullTake(), await corvoTake(), [3]);
   await expect(job.remove()).rejects.toThrow("locked");
+  await corvo.delete(key);
+  await expect(corvo.delete(key)).rejects.toMatchObject({ reason: "NOT_FOUND" });
+
+  await corvo.cancel((await corvo.enqueue("q", 4, key)).id);
+  expect((await corvo.enqueue("q", 5, key)).duplicate).toBe(true);
+});
+
+compare("a unique period blocks an ID after a long delay", ["`jobId` that must"], async () => {
+  const options = { uniqueKey: "k", uniquePeriodSeconds: 7 * 86_400, maxAttempts: 1 };
+  const add = (n: number) => Promise.all([queue.add("a", n, { jobId: "k" }), corvo.enqueue("q", n, options)]);
+  const [job] = await add(1);
+  await advance(30 * day);
+  await Promise.all([bullComplete(), corvoComplete()]);
+  await advance(6 * day);
+  await add(2);
+  both(await bullTake(), await corvoTake(), []);
+  await Promise.all([job.remove(), corvo.delete({ queue: "q", uniqueKey: "k" })]);
+  await add(3);
+  await Promise.all([bullFail(), corvoFail()]);
+  await add(4);
+  expect([await bullTake(), await corvoTake()]).toEqual([[], [4]]);
+});
+
+compare("a waiting parent is removed with its children", ["`job.remove()` |", "`job.remove()` of"], async () => {
+  await (await addFlow()).job.remove();
+  corvoWorker().handle("parent", (_, context) => context.callAll("parts", "q", [1, 2]));
+  for (const remove of [(id: string) => corvo.cancel(id, { force: true }), (id: string) => corvo.delete(id)]) {
+    const { id, duplicate } = await corvo.enqueue("parent", 0, { uniqueKey: "k" });
+    expect(duplicate).toBe(false);
+    await reaches(id, "scheduled");
+    await remove(id);
+    both(await bullTake(), await corvoTake(), []);
+  }
+});
+
+compare("only force stops a running job with steps", ["`job.remove()` of"], async () => {
+  const started = Promise.withResolvers<void>();
+  const stopped = Promise.withResolvers<void>();
+  corvoWorker().handle("q", async (_, context) => {
+    await context.step("download", () => 1);
+    await context.step("transcode", async ({ signal }) => {
+      started.resolve();
+      await once(signal, "abort").then(() => stopped.resolve());
+    });
+  });
+  const add = () => corvo.enqueue("q", 1, { uniqueKey: "k" });
+  const { id } = await add();
+  await started.promise;
   await corvo.cancel(id);
+  expect(await stateOf(id)).toBe("active");
+  await expect(add()).rejects.toMatchObject({ reason: "WRONG_STATE" });
+  await corvo.cancel(id, { force: true });
+  await stopped.promise;
   expect(await stateOf(id)).toBe("cancelled");
-  await expect(corvo.cancel(id)).rejects.toMatchObject({ reason: "WRONG_STATE" });
+  await expect(corvo.cancel(id, { force: true })).rejects.toMatchObject({ reason: "WRONG_STATE" });
+  expect((await corvo.enqueue("q", 2, { uniqueKey: "k", delayMs: hour })).duplicate).toBe(false);
 });
 
 compare("a job is found by the application's name for it", ["`queue.getJob(jobId)`"], async () => {
@@ -503,21 +559,31 @@ compare("a key still finds a cancelled job", ["`queue.getJob(jobId)`"], async ()
     expect((await corvo.job(key)).state).toBe("cancelled");
 });
 
-compare("a period blocks duplicates", ["`deduplication: { id, ttl }`"], async () => {
+compare("a period blocks duplicates, even of a job that has failed", ["`deduplication: { id, ttl }`"], async () => {
   const bullAdd = async (id: string, ttl: number) => (await queue.add("a", 1, { deduplication: { id, ttl } })).id;
+  async function corvoAdd(afterMs: number): Promise<boolean> {
+    const idempotencyKey = `q:k:${Math.floor((await advance(afterMs)) / hour)}`;
+    return (await corvo.enqueue("q", 1, { idempotencyKey, maxAttempts: 1 })).duplicate;
+  }
   const first = await bullAdd("long", hour);
-  await bullComplete();
-  expect(await bullAdd("long", hour)).toBe(first);
+  await corvoAdd(hour - ((await advance(0)) % hour));
+  await Promise.all([bullFail(), corvoFail()]);
+  both((await bullAdd("long", hour)) === first, await corvoAdd(hour - 1), true);
+  const withPeriod = { uniqueKey: "k", uniquePeriodSeconds: 3600, maxAttempts: 1 };
+  await corvo.enqueue("q", 1, withPeriod).then(corvoFail);
+  expect((await corvo.enqueue("q", 1, withPeriod)).duplicate).toBe(false);
+
   const waiting = await bullAdd("short", 1);
   await expect.poll(() => bullAdd("short", 1)).not.toBe(waiting);
+  expect([await corvoAdd(1), await corvoAdd(hour)]).toEqual([false, false]);
+});
 
-  async function isDuplicateAfter(ms: number): Promise<boolean> {
-    await advance(ms);
-    return (await corvo.enqueue("q", 1, { uniqueKey: "k", uniquePeriodSeconds: 3600 })).duplicate;
-  }
-  expect([await isDuplicateAfter(0), await isDuplicateAfter(2 * hour)]).toEqual([false, true]);
-  await corvoComplete();
-  expect([await isDuplicateAfter(hour - minute), await isDuplicateAfter(2 * minute)]).toEqual([true, false]);
+compare("a delay can be negative, but not longer than a year", ["`delay`"], async () => {
+  await Promise.all([queue.add("a", 1, { delay: -500 }), corvo.enqueue("q", 1, { delayMs: -500 })]);
+  both(await bullTake(), await corvoTake(), [1]);
+  await expect(corvo.enqueue("q", 1, { delayMs: 400 * day })).rejects.toThrow("366 days");
+  const { id } = await corvo.enqueue("q", 1, { scheduledAt: new Date((await advance(0)) + 400 * day) });
+  both((await queue.add("a", 1, { delay: 400 * day })).delay, await dueIn(id), 400 * day);
 });
 
 compare("a debounced job has the last payload", ["`deduplication` with `extend`"], async () => {
@@ -617,11 +683,28 @@ compare("a retry skips finished work", ["`job.updateData`"], async () => {
   await (await queue.add("a", {}, { attempts: 2 })).waitUntilFinished(events);
 
   corvoWorker().handle("q", async (_, context) => {
-    await context.step("charge", () => inCorvo.push("charge"));
-    await context.step("ship", () => inCorvo.push("ship") === 2 && broken());
+    if (!context.job.checkpoint) await context.checkpoint({ charged: inCorvo.push("charge") });
+    if (inCorvo.push("ship") === 2) broken();
   });
   await corvo.call("q", {}, { backoff: "none" });
   both(inBull, inCorvo, ["charge", "ship", "ship"]);
+
+  // Unlike a step, a checkpoint does not delay a cancellation.
+  corvoWorker().handle("slow", (_, context) => Promise.all([once(context.signal, "abort"), context.checkpoint(1)]));
+  const { id } = await corvo.enqueue("slow", 1);
+  await expect.poll(async () => (await corvo.job(id)).checkpoint).toBe(1);
+  await corvo.cancel(id);
+  expect(await stateOf(id)).toBe("cancelled");
+});
+
+compare("a job that is retried adds another job once", ["A processor that adds"], async () => {
+  bullWorker((job) => queue.add("receipt", 1, { jobId: `${job.id}-receipt`, delay: hour }).then(broken));
+  await bullReaches(await queue.add("a", 0, { attempts: 2 }), "failed");
+  corvoWorker().handle("parent", (_, context) =>
+    corvo.enqueue("q", 1, { idempotencyKey: `${context.job.id}:receipt` }).then(broken),
+  );
+  await reaches((await corvo.enqueue("parent", 0, { backoff: "none" })).id, "dead");
+  both(await queue.getDelayedCount(), (await corvoTake()).length, 1);
 });
 
 const queues = ["q.a", "q.b"];
@@ -720,6 +803,8 @@ compare("cron expressions mean the same", ["`upsertJobScheduler", "`removeJobSch
   await corvo.schedules.put("s", "@daily", "other", 1);
   await Promise.all([queue.removeJobScheduler("s"), corvo.schedules.delete("s")]);
   both(await queue.getJobSchedulers(), (await corvo.schedules.listPage()).items, []);
+  expect(await queue.removeJobScheduler("s")).toBe(false);
+  await expect(corvo.schedules.delete("s")).rejects.toMatchObject({ reason: "NOT_FOUND" });
 });
 
 compare("schedules are listed, and have options for their jobs", ["The `opts`", "`getJobSchedulers`"], async () => {
@@ -748,6 +833,7 @@ compare("only BullMQ uses the local time zone", ["A schedule's time zone"], asyn
 compare("only BullMQ starts an interval with a run", ["`every:"], async () => {
   await queue.upsertJobScheduler("s", { every: day }, { data: 1 });
   await expect.poll(() => bullTake()).toEqual([1]);
+  await expect(corvo.schedules.put("s", "@every 500ms", "q", 1)).rejects.toThrow("500ms");
   await corvo.schedules.put("s", "@every 60s", "q", 1);
   expect(Number(await corvoNextRun()) - (await advance(0))).toBe(minute);
   expect(await corvoTake()).toEqual([]);
@@ -862,16 +948,33 @@ compare("jobs are listed by their state", ["`queue.getJobs`"], async () => {
     .toEqual(["waiting", "workflow"]);
 });
 
-compare("draining keeps delayed jobs and workflows", ["`queue.drain()`"], async () => {
+compare("draining keeps only delayed jobs", ["`queue.drain()`"], async () => {
   const left = await fillQueues();
   await Promise.all([queue.drain(), corvo.clearQueue("q", { keepDelayed: true })]);
   expect(await left()).toEqual(["delayed retry", "delayed retry workflow"]);
+  await corvo.clearQueue("q", { keepDelayed: true, includeWorkflows: true });
+  expect(await left()).toEqual(["delayed retry", "delayed retry"]);
 });
 
-compare("clearing keeps retries and workflows", ["`queue.drain(true)`"], async () => {
+compare("draining deletes children", ["`queue.drain()`"], async () => {
+  const { job } = await addFlow();
+  const producer = closing(new bull.FlowProducer({ connection }));
+  const elsewhere = await producer.add({ ...node(0, [node(1)]), queueName: "parent" });
+  corvoWorker().handle("parent", (_, context) => context.callAll("parts", "q", [1, 2]));
+  const { id } = await corvo.enqueue("parent", 0);
+  await reaches(id, "scheduled");
+  await Promise.all([queue.drain(), corvo.clearQueue("q", { keepDelayed: true, includeWorkflows: true })]);
+  both(await bullTake(), await corvoTake(), []);
+  expect([await job.getState(), await elsewhere.job.getState()]).toEqual(["unknown", "waiting"]);
+  await reaches(id, "dead");
+});
+
+compare("clearing keeps retries, which a bulk action deletes", ["`queue.drain(true)`"], async () => {
   const left = await fillQueues();
-  await Promise.all([queue.drain(true), corvo.clearQueue("q")]);
-  expect(await left()).toEqual(["", "retry workflow"]);
+  await Promise.all([queue.drain(true), corvo.clearQueue("q", { includeWorkflows: true })]);
+  expect(await left()).toEqual(["", "retry"]);
+  await corvo.search.bulk("delete", { queue: "q", state: ["retrying"] });
+  expect(await left()).toEqual(["", ""]);
 });
 
 compare("destroying keeps nothing", ["`queue.obliterate`"], async () => {
@@ -884,9 +987,12 @@ compare("the guide's script moves each delayed job once, even if it is interrupt
   await queue.add("welcome", "retry", { attempts: 2, backoff: hour });
   await bullFail();
   await queue.add("receipt", "other name", { delay: hour });
+  await queue.add("welcome", "throttled", { delay: hour, deduplication: { id: "t", ttl: hour } });
+  await queue.add("welcome", "named", { delay: day, jobId: "ada" });
+  await queue.add("welcome", "deduplicated", { delay: day, deduplication: { id: "grace" } });
   await queue.upsertJobScheduler("welcome", { pattern: "0 0 29 2 *" }, { data: "schedule" });
   const plain = await queue.add("welcome", "plain", { delay: day });
-  await corvo.enqueue("other", "the application's own job", { idempotencyKey: `emails:${plain.id}` });
+  await corvo.enqueue("other", "the application's own job", { idempotencyKey: `emails.welcome:${plain.id}` });
   await (await queue.add("welcome", "changed", { delay: 30 * day, timestamp: Date.now() - 9 * day })).changeDelay(
     2 * day,
   );
@@ -902,7 +1008,17 @@ compare("the guide's script moves each delayed job once, even if it is interrupt
   onTestFinished(() => remove.mockRestore());
   await expect(script(queue, redis, corvo, "q")).rejects.toThrow("broken");
   await script(queue, redis, corvo, "q");
-  expect((await queue.getDelayed()).map((job: any) => job.data).sort()).toEqual(["other name", "retry", "schedule"]);
+  expect((await queue.getDelayed()).map((job: any) => job.data).sort()).toEqual([
+    "other name",
+    "retry",
+    "schedule",
+    "throttled",
+  ]);
+  for (const key of [{ idempotencyKey: "emails.welcome:ada" }, { uniqueKey: "grace" }]) {
+    const { id, duplicate } = await corvo.enqueue("q", "from a switched producer", key);
+    expect(duplicate).toBe(true);
+    await corvo.cancel(id);
+  }
   await advance(hour);
   for (const payload of ["plain", "changed"]) {
     expect(await corvoTake()).toEqual([]);

@@ -1,5 +1,5 @@
 // This program runs each comparison of docs/migration/asynq.md on Asynq with a real Redis, and on Corvo. compare.ts
-// explains the comments that name rows. The test appends the guide's function forward before it compiles this file.
+// explains the comments that name rows. The test appends the guide's forward and SyncAccount before it compiles this file.
 package main
 
 import (
@@ -301,7 +301,7 @@ func (c *Case) CheckStates() {
 
 // Row: `RunTask`
 // Row: `ArchiveTask`
-// Row: `DeleteTask`
+// Row: `DeleteTask` |
 func (c *Case) CheckRunningByHand() {
 	taskID, jobID := c.addTask("", asynq.ProcessIn(day), asynq.Retention(day)), c.addJob("", corvo.WithDelay(day))
 	ok(errors.Join(c.inspector.ArchiveTask("default", taskID), c.client.Hold(ctx, jobID)))
@@ -357,7 +357,7 @@ func (c *Case) CheckInterruptions() {
 	same([]any{c.noted(1), c.job(jobID).TimeLimit}, "[[false] 0s]")
 	// Asynq drops a cancellation that arrives before its server has subscribed.
 	becomes(func() any { ok(c.inspector.CancelProcessing(taskID)); return c.task(taskID).State }, "retry")
-	must(c.client.Cancel(ctx, jobID))
+	must(c.client.Cancel(ctx, jobID, corvo.WithForce()))
 	c.reach(taskID, jobID, "retry cancelled")
 
 	taskID, jobID = c.addTask("", asynq.Timeout(time.Second)), c.addJob("", corvo.WithTimeLimit(time.Second))
@@ -441,10 +441,12 @@ func (c *Case) CheckDuplicates() {
 	check("good", "gone completed", "[false false]", 0, asynq.TaskID("good"))
 	check("bad", "archived dead", "[true false]", 0, asynq.TaskID("bad"))
 	check("kept", "completed completed", "[true true]", day, asynq.TaskID("kept"), asynq.Retention(day))
+	check("bad", "archived dead", "[true false]", 0, asynq.Unique(time.Hour))
+	check("bad", "archived dead", "[true false]", day, asynq.TaskID("bad and kept"), asynq.Retention(day))
 }
 
 // Row: `GetTaskInfo
-// Row: `DeleteTask`
+// Row: `DeleteTask` of
 func (c *Case) CheckOwnIDs() {
 	key := corvo.ByUniqueKey("q", "mine")
 	for _, text := range []string{"first", "second"} {
@@ -452,10 +454,73 @@ func (c *Case) CheckOwnIDs() {
 		same(string(must(c.inspector.GetTaskInfo("default", "mine")).Payload), text)
 		same(string(must(c.client.Job(ctx, key)).Payload), `"`+text+`"`)
 		ok(c.inspector.DeleteTask("default", "mine"))
-		must(c.client.Cancel(ctx, key))
+		must(c.client.Cancel(ctx, key, corvo.WithForce()))
 		c.reach(taskID, jobID, "gone cancelled")
 	}
-	same(errors.Is(errorOf(c.client.Cancel(ctx, key)), corvo.WrongState), true)
+	same(errors.Is(errorOf(c.client.Cancel(ctx, key, corvo.WithForce())), corvo.WrongState), true)
+}
+
+// Row: `ArchiveTask`
+// Row: `DeleteTask` |
+// Row: `DeleteTask` of
+func (c *Case) CheckDeletingArchivedTasks() {
+	key := corvo.ByUniqueKey("q", "mine")
+	for range 2 {
+		taskID, jobID := c.addTask("", asynq.TaskID("mine")), c.addJob("", corvo.WithUniqueKey("mine"))
+		ok(errors.Join(c.inspector.ArchiveTask("default", taskID), c.client.Hold(ctx, jobID)))
+		same(errors.Is(errorOf(c.client.Cancel(ctx, key, corvo.WithForce())), corvo.WrongState), true)
+		ok(errors.Join(c.inspector.DeleteTask("default", taskID), c.client.Delete(ctx, key)))
+	}
+	jobID := c.addJob("running")
+	same(c.take(), "[running]")
+	ok(c.client.Delete(ctx, jobID))
+}
+
+// Row: `CancelProcessing`
+func (c *Case) CheckCancellingJobsWithSteps() {
+	finish := make(chan bool)
+	c.work(func(ctx context.Context, _ *corvo.Job[Text]) error {
+		must(corvo.Step(ctx, "download", func(context.Context, *corvo.StepRun) (int, error) { return 1, nil }))
+		c.notes <- "started"
+		select {
+		case <-finish:
+		case <-ctx.Done():
+			c.notes <- "stopped"
+		}
+		return ctx.Err()
+	})
+	jobID := c.addJob("")
+	c.noted(1)
+	must(c.client.Cancel(ctx, jobID))
+	finish <- true
+	same(must(c.client.Finished(ctx, jobID)).State, "completed")
+	jobID = c.addJob("")
+	c.noted(1)
+	must(c.client.Cancel(ctx, jobID, corvo.WithForce()))
+	same([]any{c.noted(1), c.job(jobID).State}, "[[stopped] cancelled]")
+}
+
+// Row: A handler that enqueues
+func (c *Case) CheckEnqueuingInHandlers() {
+	c.serve(asynq.Config{RetryDelayFunc: after(0)}, func(context.Context, *asynq.Task) error {
+		c.addTask("receipt", asynq.Queue("receipts"))
+		return errBroken
+	})
+	c.work(func(ctx context.Context, job *corvo.Job[Text]) error {
+		must(c.client.Enqueue(ctx, corvo.To("plain", 1)))
+		must(c.client.Enqueue(ctx, corvo.To("once", 1), corvo.WithIdempotencyKey(job.ID+":receipt")))
+		return errBroken
+	})
+	c.reach(c.addTask("", asynq.MaxRetry(2)), c.addJob("", corvo.WithBackoff(corvo.NoBackoff)), "archived dead")
+	same(len(must(c.inspector.ListPendingTasks("receipts"))), must(c.client.Queue(ctx, "plain")).Pending, 3)
+	same(must(c.client.Queue(ctx, "once")).Pending, 1)
+}
+
+// Row: `ProcessIn`
+func (c *Case) CheckUnusualDelays() {
+	c.reach(c.addTask("", asynq.ProcessIn(-time.Hour)), c.addJob("", corvo.WithDelay(-time.Hour)), "pending pending")
+	same(errors.Is(errorOf(c.client.Enqueue(ctx, Text(""), corvo.WithDelay(400*day))), corvo.InvalidArgument), true)
+	c.reach(c.addTask("", asynq.ProcessIn(400*day)), c.addJob("", corvo.WithScheduledAt(time.Now().Add(400*day))), "scheduled scheduled")
 }
 
 // Row: `PauseQueue`
@@ -576,6 +641,26 @@ func (c *Case) CheckForwarding() {
 	})
 	becomes(func() any { return c.task(taskID).State }, "archived")
 	same([]any{c.noted(2), c.take()}, "[[<nil> <nil>] [ada]]")
+}
+
+// Row: none
+func (c *Case) CheckForwardingKeepsTaskIDs() {
+	c.serve(asynq.Config{}, forward[Text](c.client, true))
+	c.addTask(`"ada"`, asynq.TaskID("mine"))
+	key := corvo.ByUniqueKey("q", "mine")
+	becomes(func() any { return errorOf(c.client.Job(ctx, key)) }, nil)
+	same(must(c.client.Enqueue(ctx, Text("ada"), corvo.WithUniqueKey("mine"))).Duplicate, true)
+}
+
+// Row: `Unique(ttl)`
+func (c *Case) CheckForwardingKeepsUniqueness() {
+	c.serve(asynq.Config{}, forward[SyncAccount](c.client, false))
+	for range 2 {
+		taskID := c.addTask(`{"Account": "acme"}`, asynq.Unique(time.Hour), asynq.Retention(day))
+		becomes(func() any { return c.task(taskID).State }, "completed")
+	}
+	same(must(c.client.Enqueue(ctx, SyncAccount{"acme"})).Duplicate, true)
+	same(must(c.client.Queue(ctx, "accounts.sync")).Pending, 1) // The key comes from SyncAccount.Defaults.
 }
 
 // Row: none

@@ -165,7 +165,7 @@ def double_job(number: int) -> int:
     return double.run(number)
 
 
-# Row: `task.delay`
+# Row: `task.delay`,
 # Row: `AsyncResult.get`
 # Row: The states
 # Row: Results
@@ -409,6 +409,32 @@ def check_delays(client):
     advance(21)
     same(client.job(unfetched.id).state, "dead")
 
+    client.enqueue("q", 1, delay=-5)
+    same([echo.apply_async([1], countdown=-5).get()], take(client), [1])
+    with raises(ValueError, "delay"):
+        client.enqueue("q", 1, delay=400 * DAY)
+    same(due_in(client, client.enqueue("q", 1, scheduled_at=advance(0) + timedelta(days=400))), 400 * DAY)
+
+
+# Row: `task.delay` inside
+@app.task
+def charge():
+    double.delay(1)
+
+
+def check_enqueuing_in_a_task(client):
+    @corvo.job("charge", backoff="none")
+    def charge_job(_: int, job: corvo.SyncJob) -> None:
+        client.enqueue(double_job, 1, idempotency_key=f"{job.id}:receipt")
+        if job.attempt == 1:
+            raise ConnectionError()
+
+    charge.delay()
+    in_celery = notes(1)
+    corvo_worker(charge_job)
+    client.call(charge_job, 0)
+    same(in_celery, take(client, "double"), [1])
+
 
 # Row: `task_id`
 def check_own_ids(client):
@@ -418,10 +444,14 @@ def check_own_ids(client):
     same(notes(2), [1, 1])
     same([client.enqueue(double_job, 1, idempotency_key="mine").duplicate for _ in range(2)], [False, True])
     same(app.AsyncResult("mine").get(), client.finished(corvo.IdempotencyKey("mine")).result, 2)
+    notes()
+    for _ in range(2):
+        client.call(double_job, 1, unique_key="reused")
+    same(notes(), [1, 1])
 
 
 # Row: `self.update_state
-# Row: `revoke`
+# Row: `revoke` |
 @app.task(bind=True)
 def long_task(self):
     self.update_state(state="PROGRESS", meta={"percent": 50})
@@ -446,11 +476,44 @@ def check_progress_and_cancellation(client):
     redis().rpush("gate", 1)
     same(notes(1), ["finished"])
 
-    client.cancel(client.enqueue("q", 1).id)
-    client.cancel(job.id)
+    client.cancel(client.enqueue("q", 1).id, force=True)
+    client.cancel(job.id, force=True)
     same((take(client), notes(1)), ([], ["stopped"]))
     with raises(corvo.CorvoError, "WRONG_STATE"):
-        client.cancel(job.id)
+        client.cancel(job.id, force=True)
+
+
+# Row: `revoke(terminate
+endless = as_task(lambda: note("started") and time.sleep(HOUR), name="endless")
+
+
+@corvo.job("steps", process=True)
+def job_with_steps(_: int, job: corvo.SyncJob) -> None:
+    job.step("download", lambda: 1)
+    try:
+        note("started")
+        redis().blpop("gate")
+    except corvo.Interrupted:
+        note("interrupted")
+        raise
+
+
+def check_termination(client):
+    result = endless.delay()
+    notes(1)
+    result.revoke(terminate=True)
+    becomes(lambda: result.state, "REVOKED")
+
+    corvo_worker(job_with_steps)
+    job = client.enqueue(job_with_steps, 1)
+    notes(1)
+    client.cancel(job.id)
+    redis().rpush("gate", 1)
+    reaches(client, job, "completed")
+    job = client.enqueue(job_with_steps, 1)
+    notes(1)
+    client.cancel(job.id, force=True)
+    same((notes(1), client.job(job.id).state), (["interrupted"], "cancelled"))
 
 
 # Row: `purge`
@@ -464,9 +527,18 @@ def check_purge(client):
 
     client.enqueue("q", 1)
     client.enqueue("q", "delayed", delay=HOUR)
-    client.clear_queue("q", keep_delayed=True)
+    client.clear_queue("q", keep_delayed=True, include_workflows=True)
     advance(HOUR)
     same(take(client), ["delayed"])
+
+    chord([double.s(1).set(queue="nobody")])(total.s())
+    same((app.control.purge(), redis().llen("nobody")), (1, 0))
+    corvo_worker(careful)
+    parent = client.enqueue(careful, [1])
+    reaches(client, parent, "scheduled")
+    same(client.clear_queue("double", keep_delayed=True).kept, 1)
+    client.clear_queue("double", keep_delayed=True, include_workflows=True)
+    same((take(client, "double"), notes(1)), ([], ["alert"]))  # The handler alerts when it catches StepFailed.
 
 
 # Row: `task.apply`
@@ -561,8 +633,18 @@ def soft_job():
     return sleep_until(corvo.SoftTimeLimitError)
 
 
+@corvo.job("soft.step", process=True, soft_time_limit=1, max_attempts=1)
+def soft_step_job(catches_inside: bool, job: corvo.SyncJob) -> str:
+    try:
+        return job.step("sleep", lambda: sleep_until(corvo.SoftTimeLimitError if catches_inside else KeyError))
+    except corvo.StepFailed:
+        return "step failed"
+
+
 def check_time_limits(client):
-    corvo_worker(soft_job, hard_job)
+    corvo_worker(soft_job, hard_job, soft_step_job)
+    with_steps = [client.enqueue(soft_step_job, inside) for inside in (True, False)]
+    same([client.finished(job.id).result for job in with_steps], ["interrupted", "step failed"])
     interrupted, job = soft.delay(), client.enqueue(hard_job, None)
     same(client.call(soft_job, None), interrupted.get(), "interrupted")
     with raises(TimeLimitExceeded):
@@ -744,6 +826,8 @@ def check_forwarding(client):
     last = app.send_task("tasks.send_welcome_email", ["delayed", "de"], queue="forward", countdown=0.1)
     celery_worker("-Q", "forward", module="forwarder")
     last.get()
+    same(client.job(corvo.IdempotencyKey("delivered-twice")).payload["to"], "waiting")
+    assert client.enqueue("emails.welcome", {"to": "switched"}, idempotency_key="delivered-twice").duplicate
     same(take(client, "emails.welcome"), [{"to": "waiting", "language": "en"}, {"to": "delayed", "language": "de"}])
     # Celery keeps no copy of a task that has run out of retries.
     rejected = app.send_task("tasks.send_welcome_email", ["x" * 300_000], queue="forward", retries=1000)
