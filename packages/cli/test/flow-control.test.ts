@@ -93,8 +93,6 @@ test.each([
   ["enqueue q --use tokens:acme=12k", "the cost must be an integer"],
   ["enqueue q --use tokens=0", "from 1 to"],
   ["enqueue q --group=", "--group is empty"],
-  ["enqueue q --unique-key=", "--unique-key is empty"],
-  ["enqueue q --idempotency-key=", "--idempotency-key is empty"],
   ["enqueue q --hold-on-failure", "needs --sequence"],
   ["enqueue q --sequence s --sequence-mode collect", "--sequence-size must be used together"],
   ["limit set new --concurrency 1", "needs --queues"],

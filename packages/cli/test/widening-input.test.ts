@@ -63,7 +63,7 @@ test.each([
 });
 
 test("the harmless empty values of Corvo 0.3 are accepted", async () => {
-  await corvo("enqueue q {} --priority= --scheduled-at= --tags= --parent-id= --agent-iteration-timeout=");
+  await corvo("enqueue q {} --priority= --unique-key= --scheduled-at= --tags= --parent-id= --agent-iteration-timeout=");
   await corvo("search --sort= --order= --api-key=");
   await corvo("usage --group-by=");
   await corvo("budget delete global ''");
