@@ -20,7 +20,7 @@ const { installPackages } = await import(`${root}tools/lib.mjs`);
 const guide = (name: string): string => `docs/frameworks/${name}.md`;
 const example = (name: string): string => `${root}examples/${name}`;
 
-test.each(["express", "nestjs", "nextjs", "fastapi", "django", "go-net-http"])(
+test.each(["express", "nestjs", "nextjs", "fastapi", "django", "go-net-http", "ai-sdk"])(
   "the guide for %s shows its example's files",
   (name) => {
     const files = readPage(guide(name)).blocks.filter(({ mode }) => mode === "file");
@@ -159,6 +159,11 @@ test("the Go service works as its guide says", async () => {
   const terminal = await openTerminal(guide("go-net-http"), folder);
   await terminal.followPage();
   await terminal.expectOtherJobsHidden("/labels");
+});
+
+test("the AI SDK agent works as its guide says", async () => {
+  const terminal = await openTerminal(guide("ai-sdk"), example("ai-sdk"));
+  await terminal.followPage();
 });
 
 test.each(["agent", "orders"])("the example %s works as its README says", async (name) => {

@@ -1,5 +1,5 @@
 // Installs the packed npm packages into the project in project/, and uses them with the compilers, test runners, runtimes
-// and versions of NestJS that applications have.
+// and versions of NestJS and the AI SDK that applications have.
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, Worker } from "@corvo/sdk";
@@ -85,6 +85,7 @@ describe("beside the oldest peers, and the previous major versions of our depend
       "@opentelemetry/api": `^${oldestOpenTelemetry}`,
       "@nestjs/common": nest,
       "@nestjs/core": nest,
+      ai: "*", // A narrower range would keep npm from installing the SDK in any project with another version.
     });
   });
 
@@ -175,5 +176,19 @@ describe.each([...oldestNest, newestNest])("NestJS %s", (nest) => {
     ["does not wait for ever for a listener that awaits the shutdown", "listener", { exit: 0, stdout: "completed\n" }],
   ])("%s", async (_, mode, expected) => {
     expect(await execute(node, "dist/nestjs-main.js", mode)).toMatchObject(expected);
+  });
+});
+
+describe.each(["6.0.0", "7.0.0"])("the AI SDK %s", (ai) => {
+  const { succeed, compile } = project([`ai@${ai}`, "zod@4.6.7", nodeTypes]);
+
+  test("runs a durable agent, whose results keep their types", async () => {
+    await compile("7", ["ai-agent.ts"], {
+      module: "nodenext",
+      skipLibCheck: true,
+      exactOptionalPropertyTypes: false,
+      outDir: "dist",
+    });
+    expect(await succeed(node, "dist/ai-agent.js")).toContain("completed 10 10 10, with 6 model calls and 3 payments");
   });
 });

@@ -44,14 +44,14 @@ await build({
 for (const name of entries)
   writeFileSync(`${dist}/${name}.cjs`, `module.exports = require("./entries.cjs")["${name}"];\n`);
 
-// The module for NestJS has its own bundles, so that no other entry needs Nest. They load the rest from the main entry.
+// The entries for frameworks have their own bundles, so that no other entry needs a framework. They load the rest from the main entry.
 for (const [format, extension] of Object.entries({ esm: ".mjs", cjs: ".cjs" })) {
   const mainEntry = () => ({ path: `./index${extension}`, external: true });
   await build({
     ...options,
     format,
     outExtension: { ".js": extension },
-    entryPoints: [`${dist}/nestjs.js`],
+    entryPoints: [`${dist}/ai.js`, `${dist}/nestjs.js`],
     packages: "external",
     plugins: [{ name: "main entry", setup: ({ onResolve }) => onResolve({ filter: /^\.\/index\.js$/ }, mainEntry) }],
   });

@@ -1,0 +1,103 @@
+// Connects the AI SDK's functions to a run. It wraps them instead of only their model and tools, because several of their
+// settings can choose another model or ask for an approval, and because they swallow errors that must end the run.
+import type * as ai from "ai";
+import { durableModel, type Model } from "./ai-model.js";
+import { type DurableOptions, Run } from "./ai-run.js";
+import { durableTools, type ToolSettings } from "./ai-tools.js";
+import type { JobContext } from "./index.js";
+
+type Framework = Pick<typeof ai, "generateText" | "streamText" | "gateway"> & { ToolLoopAgent?: unknown };
+
+/** The settings that we read, which have the same shape in versions 6 and 7. */
+interface Settings extends ToolSettings {
+  maxRetries?: number;
+  prepareStep?: (step: { model: Model }) => Promise<{ model?: Model | string } | undefined>;
+  prepareCall?: (call: Settings) => Promise<Settings | undefined>;
+  experimental_transform?: unknown;
+  experimental_steering?: unknown;
+  experimental_toolCallers?: unknown;
+}
+
+export function durableFunctions(framework: Framework, job: JobContext, options: DurableOptions) {
+  if (!framework.ToolLoopAgent) throw new TypeError('@corvo/sdk/ai needs version 6 or 7 of the package "ai".');
+  Run.check(job, options);
+
+  function adapt(run: Run, settings: Settings): Settings {
+    async function prepareStep(step: { model: Model }) {
+      const prepared = await settings.prepareStep?.(step);
+      const chosen = prepared?.model ?? step.model;
+      const provider = globalThis.AI_SDK_DEFAULT_PROVIDER ?? framework.gateway;
+      const model = typeof chosen === "string" ? (provider.languageModel(chosen) as Model) : chosen;
+      return { ...prepared, model: durableModel(run, model, settings.maxRetries) };
+    }
+    return { ...supported(settings), ...durableTools(run, settings), prepareStep };
+  }
+
+  async function generate(call: (run: Run) => unknown): Promise<unknown> {
+    const run = new Run(job, options);
+    return run.unlessFailed((async () => call(run))()).finally(run.end);
+  }
+
+  function agent<Agent extends object>(original: Agent): Agent {
+    const { settings, generate: generateWith, stream } = original as ai.ToolLoopAgent & { settings?: Settings };
+    if (!settings) throw new TypeError("Invalid agent: pass an instance of ToolLoopAgent.");
+    function copyFor(run: Run) {
+      const prepareCall = async (call: Settings) => adapt(run, (await settings.prepareCall?.(call)) ?? call);
+      return Object.create(original, { settings: { value: { ...settings, prepareCall } } });
+    }
+    return Object.assign(Object.create(original), {
+      generate: (call: Settings) => generate((run) => generateWith.call(copyFor(run), supported(call) as never)),
+      async stream(call: Settings) {
+        const run = new Run(job, options);
+        const start = async () => stream.call(copyFor(run), failingStream(run, supported(call)) as never);
+        return failingResult(run, await run.unlessFailed(start().catch(run.fail)));
+      },
+    });
+  }
+
+  function streamText(settings: Settings) {
+    const run = new Run(job, options);
+    try {
+      return failingResult(run, framework.streamText(failingStream(run, adapt(run, settings)) as never));
+    } catch (error) {
+      run.end();
+      throw error;
+    }
+  }
+
+  const generateText = (settings: Settings) => generate((run) => framework.generateText(adapt(run, settings) as never));
+  return { generateText: generateText as never, streamText: streamText as never, agent };
+}
+
+function supported(settings: Settings): Settings {
+  for (const name of ["experimental_steering", "experimental_toolCallers"] as const)
+    if (settings[name]) throw new TypeError(`A durable agent cannot replay ${name}. Remove that option.`);
+  return settings;
+}
+
+/** Makes a stream throw when the run fails. The AI SDK would only log an error, and end the stream as usual. */
+function failingStream(run: Run, settings: Settings): Settings {
+  const last = () =>
+    new TransformStream<{ type: string; error?: unknown; reason?: string }>({
+      start: (stream) => void run.failure.catch((error) => stream.error(error)),
+      transform(part, stream) {
+        if (part.type === "error") return run.fail(part.error);
+        if (part.type === "abort") return run.fail(new Error(`The agent was aborted: ${part.reason ?? "no reason"}`));
+        if (part.type === "finish") run.end();
+        return stream.enqueue(part);
+      },
+      flush: run.end,
+    });
+  return { ...settings, experimental_transform: [settings.experimental_transform ?? [], last].flat() };
+}
+
+/** Makes all promises of a stream's result reject when the run fails, including that of `consumeStream`. */
+function failingResult<Result extends object>(run: Run, result: Result): Result {
+  const guarded = (value: unknown) => (value instanceof Promise ? run.unlessFailed(value) : value);
+  return new Proxy(result, {
+    get(target, name) {
+      const value = Reflect.get(target, name);
+      return typeof value === "function" ? (...args: unknown[]) => guarded(value.apply(target, args)) : guarded(value);
+    },
+  });
+}
