@@ -25,7 +25,7 @@ export function durableModel(run: Run, model: Model, maxRetries: number | undefi
     };
     const changed = (stored: T) =>
       stored?.streamed !== streamed && `it is not from ${streamed ? "streamText" : "generateText"}`;
-    const response = await run.step(`model:${turn}`, send, options, changed);
+    const response = await run.step(`model:${turn}`, (step) => send(step).catch(throwWithoutSecrets), options, changed);
     const ids = new Set<string>();
     for (const part of response.content) {
       if (part.type === "tool-approval-request")
@@ -109,6 +109,14 @@ interface ProviderError {
   isRetryable?: boolean;
   responseHeaders?: Record<string, string | undefined>;
   cause?: ProviderError;
+}
+
+/** A job stores the fields of an error and of its causes, and a provider's error has the prompt and the headers. */
+function throwWithoutSecrets(error: unknown): never {
+  for (let depth = 0, one = error; depth < 16 && one instanceof Error; depth++, one = one.cause)
+    for (const field of ["requestBodyValues", "responseHeaders"])
+      if (field in one) Reflect.defineProperty(one, field, { enumerable: false });
+  throw error;
 }
 
 /** Sends a request, and turns an error status into the step's outcome. */

@@ -154,8 +154,10 @@ describe.each(versions)("ai $version", ({ version, durable, createProvider, pack
       await job.next(({ kind }) => kind === "text");
       cut(response);
     });
-    const job = await start((job) => durable(job, priced).streamText({ model: modelAt(url), prompt: "Hi" }).text);
-    expect(await job.end()).toMatchObject({ state: "completed", result: "Hello", costUsd: 1.25 });
+    const job = await start((job) => durable(job, priced).streamText({ model: modelAt(url), prompt: "secret" }).text);
+    const ended = await job.end();
+    expect(ended).toMatchObject({ state: "completed", result: "Hello", costUsd: 1.25 });
+    expect(JSON.stringify(ended.errors)).not.toContain("secret");
     expect(await job.text()).toBe("Hello");
   });
 

@@ -5,7 +5,7 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { type Durable, type DurableOptions, toolStep } from "./ai.js";
 import { type JobContext, outcome, StepFailed } from "./index.js";
-import { serveJobs, versions } from "./testing/ai-jobs.js";
+import { readAll, serveJobs, versions } from "./testing/ai-jobs.js";
 import { gate } from "./testing/events.js";
 
 const { client, start, work, enqueue } = await serveJobs();
@@ -203,9 +203,9 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
 
   type Stream = ReturnType<typeof ways.streamText>;
   test.each<[string, (result: Stream) => unknown]>([
-    ["textStream", (result) => Array.fromAsync(result.textStream)],
-    ["fullStream", (result) => Array.fromAsync(result.fullStream)],
-    ["toUIMessageStream", (result) => Array.fromAsync(result.toUIMessageStream())],
+    ["textStream", (result) => readAll(result.textStream)],
+    ["fullStream", (result) => readAll(result.fullStream)],
+    ["toUIMessageStream", (result) => readAll(result.toUIMessageStream())],
     ["consumeStream", (result) => result.consumeStream()],
     ["two promises", ({ text, usage: _ }) => text],
   ])("a response that is too large throws StepFailed from %s", async (_, read) => {
@@ -388,6 +388,13 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
       expect(await job.end()).toMatchObject(failure(/time limit/));
       expect(slow).toHaveBeenCalledTimes(calls);
     }
+  });
+
+  test("a step inside a tool fails the job, and is not recorded as the tool's error", async () => {
+    const model = scripted([use("nest")]);
+    const job = await start((job) => textOf(job, { model, tools: { nest: tool(() => job.sleep("inner", 1)) } }));
+    expect(await job.end()).toMatchObject(failure(/NESTED_STEP/));
+    expect((await job.steps()).filter(({ state }) => state === "completed")).toHaveLength(1);
   });
 
   test("runs in a row are numbered, and runs that overlap need names", async () => {

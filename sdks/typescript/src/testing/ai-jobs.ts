@@ -32,6 +32,12 @@ export const versions = [
   durable: (job: JobContext, options: DurableOptions = {}): Durable => durableFunctions(one.ai, job, options),
 }));
 
+export async function readAll<T>(stream: AsyncIterable<T>): Promise<T[]> {
+  const items: T[] = [];
+  for await (const item of stream) items.push(item);
+  return items;
+}
+
 /** Starts a server for the calling file. */
 export async function serveJobs() {
   const server = await serveInRealTime({ "read-view": "false" });
@@ -66,7 +72,7 @@ export async function serveJobs() {
       throw new Error(`The job has ended early: ${JSON.stringify((await client.job(id)).errors)}`);
     }
     const steps = async () => (await client.steps(id)).steps;
-    const output = () => Array.fromAsync(client.output(id));
+    const output = () => readAll(client.output(id));
     return {
       id,
       next,
