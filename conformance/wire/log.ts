@@ -58,7 +58,7 @@ export function withLater(command: Command, answer: Outcome): Command {
 /** Applies a logged entry to the engine, after giving its commands the job IDs that only the engine knows. */
 export function applyLogged(engine: Subject, entry: Entry, bytes: Uint8Array, term: number): (Outcome | "again")[] {
   for (const command of entry.commands)
-    if (command.verb === "failDependents") command.jobId = engine.dependencyId(command.serial);
+    if (command.verb === "failDependents") command.dependency = engine.dependencyId(command.serial);
   return engine.applyBytes(entry, bytes, term);
 }
 

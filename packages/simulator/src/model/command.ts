@@ -338,8 +338,8 @@ type HandWrittenCommand =
     }
   | { verb: "scheduleSlots"; slots: ReportedSlots[] }
   | { verb: "continueCall"; jobId: string; parentId: string; step: string }
-  /** The log names the dependency by the engine's `serial`, for which the test looks up `jobId`. */
-  | { verb: "failDependents"; serial: number; jobId?: string }
+  /** The log names the dependency by the engine's `serial`, and the test looks up its job ID. */
+  | { verb: "failDependents"; serial: number; dependency?: string }
   | { verb: "tick" }
   | { verb: "leadership"; pauseMs: number };
 

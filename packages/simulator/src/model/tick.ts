@@ -35,7 +35,7 @@ export function tick(state: State): void {
 }
 
 /** Fails the jobs that still wait for a dependency that was deleted or purged, unless they are held. */
-export function failDependents(state: State, { jobId = "" }: { jobId?: string }): Outcome {
+export function failDependents(state: State, { dependency: jobId = "" }: { dependency?: string }): Outcome {
   const cause = `The job depends on job ${jobId}, which was deleted or purged. Enqueue the job again without that dependency.`;
   for (const job of [...state.jobs.values()]) {
     if (ended(job) || job.state === "held" || !job.dependsOn.includes(jobId) || job.met.has(jobId)) continue;
