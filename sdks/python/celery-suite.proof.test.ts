@@ -1,5 +1,5 @@
 // Runs Celery's own integration tests with Corvo as the broker, and a real Redis for the results. A test that fails must
-// also fail with Redis as the broker, or be one of the differences that the guide describes.
+// not pass with Redis as the broker either, or must be one of the differences that the guide describes.
 import { readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { expect, test } from "vitest";
@@ -47,12 +47,13 @@ test("each of Celery's integration tests that passes with Redis passes with Corv
     };
     env.PYTHONPATH = [env.PYTHONPATH, join(here, "tests/with_celery"), join(suite, "plugins")].join(delimiter);
     const load = ["no:cacheprovider", "celery.contrib.pytest", "upstream_plugin"].flatMap((name) => ["-p", name]);
-    const args = ["-m", "pytest", "-q", "-rfE", "--color=no", "--tb=short", "--show-capture=no", ...load, ...files];
+    const args = ["-m", "pytest", "-q", "-rpfE", "--color=no", "--tb=short", "--show-capture=no", ...load, ...files];
     const { stdout } = await run(python, args, { cwd: suite, env, maxBuffer: 2 ** 28 }).catch((error) => error);
     const summary = /^.*\d+ (?:passed|failed).* in [\d.]+s.*$/m.exec(stdout)?.[0] ?? expect.fail(stdout);
-    const failed = [...stdout.matchAll(/^(?:FAILED|ERROR) (t\/\S+?::.+?)(?: - .*)?$/gm)].map(([, id]) => id as string);
-    console.log(`With ${broker}: ${failed.length > 0 ? stdout : summary}`);
-    return { passed: Number(/(\d+) passed/.exec(summary)?.[1] ?? 0), failed };
+    const tests = (result: string): string[] =>
+      [...stdout.matchAll(new RegExp(`^(?:${result}) (t/\\S+?::.+?)(?: - .*)?$`, "gm"))].map(([, id]) => id);
+    console.log(`With ${broker}: ${[summary, ...(stdout.match(/^(FAILED|ERROR|E ) .*/gm) ?? [])].join("\n")}`);
+    return { passed: tests("PASSED"), failed: tests("FAILED|ERROR") };
   }
 
   // Some tests depend on those before them, so Redis gets the same share as Corvo.
@@ -60,8 +61,8 @@ test("each of Celery's integration tests that passes with Redis passes with Corv
     ["0/4", "1/4", "2/4", "3/4"].map(async (share) => {
       const { passed, failed } = await runSuite("corvo", share);
       const isExplained = failed.every((id) => id in differences);
-      const withRedis = isExplained ? [] : (await runSuite("redis", share)).failed;
-      return { passed, failed: failed.filter((id) => !withRedis.includes(id)) };
+      const passedWithRedis = isExplained ? failed : (await runSuite("redis", share)).passed;
+      return { passed: passed.length, failed: failed.filter((id) => passedWithRedis.includes(id)) };
     }),
   );
   expect([...new Set(results.flatMap(({ failed }) => failed))].sort()).toEqual(Object.keys(differences).sort());
