@@ -4797,8 +4797,9 @@ type ReleaseRequest struct {
 	// Set this if the worker prefetched the job but never started it. The release is then not counted in the job's
 	// `releases` field.
 	Unstarted bool `protobuf:"varint,124,opt,name=unstarted,proto3" json:"unstarted,omitempty"`
-	// Set this if every step's function that has started under this lease has a recorded outcome. Otherwise Corvo assumes
-	// that the release has cut a function short, and lets that function run again even if the job is then cancelled.
+	// Set this if every step's function that has started under this lease has a recorded outcome, or has itself asked
+	// for the release. Otherwise Corvo assumes that the release has cut a function short. If that function has a single
+	// attempt, its step fails with `INTERRUPTED`. Any other function runs again, even if the job is then cancelled.
 	BetweenSteps bool `protobuf:"varint,127,opt,name=between_steps,json=betweenSteps,proto3" json:"between_steps,omitempty"`
 	// Reports the attempt's real cost to the job's limits, or pauses their keys.
 	Limits        []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`

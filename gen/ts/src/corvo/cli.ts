@@ -122,7 +122,7 @@ export const methods = {
     {"name":"reason","kind":"text","help":["Why the worker released or cancelled the job.","It appears on the job as release_reason.","Text beyond 4 KiB is truncated."]},
     {"name":"count_attempt","kind":"bool","help":["Counts this delivery as an attempt, and moves the job to the back of its priority level so that other jobs run first."]},
     {"name":"unstarted","kind":"bool","help":["Set this if the worker prefetched the job but never started it.","The release is then not counted in the job's releases field."]},
-    {"name":"between_steps","kind":"bool","help":["Set this if every step's function that has started under this lease has a recorded outcome.","Otherwise Corvo assumes that the release has cut a function short, and lets that function run again even if the job is then cancelled."]},
+    {"name":"between_steps","kind":"bool","help":["Set this if every step's function that has started under this lease has a recorded outcome, or has itself asked for the release.","Otherwise Corvo assumes that the release has cut a function short.","Any other function runs again, even if the job is then cancelled."]},
     {"name":"limits","kind":"object","repeated":true,"help":["Reports the attempt's real cost to the job's limits, or pauses their keys."]},
   ]},
   heartbeat: {"routes":[{"verb":"POST","path":"/api/v1/heartbeat","hasBody":true}],"hasDryRun":true,"fields":[

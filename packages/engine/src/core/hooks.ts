@@ -146,6 +146,8 @@ export interface JobHooks {
   leaseEnded(s: State, row: number, change?: DocumentEdit): void;
   /** The job's lease is about to end while its worker may be in the middle of something. */
   interrupted(s: State, row: number): void;
+  /** The job's worker is releasing it, and may have cut a step's function short. The attempt will not count. */
+  cutShort(s: State, row: number): void;
   /** Returns true if the job is cancelling from now on, instead of finishing at once. */
   deferCancellation(s: State, row: number, request: CancelRequest): true | undefined;
   /**
@@ -346,6 +348,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   leased: "job",
   leaseEnded: "job",
   interrupted: "job",
+  cutShort: "job",
   deferCancellation: "job",
   awaitUndoingChildren: "job",
   isCancellationDone: "job",

@@ -35,8 +35,11 @@ export function release(s: State, c: Command): Refusal | undefined {
   if (isStaleLease(s, row, r)) return staleFence(s, id(), r);
   const refusal = applyReports(s, row, r);
   if (refusal !== undefined) return refusal;
-  // A worker that shuts down may have cut its handler short. A snooze is the handler's own decision.
-  if (!r.unstarted && !r.betweenSteps && !r.cancel && r.delayMs <= 0) announceInterruption(s, row);
+  if (!r.unstarted && !r.betweenSteps && !r.cancel) {
+    s.hooks.cutShort.each(jobs.flags(row), s, row);
+    // A worker that shuts down may have cut its handler short. A snooze is the handler's own decision.
+    if (r.delayMs <= 0) announceInterruption(s, row);
+  }
   const seq = jobs.seq(row);
   const createdMs = jobs.createdMs(row);
   const rollback = r.cancel ? rollBackCancelled(s, row) : undefined;

@@ -119,6 +119,16 @@ export function interruptFunctions(state: State, job: Job): number {
   return Math.max(job.maxRetries, ...open.map((step) => (isOpen(step) ? step.maxAttempts : 1)));
 }
 
+/** Fails the functions with a single attempt that a release has cut short. */
+export function failSingleAttempts(state: State, job: Job): void {
+  const running = job.steps.filter((step) => step.kind === "run" && isOpen(step) && step.begunFence === job.fence);
+  for (const step of running.sort((a, b) => a.made - b.made)) {
+    if ((step.maxAttempts || job.maxRetries) > 1) continue;
+    chargeStep(state, job, step, undefined);
+    finishStep(state, job, step, { state: "failed", failures: step.failures + 1, errorReason: "INTERRUPTED" });
+  }
+}
+
 /** Reports whether a wait's deadline has come. It can then only time out, even if there has been no tick yet. */
 export function isLate(state: State, { deadlineMs = Infinity }: Step): boolean {
   return deadlineMs <= state.nowMs;

@@ -15,6 +15,7 @@ import { applyReports, strayReport } from "./limits.js";
 import { addOutput, appendOutput } from "./output.js";
 import { rollBackCancelled, rollbackAckRefusal, rollbackOf } from "./rollback.js";
 import type { Handlers, State } from "./state.js";
+import { failSingleAttempts } from "./steps.js";
 import { completeWhenDone, ended, follow, openBatch } from "./workflows.js";
 
 export const workerCommands: Handlers = {
@@ -228,7 +229,10 @@ function release(state: State, command: CommandOf<"release">): Outcome {
     endAsCancelled(state, job);
     return { kind: "released", status: "cancelled" };
   }
-  if (!command.unstarted && !command.betweenSteps && !command.delayMs) noteInterruption(job);
+  if (!command.unstarted && !command.betweenSteps) {
+    failSingleAttempts(state, job);
+    if (!command.delayMs) noteInterruption(job);
+  }
   if (!command.unstarted) job.releases++;
   if (!command.countAttempt) job.attempt--;
   state.endLease(job);

@@ -3207,8 +3207,9 @@ export type ReleaseRequest = Message<"corvo.v1.ReleaseRequest"> & {
   unstarted: boolean;
 
   /**
-   * Set this if every step's function that has started under this lease has a recorded outcome. Otherwise Corvo assumes
-   * that the release has cut a function short, and lets that function run again even if the job is then cancelled.
+   * Set this if every step's function that has started under this lease has a recorded outcome, or has itself asked
+   * for the release. Otherwise Corvo assumes that the release has cut a function short. If that function has a single
+   * attempt, its step fails with `INTERRUPTED`. Any other function runs again, even if the job is then cancelled.
    *
    * @generated from field: bool between_steps = 127;
    */

@@ -71,6 +71,21 @@ export function hasAttemptsLeft({ s, row }: Run, failures: number, maxAttempts: 
   return failures < (maxAttempts || ofJob) && counted < Math.max(maxAttempts, ofJob);
 }
 
+/** Fails the running functions that have a single attempt, because a release would otherwise repeat them. */
+export function failSingleAttempts(s: State, row: number): void {
+  const run = findRun(s, row);
+  if (run === undefined) return;
+  const isSingle = (step: Step): boolean => (readStep(step).maxAttempts || s.jobs.maxRetries(row)) <= 1;
+  const running = listening(run, "attempt").filter((step) => step.begunFence === s.jobs.fence(row));
+  for (const step of running.filter(isSingle))
+    failInterrupted(run, step, "The step was interrupted: its worker released the job, as it does at a shutdown");
+}
+
+function failInterrupted(run: Run, step: Step, error: string): void {
+  const fields = { failures: readStep(step).failures + 1, error, errorReason: "INTERRUPTED", state: StepState.FAILED };
+  finishStep(run, step, { ...fields, ...chargeExecution(run, step, undefined, {}) });
+}
+
 const interruptionBytesMax = 1024;
 
 /**
@@ -89,10 +104,8 @@ export function interruptFunctions(s: State, row: number, cause: Uint8Array): nu
     return { step, failures: failures + 1, maxAttempts, inserted, wasRunning, fails };
   });
   for (const { step, failures, wasRunning, fails } of steps) {
-    const fields = { failures, error, errorReason: "INTERRUPTED" };
-    if (fails)
-      finishStep(run, step, { ...fields, ...chargeExecution(run, step, undefined, {}), state: StepState.FAILED });
-    else if (wasRunning) changeStep(run, step, fields);
+    if (fails) failInterrupted(run, step, error);
+    else if (wasRunning) changeStep(run, step, { failures, error, errorReason: "INTERRUPTED" });
   }
   // The attempt that is ending does not count, because the handler has yet to receive the failure.
   if (steps.some(({ fails, inserted }) => fails && !inserted))

@@ -39,7 +39,7 @@ import {
 import { forfeitReservations } from "./costs.js";
 import { listCalls } from "./deadlocks.js";
 import { explainSteps } from "./explain.js";
-import { interruptFunctions } from "./functions.js";
+import { failSingleAttempts, interruptFunctions } from "./functions.js";
 import { checkSteps } from "./invariants.js";
 import { questionRules } from "./questions.js";
 import { archivedSteps, currentCursor, liveSteps } from "./read.js";
@@ -131,6 +131,7 @@ export const steps = defineFeature({
       cancelIfWithoutSteps(s, row);
     },
     interrupted: noteInterruption,
+    cutShort: failSingleAttempts,
     deferCancellation,
     awaitUndoingChildren,
     isCancellationDone,
