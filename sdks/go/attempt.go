@@ -22,56 +22,38 @@ func (w *Worker) callHandler(ctx context.Context, d *Delivery) error {
 	if h == nil {
 		return fmt.Errorf("this worker has no handler for queue %q; add one with corvo.Handle", d.Queue)
 	}
+	var isCutOff atomic.Bool
 	err := recoverPanic(func() error {
-		do := h.do
+		do := func(ctx context.Context, d *Delivery) (err error) {
+			err = errGoexit // stays if the handler panics
+			defer func() { isCutOff.Store(d.endedBy(Shutdown) && isPlainError(err)) }()
+			return h.do(ctx, d)
+		}
 		if d.currentRollback() != nil {
 			do = withRollback(do)
 		}
 		for i := len(w.middleware) - 1; i >= 0; i-- {
-			do = applyMiddleware(w.middleware[i], do)
+			do = w.middleware[i](do)
 		}
 		return do(ctx, d)
 	})
-	if d.isCutOffBy(err) {
-		return err
+	if isCutOff.Load() { // middleware has seen the error, but cannot replace it
+		return shuttingDown()
 	}
-	return w.applyOnError(h, err)
+	return w.applyOnError(d, err)
 }
 
-// isCutOffBy reports whether the worker's shutdown has caused an error.
-func (d *Delivery) isCutOffBy(err error) bool {
-	return (errors.Is(err, context.Canceled) || errors.Is(err, Shutdown)) && d.endedBy(Shutdown)
+// isPlainError reports whether err is an error that leaves open what happens to the job.
+func isPlainError(err error) bool {
+	return err != nil && !errors.As(err, new(*outcome)) && !errors.Is(err, ErrSuspended)
 }
 
-// applyMiddleware wraps the handler of one attempt. Middleware such as `return RetryAfter(delay, next(ctx, d))` also wraps
-// the nil of a handler that has succeeded, which must not make the job run again. The job cannot complete either, because
-// the middleware may have meant a failure of its own.
-func applyMiddleware(middleware func(HandlerFunc) HandlerFunc, next HandlerFunc) HandlerFunc {
-	var hasSucceeded atomic.Bool
-	wrapped := middleware(func(ctx context.Context, d *Delivery) error {
-		err := next(ctx, d)
-		hasSucceeded.Store(err == nil)
-		return err
-	})
-	return func(ctx context.Context, d *Delivery) error {
-		err := wrapped(ctx, d)
-		var o *outcome
-		if errors.As(err, &o) && o.cause == nil && hasSucceeded.Load() && (o.kind == outcomeRetry || o.kind == outcomeDiscard) {
-			return Discard(errors.New("the handler succeeded, but middleware passed nil to RetryAfter or Discard; return nil for a success, or pass an error"))
-		}
+// applyOnError lets the functions of [WithOnError] turn an error into an outcome, unless a shutdown may have caused it.
+func (w *Worker) applyOnError(d *Delivery, err error) error {
+	if !isPlainError(err) || isRecordedFailure(err) || d.endedBy(Shutdown) {
 		return err
 	}
-}
-
-// applyOnError lets the functions of [WithOnError] turn an error into an outcome.
-func (w *Worker) applyOnError(h *handler, err error) error {
-	if err == nil {
-		return nil
-	}
-	if known := new(*outcome); errors.As(err, known) || errors.Is(err, ErrSuspended) || isRecordedFailure(err) {
-		return err
-	}
-	for _, onError := range []func(error) error{h.onError, w.o.onError} {
+	for _, onError := range []func(error) error{d.handler.onError, w.o.onError} {
 		if onError != nil {
 			if mapped := recoverPanic(func() error { return onError(err) }); mapped != nil {
 				return mapped
@@ -136,10 +118,6 @@ func endingOf(d *Delivery, err error) ending {
 	}
 	o := d.checkedOutcome(err)
 	switch o.kind {
-	case outcomeRetry, outcomeDiscard: // middleware may have wrapped the error that a shutdown has caused
-		if d.isCutOffBy(o) {
-			o = d.shutdownOutcome()
-		}
 	case outcomeComplete, outcomeContinue, outcomeHold:
 		ack, err := ackOf(d, o)
 		if err != nil { // another attempt would repeat the handler's work and fail in the same way

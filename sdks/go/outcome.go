@@ -67,22 +67,30 @@ func (o *outcome) Unwrap() error { return o.cause }
 // Return the outcome from a handler. Like all outcomes, it also works when it is wrapped in another error.
 //
 // If err already decides what happens to the job, as another outcome, [ErrSuspended] or a step's final failure does,
-// RetryAfter returns it unchanged. Middleware can therefore pass it every error. If middleware passes nil after
-// the handler has succeeded, the job is dead, so that its work is not repeated.
+// RetryAfter returns it unchanged. Middleware can therefore pass it every error.
+//
+// Check that err is not nil. A nil error could mean a success or a failure, so it makes the job dead with a message that says so.
 func RetryAfter(delay time.Duration, err error) error {
 	return unlessDecided(&outcome{kind: outcomeRetry, delay: max(delay, 0), cause: err})
 }
 
-// unlessDecided returns o if its cause is an ordinary error, and otherwise that cause.
+var errNilCause = errors.New("RetryAfter or Discard got a nil error, so the work may have succeeded and is not repeated; " +
+	"return nil for a success, or pass an error")
+
+// unlessDecided returns o if its cause is an ordinary error, and that cause if it is an outcome.
 func unlessDecided(o *outcome) error {
-	if o.cause != nil && outcomeOf(o.cause).kind != outcomeFail {
+	if o.cause == nil {
+		return &outcome{kind: outcomeDiscard, cause: errNilCause}
+	}
+	if outcomeOf(o.cause).kind != outcomeFail {
 		return o.cause
 	}
 	return o
 }
 
 // Discard returns an outcome that makes the job dead at once, even if it has attempts left. Return it from a handler
-// for errors that a retry cannot fix. Like [RetryAfter], it returns err unchanged if that is already an outcome.
+// for errors that a retry cannot fix. Like [RetryAfter], it returns err unchanged if that is already an outcome,
+// and err must not be nil.
 func Discard(err error) error { return unlessDecided(&outcome{kind: outcomeDiscard, cause: err}) }
 
 // Snooze returns an outcome that runs the job again after the delay (up to 366 days) without using up an attempt.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -24,15 +25,36 @@ func TestTheInnerOutcomeWins(t *testing.T) {
 	}
 }
 
-func TestAWrappedShutdownUsesNoAttempt(t *testing.T) {
-	d := &Delivery{MaxAttempts: 3, lostBy: &Error{Reason: Shutdown}}
-	for err, wanted := range map[error]outcomeKind{
-		RetryAfter(time.Hour, context.Canceled): outcomeRelease,
-		Discard(d.lostBy):                       outcomeRelease,
-		Discard(errors.New("broken")):           outcomeDiscard,
+func TestOnlyTheHandlerChoosesAnOutcomeAfterAShutdown(t *testing.T) {
+	killed := errors.New("signal: killed")
+	for returned, wanted := range map[error]outcomeKind{
+		killed:           outcomeRelease,
+		context.Canceled: outcomeRelease,
+		Discard(fmt.Errorf("may have been charged: %w", context.Canceled)): outcomeDiscard,
+		RetryAfter(time.Hour, context.Canceled):                            outcomeRetry,
 	} {
-		if got := endingOf(d, err).outcome.kind; got != wanted {
-			t.Errorf("%v became %s instead of %s", err, got, wanted)
+		for _, hasMiddleware := range []bool{false, true} {
+			w := new(Worker)
+			if hasMiddleware {
+				w.Use(func(next HandlerFunc) HandlerFunc {
+					return func(ctx context.Context, d *Delivery) error { return Discard(next(ctx, d)) }
+				})
+			}
+			d := &Delivery{MaxAttempts: 3, lostBy: shuttingDown(), handler: &handler{
+				do:      func(context.Context, *Delivery) error { return returned },
+				onError: Discard,
+			}}
+			if got := endingOf(d, w.callHandler(t.Context(), d)).outcome.kind; got != wanted {
+				t.Errorf("%v became %s instead of %s (middleware: %t)", returned, got, wanted, hasMiddleware)
+			}
+		}
+	}
+}
+
+func TestANilErrorNeitherRepeatsNorCompletesAJob(t *testing.T) {
+	for _, err := range []error{RetryAfter(time.Second, nil), Discard(nil), errors.Join(RetryAfter(0, nil))} {
+		if o := outcomeOf(err); o.kind != outcomeDiscard || !strings.Contains(o.Error(), "nil error") {
+			t.Errorf("the outcome is %s: %v", o.kind, o)
 		}
 	}
 }
@@ -54,15 +76,5 @@ func TestOnlyATimeLimitExceedsTheContextsDeadline(t *testing.T) {
 		if got != wanted || cause != reason || errors.Is(cause, context.DeadlineExceeded) != (reason.Reason == Timeout) {
 			t.Errorf("after %v, the error is %v with the cause %v", reason, got, cause)
 		}
-	}
-}
-
-func TestOnErrorDoesNotSeeAShutdown(t *testing.T) {
-	d := &Delivery{MaxAttempts: 3, lostBy: &Error{Reason: Shutdown}, handler: &handler{
-		do:      func(context.Context, *Delivery) error { return context.Canceled },
-		onError: func(error) error { return Discard(nil) },
-	}}
-	if got := endingOf(d, new(Worker).callHandler(t.Context(), d)).outcome.kind; got != outcomeRelease {
-		t.Errorf("the shutdown became %s", got)
 	}
 }

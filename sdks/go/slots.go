@@ -113,7 +113,7 @@ func (w *Worker) abandon(d *Delivery, reason *Error, err error) {
 		return
 	}
 	w.interrupt(d, reason)
-	end := endingOf(d, w.applyOnError(d.handler, err))
+	end := endingOf(d, w.applyOnError(d, err))
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.settle(d, end)

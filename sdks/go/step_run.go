@@ -66,6 +66,7 @@ type StepRun struct {
 	isUncancellable bool
 	resultType      reflect.Type
 	stop            context.CancelCauseFunc // cancels the function's context
+	isUnreported    bool                    // the function has started, and has neither a recorded outcome nor asked for a release
 	hasOutput       bool                    // the mutex of the job's output guards it
 
 	mu       sync.Mutex
@@ -152,6 +153,7 @@ func (s *StepRun) run(do stepFunction) *outcome {
 		return o
 	}
 	startedAt := time.Now()
+	s.isUnreported = true
 	value, err := s.awaitFunction(ctx, do)
 	run := &corvov1.StepOutcome{DurationMs: time.Since(startedAt).Milliseconds(), Usage: s.usageReport()}
 	if err == nil {
@@ -199,7 +201,7 @@ func (s *StepRun) begin() (mayRun bool, _ *outcome) {
 func (s *StepRun) end() {
 	e := s.call.e
 	s.stop(nil)
-	hasOutcome := isFinished(e.record(s.Name))
+	hasOutcome := !s.isUnreported || isFinished(e.record(s.Name))
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if hasOutcome {
@@ -267,7 +269,7 @@ func (s *StepRun) callFunction(ctx context.Context, do stepFunction) (value any,
 		value, err = do(context.WithValue(ctx, scopeKey{}, &scope{d, s}))
 		return err
 	})
-	return value, d.worker.applyOnError(d.handler, err)
+	return value, d.worker.applyOnError(d, err)
 }
 
 func (s *StepRun) usageReport() *corvov1.UsageReport {
@@ -297,6 +299,9 @@ func (s *StepRun) encode(value any, run *corvov1.StepOutcome) error {
 func (s *StepRun) record(run *corvov1.StepOutcome, err error) (o *outcome) {
 	c, e := s.call, s.call.e
 	interruption := e.job.interruption()
+	if interruption != nil && interruption.Reason == Shutdown && !isPlainError(err) {
+		interruption = nil // the function has chosen its own outcome
+	}
 	if interruption != nil && (errors.Is(err, context.Canceled) || (interruption.Reason == Timeout && errors.Is(err, context.DeadlineExceeded))) {
 		err = interruption
 	}
@@ -312,6 +317,7 @@ func (s *StepRun) record(run *corvov1.StepOutcome, err error) (o *outcome) {
 	case err != nil && c.isCancelled() && (o.kind == outcomeFail || errors.Is(err, context.Cause(c.ctx))):
 		o = nil // the call is withdrawn
 	case err != nil && (!o.isFailure() || interruption != nil): // the step has not failed
+		s.isUnreported = interruption != nil
 	default:
 		rejection := e.tryWrite(s.named(&corvov1.StepWrite{Run: run}))
 		if rejection != nil && rejection.stepAction == actionFailStep {
@@ -320,6 +326,7 @@ func (s *StepRun) record(run *corvov1.StepOutcome, err error) (o *outcome) {
 			}
 			rejection = e.tryWrite(s.named(&corvov1.StepWrite{Run: failure}))
 		}
+		s.isUnreported = rejection != nil
 		switch {
 		case rejection != nil:
 			o = rejectedStep(s.Name, rejection)
@@ -342,7 +349,7 @@ func (s *StepRun) checkNewResult(text string) error {
 		return nil
 	}
 	d := s.call.e.job
-	return d.worker.applyOnError(d.handler, fmt.Errorf("its result cannot be decoded into the type %v: %w", s.resultType, err))
+	return d.worker.applyOnError(d, fmt.Errorf("its result cannot be decoded into the type %v: %w", s.resultType, err))
 }
 
 // decode reads the result of a completed step into the value that result points to.

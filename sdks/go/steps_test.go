@@ -47,7 +47,7 @@ func expectJob(t *testing.T, client *corvo.Client, id string, state corvo.JobSta
 	}
 }
 
-func TestAnInterruptedStepIsNotRecordedAsFailed(t *testing.T) {
+func TestAnInterruptedStepsOwnErrorIsNotRecorded(t *testing.T) {
 	for _, state := range []corvo.JobState{corvo.StatePending, corvo.StateCancelled} {
 		client, _ := connect(t)
 		started, later := make(chan struct{}), make(chan error, 1)
@@ -69,8 +69,11 @@ func TestAnInterruptedStepIsNotRecordedAsFailed(t *testing.T) {
 			t.Fatal(err)
 		}
 		expectJob(t, client, id, state, 1)
-		if steps, err := client.Steps(within(t), id); err != nil || steps.Steps[0].Failures != 0 {
-			t.Fatalf("%+v, %v", steps, err)
+		// The job has a single attempt, so the server fails the step at a shutdown.
+		steps, err := client.Steps(within(t), id)
+		must(t, err)
+		if step := steps.Steps[0]; (step.Failures == 1) != (want == corvo.Shutdown) || (step.ErrorReason == "INTERRUPTED") != (want == corvo.Shutdown) {
+			t.Fatalf("%+v", step)
 		}
 	}
 }

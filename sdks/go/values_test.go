@@ -285,7 +285,7 @@ func TestMiddlewareThatWrapsASuccessDoesNotRepeatIt(t *testing.T) {
 	})
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
 		if job.Attempt == 1 {
-			return corvo.RetryAfter(0, nil)
+			return corvo.RetryAfter(0, errors.New("busy"))
 		}
 		return nil
 	})

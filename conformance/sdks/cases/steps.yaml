@@ -642,6 +642,43 @@
     - { job: { id: $job.id }, gives: { state: pending, attempt: 0 } }
     - *noRefund
 
+- name: "after a shutdown, a function {what} is {state}"
+  each:
+    - { what: with one attempt, ofJob: 3, ofStep: 1, outcome: { throw: aborted }, state: failed }
+    - { what: with more attempts than its job, ofJob: 1, ofStep: 2, outcome: { throw: aborted }, state: open }
+    - { what: that discards, ofJob: 3, ofStep: 3, outcome: { discard: { cause: may have been charged } }, state: failed }
+    - { what: with one attempt that asks for a release, ofJob: 3, ofStep: 1, outcome: { release: {} }, state: open }
+  steps:
+    - work: { worker: =w, options: { shutdownTimeoutMs: 1 }, handlers: [{ queue: =q, program: [{ step: ship, attempts: $ofStep, program: [{ wait: ship }] }] }] }
+    - { enqueue: { queue: =q, payload: 1, options: { maxAttempts: $ofJob } }, as: job }
+    - *shipping
+    - stop: { worker: =w }
+    - event: { event: cancelled }
+    - finish: { run: $ship.run, outcome: $outcome }
+    - event: { event: stopped, worker: =w }
+    - { steps: { id: $job.id }, gives: { steps: [{ name: ship, state: $state }] } }
+
+- name: a shutdown does not repeat a stuck function whose job has a single attempt
+  steps:
+    - work:
+        worker: =w
+        options: { shutdownTimeoutMs: 1 }
+        handlers: [{ queue: =q, program: &shipOrRefund [{ try: [{ step: ship, program: [{ wait: ship }] }], catch: [{ step: refund }] }] }]
+    - { enqueue: { queue: =q, payload: 1, options: { maxAttempts: 1 } }, as: job }
+    - *shipping
+    - stop: { worker: =w }
+    - { steps: { id: $job.id }, gives: { steps: [{ name: ship, state: failed, error: /interrupted/ }] }, eventually: true }
+    - *aborted
+    - work: { worker: =next, handlers: [{ queue: =q, program: *shipOrRefund }] }
+    - { finished: { id: $job.id }, gives: { state: completed, result: [{ failed: ship }] } }
+
+- name: a function with a single attempt stays open after its own snooze
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q, program: [{ step: ship, attempts: 1, program: [{ snooze: { delayMs: 60000 } }] }] }] }
+    - *enqueue
+    - { job: { id: $job.id }, gives: { state: scheduled }, eventually: true }
+    - { steps: { id: $job.id }, gives: { steps: [{ name: ship, state: open }] } }
+
 - name: "{reason} makes the job dead at once, and names the step"
   each:
     - { reason: NESTED_STEP, program: [{ step: outer, program: [{ sleep: culprit, ms: 1 }] }] }

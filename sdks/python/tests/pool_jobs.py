@@ -134,6 +134,17 @@ def work(what, job):
     return {"pid": os.getpid(), "imported_by": IMPORTED_BY, "size": len(what), "releases": job.releases}
 
 
+@corvo.job(f"{QUEUE}-strict", process=True, on_error=lambda _: corvo.Discard())
+def strict(what, job):
+    if job.releases:
+        return "released"
+    wait_for_go()
+    error = OSError("the subprocess was terminated")
+    if what == "retry":
+        raise corvo.Retry(after=600) from error
+    raise error
+
+
 @corvo.job(f"{QUEUE}-soft", process=True, soft_time_limit=0.5)
 def soft(what, job):
     try:

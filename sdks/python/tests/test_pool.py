@@ -234,6 +234,17 @@ async def test_a_crash_fails_only_its_job_and_a_signal_to_all_processes_none(wor
         assert await program.exit_code() == 0
 
 
+async def test_an_error_after_a_signal_bypasses_on_error(worker, client: corvo.Client, queue: str, tmp_path) -> None:
+    async with worker("--processes 2") as program:
+        plain, own = [await client.enqueue(f"{queue}-strict", what) for what in ("error", "retry")]
+        for _ in range(2):
+            os.kill(int((await program.prints(r"waiting in (\d+)"))[1]), signal.SIGTERM)
+        (tmp_path / "go").touch()
+        assert (await client.finished(plain.id)).result == "released"
+        assert await program.terminate() == 0
+    assert (await client.job(own.id)).state == "retrying"
+
+
 async def test_values_errors_logs_and_spans_reach_the_worker(worker, call, client: corvo.Client, queue: str) -> None:
     async with worker("--processes 1 --middleware pool_jobs:watch", AT_IMPORT="tracing") as program:
         assert (await call("x" * 250_000))["seen"]["size"] == 250_000

@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import json
 import pickle
 import threading
@@ -41,26 +42,40 @@ async def test_a_result_at_the_shutdown_deadline_is_sent(client: corvo.Client, q
     assert events.types() == ["started", "acked"]
 
 
-async def test_a_shutdown_releases_a_job_although_middleware_discards(client: corvo.Client, queue: str) -> None:
-    @corvo.job(queue)
-    def slow(_: None, job: corvo.SyncJob) -> None:
+@pytest.mark.parametrize("who", ["on_error", "step", "middleware", "around_job", "handler"])
+async def test_only_the_handler_can_discard_a_job_after_a_shutdown(client: corvo.Client, queue: str, who: str) -> None:
+    def work(job: corvo.SyncJob) -> None:
         loop.call_soon_threadsafe(worker.stop)
-        while True:
-            job.raise_if_cancelled()
+        while not job.cancelled:
             time.sleep(0.01)
+        if who == "handler":
+            raise corvo.Discard("half of the mails are out") from corvo.JobCancelledError("SHUTDOWN")
+        raise OSError("killed")
 
-    async def discarding(job: corvo.Job, call_next) -> None:
+    @corvo.job(queue, on_error=lambda _: corvo.Discard())
+    def slow(_: None, job: corvo.SyncJob) -> None:
+        return job.step("work", lambda: work(job)) if who == "step" else work(job)
+
+    @contextlib.contextmanager
+    def discarding(_: object):
         try:
+            yield
+        except OSError:
+            raise corvo.Discard() from None
+
+    async def middleware(job: corvo.Job, call_next) -> None:
+        with discarding(job):
             await call_next()
-        except Exception as error:
-            raise corvo.Discard() from error
 
     loop = asyncio.get_running_loop()
     added = await client.enqueue(slow, None)
-    worker = corvo.Worker(client, [slow], shutdown_timeout=0, signals=False)
-    worker.use(discarding)
+    around = discarding if who == "around_job" else None
+    worker = corvo.Worker(client, [slow], shutdown_timeout=0, signals=False, around_job=around)
+    if who == "middleware":
+        worker.use(middleware)
     await worker.run()
-    assert (await client.job(added.id)).state == "pending"
+    assert (await client.job(added.id)).state == ("dead" if who == "handler" else "pending")
+    assert not any(one.error for one in (await client.steps(added.id)).steps)
 
 
 async def test_async_and_blocking_handlers_return_typed_results(client: corvo.Client, queue: str) -> None:

@@ -1,7 +1,6 @@
 // Runs one attempt: it calls the handler, and decides from the result or the error what to report to the server.
 
 import type { Delivery, JobContext } from "./delivery.js";
-import { CorvoError } from "./errors.js";
 import { scopes } from "./job-scope.js";
 import { type Middleware, through } from "./middleware.js";
 import { Outcome, type Verdict, verdictOn } from "./outcome.js";
@@ -58,8 +57,18 @@ export async function attempt(
   }
 }
 
+/** Middleware sees the error of a handler that a shutdown has cut off, but cannot replace it. */
 function runWrapped(delivery: Delivery, middleware: readonly Middleware[]): Promise<unknown> {
-  const run = () => inTrace(delivery.job, () => through(middleware, delivery, () => validateAndHandle(delivery)));
+  let cutOff: { thrown: unknown } | undefined;
+  const handle = () =>
+    validateAndHandle(delivery).catch((thrown) => {
+      if (isCutOff(thrown, delivery)) cutOff = { thrown };
+      throw thrown;
+    });
+  const run = () =>
+    inTrace(delivery.job, () =>
+      through(middleware, delivery, handle).finally(() => cutOff && Promise.reject(cutOff.thrown)),
+    );
   return scopes.coverHandlers ? scopes.storage.run({ delivery, step: "" }, run) : run();
 }
 
@@ -76,11 +85,10 @@ async function validateAndHandle(delivery: Delivery): Promise<unknown> {
  */
 export async function verdictOnError(
   thrown: unknown,
-  context: JobContext,
+  context: Delivery,
   handling: Handling | undefined,
 ): Promise<Verdict> {
-  // The job is released, whatever `onError` does with the application's own errors.
-  if (isShutdown(thrown) && !(thrown instanceof Outcome)) return failed(thrown);
+  if (isCutOff(thrown, context)) return failed(thrown);
   try {
     const chosen = thrown instanceof Outcome ? thrown : await handling?.onError?.(thrown, context);
     return chosen ? verdictOn(chosen, context.job) : failed(thrown);
@@ -90,15 +98,9 @@ export async function verdictOnError(
   }
 }
 
-/** Reports whether an error is the abort of a shutdown, or has it among its causes, as Node's `AbortError` does. */
-export function isShutdown(error: unknown): boolean {
-  try {
-    for (let depth = 0, one = error; depth < 16 && one; depth++, one = (one as Error).cause)
-      if (one instanceof CorvoError && one.reason === "SHUTDOWN") return true;
-  } catch {
-    // A handler can throw anything, including an object whose getters throw.
-  }
-  return false;
+/** Once a shutdown has interrupted a handler, every error counts as its result, unless the handler chose an outcome. */
+function isCutOff(thrown: unknown, delivery: Delivery): boolean {
+  return delivery.isShuttingDown && !(thrown instanceof Outcome);
 }
 
 /** A step that has failed for good, or was cancelled, would fail in every further attempt too. */

@@ -5,7 +5,7 @@ import { setMaxListeners } from "node:events";
 import { StepAction } from "@corvo/gen/corvo/v1/step_pb.js";
 import type { FetchBatchJob } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { AckFields } from "./agent.js";
-import { attempt, type Handling, isShutdown, verdictOnError } from "./attempt.js";
+import { attempt, type Handling, verdictOnError } from "./attempt.js";
 import type { CorvoClient } from "./client.js";
 import { Delivery } from "./delivery.js";
 import { CorvoError, isAboutContent, toCorvoError } from "./errors.js";
@@ -70,8 +70,6 @@ export class Deliveries {
   private turnStartMs = 0;
   private overdueTimer: NodeJS.Timeout | undefined;
   private isStopping = false;
-  /** True when the shutdown timeout has passed. */
-  private isGivingUp = false;
   private onEmpty: (() => void) | undefined;
   /** Fires when the worker has stopped, so that reports which still try to reach the server give up. */
   private readonly over = new AbortController();
@@ -266,8 +264,7 @@ export class Deliveries {
       void this.release(delivery, verdict.how);
     }
     // An error that was caused by the shutdown is not the job's fault.
-    else if ((verdict.by === undefined || isShutdown(verdict.thrown)) && delivery.interrupted && this.isGivingUp)
-      void this.reportShutdown(delivery);
+    else if (verdict.by === undefined && delivery.isShuttingDown) void this.reportShutdown(delivery);
     else void this.fail(delivery, verdict.thrown, verdict.how);
   }
 
@@ -389,7 +386,6 @@ export class Deliveries {
   async finish(): Promise<void> {
     clearTimeout(this.overdueTimer);
     await this.whenEmpty(this.worker.options.shutdownTimeoutMs);
-    this.isGivingUp = true;
     const by = new CorvoError("The worker is shutting down.", { code: "aborted", reason: "SHUTDOWN" });
     for (const delivery of this.held.values()) if (delivery.state === "running") delivery.interrupt(by);
     await this.whenEmpty(lastCheckpointMs);

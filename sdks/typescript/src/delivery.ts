@@ -278,6 +278,11 @@ export class Delivery implements JobContext {
     return this.stoppedBy !== undefined;
   }
 
+  /** True if the worker's shutdown timeout has interrupted the handler. */
+  get isShuttingDown(): boolean {
+    return this.stoppedBy?.reason === "SHUTDOWN";
+  }
+
   /** Aborts the handler's signal. The handler can still save a checkpoint. */
   interrupt(by: CorvoError): void {
     this.stoppedBy ??= by;

@@ -8,6 +8,8 @@ import type { JobContext } from "./delivery.js";
  * A handler can throw an outcome. If you catch errors, pass them as the `cause` of `outcome.retry` or `outcome.discard`,
  * which then keep that outcome.
  *
+ * If the worker's shutdown has interrupted the handler and it throws an error, the middleware's result is ignored.
+ *
  * If the job is suspended to wait for a step, `next()` returns undefined and the middleware's result is ignored.
  */
 export type Middleware = (context: JobContext, next: () => Promise<unknown>) => unknown;

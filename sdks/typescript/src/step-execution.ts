@@ -54,8 +54,8 @@ export class Execution {
   readonly branches: SlowBranches;
   /** The steps whose functions are running. */
   readonly functions = new Set<RunningStep>();
-  /** The names of the steps whose functions this execution may have started. */
-  readonly started: string[] = [];
+  /** The steps whose functions have started, and have neither a recorded outcome nor asked for a release. */
+  readonly unreported = new Set<string>();
   replay = new Replay(new Map());
   halt: Halt | undefined;
   /** Set if the job is rolling back. */
@@ -119,7 +119,7 @@ export class Execution {
 
   /** True if no function has been left without an outcome, and no other can start. */
   get isBetweenSteps(): boolean {
-    return this.isClosing && this.started.every((name) => this.journal.records.isFinished(name));
+    return this.isClosing && [...this.unreported].every((name) => this.journal.records.isFinished(name));
   }
 
   /** Returns the idempotency key of a step. */

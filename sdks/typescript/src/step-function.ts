@@ -111,7 +111,6 @@ export async function runStep(
 ): Promise<string> {
   const { journal, delivery } = execution;
   execution.releaseIfStopping();
-  execution.started.push(name);
   const { afterVersion, inserted } = await execution.startStep(stored);
   const common = { name, maxAttempts, uncancellable, afterVersion, inserted };
   if (reserveUsd > 0 || maxAttempts !== undefined || uncancellable || undo || journal.needsBegin) {
@@ -141,6 +140,7 @@ export async function runStep(
       if (reserveUsd > 0) step.used = {}; // A function that never started has cost nothing.
       throw delivery.signal.reason;
     }
+    execution.unreported.add(name);
     const result = await step.run(run, timeoutMs);
     if (result instanceof Outcome) throw result;
     outcome = outcomeOf(result);
@@ -150,7 +150,9 @@ export async function runStep(
     const isMisuse = thrown instanceof CorvoError && thrown.reason === "NESTED_STEP";
     const verdict = isMisuse ? execution.halt!.verdict : await verdictOnError(thrown, delivery, delivery.handling);
     // A snooze is not an error, and an error that a shutdown has caused is not the step's fault.
-    if (verdict.call !== "fail" || isMisuse || delivery.interrupted) {
+    const isCutOff = delivery.interrupted && !(delivery.isShuttingDown && verdict.by);
+    if (verdict.call !== "fail" || isMisuse || isCutOff) {
+      if (!isCutOff) execution.unreported.delete(name);
       execution.stop({ verdict, stepError: { thrown } });
       await settle();
       throw new Interrupted(false);
@@ -158,6 +160,7 @@ export async function runStep(
     const { error, backtrace } = describe(verdict.thrown);
     const errorReason = step.timeout && thrown === step.timeout ? "TIMED_OUT" : "";
     await record({ error: error || "The function threw an empty error.", errorReason, retryable: !verdict.how.final });
+    execution.unreported.delete(name);
     if (journal.records.isFinished(name)) return backtrace;
     execution.stop({ verdict, stepError: { thrown } });
     throw new Interrupted(false);

@@ -404,7 +404,7 @@ export interface ReleaseOptions extends LeaseOptions, LimitReportOptions {
   countAttempt?: boolean;
   /** True says that the job was fetched ahead and never started, so its count of `releases` does not rise. Default false. */
   unstarted?: boolean;
-  /** True says that no step's function was cut short, so none has to run again before a cancellation. Default false. */
+  /** True says that no step's function was cut short, so none has to fail or run again. Default false. */
   betweenSteps?: boolean;
 }
 

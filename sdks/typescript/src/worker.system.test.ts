@@ -292,18 +292,26 @@ test("what does not finish in time is told by its signal and given back, unless 
   expect(await client.job(last.id)).toMatchObject({ state: "dead", attempt: 1 });
 });
 
-test.each(["onError", "middleware"])("a shutdown releases a job although %s discards every error", async (who) => {
+test.each([
+  ["onError", "pending"],
+  ["a step's onError", "pending"],
+  ["middleware", "pending"],
+  ["the handler", "dead"],
+])("if %s discards an error after a shutdown, the job is %s", async (who, state) => {
   const { worker } = make({ shutdownTimeoutMs: 0 });
-  const handler = (_: unknown, { signal }: JobContext) => {
+  const work = ({ signal }: { signal: AbortSignal }) => {
     worker.stop();
-    return new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+    const error = () => (who === "the handler" ? outcome.discard({ cause: signal.reason }) : new Error("killed"));
+    return new Promise((_, reject) => signal.addEventListener("abort", () => reject(error())));
   };
-  if (who === "middleware")
-    worker.use((_, next) => next().catch((cause) => outcome.discard({ cause: new Error("wrapped", { cause }) })));
-  worker.handle(`discards.${who}`, handler, { onError: () => outcome.discard() });
-  const { id } = await client.enqueue(`discards.${who}`, 1);
+  if (who === "middleware") worker.use((_, next) => next().catch(() => outcome.discard()));
+  const queue = `discards.${who.replace(/\W/g, "-")}`;
+  worker.handle(queue, (_, job) => (who.includes("step") ? job.step("work", work) : work(job)), {
+    onError: () => outcome.discard(),
+  });
+  const { id } = await client.enqueue(queue, 1);
   await worker.run();
-  expect(await client.job(id)).toMatchObject({ state: "pending", attempt: 0 });
+  expect(await client.job(id)).toMatchObject({ state, attempt: state === "dead" ? 1 : 0 });
 });
 
 test("a handler that is told to stop can store where it is", async () => {

@@ -45,6 +45,8 @@ async def attempt(
     token = current_job.set(context)
     try:
         outcome = await _run_middleware(job, partial(_run_handler, definition, job, execute), middleware)
+        if context.is_cut_off and not isinstance(outcome, Failed):  # Middleware sees that error, but cannot replace it.
+            outcome = Failed(JobCancelledError("SHUTDOWN"))
         if context.execution:
             # Middleware may choose another outcome for a step's error, as it may for the handler's own.
             if not isinstance(context.verdict, Failed):
@@ -60,6 +62,7 @@ async def attempt(
 async def _run_handler(definition: JobDefinition[Any, Any], job: Job[Any, Any], execute: Execute) -> Any:
     """Returns or raises what middleware should see. Outcomes are returned, so that no span takes them for errors."""
     context = job._context
+    context.is_cut_off = False
     try:
         returned = await execute(definition, job)
     except (KeyboardInterrupt, GeneratorExit):
@@ -67,8 +70,10 @@ async def _run_handler(definition: JobDefinition[Any, Any], job: Job[Any, Any], 
     except BaseException as error:
         returned = context.verdict or outcome_in(error)
         if returned is None:
+            context.is_cut_off = context.is_shutting_down
             raise
     verdict = context.verdict
+    context.is_cut_off |= isinstance(verdict or returned, Failed) and context.is_shutting_down
     if isinstance(verdict, Failed) and isinstance(verdict.error, BaseException):
         raise verdict.error
     return verdict or returned
@@ -86,7 +91,7 @@ async def _run_middleware(job: Job[Any, Any], step: Next, middleware: Sequence[M
     except Exception as error:  # noqa: BLE001 - whatever a handler raises fails its attempt
         if context.process_failure and context.process_failure.__cause__ is error:
             return context.process_failure
-        if isinstance(error, JobCancelledError):  # `on_error` must not override a cancellation
+        if isinstance(error, JobCancelledError) or context.is_shutting_down:  # `on_error` must not override these
             return Failed(error)
         return context.verdict or apply_on_error(error, context.on_error)
     except asyncio.CancelledError:
@@ -122,6 +127,7 @@ async def call_handler(definition: JobDefinition[Any, Any], job: Job[Any, Any], 
                 returned = await returned
         except BaseException as error:
             if not context.rollback or _is_from_outside(error, context):
+                context.is_cut_off = context.is_shutting_down and not outcome_in(error)  # `around` may replace it.
                 raise
             if not isinstance(error, asyncio.CancelledError):
                 context.rollback.obstacle = context.rollback.obstacle or described(Failed(error))[0]

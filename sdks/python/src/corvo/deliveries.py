@@ -25,7 +25,7 @@ from .flow import encode_reports
 from .frames import FrameLoop
 from .heartbeats import Held
 from .job import JobDefinition, OnError
-from .outcome import Continue, Discard, Done, Failed, Hold, Outcome, Retry, Suspend
+from .outcome import Continue, Discard, Done, Failed, Hold, Outcome, Suspend
 from .pool.options import PoolOptions
 from .pool.pool import Member, Pool
 from .prefetch import WAIT_MAX_S, Prefetch
@@ -94,16 +94,6 @@ class Handling:
     state: Any
     around: AroundJob | None
     pool: PoolOptions
-
-
-def _is_error(outcome: Outcome) -> bool:
-    """Whether a handler has failed, or middleware has turned its cancellation into a retry or a discard."""
-    cause: BaseException | None = outcome if isinstance(outcome, (Retry, Discard)) else None
-    for _ in range(16):  # Causes can form a cycle.
-        if cause is None or isinstance(cause, JobCancelledError):
-            break
-        cause = cause.__cause__ or cause.__context__
-    return isinstance(outcome, Failed) or isinstance(cause, JobCancelledError)
 
 
 class Deliveries:
@@ -363,7 +353,7 @@ class Deliveries:
             self._release(delivery)
         elif delivery.finished:
             return
-        elif lease_state.cancelled == "SHUTDOWN" and _is_error(outcome):
+        elif isinstance(outcome, Failed) and delivery.job._context.is_shutting_down:
             self._report(delivery, delivery.job._shutdown_outcome())
         else:
             self._conclude(delivery, outcome)

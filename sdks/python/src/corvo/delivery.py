@@ -39,6 +39,7 @@ class LeaseState:
         lease_expires_at: When the lease expires, by the server's clock. It is None until the first heartbeat.
         is_cleaning_up: The handler has timed out, but the lease is renewed until its process has ended.
         can_resume: The handler has saved a checkpoint or used a step.
+        was_signalled: The handler's process of the pool has received SIGTERM or SIGINT.
         charges: The limit and the cost of each call of `charge`.
         stop_reason: Names the budget that has stopped the job, if any.
         lose: Called when the server says that the lease is lost.
@@ -50,6 +51,7 @@ class LeaseState:
     is_stopping: bool = False
     is_cleaning_up: bool = False
     can_resume: bool = False
+    was_signalled: bool = False
     lease_expires_at: datetime | None = None
     charges: list[tuple[str, int]] = field(default_factory=list)
     stop_reason: str = ""

@@ -267,7 +267,7 @@ class WorkCalls(EnqueueCalls):
             reason: Why the job was released or cancelled.
             count_attempt: True uses up an attempt, and puts the job behind the other jobs with the same priority.
             unstarted: You fetched the job ahead and never started it, so its count of `releases` does not rise.
-            between_steps: No step's function was cut short, so none has to run again before a cancellation.
+            between_steps: No step's function was cut short, so none has to fail or run again.
             limits: Reports the attempt's real cost to the job's limits, or pauses their keys.
         """
         request = pb.ReleaseRequest(

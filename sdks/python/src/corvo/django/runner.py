@@ -97,10 +97,10 @@ class TaskRunner:
     def _outcome_of(self, error: BaseException, delivery: SyncJob[Any, Any]) -> Outcome:
         """A task can raise an outcome such as `Retry`, `Snooze` or `RateLimited`. Any other exception is a failure."""
         outcome = error = delivery._context.verdict or error  # What the task's steps have decided takes precedence.
-        if isinstance(error, Exception) and not isinstance(error, (Outcome, JobCancelledError)):
-            outcome = apply_on_error(error, [self._on_error])
-        if delivery.cancelled == "SHUTDOWN" and (isinstance(outcome, Failed) or not isinstance(outcome, Outcome)):
+        if delivery._context.is_shutting_down and (isinstance(error, Failed) or not isinstance(error, Outcome)):
             outcome = error = delivery._shutdown_outcome()
+        elif isinstance(error, Exception) and not isinstance(error, (Outcome, JobCancelledError)):
+            outcome = apply_on_error(error, [self._on_error])
         if isinstance(outcome, (Snooze, Release, Cancel, Suspend)):
             return outcome
         if isinstance(outcome, Failed) and isinstance(outcome.error, BaseException):

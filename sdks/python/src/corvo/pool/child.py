@@ -32,7 +32,7 @@ from ..failures import described
 from ..features import Features
 from ..http1 import Metadata
 from ..job import JobDefinition
-from ..outcome import Continue, Discard, Done, Failed, Hold, Outcome, Release, Retry
+from ..outcome import Continue, Discard, Done, Failed, Hold, Outcome
 from ..payload import MISSING, optional_json, parsed
 from ..signals import accept_signals, handling
 from ..steps.context import StepContext
@@ -105,7 +105,6 @@ class _Child:
         self._context: StepContext | None = None
         self._task: asyncio.Task[Any] | None = None
         self._raised: Exception | None = None
-        self._was_signalled = False
 
     def serve(self) -> None:
         threading.Thread(target=self._read_notices, name="corvo-notices", daemon=True).start()
@@ -142,7 +141,7 @@ class _Child:
         loop.run_until_complete(task)
 
     def _note_signal(self, *_: object) -> None:
-        self._was_signalled = True
+        self._lease.was_signalled = True
 
     def _read_notices(self) -> None:
         with suppress(EOFError, OSError):
@@ -165,7 +164,7 @@ class _Child:
     def _run(self, assignment: Assignment) -> None:
         definition = copy.copy(_definition(assignment.loader))
         self._lease.acknowledged, self._lease.charges, self._lease.lease_expires_at = False, [], None
-        self._was_signalled = self._lease.can_resume = False
+        self._lease.was_signalled = self._lease.can_resume = False
         wire = _Forwarding(self._pipes, self._send, self._interrupts)
         work, variables = self._attempt(definition, assignment, wire), contextvars.copy_context()
         if definition.is_async:
@@ -174,9 +173,6 @@ class _Child:
             assert definition.handler
             definition.handler = partial(self._interrupts.call, definition.handler)
             outcome = variables.run(run, work)
-        has_failed = isinstance(outcome, Failed) or (isinstance(outcome, Retry) and outcome.__cause__)
-        if self._was_signalled and has_failed and self._context and self._context.may_restart:
-            outcome = Release()  # The signal may have ended a subprocess.
         self._finish(definition, wire, outcome)
         self._context = self._task = self._raised = None
 
@@ -221,7 +217,7 @@ class _Child:
         finished = _sendable(definition, outcome, self._raised)
         execution = self._context and self._context.execution
         finished.is_between_steps = bool(execution and execution.is_between_steps)
-        finished.can_resume = self._lease.can_resume
+        finished.can_resume, finished.was_signalled = self._lease.can_resume, self._lease.was_signalled
         finished.charges, finished.is_stuck = self._lease.charges, is_stuck
         finished.resident_bytes = resident_bytes() if self._setup.measures_memory else 0
         self._send(finished)

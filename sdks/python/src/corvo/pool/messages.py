@@ -123,5 +123,6 @@ class Finished:
     is_stuck: bool = False
     is_between_steps: bool = False
     can_resume: bool = False
+    was_signalled: bool = False
     charges: list[tuple[str, int]] = field(default_factory=list)
     resident_bytes: int = 0

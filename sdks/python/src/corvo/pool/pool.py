@@ -224,6 +224,7 @@ class Member:
             output.drop_logs()
             output.release_logs()
         self.jobs += 1
+        job._context.was_between_steps = False  # It stays so if the process is killed.
         self._run = _Run(job, future := self._loop.create_future())
         loader = pickle.dumps(loader_of(definition))
         assignment = Assignment(loader, job._message.SerializeToString(), active_traceparent())
@@ -351,6 +352,7 @@ def _unpack(finished: Finished, job: Job[Any, Any]) -> Any:
     outcome = finished.outcome
     job._lease_state.charges += finished.charges
     job._lease_state.can_resume |= finished.can_resume
+    job._lease_state.was_signalled = finished.was_signalled
     job._context.was_between_steps = finished.is_between_steps
     if finished.error is not None:
         outcome.__cause__ = error = _exception(finished.error, outcome)

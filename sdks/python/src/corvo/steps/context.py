@@ -40,6 +40,7 @@ class StepContext:
         owner: The task of an `async def` handler or the thread ID of a `def` handler, while the handler runs.
         on_error: The functions that turn an exception into an outcome.
         is_closed: True when the attempt is over.
+        is_cut_off: The handler has ended with an error instead of an outcome after a shutdown had interrupted it.
         branches: The handler's tasks, if it takes the job as an argument.
         closures: The variables that the handler's undos read, if it has declared any.
         refusals: How many steps were called after the handler had been told to stop.
@@ -52,7 +53,7 @@ class StepContext:
     owner: asyncio.Task[Any] | int | None = None
     on_error: Sequence[OnError | None] = ()
     _cancelled_task: asyncio.Task[Any] | None = None
-    _is_loaded = is_closed = False
+    _is_loaded = is_closed = is_cut_off = False
     refusals = 0
     worker_span = ""
     process_failure: Outcome | None = None
@@ -125,6 +126,12 @@ class StepContext:
         """False for a job with a single attempt that would have to start from the beginning."""
         job = self.job
         return job.max_retries > 1 or self.lease.can_resume or bool(job.steps_cursor or job.checkpoint_json)
+
+    @property
+    def is_shutting_down(self) -> bool:
+        """Whether a shutdown has interrupted the handler, or a signal may have ended one of its subprocesses."""
+        lease = self.lease
+        return lease.cancelled == "SHUTDOWN" if lease.cancelled else lease.was_signalled and self.may_restart
 
     @property
     def is_between_steps(self) -> bool:

@@ -80,7 +80,6 @@ class Execution:
         verdict: The attempt's outcome, once the steps have decided it.
         rollback: The job's rollback, if it is rolling back.
         interrupted: Is set when the handler has been told to stop.
-        is_between_steps: True once the execution has finished, if it has left no function without an outcome.
     """
 
     def __init__(
@@ -110,8 +109,8 @@ class Execution:
         self._used: set[str] = set()
         self._loaded_version = 0
         self._functions: dict[str, _Function] = {}
-        self._started: list[str] = []
-        self.is_between_steps = False
+        self._unreported: set[str] = set()
+        """The steps whose functions have started, and have neither a recorded outcome nor asked for a release."""
         self._reserving: set[str] = set()
         self._cancelled: list[tuple[list[pb.StepWrite], bool]] = []
         """The writes for each call that the handler has cancelled, and whether no step's result has caused that."""
@@ -176,7 +175,6 @@ class Execution:
             is_announced = (
                 bool(reserve_usd or max_attempts or uncancellable or undo or self.rollback) or self._must_announce()
             )
-            self._started.append(step.name)
             self._functions[step.name] = function
             if reserve_usd:
                 self._reserving.add(step.name)
@@ -200,6 +198,7 @@ class Execution:
                 self._remove(step.name)
                 return (await self.receive([step.name], caller, "always"))[0]
         self._reserving.discard(step.name)
+        self._unreported.add(step.name)
         self._branches.in_steps.add(caller)
         if step._timeout:
             function.timer = self.loop.call_later(step._timeout, self._abort, function)
@@ -217,10 +216,15 @@ class Execution:
         """Reports how a function has ended, and returns its finished record. `outcome` is None for a result."""
         self._branches.in_steps.discard(caller)
         if function := self._remove(step.name):
-            is_error = isinstance(outcome, (Failed, Retry, Discard)) and not (self._lease.cancelled or self._is_aborted)
-            if outcome is None or is_error:
+            if step._context.is_shutting_down:
+                is_cut_off = isinstance(outcome, Failed)
+            else:
+                is_cut_off = bool(self._lease.cancelled or self._is_aborted)
+            if outcome is None or (isinstance(outcome, (Failed, Retry, Discard)) and not is_cut_off):
                 self._report_outcome(function, step._report, outcome)
             else:
+                if not is_cut_off:
+                    self._unreported.discard(step.name)
                 self._stop(outcome)
                 self._settle(function)
         return (await self.receive([step.name], caller, "always"))[0]
@@ -243,6 +247,7 @@ class Execution:
 
     def _report_outcome(self, function: _Function, run: pb.StepOutcome, outcome: Outcome | None) -> None:
         def on_recorded() -> None:
+            self._unreported.discard(function.step.name)
             if not is_finished(self._record(function.step.name)):
                 self._stop(outcome)
             elif is_loser and not self._is_halted:
@@ -531,6 +536,11 @@ class Execution:
         return not (self._functions or self._journal.is_busy or self._starting)
 
     @property
+    def is_between_steps(self) -> bool:
+        """Whether no function has been left without an outcome, and no other can start."""
+        return self._is_halted and not self._unreported
+
+    @property
     def is_adding_step(self) -> bool:
         is_writing = self._journal.is_busy and not self.replay.is_over
         return is_writing or any(one.write.inserted for one in self._functions.values())
@@ -541,6 +551,7 @@ class Execution:
         return not self.verdict.steps if isinstance(self.verdict, Suspend) else bool(self._reports and not self.verdict)
 
     def on_change(self, records: Iterable[pb.StepRecord]) -> None:
+        self._unreported.difference_update(one.name for one in records if is_finished(one))
         self._scheduler.on_change(records)
         self._review()
 
@@ -683,7 +694,6 @@ class Execution:
             self.output.end(has_returned=isinstance(outcome, (Done, Continue, Hold)))
             await self.output.flush()
         self._journal.close()
-        self.is_between_steps = all(is_finished(self._record(name)) for name in self._started)
         if self._journal.records.cursor and not isinstance(outcome, (Done, Continue)):
             self._host.cache.put(self._job.job_id, self._journal.records)
         self._journal.records = Records()

@@ -114,7 +114,8 @@ class StepRun:
         except JobCancelledError as error:  # `on_error` must not override a cancellation.
             result = Failed(error)
         except Exception as error:  # noqa: BLE001 - whatever the function raises fails the step
-            result = outcome_in(error) or apply_on_error(error, () if self._stop_reason else self._context.on_error)
+            rules = () if self._stop_reason or self._context.is_shutting_down else self._context.on_error
+            result = outcome_in(error) or apply_on_error(error, rules)
         except asyncio.CancelledError as error:
             if not (task and self._has_cancelled_task and task.cancelling() == cancellations + 1):
                 raise
