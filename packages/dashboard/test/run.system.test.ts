@@ -115,6 +115,19 @@ it("does not let a user retry a refunded order without choosing where it starts"
   await expect.poll(() => stepsOf(job.id)).toEqual([]);
 });
 
+it("does not retry a workflow whose state has changed since the preview", async () => {
+  const job = await start("outdated");
+  await job.record([{ name: "charge", run: {} }]);
+  await server.rpc.worker.fail({ jobId: job.id, error: "no stock", final: true });
+
+  const { page } = await open(`${server.url}/ui/jobs/${job.id}`);
+  await page.getByRole("button", { name: "Retry", exact: true }).click();
+  await page.getByRole("list", { name: "Kept" }).waitFor();
+  await server.rpc.job.retryJob({ jobId: job.id });
+  await page.getByRole("button", { name: "Retry job", exact: true }).click();
+  await page.getByText("because it is pending instead of dead").waitFor();
+});
+
 it("names a failed refund before it lets a user charge again, even while the steps are loading", async () => {
   const job = await start("unrefunded");
   await job.record([{ name: "charge", run: {} }]);

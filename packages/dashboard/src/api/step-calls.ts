@@ -1,5 +1,5 @@
 // The API calls that act on a job's steps.
-import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
+import { JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { call } from "./call.js";
 import { corvo, flag } from "./shell.js";
@@ -20,13 +20,16 @@ export interface RetryChoice {
   force?: boolean;
 }
 
-export function retrySteps(jobId: string, choice: RetryChoice) {
+/** The server rejects the retry if the job is no longer in the state that the user has `seen`. */
+export function retrySteps(jobId: string, seen: JobState, choice: RetryChoice) {
+  const state = JobState[seen].toLowerCase();
   const { fromStep, fromStart, keepSteps, force } = choice;
   const flags = [
+    ...flag("if-state", state),
     ...flag("from-step", fromStep),
     ...flag("from-start", fromStart),
     ...flag("keep-steps", keepSteps),
     ...flag("force", force),
   ];
-  return call(retryJob, { jobId, ...choice }, corvo("retry", jobId, ...flags));
+  return call(retryJob, { jobId, ifState: [state], ...choice }, corvo("retry", jobId, ...flags));
 }

@@ -60,7 +60,7 @@ export function useJobActions(onDeleted: () => void) {
           kind="main"
           icon="retrying"
           data-key="r"
-          onClick={stepCount > 0 ? () => setDialog(<RetryDialog jobId={id} onClose={close} />) : retry(id, state)}
+          onClick={stepCount > 0 ? () => setDialog(<RetryDialog jobId={id} state={state} onClose={close} />) : retry(id, state)}
         >
           Retry
         </ActionButton>
@@ -118,7 +118,7 @@ export function useJobActions(onDeleted: () => void) {
       label: "Retry from the start",
       icon: "retrying",
       method: JobService.method.retryJob,
-      act: () => setDialog(<RetryDialog jobId={id} from={{ fromStart: true }} onClose={close} />),
+      act: () => setDialog(<RetryDialog jobId={id} state={state} from={{ fromStart: true }} onClose={close} />),
     };
     const stop: MenuItem = {
       label: "Stop without undoing steps",

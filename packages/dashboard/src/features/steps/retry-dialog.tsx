@@ -1,5 +1,6 @@
 // The dialog that shows which steps a retry will run again and which it keeps. The server computes both lists.
 import { useQuery } from "@connectrpc/connect-query";
+import type { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { type PreviewedStep, StepKind, StepService, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { useState } from "react";
 import { describeError } from "../../api/errors.js";
@@ -14,17 +15,20 @@ import { exact } from "../../words/numbers.js";
 
 interface RetryDialogProps {
   jobId: string;
+  /** The job's state. The retry applies only to the state in which the dialog was opened. */
+  state: JobState;
   /** Where the job starts. By default it continues after its completed steps. */
   from?: RetryChoice;
   onClose(): void;
 }
 
-export function RetryDialog({ jobId, from = {}, onClose }: RetryDialogProps) {
+export function RetryDialog({ jobId, state, from = {}, onClose }: RetryDialogProps) {
   const act = useAct();
+  const [seenState] = useState(state);
   const [choice, setChoice] = useState(from);
   const { fromStep, fromStart, keepSteps, force } = choice;
   const { data, error } = useQuery(StepService.method.previewRetry, { jobId, ...choice }, { gcTime: 0, retry: false });
-  const call = retrySteps(jobId, choice);
+  const call = retrySteps(jobId, seenState, choice);
   const { reason, field } = error === null ? { reason: "", field: "" } : describeError(error);
   const needsChoice = reason === "WRONG_STATE" && field === "from_step";
   const repeated = data?.repeatedSteps ?? [];
