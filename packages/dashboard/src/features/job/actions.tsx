@@ -60,7 +60,9 @@ export function useJobActions(onDeleted: () => void) {
           kind="main"
           icon="retrying"
           data-key="r"
-          onClick={stepCount > 0 ? () => setDialog(<RetryDialog jobId={id} state={state} onClose={close} />) : retry(id, state)}
+          onClick={
+            stepCount > 0 ? () => setDialog(<RetryDialog jobId={id} state={state} onClose={close} />) : retry(id, state)
+          }
         >
           Retry
         </ActionButton>

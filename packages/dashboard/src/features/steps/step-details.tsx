@@ -72,7 +72,14 @@ export function StepDetails({ job, row, onClose }: StepDetailsProps) {
             </div>
           ),
       )}
-      {isRetrying && <RetryDialog jobId={jobId} state={job.state} from={{ fromStep: step?.name }} onClose={() => setRetrying(false)} />}
+      {isRetrying && (
+        <RetryDialog
+          jobId={jobId}
+          state={job.state}
+          from={{ fromStep: step?.name }}
+          onClose={() => setRetrying(false)}
+        />
+      )}
     </section>
   );
 }
