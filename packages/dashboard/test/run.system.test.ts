@@ -125,7 +125,7 @@ it("does not retry a workflow whose state has changed since the preview", async 
   await page.getByRole("list", { name: "Kept" }).waitFor();
   await server.rpc.job.retryJob({ jobId: job.id });
   await page.getByRole("button", { name: "Retry job", exact: true }).click();
-  await page.getByText("because it is pending instead of dead").waitFor();
+  await page.getByText("because it is pending instead of dead").last().waitFor();
 });
 
 it("names a failed refund before it lets a user charge again, even while the steps are loading", async () => {
