@@ -25,6 +25,9 @@ export interface ComparisonOptions extends TableOptions {
 /** Node.js needs about 20,000 calls to compile a path fully, in a client as in Corvo's server, and doubles its rate meanwhile. */
 const warmUpSecondsMax = 12;
 
+/** A Celery worker runs about this many empty tasks a second, which sets the length of its turn. */
+const celeryTasksPerSecond = 1000;
+
 /** Runs Corvo and its peers side by side. The caller must stop the comparison, which stops its servers and clients. */
 export class Comparison {
   /** The versions of the peers that have run. */
@@ -112,7 +115,7 @@ export class Comparison {
     const loads = this.warmed.get(client) ?? new Set();
     const usesNode = products[product].client === "corvo" || shape.language === "TypeScript";
     // A pool starts anew for each turn, so it cannot be warmed up.
-    if (shape.usesCelery) return Math.ceil(seconds * 1000);
+    if (shape.usesCelery) return Math.ceil(seconds * celeryTasksPerSecond);
     if (load === "work" && shape.handlerMs > 0)
       return Math.ceil((shape.concurrency * seconds * 1000) / shape.handlerMs);
     if (!loads.has(load)) {

@@ -136,3 +136,13 @@ async def test_the_order_of_queues(client: corvo.Client, queue: str, order: Any,
     async with corvo.Worker(client, jobs, concurrency=1, prefetch=0, order=order):
         await until(lambda: len(handled) == 6)
     assert "".join(handled) == wanted
+
+
+async def test_jobs_with_a_group_need_free_slots_and_are_acknowledged_together(
+    client: corvo.Client, queue: str
+) -> None:
+    await client.enqueue_many(corvo.add(queue, n, flow=corvo.Flow(group="a")) for n in range(3))
+    jobs = await client.fetch([queue], count=3, free_slots=2)
+    assert [job.start_now for job in jobs] == [True, True]
+    await client.cancel(jobs[0].id)
+    assert (await client.ack_many(jobs), await client.ack_many([])) == ([False, True], [])

@@ -92,6 +92,11 @@ class FetchedJob(Generic[In]):
         return decode_flow(self._message.flow) if self._message.HasField("flow") else None
 
     @property
+    def start_now(self) -> bool:
+        """Whether the job must not wait for a free slot, because it has limits, a group or a time limit."""
+        return bool(self._message.start_now)
+
+    @property
     def time_limit(self) -> float | None:
         """How many seconds this attempt may run, or None if the job has no time limit."""
         return int(self._message.time_limit_ms) / 1000 or None

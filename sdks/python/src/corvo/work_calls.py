@@ -87,6 +87,7 @@ class WorkerFacts:
         sdk, sdk_version, version: The SDK's name and version, and your application's version, each up to 64 bytes.
         slots: How many jobs the worker can run at the same time.
         queues: The worker's queues: at most 100, with 4,096 bytes in total.
+        leaving: True in the last heartbeat of a worker that is exiting, which removes it from the list of workers.
     """
 
     worker_id: str
@@ -96,6 +97,7 @@ class WorkerFacts:
     version: str = ""
     slots: int = 0
     queues: Sequence[str] = ()
+    leaving: bool = False
 
 
 @dataclass(frozen=True, slots=True)

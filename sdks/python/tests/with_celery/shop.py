@@ -23,7 +23,8 @@ def say(*words: object) -> None:
 
 
 def create_app(broker: str, queue: str, folder: str, **settings: Any) -> Celery:
-    app = Celery("shop", broker=broker, backend=f"db+sqlite:///{folder}/results.db", set_as_current=False)
+    app = Celery("shop", broker=broker, set_as_current=False)
+    app.conf.result_backend = f"db+sqlite:///{folder}/results.db"
     corvo.celery.install(app)
     topic = Queue(f"{queue}.orders", Exchange(f"{queue}.topic", type="topic"), routing_key="orders.#")
     app.conf.update(task_default_queue=queue, task_queues=[Queue(queue), topic], worker_proc_alive_timeout=60)
@@ -63,6 +64,9 @@ def create_app(broker: str, queue: str, folder: str, **settings: Any) -> Celery:
     app.task(name="hold_late", shared=False, acks_late=True)(hold)
     app.task(name="hold_briefly", shared=False, time_limit=0.2)(hold)
     app.task(name="hold_limited", shared=False, corvo_flow=lambda name: limited(queue))(hold)
+
+    app.task(name="hold_rarely", shared=False, rate_limit="1/h")(hold)
+    app.task(name="hold_in_time", shared=False, time_limit=4)(hold)
 
     @task()
     def spin(seconds: float) -> None:

@@ -46,7 +46,8 @@ class Shop:
     def __post_init__(self) -> None:
         self.options = {"broker": self.url.replace("http", "corvo"), "queue": self.queue, "folder": str(self.folder)}
         self.app = create_app(**self.options, **self.settings)
-        self.app.backend.get_state("none")  # This creates the tables before several processes try to.
+        if "result_backend" not in self.settings:
+            self.app.backend.get_state("none")  # This creates the tables before several processes try to.
         self.client = corvo.connect_sync(self.url)
 
     def __getattr__(self, name: str) -> Any:
@@ -61,11 +62,15 @@ class Shop:
             yield worker
 
     def jobs(self, result: Any) -> list[corvo.JobInfo]:
-        found = self.client.search.jobs(corvo.JobFilter(tags={"task_id": result.id}))
+        found = self.client.search.jobs(corvo.JobFilter(tags={"task_id": str(result.id)}))
         return [self.client.job(one.id) for one in found][::-1]
 
     def ended(self, result: Any) -> corvo.JobInfo:
         return self.client.finished(self.jobs(result)[0].id, timeout=60)
+
+    async def received(self, worker: Program, result: Any) -> None:
+        while f"{result.id}] received" not in worker.output:
+            await worker.prints("received")
 
     def finish(self, *names: str) -> None:
         for name in names:
@@ -101,6 +106,7 @@ def error_of(job: corvo.JobInfo) -> str:
 @pytest.mark.parametrize("pool", ["prefork", "threads", "gevent"])
 async def test_each_pool_runs_chains_and_chords_and_reports_failures(open_shop: Any, pool: str) -> None:
     shop = open_shop(result_chord_retry_interval=0.1)
+    listeners = shop.client.count_queues(f"{broadcasts.PREFIX}celery.pidbox.*").matched
     async with shop.worker("-P", pool, name=shop.queue) as worker:
         (shop.add.s(1, 2) | shop.add.s(10)).delay()
         chord([shop.add.s(20, 1), shop.add.s(20, 2)], shop.total.s()).apply_async(interval=0.1)
@@ -119,13 +125,15 @@ async def test_each_pool_runs_chains_and_chords_and_reports_failures(open_shop: 
         # A warm shutdown finishes the running tasks, and returns the prefetched one without using up a delivery.
         results = [shop.hold.delay(name) for name in "abc"]
         await printed(worker, "started a", "started b")
+        await shop.received(worker, results[2])
         worker.process.terminate()
         await worker.prints("Warm shutdown")
         shop.finish(*"abc")
         assert await worker.exit_code() == 0
     ends = [(job.state, job.errors) for result in results for job in shop.jobs(result)]
-    assert ends == [("completed", [])] * 2 + [("completed" if "> started c" in worker.output else "pending", [])]
-    assert shop.client.count_queues(f"{broadcasts.PREFIX}celery.pidbox.*").active == 0
+    assert ends == [("completed", []), ("completed", []), ("pending", [])]
+    assert shop.client.count_queues(f"{broadcasts.PREFIX}celery.pidbox.*").matched == listeners
+    assert not [one for one in shop.client.workers() if f":{worker.process.pid}" in one.id]
 
 
 async def test_each_end_of_a_task_gives_its_job_the_right_state(open_shop: Any) -> None:
@@ -145,8 +153,7 @@ async def test_each_end_of_a_task_gives_its_job_the_right_state(open_shop: Any) 
 
         running, _, prefetched = (shop.hold.delay(name) for name in ("running", "busy", "prefetched"))
         await printed(worker, "started running", "started busy")
-        while f"{prefetched.id}] received" not in worker.output:
-            await worker.prints("received")
+        await shop.received(worker, prefetched)
         shop.client.cancel(shop.jobs(prefetched)[0].id)
         running.revoke(terminate=True)
         assert shop.ended(running).release_reason == "The task has been terminated."
@@ -207,16 +214,55 @@ async def test_a_killed_workers_tasks_run_again_only_with_acks_late_or_if_they_h
         assert shop.ended(early).state == "completed"
 
 
-async def test_a_cold_shutdown_does_not_repeat_a_task_without_acks_late(open_shop: Any) -> None:
+@pytest.mark.parametrize("pool", ["prefork", "gevent"])
+async def test_a_cold_shutdown_does_not_repeat_a_task_without_acks_late(open_shop: Any, pool: str) -> None:
     shop = open_shop()
     results = [shop.hold.delay("early"), shop.hold_late.delay("late"), shop.hold.delay("prefetched")]
-    async with shop.worker("--without-mingle") as worker:
+    async with shop.worker("--without-mingle", "-P", pool) as worker:
         await printed(worker, "started early", "started late")
         worker.process.send_signal(signal.SIGQUIT)
         await worker.exit_code()
-    assert [shop.jobs(result)[0].state for result in results] in (
-        ["dead", again, "pending"] for again in ("pending", "retrying")
-    )
+    assert [shop.jobs(result)[0].state for result in results] == ["dead", "pending", "pending"]
+
+
+async def test_tasks_that_finish_during_a_soft_shutdown_are_completed(open_shop: Any) -> None:
+    shop = open_shop(worker_soft_shutdown_timeout=3)
+    results = [shop.hold.delay("early"), shop.hold_late.delay("late")]
+    async with shop.worker("--without-mingle") as worker:
+        await printed(worker, "started early", "started late")
+        worker.process.send_signal(signal.SIGQUIT)
+        await worker.prints("Soft Shutdown")
+        shop.finish("early", "late")
+        await worker.exit_code()
+    assert [shop.jobs(result)[0].state for result in results] == ["completed", "completed"]
+
+
+async def test_a_task_with_a_flow_is_not_starved_by_prefetched_or_rate_limited_tasks(open_shop: Any) -> None:
+    shop = open_shop()
+    shop.client.limits.put(shop.queue, queues=[shop.queue], concurrency=1)
+    shop.finish("rare", "limited")
+    for _ in range(3):
+        shop.hold_rarely.delay("rare")
+    async with shop.worker("--without-mingle") as worker:
+        await printed(worker, "started rare")
+        backlog = [shop.hold.apply_async([str(n)], queue=f"{shop.queue}.orders") for n in range(40)]
+        await printed(worker, "started 0", "started 1")
+        shop.hold_limited.delay("limited")
+        for n in range(len(backlog)):
+            shop.finish(str(n))
+            await worker.prints("> started")
+            if "> started limited" in worker.output:
+                break
+        assert n < 20
+
+
+async def test_a_cancelled_job_stops_its_task_if_that_has_acks_late(open_shop: Any) -> None:
+    shop = open_shop(broker_transport_options={"lease": LEASE})
+    async with shop.worker("--without-mingle", "-c", "1") as worker:
+        running = shop.hold_late.delay("never")
+        await printed(worker, "started never")
+        shop.client.cancel(shop.jobs(running)[0].id)
+        assert shop.ended(shop.add.delay(1, 2)).state == "completed"
 
 
 async def test_a_limit_holds_across_workers_with_celerys_default_settings(open_shop: Any) -> None:
@@ -239,7 +285,7 @@ async def test_a_limit_holds_across_workers_with_celerys_default_settings(open_s
 
 
 async def test_a_revocation_outlives_the_workers_and_fails_the_tasks_chord(open_shop: Any) -> None:
-    shop = open_shop()
+    shop = open_shop(broker_transport_options={"lease": LEASE})
     delayed, pending = shop.add.apply_async((1, 1), countdown=3600), shop.add.s(2, 2)
     chord([pending], shop.total.s().on_error(shop.report.s())).apply_async(interval=0.1)
     [header] = shop.client.search.jobs(corvo.JobFilter(queue=shop.queue, state=["pending"], tags={"task": "add"}))
@@ -249,11 +295,17 @@ async def test_a_revocation_outlives_the_workers_and_fails_the_tasks_chord(open_
         await printed(worker, "reported ChordError")
         assert delayed.state == "REVOKED"
         assert "> add" not in worker.output
+        *_, prefetched = (shop.hold.delay(name) for name in "abc")
+        await shop.received(worker, prefetched)
+        prefetched.revoke()
+    shop.finish(*"abc")
+    async with shop.worker("--without-mingle") as worker:
+        assert shop.ended(prefetched).state == "cancelled"
 
 
 async def test_beat_and_events_and_the_rpc_backend(open_shop: Any) -> None:
     schedule = {"often": {"task": "add", "schedule": 0.5, "args": [7, 7]}}
-    shop = open_shop(beat_schedule=schedule)
+    shop = open_shop(beat_schedule=schedule, result_backend="rpc://")
     async with shop.worker("--without-mingle", "-E", "-B", "-s", str(shop.folder / "beat")) as worker:
         await printed(worker, "add 7 7")
         with shop.app.connection() as connection:
@@ -265,25 +317,29 @@ async def test_beat_and_events_and_the_rpc_backend(open_shop: Any) -> None:
                 next(events)
             events.close()
         assert all(name.startswith("task-") for name in types)
-    with Connection(shop.options["broker"]) as connection, connection.SimpleQueue(str(uuid.uuid4())) as results:
-        results.put("done")
-        assert results.get(timeout=30).delivery_tag.job.queue.startswith(broadcasts.PREFIX)
+        assert shop.add.apply_async((1, 2), task_id=uuid.uuid4().hex).get(timeout=60) == 3
+    assert shop.client.count_queues(f"{broadcasts.PREFIX}results.*").matched
+    # Only the backend's queues are temporary, although an application can name its queues in the same way.
+    queue = str(uuid.uuid4())
+    assert shop.jobs(shop.add.apply_async((1, 2), queue=queue, task_id=uuid.uuid4()))[0].queue == queue
 
 
 async def test_a_worker_waits_for_the_server_and_a_sender_gets_celerys_own_error(open_shop: Any) -> None:
     server = RealServer()
     try:
-        shop = open_shop(server.url, broker_transport_options={"timeout": 0.2}, task_publish_retry=False)
-        async with shop.worker("--without-mingle") as worker:
-            running = shop.hold.delay("a")
+        shop = open_shop(server.url)
+        impatient = open_shop(server.url, broker_transport_options={"timeout": 0.2}, task_publish_retry=False)
+        async with shop.worker("--without-mingle", "-c", "1") as worker:
+            running, prefetched = shop.hold.delay("a"), shop.hold_in_time.delay("b")
             await printed(worker, "started a")
+            await shop.received(worker, prefetched)
             server.kill()
-            shop.finish("a")
-            await worker.prints("Could not report the outcome")
+            shop.finish("a", "b")
+            await worker.prints("Could not start job")
             with pytest.raises(OperationalError):
-                shop.add.delay(1, 1)
+                impatient.add.delay(1, 1)
             server.start()
-            assert (shop.ended(running).state, shop.ended(shop.add.delay(1, 2)).state) == ("completed", "completed")
+            assert (shop.ended(running).state, shop.ended(prefetched).state) == ("completed", "completed")
     finally:
         server.stop()
 
@@ -335,6 +391,10 @@ def test_a_sender_gets_an_error_at_once_for_a_task_that_cannot_be_stored(open_sh
     with pytest.raises(ValueError, match="No queue is bound"):
         shop.add.apply_async((1, 2), exchange=f"{shop.queue}.topic", routing_key="refunds.new")
     assert shop.client.count_queues(f"{shop.queue}*").pending == 0
+
+
+def test_a_task_can_be_due_in_more_than_a_year(open_shop: Any) -> None:
+    shop = open_shop()
     [distant] = shop.jobs(shop.add.apply_async((1, 2), countdown=400 * 86_400))
     assert distant.scheduled_at and distant.scheduled_at > datetime.now(UTC) + timedelta(days=399)
 
@@ -392,7 +452,13 @@ def test_priorities_and_bodies_arrive_as_they_were_sent(open_shop: Any, options:
 
 @pytest.mark.parametrize(
     ("url", "options"),
-    [("/0", {}), ("", {"lease": 1}), ("", {"global_keyprefix": "staging"}), ("", {"priority_order": "up"})],
+    [
+        ("/0", {}),
+        ("", {"lease": 1}),
+        ("", {"timeout": "x"}),
+        ("", {"global_keyprefix": "staging"}),
+        ("", {"priority_order": "up"}),
+    ],
 )
 def test_invalid_settings_are_rejected(open_shop: Any, url: str, options: dict[str, Any]) -> None:
     with pytest.raises(ImproperlyConfigured):
@@ -404,7 +470,7 @@ def test_abandoned_temporary_queues_are_deleted(monkeypatch: pytest.MonkeyPatch)
     try:
         client = corvo.connect_sync(server.url)
         used, abandoned = broadcasts.listener_queue("events"), broadcasts.listener_queue("events")
-        unread = broadcasts.stored_name(str(uuid.uuid4()))
+        unread = broadcasts.results_queue(str(uuid.uuid4()))
         for queue in (used, abandoned, unread, "tasks"):
             client.enqueue(queue, {})
         client.fetch([used], worker_id="listener")

@@ -18,6 +18,7 @@ or from the URL, as in `corvo://:KEY@localhost:8080`. `broker_transport_options`
 from typing import Any
 
 from celery import signals
+from celery.worker.consumer import Mingle
 from kombu.transport import TRANSPORT_ALIASES
 
 from .control import Control
@@ -27,6 +28,7 @@ from .worker import TrackTasks, with_mixin
 __all__ = ["install"]
 
 TRANSPORT_ALIASES.update(corvo="corvo.celery.transport:Transport", corvos="corvo.celery.transport:Transport")
+Mingle.compatible_transports.add("corvo")  # A starting worker then learns the revocations from the others.
 
 
 def install(app: Any) -> None:

@@ -24,9 +24,9 @@ _RESULTS_KEPT_FOR = timedelta(days=1)
 """This is the default of Celery's `result_expires`."""
 
 
-def stored_name(queue: str) -> str:
-    """Returns Corvo's name for a queue. The result backend `rpc://` has a queue with a UUID for each client."""
-    return _RESULTS + queue if _UUID.fullmatch(queue) else queue
+def results_queue(name: str) -> str:
+    """Returns Corvo's name for a queue of the result backend `rpc://`, which has one with a UUID for each client."""
+    return _RESULTS + name if _UUID.fullmatch(name) else name
 
 
 def reply_queue(routing_key: str) -> str:

@@ -11,8 +11,10 @@ from kombu.utils.functional import maybe_list
 import corvo
 
 from . import broadcasts
-from .messages import DELIVERIES_MAX
+from .messages import DELIVERIES_MAX, has_started
 from .settings import shared_client
+
+_UNFINISHED: list[corvo.JobState] = ["scheduled", "pending", "retrying", "active"]
 
 
 class Control(CeleryControl):
@@ -20,11 +22,15 @@ class Control(CeleryControl):
 
     def revoke(self, task_id: str | list[str], destination: Any = None, *args: Any, **options: Any) -> Any:
         """Revokes tasks. Raises `corvo.PermissionDeniedError` if the API key may not search and cancel jobs."""
+        replies = super().revoke(task_id, destination, *args, **options)
         transport = (options.get("connection") or self.app.connection_for_write()).transport
         if transport.driver_type == "corvo" and not destination:
+            client = shared_client(transport.settings)
             for one in maybe_list(task_id):
-                _cancel_waiting(shared_client(transport.settings), str(one))
-        return super().revoke(task_id, destination, *args, **options)
+                for found in client.search.jobs(corvo.JobFilter(tags={"task_id": str(one)}, state=_UNFINISHED)):
+                    with suppress(corvo.WrongStateError, corvo.NotFoundError):  # The task has just finished.
+                        _revoke_job(client, client.job(found.id))
+        return replies
 
     def broadcast(self, command: str, *args: Any, **options: Any) -> Any:
         """Sends a command. A starting worker greets the others, and must not exit if its key forbids that."""
@@ -37,12 +43,12 @@ class Control(CeleryControl):
             return None
 
 
-def _cancel_waiting(client: corvo.SyncClient, task_id: str) -> None:
-    for found in client.search.jobs(corvo.JobFilter(tags={"task_id": task_id}, state=["scheduled", "pending"])):
-        with suppress(corvo.WrongStateError, corvo.NotFoundError):  # The task has just finished.
-            client.cancel(found.id, note="The task has been revoked.")
-            job = client.job(found.id)
-            if not job.started_at:
-                # Only a worker can do the rest, such as failing the task's chord. It gets a copy that it never runs.
-                copy = {**job.payload, "revoked": True}
-                client.enqueue(job.queue, copy, priority="critical", max_attempts=DELIVERIES_MAX)
+def _revoke_job(client: corvo.SyncClient, job: corvo.JobInfo) -> None:
+    if job.state == "active":  # Its worker has heard the broadcast, but another worker may get the job later.
+        client.heartbeat({job.id: corvo.Heartbeat(fence=job.fence or 0, checkpoint={"revoked": True})})
+        return
+    client.cancel(job.id, note="The task has been revoked.")
+    cancelled = client.job(job.id)
+    if cancelled.fence == job.fence or not has_started(cancelled.checkpoint):
+        # Only a worker can do the rest, such as failing the task's chord. It gets a copy that it never runs.
+        client.enqueue(job.queue, {**job.payload, "revoked": True}, priority="critical", max_attempts=DELIVERIES_MAX)

@@ -7,11 +7,13 @@ import threading
 import time
 from collections.abc import Callable, Iterable
 from contextlib import suppress
+from typing import Protocol
 
 import corvo
 
 from . import broadcasts
 from .leases import Delivery, Leases, log, process_id
+from .messages import has_started
 from .settings import is_temporary
 
 _WAIT_S = 1.0
@@ -19,8 +21,18 @@ _WAIT_S = 1.0
 _COUNT_MAX = 100
 _QUEUES_MAX = 100
 """The server's limit for one fetch."""
+_PREFETCH_PAUSE_S = 60.0
+"""After a job with limits or a group, nothing is prefetched for this long, because such jobs need a free slot."""
 _REGISTER_S = 20.0
 _SWEEP_S = 300.0
+
+
+class Pool(Protocol):
+    """The pool of the Celery worker that a channel fetches for."""
+
+    def free_slots(self) -> int:
+        """Returns how many more tasks could start now. It is negative if tasks are waiting for the pool."""
+        ...
 
 
 class Fetcher:
@@ -29,8 +41,8 @@ class Fetcher:
     Attributes:
         queues: The queues to fetch from.
         listening: The channel's temporary queues for broadcasts, which exist for as long as it is open.
-        prefetch_count: The most jobs without an outcome that the channel may have, or 0 for the default of 100.
-        concurrency: Returns how many tasks the worker can run at once. It is None unless the channel serves a pool.
+        prefetch_count: The most jobs without an outcome that the channel may have. With 0, up to 100 are prefetched.
+        pool: The worker's pool, or None if the channel has other consumers.
         unfinished: The jobs that have no outcome yet.
     """
 
@@ -39,11 +51,12 @@ class Fetcher:
         self.queues: tuple[str, ...] = ()
         self.listening: tuple[str, ...] = ()
         self.prefetch_count = 0
-        self.concurrency: Callable[[], int] | None = None
+        self.pool: Pool | None = None
         self.unfinished: set[Delivery] = set()
         self._listener_id = f"{process_id()}:listener-{number}"
         self._arrived = arrived
         self._turn = 0
+        self._prefetch_at = 0.0
         self._is_closed = False
         self._changed = threading.Event()
         self._thread = threading.Thread(target=self._run, name="corvo-fetcher", daemon=True)
@@ -86,10 +99,12 @@ class Fetcher:
         with suppress(corvo.CorvoError):  # Another listener deletes them later.
             for queue in self.listening:
                 self.leases.client.with_options(tries=1).destroy_queue(queue)
+        if self.listening:
+            self.leases.leave(self._listener_id)
 
     def fetch(self, queues: list[str], count: int, wait: float, free_slots: int | None = None) -> list[Delivery]:
         """Leases jobs, and starts to renew their leases."""
-        worker = self.leases.worker if self.concurrency else None
+        worker = self.leases.worker if self.pool else None
         jobs = self.leases.client.fetch(
             queues,
             count=count,
@@ -126,31 +141,50 @@ class Fetcher:
     def _has_only_temporary_queues(self) -> bool:
         return all(queue.startswith(broadcasts.PREFIX) for queue in self.queues)
 
+    def _free_slots(self) -> int:
+        if not self.pool:
+            return _COUNT_MAX
+        return self.pool.free_slots() - sum(not one.is_delivered for one in self.unfinished.copy())
+
+    def _wanted(self, free_slots: int) -> int:
+        """Returns how many jobs to fetch."""
+        if not self.pool:
+            return (self.prefetch_count or _COUNT_MAX) - len(self.unfinished)
+        room = self.prefetch_count - len(self.unfinished) if self.prefetch_count else _COUNT_MAX + free_slots
+        if time.monotonic() < self._prefetch_at:
+            return min(room, free_slots)
+        # One request for many jobs is cheaper, so prefetched jobs are replaced when half of them have started.
+        return room if room >= min(_COUNT_MAX, -free_slots) else 0
+
     def _fetch_more(self) -> bool:
-        """Returns whether another fetch should follow at once."""
-        queues, held = list(self.queues), len(self.unfinished)
-        concurrency = self.concurrency() if self.concurrency else None
-        room = (self.prefetch_count or max(_COUNT_MAX, concurrency or 0)) - held
-        count = min(room, _COUNT_MAX)
-        free_slots = count if concurrency is None else max(0, min(count, concurrency - held))
-        # While the pool is busy, it is cheaper to let half of the prefetched jobs start, and replace them together.
-        if not queues or count <= 0 or (concurrency and not free_slots and count < min(_COUNT_MAX, held - concurrency)):
+        """Returns whether it has fetched. Otherwise there is nothing to do until something changes."""
+        queues, free_slots = list(self.queues), self._free_slots()
+        count = min(_COUNT_MAX, self._wanted(free_slots))
+        if not queues or count <= 0:
             return False
         if not self.leases.settings.has_strict_order:
             self._turn = (self._turn + 1) % len(queues)
             queues = queues[self._turn :] + queues[: self._turn]
+        # A worker that never claimed a free slot would never learn that a job is waiting for one.
+        claimed = min(count, max(1, free_slots))
         deliveries: list[Delivery] = []
         for at in range(0, len(queues), _QUEUES_MAX):
             is_last = at + _QUEUES_MAX >= len(queues)
-            if deliveries := self.fetch(queues[at : at + _QUEUES_MAX], count, _WAIT_S if is_last else 0, free_slots):
+            if deliveries := self.fetch(queues[at : at + _QUEUES_MAX], count, _WAIT_S if is_last else 0, claimed):
                 break
-        for delivery in deliveries:
+        free_slots = self._free_slots() + len(deliveries)
+        for position, delivery in enumerate(deliveries):
             job = delivery.job
-            if job.attempt == 1 and job.last_checkpoint:
+            if job.start_now and self.pool:
+                self._prefetch_at = time.monotonic() + _PREFETCH_PAUSE_S
+                if position >= free_slots:
+                    delivery.release(unstarted=True)
+                    continue
+            if job.attempt == 1 and has_started(job.last_checkpoint):
                 self._forget_start(job)
             self._arrived(delivery)
         self._release_unwanted(deliveries)
-        return bool(deliveries or free_slots)
+        return True
 
     def _release_unwanted(self, deliveries: Iterable[Delivery]) -> None:
         """Releases the jobs whose consumer has gone, because nobody may ever read from this connection again."""

@@ -21,6 +21,7 @@ from typing import Any
 
 import corvo
 
+from .broadcasts import PREFIX
 from .settings import Settings, is_temporary, shared_client
 
 log = logging.getLogger("corvo")
@@ -39,6 +40,7 @@ class Delivery:
 
     Attributes:
         on_end: Is called when the job gets an outcome, so that another job can be fetched.
+        on_lost: Is called from another thread if the job was cancelled or held, or its lease has expired.
         is_delivered: A consumer has received the message.
         is_in_pool: Celery has passed the task to its pool. The task's end then decides the job's outcome, and not
             Celery's acknowledgement, which by default comes before the task runs.
@@ -48,6 +50,7 @@ class Delivery:
     job: corvo.FetchedJob[Any]
     leases: Leases
     on_end: Callable[[Delivery], None]
+    on_lost: Callable[[], None] | None = None
     is_delivered: bool = False
     is_in_pool: bool = False
     has_ended: bool = False
@@ -107,14 +110,21 @@ class Leases:
         with self._changed:
             self._changed.wait_for(lambda: not self._ended, _FLUSH_S)
 
+    def leave(self, worker_id: str) -> None:
+        """Removes a worker from the dashboard, unless the server is down."""
+        with suppress(corvo.CorvoError):
+            facts = corvo.WorkerFacts(worker_id=worker_id, leaving=True)
+            self.client.with_options(timeout=2).heartbeat({}, worker=facts)
+
     def _report_outcomes(self) -> None:
         while True:
             with self._changed:
                 ended = self._changed.wait_for(lambda: self._ended[:_ACKS_MAX])
             if jobs := [delivery.job for delivery, report in ended if not report]:
                 accepted = self._insist(partial(self.client.ack_many, jobs), jobs)
-                for job in (job for job, is_accepted in zip(jobs, accepted or (), strict=False) if not is_accepted):
-                    log.warning("Could not complete %s, because it was cancelled or its lease had expired.", job)
+                for job, is_accepted in zip(jobs, accepted or (), strict=False):
+                    if not is_accepted and not job.queue.startswith(PREFIX):  # A temporary queue may be gone already.
+                        log.warning("Could not complete %s, because it was cancelled or its lease had expired.", job)
             for delivery, report in ended:
                 if report:
                     self._insist(partial(report, fence=delivery.job.fence), delivery.job)
@@ -142,11 +152,16 @@ class Leases:
         lease = self.settings.lease
         while True:
             time.sleep(min(5, lease / 3))
-            held = self.held.copy().items()
-            beats = {job_id: corvo.Heartbeat(fence=delivery.job.fence, lease=lease) for job_id, delivery in held}
-            if beats or self.worker:
-                with suppress(corvo.CorvoError):  # Leases are paused while the server is down.
-                    client.with_options(timeout=lease / 3).heartbeat(beats, worker=self.worker)
+            held = self.held.copy()
+            beats = {job_id: corvo.Heartbeat(fence=one.job.fence, lease=lease) for job_id, one in held.items()}
+            if not beats and not self.worker:
+                continue
+            with suppress(corvo.CorvoError):  # Leases are paused while the server is down.
+                leases = client.with_options(timeout=lease / 3).heartbeat(beats, worker=self.worker)
+                for delivery in (held[job_id] for job_id, renewed in leases.items() if not renewed.ok):
+                    on_lost, delivery.on_lost = delivery.on_lost, None
+                    if on_lost and not delivery.has_ended:
+                        on_lost()
 
 
 def process_id() -> str:

@@ -42,8 +42,9 @@ class TaskCall:
 
     @property
     def app(self) -> Any:
-        """The application that has this task, or else the current one."""
-        return next((app for app in apps if self.name in app.tasks), current_app)
+        """The application that has this task. If several or none have it, this is the current one."""
+        candidates = sorted(apps, key=lambda app: app != current_app)
+        return next((app for app in candidates if self.name in app.tasks), current_app)
 
 
 _sending: ContextVar[tuple[TaskCall, ...]] = ContextVar("corvo_sending", default=())
@@ -100,7 +101,7 @@ def options_of(message: dict[str, Any], call: TaskCall | None, settings: Setting
         "backoff": "none",
     }
     if call:
-        options["tags"] = {"task": call.name, "task_id": call.id}
+        options["tags"] = {"task": call.name, "task_id": str(call.id)}
         if call.arguments and (flow := flow_of(call.app.tasks.get(call.name), *call.arguments)):
             options["flow"] = flow
         if eta := message["headers"].get("eta"):
@@ -112,7 +113,9 @@ def payload_of(message: dict[str, Any]) -> dict[str, Any]:
     """Returns the payload of a message's job. A JSON body stays text, so that searches find it."""
     body = message["body"].encode() if isinstance(message["body"], str) else bytes(message["body"])
     is_text = message["content-type"] == "application/json" and not message["headers"].get("compression")
+    call = call_of(message)
     payload = {
+        **({"task": call.name} if call else {}),  # The dashboard's list of jobs shows the start of each payload.
         "body" if is_text else "body_base64": (body if is_text else base64.b64encode(body)).decode(),
         "content_type": message["content-type"],
         "content_encoding": message["content-encoding"],
@@ -124,6 +127,16 @@ def payload_of(message: dict[str, Any]) -> dict[str, Any]:
     return plain
 
 
+def has_started(checkpoint: Any) -> bool:
+    """Whether a job's checkpoint says that a worker has started its task."""
+    return isinstance(checkpoint, dict) and "started" in checkpoint
+
+
+def is_revoked(job: corvo.FetchedJob[Any]) -> bool:
+    """Whether `revoke` has marked the job."""
+    return any(isinstance(part, dict) and part.get("revoked") for part in (job.payload, job.last_checkpoint))
+
+
 def message_of(job: corvo.FetchedJob[Any]) -> dict[str, Any]:
     """Returns the arguments for kombu's `Message`. Raises an exception if the job does not contain a message."""
     payload = kombu_json.loads(json.dumps(job.payload))
@@ -131,7 +144,7 @@ def message_of(job: corvo.FetchedJob[Any]) -> dict[str, Any]:
     eta = headers.get("eta") and maybe_iso8601(headers["eta"])
     if eta and eta > datetime.now(UTC if eta.tzinfo else None):
         headers["eta"] = None  # The server has decided that the job is due, for example because someone ran it early.
-    is_redelivered = job.attempt > 1 or job.last_checkpoint is not None
+    is_redelivered = job.attempt > 1 or has_started(job.last_checkpoint)
     properties["delivery_info"] = {**properties["delivery_info"], "redelivered": is_redelivered}
     return {
         "body": payload["body"].encode() if "body" in payload else base64.b64decode(payload["body_base64"]),

@@ -52,9 +52,6 @@ def settings_of(connection: Any) -> Settings:
         raise ImproperlyConfigured(f"Corvo does not support the transport option {name}. Use namespace instead.")
     if connection.ssl and any(url.scheme == "corvo" for url in urls):
         raise ImproperlyConfigured("broker_use_ssl is set, so the broker URL must start with corvos://.")
-    lease = options.get("lease", 60)
-    if not isinstance(lease, (int, float)) or not 3 <= lease <= 86_400:
-        raise ImproperlyConfigured(f"The transport option lease is {lease!r}, but must be 3 to 86,400 seconds.")
     files = connection.ssl if isinstance(connection.ssl, dict) else {}
     ca, cert, key = (files.get(name) or files.get(f"ssl_{name}") for name in ("ca_certs", "certfile", "keyfile"))
     orders = ("redis", "rabbitmq") if "priority_steps" in options else ("rabbitmq", "redis")
@@ -67,10 +64,10 @@ def settings_of(connection: Any) -> Settings:
         or os.environ.get("CORVO_API_KEY"),
         tls=corvo.Tls(ca=_read(ca), cert=_read(cert), key=_read(key)),
         namespace=options.get("namespace"),
-        lease=lease,
-        timeout=options.get("timeout", 10),
+        lease=_seconds(options, "lease", 60, least=3),
+        timeout=_seconds(options, "timeout", 10, least=0.001),
         is_zero_highest=_choice(options, "priority_order", *orders) == "redis",
-        has_strict_order=_choice(options, "queue_order_strategy", "round_robin", "priority") == "priority",
+        has_strict_order=_choice(options, "queue_order_strategy", "round_robin", "sorted", "priority") == "priority",
     )
 
 
@@ -78,10 +75,18 @@ def _read(path: str | None) -> bytes | None:
     return Path(path).read_bytes() if path else None
 
 
-def _choice(options: dict[str, Any], name: str, default: str, other: str) -> str:
-    value: str = options.get(name, default)
-    if value not in (default, other):
-        raise ImproperlyConfigured(f"The transport option {name} is {value!r}, but must be {default!r} or {other!r}.")
+def _seconds(options: dict[str, Any], name: str, default: float, least: float) -> float:
+    value = options.get(name, default)
+    if not isinstance(value, (int, float)) or not least <= value <= 86_400:
+        raise ImproperlyConfigured(f"The transport option {name} is {value!r}, but must be {least} to 86,400 seconds.")
+    return value
+
+
+def _choice(options: dict[str, Any], name: str, *words: str) -> str:
+    """Returns an option that must be one of these words. The first is the default."""
+    value: str = options.get(name, words[0])
+    if value not in words:
+        raise ImproperlyConfigured(f"The transport option {name} is {value!r}, but must be one of {', '.join(words)}.")
     return value
 
 

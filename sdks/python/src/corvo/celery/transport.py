@@ -25,6 +25,7 @@ from .fetcher import Fetcher
 from .leases import Delivery, leases_of, log
 from .messages import TaskCall, call_of, message_of, options_of, payload_of
 from .settings import is_temporary, settings_of, shared_client
+from .worker import is_worker_stopping
 
 _fetcher_numbers = count(1)
 
@@ -84,7 +85,7 @@ class Channel(virtual.Channel):
         if options.get("auto_delete"):
             self.connection.auto_deleted[queue] = bool(options.get("durable"))
         with _connection_errors():
-            size = self.client.queue(broadcasts.stored_name(queue)).pending if passive else 0
+            size = self.client.queue(self._stored_name(queue)).pending if passive else 0
         return virtual.base.queue_declare_ok_t(queue, size, 0)
 
     def queue_bind(self, queue: str, exchange: str = "", routing_key: str = "", *args: Any, **options: Any) -> None:
@@ -99,8 +100,12 @@ class Channel(virtual.Channel):
         else:
             super().queue_bind(queue, exchange, routing_key, *args, **options)
 
+    def _stored_name(self, queue: str) -> str:
+        is_for_results = queue in self.connection.auto_deleted and queue not in self.state.queue_index
+        return broadcasts.results_queue(queue) if is_for_results else queue
+
     def _purge(self, queue: str) -> int:
-        name = broadcasts.stored_name(queue)
+        name = self._stored_name(queue)
         with _connection_errors():
             size = self.client.validate_only().clear_queue(name).would_delete or 0
             self.client.clear_queue(name)
@@ -122,6 +127,8 @@ class Channel(virtual.Channel):
         if call:
             call.request_id = request_id
         queues = self._bound_queues(exchange, routing_key, call)
+        if not exchange and not call and "correlation_id" in properties:
+            queues = [broadcasts.results_queue(routing_key)]
         payload, kind = payload_of(message), self.typeof(exchange).type
         with _connection_errors():
             if not queues and kind == "topic" and not call:
@@ -150,13 +157,13 @@ class Channel(virtual.Channel):
             for queue in list(call.app.amqp.queues.values()):
                 if queue.name not in self.state.queue_index:
                     queue(self).declare()
-        return sorted(broadcasts.stored_name(queue) for queue in self._lookup(exchange, routing_key))
+        return sorted(self._lookup(exchange, routing_key))
 
     # Consuming.
 
     def basic_consume(self, queue: str, no_ack: bool, callback: Any, consumer_tag: str, **_: Any) -> None:
         """Starts to fetch from a queue."""
-        name = broadcasts.stored_name(queue)
+        name = self._stored_name(queue)
         if binding := self.connection.temporary.get(queue):
             exchange, routing_key = binding
             if self.typeof(exchange).type == "direct":
@@ -167,7 +174,7 @@ class Channel(virtual.Channel):
                     with _connection_errors():
                         self.fetcher.listen(name)
                 except corvo.PermissionDeniedError:
-                    if not exchange.endswith(".pidbox"):
+                    if not exchange.endswith(".pidbox") and not self.fetcher.pool:  # A worker keeps its other queues.
                         raise
                     broadcasts.warn_without_permission()
                     return
@@ -191,7 +198,7 @@ class Channel(virtual.Channel):
     def basic_get(self, queue: str, no_ack: bool = False, **_: Any) -> Message | None:
         """Returns a queue's next message, or None if it is empty."""
         with _connection_errors():
-            while deliveries := self.fetcher.fetch([broadcasts.stored_name(queue)], 1, wait=0):
+            while deliveries := self.fetcher.fetch([self._stored_name(queue)], 1, wait=0):
                 if message := self._message(deliveries[0], no_ack):
                     return message
         return None
@@ -209,7 +216,7 @@ class Channel(virtual.Channel):
         try:
             callback(message)
         except Exception as error:
-            if not self.fetcher.concurrency or isinstance(error, BrokerUnavailableError):
+            if not self.fetcher.pool or delivery.is_in_pool or isinstance(error, BrokerUnavailableError):
                 raise
             # Celery would exit, and the job would then stop one worker after another.
             log.exception("Celery could not accept %s.", delivery.job)
@@ -344,9 +351,9 @@ class Transport(virtual.Transport):
         wake_up.settimeout(wait)
         with suppress(TimeoutError, BlockingIOError):
             wake_up.recv(65_536)
-        # A solo pool runs tasks in this loop, and Celery must get the chance to shut down between them.
         for _ in range(len(self._inbox)):
-            if not self._inbox:  # A consumer has drained the connection itself.
+            # A solo pool runs its tasks in this loop, and must not start another one during a shutdown.
+            if not self._inbox or (self._inbox[0][0].fetcher.pool and is_worker_stopping()):
                 break
             channel, item = self._inbox.popleft()
             if isinstance(item, Exception):

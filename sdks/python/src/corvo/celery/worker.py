@@ -7,14 +7,16 @@ keep Celery's promise that such a task never starts twice, the pool saves a chec
 
 from __future__ import annotations
 
+import math
 import socket
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
-from typing import Any
+from typing import Any, Literal
 
 from billiard.einfo import ExceptionInfo
 from celery import bootsteps
-from celery.exceptions import Ignore, Reject
+from celery.exceptions import Ignore, Reject, Terminated, WorkerLostError
 from celery.utils.imports import symbol_by_name
 from celery.worker import state
 from celery.worker.request import Request as CeleryRequest
@@ -22,15 +24,21 @@ from celery.worker.request import Request as CeleryRequest
 import corvo
 
 from .leases import Delivery, leases_of, log, process_id
-from .messages import DELIVERIES_MAX, flow_of
+from .messages import DELIVERIES_MAX, flow_of, has_started, is_revoked
 from .settings import Settings, shared_client
 
 _NOT_STARTED = "not started"
 _LEASE_LOST = "lease lost"
 _ALREADY_STARTED = (
-    "The worker stopped while this task was running, so the task may or may not have finished. It was not started "
-    "again, because it does not have acks_late. Retry the job if that is safe."
+    "The task was running when its worker stopped or lost the job, so it may or may not have finished. It was not "
+    "started again, because it does not have acks_late. Retry the job if that is safe."
 )
+_DEFAULT_STRATEGY = "celery.worker.strategy:default"
+
+
+def is_worker_stopping() -> bool:
+    """Whether this process's Celery worker has been told to shut down. Celery keeps the exit code, which can be 0."""
+    return any(flag is not None and flag is not False for flag in (state.should_stop, state.should_terminate))
 
 
 def with_mixin(mixin: type, base: Any) -> type:
@@ -41,13 +49,17 @@ def with_mixin(mixin: type, base: Any) -> type:
     return mixin if issubclass(mixin, own) else type(own.__name__, (mixin, own), {})
 
 
-def start_task(settings: Settings, job_id: str, fence: int, trace: Callable[..., Any], *args: Any) -> Any:
+def start_task(
+    settings: Settings, job_id: str, fence: int, timeout: float, trace: Callable[..., Any], *args: Any
+) -> Any:
     """Runs in the pool. It starts a task only when the server has recorded that, which also confirms the lease."""
+    if is_worker_stopping():
+        return _NOT_STARTED
     started = corvo.Heartbeat(fence=fence, lease=settings.lease, checkpoint={"started": True})
     try:
-        if not shared_client(settings).heartbeat({job_id: started})[job_id].ok:
+        if not shared_client(settings).with_options(timeout=timeout).heartbeat({job_id: started})[job_id].ok:
             return _LEASE_LOST
-    except corvo.CorvoError as error:
+    except Exception as error:  # noqa: BLE001 - it can also be the task's soft time limit
         log.warning("Could not start job %s, so it returns to its queue: %s", job_id, error)
         return _NOT_STARTED
     try:
@@ -62,6 +74,8 @@ class Request(CeleryRequest):
     failure = ("Celery has rejected the task.", "")
     """The error and the traceback for the job, if the task fails."""
     exception: BaseException | None = None
+    stopped_by: Literal["shutdown", "revocation"] | None = None
+    """Why Celery is trying to stop the task. The task may still succeed, and keeps its lease until it has ended."""
 
     @property
     def delivery(self) -> Delivery:
@@ -70,11 +84,11 @@ class Request(CeleryRequest):
         return delivery
 
     def revoked(self) -> bool:
-        """Celery asks this just before it passes a task to the pool, and skips the task if the result is True."""
+        """Celery asks this just before it passes a task to the pool, so here we end every job that must not run."""
         job = self.delivery.job
-        if job.payload.get("revoked"):
+        if is_revoked(job):
             state.revoked.add(self.id)
-        if job.attempt > 1 and job.last_checkpoint and not self.task.acks_late:
+        elif job.attempt > 1 and has_started(job.last_checkpoint) and not self.task.acks_late:
             self.delivery.fail(_ALREADY_STARTED)
         if not self.delivery.has_ended and not super().revoked() and not job.flow:
             self._add_missing_flow()
@@ -84,19 +98,28 @@ class Request(CeleryRequest):
 
     def _add_missing_flow(self) -> None:
         """Replaces a job whose sender did not know the task's `corvo_flow`, as with `send_task` or during a deploy."""
-        job, leases = self.delivery.job, self.delivery.leases
+        job, client = self.delivery.job, self.delivery.leases.client
         try:
-            if flow := flow_of(self.task, self.args, self.kwargs):
-                again = corvo.add(job.queue, job.payload, flow=flow, max_attempts=DELIVERIES_MAX, backoff="none")
-                leases.end(self.delivery, partial(leases.client.commit, job.id, add=[again]))
+            flow = flow_of(self.task, self.args, self.kwargs)
+            again = flow and corvo.add(job.queue, job.payload, flow=flow, max_attempts=DELIVERIES_MAX, backoff="none")
         except Exception as error:  # noqa: BLE001 - it comes from the application
             self.delivery.fail(f"The task's corvo_flow has failed: {error!r}", ExceptionInfo().traceback)
+            return
+
+        def replace(new: corvo.NewJob, **lease: Any) -> None:
+            try:
+                client.commit(job.id, add=[new], result="replaced by a job with the task's corvo_flow", **lease)
+            except (corvo.NotFoundError, corvo.InvalidRequestError, corvo.PermissionDeniedError) as error:
+                client.fail(job.id, f"The task's corvo_flow was rejected: {error}", final=True, **lease)
+
+        if again:
+            self.delivery.leases.end(self.delivery, partial(replace, again))
 
     def finished(self, result: Any) -> None:
         """Takes the pool's result."""
         if result == _NOT_STARTED:
             state.task_ready(self)
-            self.delivery.release(checkpoint={}, unstarted=True, delay=1)
+            self.delivery.release(checkpoint={}, unstarted=True, delay=0 if is_worker_stopping() else 1)
         elif result == _LEASE_LOST:
             state.task_ready(self)
             log.info("Skipped the task %s, because its job was cancelled or its lease had expired.", self.humaninfo())
@@ -104,11 +127,14 @@ class Request(CeleryRequest):
         elif isinstance(result, ExceptionInfo):
             self.on_failure(result)
         else:
+            has_failed, _, runtime = result
+            if runtime is None and not has_failed:  # This is how the gevent pool reports a task that it has killed.
+                self._end_stopped()
             try:
                 self.on_success(result)
             finally:
-                if result[0]:
-                    self.delivery.fail(*self.failure)
+                if has_failed:
+                    self._end_failed()
                 self.delivery.complete()
 
     def on_failure(self, exc_info: Any, *args: Any, **kwargs: Any) -> None:
@@ -120,7 +146,7 @@ class Request(CeleryRequest):
         finally:
             if isinstance(self.exception, Ignore):
                 self.delivery.complete("ignored")
-            self.delivery.fail(*self.failure)
+            self._end_failed()
 
     def on_timeout(self, soft: bool, timeout: float) -> None:
         """Makes the job dead after a hard time limit, unless Celery requeues the task."""
@@ -130,7 +156,7 @@ class Request(CeleryRequest):
             super().on_timeout(soft, timeout)
         finally:
             if not soft:
-                self.delivery.fail(*self.failure)
+                self._end_failed()
 
     def send_event(self, type: str, **fields: Any) -> None:  # noqa: A002
         """Celery calls this for each of its decisions, even if events are off."""
@@ -138,11 +164,13 @@ class Request(CeleryRequest):
             self.delivery.complete()
         elif type == "task-retried":
             self.delivery.complete("retried as a new job")
+        elif type == "task-revoked" and fields["terminated"]:
+            self.stopped_by = "revocation"
         elif type == "task-revoked":
-            reason = "expired" if fields["expired"] else "been terminated" if fields["terminated"] else "been revoked"
-            self.delivery.release(cancel=True, reason=f"The task has {reason}.")
+            reason = "The task has expired." if fields["expired"] else "The task has been revoked."
+            self.delivery.release(cancel=True, reason=reason)
         elif type == "task-cancelled":
-            self.cut_off()
+            self.stopped_by = "shutdown"
         elif type == "task-rejected" and fields["requeue"] and isinstance(self.exception, Reject):
             self.delivery.release()
         elif type == "task-rejected":
@@ -154,22 +182,25 @@ class Request(CeleryRequest):
         self.delivery.is_in_pool = True
         super().reject(requeue)
 
-    def cut_off(self) -> None:
-        """Ends a job whose task was stopped by a shutdown."""
-        if self.task.acks_late:
-            self.delivery.fail("The worker shut down while this task was running.", final=False)
-        else:
-            self.delivery.fail(_ALREADY_STARTED)
+    def _end_failed(self) -> None:
+        was_killed = self.exception is None or isinstance(self.exception, (Terminated, WorkerLostError, SystemExit))
+        if self.stopped_by == "revocation" or (self.stopped_by and was_killed):
+            self._end_stopped()
+        self.delivery.fail(*self.failure)
+
+    def _end_stopped(self) -> None:
+        if self.stopped_by == "revocation":
+            self.delivery.release(cancel=True, reason="The task has been terminated.")
+        self.delivery.leases.end(self.delivery, self.give_back)
 
     def give_back(self, **lease: Any) -> None:
-        """Reports a task that was left in a stopped pool. Only its checkpoint says for certain whether it started."""
+        """Reports a task that a shutdown has cut off. Only its checkpoint says for certain whether it has started."""
         client, job = self.delivery.leases.client, self.delivery.job
-        if client.job(job.id).checkpoint_json in ("", "{}"):
-            client.release(job.id, unstarted=True, **lease)
-        elif self.task.acks_late:
-            client.release(job.id, **lease)
-        else:
+        checkpoint = client.job(job.id).checkpoint
+        if has_started(checkpoint) and not self.task.acks_late:
             client.fail(job.id, _ALREADY_STARTED, final=True, **lease)
+        else:
+            client.release(job.id, unstarted=not has_started(checkpoint), **lease)
 
 
 class TrackTasks(bootsteps.StartStopStep):
@@ -183,47 +214,73 @@ class TrackTasks(bootsteps.StartStopStep):
 
     def create(self, consumer: Any) -> None:
         """Runs once, before Celery prepares the tasks."""
+        self._consumer = consumer
         self._leases = leases_of(consumer.conninfo.transport.settings)
         self._in_pool: set[Request] = set()
-        update_strategies, apply_async = consumer.update_strategies, consumer.pool.apply_async
+        consumer.update_strategies = partial(self._update_strategies, consumer.update_strategies)
+        consumer.pool.apply_async = partial(self._apply_async, consumer.pool.apply_async)
 
-        def track_requests() -> None:
-            for task in consumer.app.tasks.values():
-                task.Request = with_mixin(Request, task.Request)
-            update_strategies()
-
-        consumer.update_strategies = track_requests
-        consumer.pool.apply_async = partial(self._apply_async, apply_async)
+    def _update_strategies(self, update_strategies: Callable[[], None]) -> None:
+        tasks, strategies = self._consumer.app.tasks, self._consumer.strategies
+        for task in tasks.values():
+            task.Request = with_mixin(Request, task.Request)
+        update_strategies()
+        for name in (name for name, task in tasks.items() if task.Strategy != _DEFAULT_STRATEGY):
+            strategies[name] = partial(_unless_revoked, strategies[name])
 
     def _apply_async(self, apply_async: Callable[..., Any], target: Any, args: Any = (), **options: Any) -> Any:
         request = getattr(options.get("accept_callback"), "__self__", None)
         if not isinstance(request, Request):  # A task with its own strategy acknowledges its messages itself.
             return apply_async(target, args, **options)
-        delivery, on_end = request.delivery, request.delivery.on_end
+        delivery, on_end, settings = request.delivery, request.delivery.on_end, self._leases.settings
 
         def forget(ended: Delivery) -> None:
             self._in_pool.discard(request)
-            ended.on_end = on_end  # This breaks a reference cycle, so the message is freed at once.
+            ended.on_end, ended.on_lost = on_end, None  # This breaks reference cycles, so the message is freed at once.
             on_end(ended)
 
         self._in_pool.add(request)
         delivery.on_end, delivery.is_in_pool = forget, True
-        lease = (self._leases.settings, delivery.job.id, delivery.job.fence)
-        return apply_async(start_task, (*lease, target, *args), **{**options, "callback": request.finished})
+        if request.task.acks_late:  # Another worker may start it again, and a task with acks_late may be interrupted.
+            delivery.on_lost = partial(self._consumer.call_soon, self._stop, request)
+        # The time limit starts before the checkpoint, and must not make a task fail that an outage keeps from starting.
+        limit = options.get("timeout") or self._consumer.pool.options.get("timeout")
+        start = (settings, delivery.job.id, delivery.job.fence, min(settings.timeout, limit / 2 if limit else math.inf))
+        return apply_async(start_task, (*start, target, *args), **{**options, "callback": request.finished})
+
+    def _stop(self, request: Request) -> None:
+        if not request.delivery.has_ended:
+            with suppress(NotImplementedError):  # A thread cannot be stopped.
+                request.cancel(self._consumer.pool, emit_retry=False)
+
+    def _concurrency(self) -> int:
+        return int(getattr(self._consumer.controller, "max_concurrency", None) or self._consumer.pool.num_processes)
+
+    def free_slots(self) -> int:
+        """Tasks that wait for Celery's own `rate_limit` are not reserved yet, so they take no slot."""
+        return self._concurrency() - len(state.reserved_requests)
 
     def start(self, consumer: Any) -> None:
         """Tells the channel and the dashboard how many tasks the worker can run."""
-
-        def concurrency() -> int:
-            return int(getattr(consumer.controller, "max_concurrency", None) or consumer.pool.num_processes)
-
-        worker_id = f"{consumer.hostname.partition('@')[0]}@{process_id()}"
-        self._leases.worker = corvo.WorkerFacts(worker_id=worker_id, hostname=socket.gethostname(), slots=concurrency())
-        consumer.task_consumer.channel.fetcher.concurrency = concurrency
+        name = f"{consumer.hostname.partition('@')[0]}@{process_id()}"
+        self._leases.worker = corvo.WorkerFacts(
+            worker_id=name, hostname=socket.gethostname(), slots=self._concurrency()
+        )
+        consumer.task_consumer.channel.fetcher.pool = self
 
     def shutdown(self, consumer: Any) -> None:
         """Runs after the pool has stopped, and returns the jobs that it has left behind."""
         for request in self._in_pool.copy():
             self._leases.end(request.delivery, request.give_back)
-        self._leases.worker = None
+        worker, self._leases.worker = self._leases.worker, None
         self._leases.flush()
+        if worker:
+            self._leases.leave(worker.worker_id)
+
+
+def _unless_revoked(strategy: Callable[..., Any], message: Any, *args: Any, **options: Any) -> None:
+    """Guards a task's own strategy, such as that of celery-batches, which may not check for revocations."""
+    if is_revoked(message.delivery_tag.job):
+        message.delivery_tag.release(cancel=True, reason="The task has been revoked.")
+    else:
+        strategy(message, *args, **options)
