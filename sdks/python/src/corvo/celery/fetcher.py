@@ -100,7 +100,10 @@ class Fetcher:
             for queue in self.listening:
                 self.leases.client.with_options(tries=1).destroy_queue(queue)
         if self.listening:
-            self.leases.leave(self._listener_id)
+            self.leases.leave(corvo.WorkerFacts(worker_id=self._listener_id))
+        if self.pool and (worker := self.leases.worker):
+            self.leases.worker = None  # Celery sets it again if it reconnects.
+            self.leases.leave(worker)
 
     def fetch(self, queues: list[str], count: int, wait: float, free_slots: int | None = None) -> list[Delivery]:
         """Leases jobs, and starts to renew their leases."""

@@ -15,7 +15,7 @@ import time
 import uuid
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache, partial
 from typing import Any
 
@@ -110,11 +110,10 @@ class Leases:
         with self._changed:
             self._changed.wait_for(lambda: not self._ended, _FLUSH_S)
 
-    def leave(self, worker_id: str) -> None:
+    def leave(self, worker: corvo.WorkerFacts) -> None:
         """Removes a worker from the dashboard, unless the server is down."""
         with suppress(corvo.CorvoError):
-            facts = corvo.WorkerFacts(worker_id=worker_id, leaving=True)
-            self.client.with_options(timeout=2).heartbeat({}, worker=facts)
+            self.client.with_options(timeout=2).heartbeat({}, worker=replace(worker, leaving=True))
 
     def _report_outcomes(self) -> None:
         while True:

@@ -272,10 +272,7 @@ class TrackTasks(bootsteps.StartStopStep):
         """Runs after the pool has stopped, and returns the jobs that it has left behind."""
         for request in self._in_pool.copy():
             self._leases.end(request.delivery, request.give_back)
-        worker, self._leases.worker = self._leases.worker, None
         self._leases.flush()
-        if worker:
-            self._leases.leave(worker.worker_id)
 
 
 def _unless_revoked(strategy: Callable[..., Any], message: Any, *args: Any, **options: Any) -> None:
