@@ -32,13 +32,16 @@ func (j *Job[P]) Write(text string) { scope{job: j.Delivery}.writeText(text) }
 func (j *Job[P]) Data(value any) error { return scope{job: j.Delivery}.writeData(value) }
 
 // Write streams text, such as a model's tokens, to the job's output. It does not block. If the step runs again, readers are
-// told to discard the text and data that it wrote before.
+// told to discard the text and data that it wrote before, even if text is empty.
 func (s *StepRun) Write(text string) { scope{s.call.e.job, s}.writeText(text) }
 
 // Data is like [StepRun.Write], for a value. It fails if the value cannot be encoded as JSON or exceeds 64 KiB.
 func (s *StepRun) Data(value any) error { return scope{s.call.e.job, s}.writeData(value) }
 
 func (s scope) writeText(text string) {
+	if text == "" && s.step != nil {
+		s.write(&corvov1.OutputEntry{Kind: corvov1.OutputKind_OUTPUT_KIND_TEXT})
+	}
 	for text = validText(text); text != ""; {
 		part := truncated(text, entryBytesMax)
 		s.write(&corvov1.OutputEntry{Kind: corvov1.OutputKind_OUTPUT_KIND_TEXT, Text: part})
@@ -101,6 +104,8 @@ func (d *Delivery) addOutput(entry *corvov1.OutputEntry, step *StepRun) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch isLog := entry.Kind == corvov1.OutputKind_OUTPUT_KIND_LOG; {
+	case step != nil && step.hasOutput && entry.Kind == corvov1.OutputKind_OUTPUT_KIND_TEXT && entry.Text == "":
+		// An empty text is only useful as a reset.
 	case step != nil:
 		entry.Step, entry.Reset_, step.hasOutput = step.Name, !isLog && !step.hasOutput, step.hasOutput || !isLog
 		b.add(positionedEntry{OutputEntry: entry})

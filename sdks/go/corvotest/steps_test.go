@@ -219,6 +219,22 @@ data|||0|7|true
 	}
 }
 
+func TestOnlyAStepsFirstEmptyTextIsWrittenAsAReset(t *testing.T) {
+	done := play(t, corvotest.Script{}, func(ctx context.Context, job *anyJob) error {
+		job.Write("")
+		_, err := corvo.Step(ctx, "a", func(_ context.Context, step *corvo.StepRun) (bool, error) {
+			step.Write("")
+			step.Log().Info("between")
+			step.Write("")
+			return true, nil
+		})
+		return err
+	})
+	if len(done.Output) != 2 || !done.Output[0].Reset || done.Output[0].Step != "a" {
+		t.Fatal(done.Output)
+	}
+}
+
 func TestALoopThatIgnoresEveryErrorIsStopped(t *testing.T) {
 	loop := func(ctx context.Context, stopped chan struct{}) {
 		defer close(stopped)

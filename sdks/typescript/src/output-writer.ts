@@ -47,6 +47,7 @@ export class Output {
   }
 
   write(step: string, text: string): void {
+    if (text === "" && step !== "" && !this.started.has(step)) this.add({ kind: OutputKind.TEXT, step, text });
     for (let rest = text; rest !== ""; ) {
       const piece = prefix(rest);
       this.add({ kind: OutputKind.TEXT, step, text: piece });

@@ -91,7 +91,10 @@ export interface StepCalls {
 
 /** Writes to a job's output, which `client.output`, the dashboard and browsers can follow. Output never fails a job. */
 export interface OutputCalls {
-  /** Appends text, such as a model's tokens. */
+  /**
+   * Appends text, such as a model's tokens. A step's first call replaces what its earlier attempts have written, even if
+   * `text` is empty.
+   */
   write(text: string): void;
   /** Appends a value of up to 64 KiB as JSON. A value that cannot be stored is replaced by a warning in the job's log. */
   data(value: unknown): void;

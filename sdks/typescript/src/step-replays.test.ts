@@ -165,6 +165,14 @@ test.each([
   expect(steps.map(({ state }) => state)).toEqual(["completed", "completed", "cancelled"]);
 });
 
+test("only a step's first empty text is written, as a reset", async () => {
+  const { output } = await run(async (job) => {
+    job.write("");
+    await job.step("a", ({ write, log }) => void [write(""), log("between"), write("")]);
+  });
+  expect(output).toMatchObject([{ kind: "text", step: "a", text: "", reset: true }, { kind: "log" }]);
+});
+
 test("text outside of steps is written once, and again with a reset if it has changed", async () => {
   const write = async (...texts: string[]) => {
     const { output } = await run(async (job) => {
