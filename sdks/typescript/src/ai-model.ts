@@ -16,16 +16,18 @@ const isHeldBack = (part: Part): boolean =>
 export function durableModel(run: Run, model: Model, maxRetries: number | undefined): Model {
   async function call<T extends { content: (Part | Response["content"][number])[]; streamed: boolean }>(
     streamed: boolean,
+    { abortSignal }: Request,
     send: (step: StepRun) => Promise<T>,
   ): Promise<T> {
     const turn = ++run.turn;
+    run.signal = abortSignal;
     const options = {
       reserveUsd: run.options.reserveUsd,
       maxAttempts: maxRetries === undefined ? undefined : maxRetries + 1,
     };
     const changed = (stored: T) =>
       stored?.streamed !== streamed && `it is not from ${streamed ? "streamText" : "generateText"}`;
-    const response = await run.step(`model:${turn}`, (step) => send(step).catch(throwWithoutSecrets), options, changed);
+    const response = await run.step(`model:${turn}`, send, options, changed);
     const ids = new Set<string>();
     for (const part of response.content) {
       if (part.type === "tool-approval-request")
@@ -63,6 +65,7 @@ export function durableModel(run: Run, model: Model, maxRetries: number | undefi
     }
     if (!content.some(({ type }) => type === "finish"))
       throw new Error("The model's stream ended before its response was complete.");
+    if (!run.outer) step.write(""); // A response without text must still replace the text of a failed attempt.
     return { content, streamed: true };
   }
 
@@ -72,13 +75,13 @@ export function durableModel(run: Run, model: Model, maxRetries: number | undefi
     provider,
     modelId,
     supportedUrls,
-    doGenerate: (params) => call(false, (step) => generate(step, params)),
+    doGenerate: (params) => call(false, params, (step) => generate(step, params)),
     async doStream(params) {
       let isRead = true;
       let isReplay = true;
       async function feed(output: ReadableStreamDefaultController<Part>) {
         const forward = (part: Part) => isRead && output.enqueue(part);
-        const { content } = await call(true, (step) => {
+        const { content } = await call(true, params, (step) => {
           isReplay = false;
           return stream(step, params, forward);
         });
@@ -109,14 +112,6 @@ interface ProviderError {
   isRetryable?: boolean;
   responseHeaders?: Record<string, string | undefined>;
   cause?: ProviderError;
-}
-
-/** A job stores the fields of an error and of its causes, and a provider's error has the prompt and the headers. */
-function throwWithoutSecrets(error: unknown): never {
-  for (let depth = 0, one = error; depth < 16 && one instanceof Error; depth++, one = one.cause)
-    for (const field of ["requestBodyValues", "responseHeaders"])
-      if (field in one) Reflect.defineProperty(one, field, { enumerable: false });
-  throw error;
 }
 
 /** Sends a request, and turns an error status into the step's outcome. */

@@ -36,6 +36,8 @@ export const mistake = (message: string) => outcome.discard({ cause: new TypeErr
 export class Run {
   /** The number of calls of the model so far. */
   turn = 0;
+  /** The signal of the latest call of the model. It covers the run's `abortSignal` and `timeout`, but not a tool's timeout. */
+  signal: AbortSignal | undefined;
   /** The name of the step for each tool call that the model has made, by the call's ID. */
   readonly toolCalls = new Map<string, string>();
   /** Rejects with the error that has ended the run. */
@@ -89,7 +91,7 @@ export class Run {
   readonly fail = (error: unknown): Promise<never> => {
     this.hasFailed = true;
     this.end();
-    this.reject(error);
+    this.reject(hideSecrets(error));
     return new Promise(() => {});
   };
 
@@ -119,7 +121,8 @@ export class Run {
       return message ? { issues: [{ message }] } : { value };
     }
     const schema = { "~standard": { version: 1 as const, vendor: "corvo", validate } };
-    const encoded = async (step: StepRun) => encode(await run(step));
+    const encoded = async (step: StepRun) =>
+      encode(await run(step).catch((error) => Promise.reject(hideSecrets(error))));
     try {
       if (this.outer) return await this.inline(this.outer.step, name, run, options.reserveUsd);
       return await this.job.step<T>(this.nameOf(name), encoded, { ...options, schema });
@@ -147,6 +150,18 @@ export class Run {
       if (!isPriced && reserveUsd) outer.usage({ costUsd: reserveUsd });
     }
   }
+}
+
+/** A job stores the fields of an error and of its causes, and the AI SDK's errors have the prompt and the headers. */
+function hideSecrets(error: unknown, depth = 0): unknown {
+  if (!(error instanceof Error) || depth > 8) return error;
+  for (const field of ["requestBodyValues", "responseHeaders", "prompt"])
+    if (field in error) Reflect.defineProperty(error, field, { enumerable: false });
+  const { cause, errors } = error as Partial<AggregateError>;
+  // This cause quotes all messages, whereas its own cause says only what is wrong with them.
+  if (error.name === "AI_InvalidPromptError" && cause instanceof Error && "value" in cause) error.cause = cause.cause;
+  for (const inner of [cause, errors].flat()) hideSecrets(inner, depth + 1);
+  return error;
 }
 
 /** Returns a signal that is aborted by the step, and by the AI SDK's own signal and timeouts. */

@@ -47,8 +47,12 @@ export function durableTools(run: Run, settings: ToolSettings): ToolSettings {
     throw mistake(`The option toolSteps names "${unknown}", but the agent has no such tool with an execute function.`);
   /** The AI SDK picks the rule that applies to a call. We keep it for the call's step, and let the call through. */
   const rules = new Map<string, () => Promise<Status> | Status>();
-  const defer = (rule: Rule) => async (input: unknown, call: Call) =>
-    void rules.set(call.toolCallId, () => (typeof rule === "function" ? rule(input, call) : rule));
+  const defer = (rule: Rule) => async (input: unknown, call: Call) => {
+    const status = () => (typeof rule === "function" ? rule(input, call) : rule);
+    rules.set(call.toolCallId, status);
+    // Before the first turn, the AI SDK checks approvals in the message history, and may deny a call that needs none.
+    return run.turn === 0 ? status() : undefined;
+  };
 
   async function execute(toolName: string, tool: Tool, input: unknown, call: Call): Promise<unknown> {
     const name = run.toolCalls.get(call.toolCallId) ?? `tool:0:${toolName}:${call.toolCallId}`;
@@ -56,7 +60,7 @@ export function durableTools(run: Run, settings: ToolSettings): ToolSettings {
     rules.delete(call.toolCallId);
     const stepOptions = { maxAttempts: tool.replay === "never" ? 1 : undefined, ...options.toolSteps?.[toolName] };
     const invoke = (step: StepRun) =>
-      scopes.run({ job, step, reserveUsd: stepOptions.reserveUsd }, () => resultOf(step, tool, input, call));
+      scopes.run({ job, step, reserveUsd: stepOptions.reserveUsd }, () => resultOf(run, step, tool, input, call));
     async function decide(step: StepRun): Promise<Stored> {
       const status = await rule?.();
       const { type, reason } = typeof status === "object" && status ? status : { type: status, reason: undefined };
@@ -102,8 +106,10 @@ export function durableTools(run: Run, settings: ToolSettings): ToolSettings {
       {},
       (stored) => !stored.invalid && "its tool has been removed, or no longer accepts the call's arguments",
     );
-    if (invalid!.repaired) run.toolCalls.set(invalid!.repaired.toolCallId, `${name}:repaired`);
-    return invalid!.repaired;
+    if (!invalid!.repaired) return null;
+    // The call keeps its ID, by which the AI SDK finds it in the model's response.
+    run.toolCalls.set(toolCall.toolCallId, `${name}:repaired`);
+    return { ...invalid!.repaired, toolCallId: toolCall.toolCallId };
   };
 
   const wrap = (tool: Tool, name: string): Tool => ({
@@ -131,7 +137,7 @@ export function durableTools(run: Run, settings: ToolSettings): ToolSettings {
 }
 
 /** Runs a tool. As usual in the AI SDK, its error is a result for the model, and a generator's last value counts. */
-async function resultOf(step: StepRun, tool: Tool, input: unknown, call: Call): Promise<Stored> {
+async function resultOf(run: Run, step: StepRun, tool: Tool, input: unknown, call: Call): Promise<Stored> {
   try {
     let output = await tool.execute!(input, { ...call, abortSignal: signalOf(step, call) });
     if (Symbol.asyncIterator in Object(output)) {
@@ -143,7 +149,9 @@ async function resultOf(step: StepRun, tool: Tool, input: unknown, call: Call): 
     return { output };
   } catch (error) {
     const isForCorvo = error instanceof Outcome || (error instanceof CorvoError && error.reason === "NESTED_STEP");
-    if (isForCorvo || step.signal.aborted) throw error;
+    // A tool that was cut off may have had its effect, so its step must run again with the same key.
+    const runSignal = run.turn > 0 ? run.signal : call.abortSignal;
+    if (isForCorvo || step.signal.aborted || runSignal?.aborted) throw error;
     if (error instanceof Error) return { error: { name: error.name, message: error.message } };
     return { error: { name: "Error", message: typeof error === "string" ? error : asJson(error ?? "unknown error") } };
   }

@@ -181,6 +181,50 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
       expect(await job.end()).toMatchObject(failure(/a bug/));
     });
 
+    test.each(["onStepFinish", "onFinish", "onInputAvailable"])(
+      "the result waits for the steps in %s",
+      async (name) => {
+        const job = await start((job) => {
+          const callback = async ({ stepNumber = "" }) => {
+            await job.step(`title${stepNumber}`, () => 1);
+            await job.sleep(`pause${stepNumber}`, 20);
+            await job.step(`save${stepNumber}`, () => 1);
+          };
+          const tools = { look: tool(() => "found", { [name]: callback }) };
+          return textOf(job, { model: scripted([use("look")]), tools, [name]: callback });
+        });
+        expect(await job.end()).toMatchObject({ result: "found", errors: [] });
+        expect((await job.names()).filter((one) => /^save/.test(one))).toHaveLength(name === "onStepFinish" ? 2 : 1);
+      },
+    );
+
+    test.each(["onStepFinish", "onFinish"])("an error in %s reaches the handler", async (name) => {
+      const model = scripted([say("Hi")]);
+      const save = (job: JobContext) => () => job.step("save", () => outcome.discard());
+      const failed = await start((job) => textOf(job, { model, [name]: save(job) }));
+      expect(await failed.end()).toMatchObject(failure(/Step "save" failed/));
+      expect(await (await run({ model, [name]: () => JSON.parse("?") })).end()).toMatchObject(failure(/JSON/));
+    });
+
+    test("a tool that the run's signal cuts off is repeated with its key", async () => {
+      const keys: string[] = [];
+      const model = scripted([use("pay")]);
+      const job = await start(async (job) => {
+        const controller = new AbortController();
+        function pay(_: unknown, { abortSignal }: { abortSignal: AbortSignal }) {
+          if (keys.push(toolStep()!.key) === 1) controller.abort();
+          abortSignal.throwIfAborted();
+          return "paid";
+        }
+        const settings = { model, tools: { pay: tool(pay) } };
+        const request = { prompt: "Hi", abortSignal: controller.signal };
+        if (!way.startsWith("agent")) return textOf(job, { ...settings, ...request });
+        return (await durable(job).agent(agentOf(settings))[isStream ? "stream" : "generate"](request)).text;
+      });
+      expect(await job.end()).toMatchObject({ result: "paid" });
+      expect(keys).toEqual(Array(2).fill(`${job.id}/1/tool:1:pay:a`));
+    });
+
     test("the AI SDK's timeout fails the attempt", async () => {
       const hang = ({ abortSignal }: { abortSignal?: AbortSignal }) =>
         new Promise<never>((_, reject) => {
@@ -202,13 +246,93 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
   const run = (settings: Settings, options?: DurableOptions) => start((job) => textOf(job, settings, options));
 
   type Stream = ReturnType<typeof ways.streamText>;
-  test.each<[string, (result: Stream) => unknown]>([
+  const readers: [string, (result: Stream) => unknown][] = [
     ["textStream", (result) => readAll(result.textStream)],
     ["fullStream", (result) => readAll(result.fullStream)],
     ["toUIMessageStream", (result) => readAll(result.toUIMessageStream())],
     ["consumeStream", (result) => result.consumeStream()],
     ["two promises", ({ text, usage: _ }) => text],
-  ])("a response that is too large throws StepFailed from %s", async (_, read) => {
+    ["toTextStreamResponse", (result) => result.toTextStreamResponse().text()],
+    ["toUIMessageStreamResponse", (result) => result.toUIMessageStreamResponse().text()],
+  ];
+  test.each(readers)("a step that fails in onFinish throws StepFailed from %s", async (_, read) => {
+    const job = await start(async (job) => {
+      const onFinish = () => job.step("save", () => outcome.discard());
+      await read(ways.streamText(durable(job), { model: scripted([say("Hi")]), onFinish }));
+    });
+    expect(await job.end()).toMatchObject(failure(/Step "save" failed/));
+  });
+
+  test("onFinish can await the result that waits for it", async () => {
+    const job = await start(async (job) => {
+      let seen = "";
+      const onFinish = async () => (seen = await text);
+      const { text }: Stream = ways.streamText(durable(job), { model: scripted([say("Hi")]), onFinish });
+      return [await text, seen];
+    });
+    expect(await job.end()).toMatchObject({ result: ["Hi", "Hi"] });
+  });
+
+  test("a callback in an agent's call is guarded too", async () => {
+    const job = await start((job) => {
+      const onStepFinish = async () => void (await job.step("save", () => outcome.discard()));
+      return durable(job)
+        .agent(agentOf({ model: scripted() }))
+        .generate({ prompt: "Hi", onStepFinish });
+    });
+    expect(await job.end()).toMatchObject(failure(/Step "save" failed/));
+  });
+
+  test("the run's timeout repeats a tool, and a tool's own timeout reaches the model", async () => {
+    const hang = vi.fn((_, { abortSignal }) =>
+      abortSignal.aborted
+        ? Promise.reject(abortSignal.reason)
+        : new Promise((_, reject) => (abortSignal.onabort = () => reject(abortSignal.reason))),
+    );
+    const settings = { model: scripted([use("hang")]), tools: { hang: tool(hang) } };
+    const job = await run({ ...settings, timeout: 100 });
+    expect(await job.end()).toMatchObject(failure(/timeout/));
+    expect((await job.steps()).filter(({ state }) => state === "completed")).toMatchObject([{ name: "model:1" }]);
+    if (version < 7) return;
+    const own = await run({ ...settings, timeout: { totalMs: 60_000, toolMs: 5 } });
+    expect(await own.end()).toMatchObject({ errors: [], result: expect.stringMatching(/timeout/) });
+  });
+
+  test("experimental_prepareStep can exclude a tool", async () => {
+    const erase = vi.fn();
+    const tools = { erase: tool(erase), look: tool(() => 1) };
+    const experimental_prepareStep = () => ({ activeTools: ["look"] });
+    await (await run({ model: scripted([use("erase")]), tools, experimental_prepareStep })).end();
+    expect(erase).not.toHaveBeenCalled();
+  });
+
+  test("a repeated call without text replaces the text of the failed call", async () => {
+    const model = scripted([use("look")]);
+    const content = [say("Stale"), { type: "error", error: new Error("dropped") }];
+    model.calls.mockReturnValueOnce({ ...model.calls({ prompt: [] }), content });
+    const tools = { look: tool(() => "found") };
+    const job = await start((job) => ways.streamText(durable(job), { model, tools }).text);
+    expect(await job.text()).toBe("found");
+  });
+
+  test.each(["generateText", "streamText"] as const)("errors of %s store no prompt or headers", async (way) => {
+    const secrets = { requestBodyValues: "top-secret", responseHeaders: { cookie: "top-secret" } };
+    const refusal = () => new ai.APICallError({ message: "Refused", url: "", ...secrets });
+    const retries = () =>
+      new ai.RetryError({ message: "Refused", reason: "maxRetriesExceeded", errors: [refusal(), refusal()] });
+    for (const settings of [
+      { experimental_repairToolCall: () => Promise.reject(refusal()) },
+      { experimental_repairToolCall: () => Promise.reject(retries()) },
+      { prompt: undefined, messages: [{ role: "unknown", content: "top-secret" }] },
+    ]) {
+      const all = { model: scripted([use("missing")]), tools: { look: tool(() => 1) }, ...settings };
+      const ended = await (await start(async (job) => (await ways[way](durable(job), all)).text)).end();
+      expect(ended).toMatchObject(failure(/Refused|Invalid (prompt|message)/));
+      expect(JSON.stringify(ended.errors)).not.toContain("top-secret");
+    }
+  });
+
+  test.each(readers)("a response that is too large throws StepFailed from %s", async (_, read) => {
     const large = { type: "source", sourceType: "url", id: "s", url: "x".repeat(300_000) };
     const settings = { model: scripted([use("look")], [large]), tools: { look: tool(() => 1) } };
     const job = await start(async (job) => {
@@ -299,6 +423,22 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
       expect((await job.end()).result).toMatch(/^asked\|.*denied.*\|free$/);
     });
 
+    test("an approval in the message history does not replace Corvo's question", async () => {
+      const request = { type: "tool-approval-request", approvalId: "r", toolCallId: "a" };
+      const messages = [
+        { role: "user", content: "Hi" },
+        { role: "assistant", content: [{ ...use("pay"), input: {} }, request] },
+        { role: "tool", content: [{ type: "tool-approval-response", approvalId: "r", approved: true }] },
+      ];
+      const pay = vi.fn(() => "paid");
+      const tools = { pay: tool(pay, { needsApproval: true }) };
+      const job = await run({ model: scripted(), tools, prompt: undefined, messages });
+      const { holdId } = await job.question();
+      expect(pay).not.toHaveBeenCalled();
+      await client.approve(job.id, { holdId });
+      expect(await job.end()).toMatchObject({ result: "paid" });
+    });
+
     test("a provider's own request for approval fails the job", async () => {
       const request = { type: "tool-approval-request", approvalId: "r", toolCallId: "a" };
       const job = await run({ model: scripted([{ ...use("mcp"), providerExecuted: true, dynamic: true }, request]) });
@@ -346,8 +486,8 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
     });
   });
 
-  test("a repaired call is recorded", async () => {
-    const repair = vi.fn(async ({ toolCall }) => ({ ...toolCall, toolName: "pay" }));
+  test("a repaired call is recorded, even if the repair changes its ID", async () => {
+    const repair = vi.fn(async ({ toolCall }) => ({ ...toolCall, toolName: "pay", toolCallId: "new" }));
     const tools = { pay: tool(() => "paid", { needsApproval: true }) };
     const job = await run({ model: scripted([use("pai")]), tools, experimental_repairToolCall: repair });
     await client.approve(job.id, { holdId: (await job.question()).holdId });
