@@ -22,8 +22,9 @@ export interface DurableOptions {
   toolSteps?: Record<string, Pick<StepOptions, "reserveUsd" | "maxAttempts" | "timeoutMs">>;
 }
 
-/** The step in which a tool is running. */
-export const scopes = new AsyncLocalStorage<{ job: JobContext; step: StepRun; reserveUsd?: number }>();
+/** The step in which a tool is running. `usedUsd` is what its sub-agents have spent, or have reserved for running calls. */
+type Scope = { job: JobContext; step: StepRun; reserveUsd?: number; usedUsd?: number };
+export const scopes = new AsyncLocalStorage<Scope>();
 
 /** How many runs of each name have started in this execution of the handler, and whether the latest is still going. */
 const runsOfJobs = new WeakMap<JobContext, Map<string, { count: number; isActive: boolean }>>();
@@ -124,7 +125,7 @@ export class Run {
     const encoded = async (step: StepRun) =>
       encode(await run(step).catch((error) => Promise.reject(hideSecrets(error))));
     try {
-      if (this.outer) return await this.inline(this.outer.step, name, run, options.reserveUsd);
+      if (this.outer) return await this.inline(this.outer, name, run, options.reserveUsd);
       return await this.job.step<T>(this.nameOf(name), encoded, { ...options, schema });
     } catch (error) {
       if (error instanceof StepFailed && error.reason === "TOO_LARGE")
@@ -135,10 +136,17 @@ export class Run {
   }
 
   /** Runs a sub-agent's call without recording it, and charges the outer step as the server would charge a step. */
-  private async inline<T>(outer: StepRun, name: string, run: (step: StepRun) => Promise<T>, reserveUsd?: number) {
+  private async inline<T>(scope: Scope, name: string, run: (step: StepRun) => Promise<T>, reserveUsd = 0) {
+    const { step: outer, usedUsd = 0 } = scope;
+    if (reserveUsd > 0 && usedUsd + reserveUsd > (scope.reserveUsd ?? 0) + 1e-9)
+      throw mistake(
+        `A sub-agent has used up the $${scope.reserveUsd ?? 0} that its tool has reserved. Raise reserveUsd for that tool in the option toolSteps.`,
+      );
+    scope.usedUsd = usedUsd + reserveUsd;
     const { signal, log, write, data } = outer;
     let isPriced = false;
     function usage(used: Usage): void {
+      if (used.costUsd !== undefined) scope.usedUsd! += used.costUsd - (isPriced ? 0 : reserveUsd);
       isPriced ||= used.costUsd !== undefined;
       outer.usage(used);
     }

@@ -572,6 +572,13 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
       expect(await job.text()).toBe("");
     });
 
+    test("stops before a call that its tool's reservation does not cover", async () => {
+      const price = vi.fn(() => 3);
+      const job = await delegate(tool(vi.fn()), { reserveUsd: 3, price, toolSteps });
+      expect(await job.end()).toMatchObject(failure(/used up the \$5/));
+      expect(price).toHaveBeenCalledTimes(2);
+    });
+
     test("cannot spend without a reservation, or pass an approval", async () => {
       const inner = vi.fn();
       expect(await (await delegate(tool(inner), { reserveUsd: 1 })).end()).toMatchObject(failure(/toolSteps/));
