@@ -169,6 +169,7 @@ class Steps:
             codec = codec_for(return_type(function) if returns is MISSING else returns, keeps_times=True)
             attempts = 0 if max_attempts is None else whole("max_attempts", max_attempts, 1, 1000)
             step = StepRun(self._context, name, None if timeout is None else seconds("timeout", timeout, 0.001))
+            step.reserve_usd = reserve_usd
         declared = Undo(self._checked(name, undo), codec, step._timeout) if undo else None
         record = await self._on_loop(
             execution.begin_run(step, self._caller, attempts, reserve_usd, uncancellable, declared)

@@ -5,8 +5,9 @@ from __future__ import annotations
 import asyncio
 import inspect
 import time
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from typing import Any, Generic
 
 from typing_extensions import TypeVar
@@ -27,6 +28,7 @@ from .rollback import UNDO_SUFFIX, Undo
 
 T = TypeVar("T", default=Any)
 _COUNTERS = ("input_tokens", "output_tokens", "cache_creation_tokens", "cache_read_tokens", "cost_usd")
+_subkey: ContextVar[tuple[StepRun | None, str]] = ContextVar("corvo_subkey", default=(None, ""))
 
 
 class StepRun:
@@ -34,14 +36,13 @@ class StepRun:
 
     Attributes:
         name: The step's name.
-        key: `<job id>/<iteration>/<name>`. A step can run more than once, so pass this value to other systems as an
-            idempotency key. It is the same in every attempt, and changes only if `from_step` or `from_start` repeats
-            the step after it has completed or may have been undone. It then has `<iteration>.<generation>`.
+        reserve_usd: The US dollars that the step has reserved in the job's budgets, or 0.
     """
 
     def __init__(self, context: StepContext, name: str, timeout: float | None = None) -> None:
         self.name = name
-        self.key = context.key_of(name)
+        self.reserve_usd = 0.0
+        self._key = context.key_of(name)
         self._context, self._timeout = context, timeout
         self._task: asyncio.Task[Any] | None = None
         self._stop_reason: str | None = None
@@ -49,6 +50,27 @@ class StepRun:
         self._report = pb.StepOutcome()
         self._is_running = True
         self._has_streamed = self._has_swallowed_cancellation = False
+
+    @property
+    def key(self) -> str:
+        """`<job id>/<iteration>/<name>`. A step can run more than once, so pass this value to other systems as an
+        idempotency key. It is the same in every attempt, and changes only if `from_step` or `from_start` repeats
+        the step after it has completed or may have been undone. It then has `<iteration>.<generation>`.
+        """
+        step, key = _subkey.get()
+        return key if step is self else self._key
+
+    @contextmanager
+    def subkey(self, name: str) -> Iterator[None]:
+        """Appends `/<name>` to `key` for the code in a `with` block, including the tasks that it starts.
+
+        Use it if one step makes several calls that each read their idempotency key from `current_step()`.
+        """
+        token = _subkey.set((self, f"{self.key}/{name}"))
+        try:
+            yield
+        finally:
+            _subkey.reset(token)
 
     @property
     def cancelled(self) -> str | None:
