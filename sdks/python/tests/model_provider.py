@@ -21,7 +21,8 @@ class Provider:
 
     Attributes:
         calls: The names of all calls so far.
-        faults: What to do instead of answering the next requests: a status, `drop` or `silent`.
+        faults: What to do instead of answering the next requests: a status, `drop`, `silent` or `no_usage`.
+        reader: The latest request's connection.
         pause: Awaited in the middle of each call, with its name.
     """
 
@@ -32,6 +33,7 @@ class Provider:
         self.pause: Callable[[str], Awaitable[None]] = lambda _: asyncio.sleep(0)
 
     async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        self.reader = reader
         with suppress(ConnectionError, asyncio.IncompleteReadError):
             head = (await reader.readuntil(b"\r\n\r\n")).decode()
             if head.startswith("GET /calls/"):
@@ -73,7 +75,7 @@ class Provider:
             function = {"name": tool, "arguments": arguments}
             send({"tool_calls": [{"index": at, "id": f"c{at}", "type": "function", "function": function}]})
         usage = {"prompt_tokens": 1000, "completion_tokens": 100, "total_tokens": 1100}
-        send({}, "tool_calls" if tools else "stop", usage=usage)
+        send({}, "tool_calls" if tools else "stop", usage=None if fault == "no_usage" else usage)
         chunk("[DONE]")
         writer.write(b"0\r\n\r\n")
 

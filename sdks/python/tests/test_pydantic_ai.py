@@ -11,7 +11,7 @@ import sys
 import urllib.request
 from collections import Counter
 from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
@@ -26,6 +26,7 @@ from pydantic_ai import (
     ApprovalRequired,
     BinaryContent,
     FilePart,
+    ModelAPIError,
     ModelResponse,
     ModelRetry,
     RequestUsage,
@@ -36,11 +37,11 @@ from pydantic_ai import (
     UsageLimitExceeded,
     UsageLimits,
 )
-from pydantic_ai.capabilities import Hooks, ModelFallback
+from pydantic_ai.capabilities import AbstractCapability, HandleDeferredToolCalls, Hooks, ModelFallback
 from pydantic_ai.models.fallback import FallbackModel
 from pydantic_ai.models.function import FunctionModel
 from pydantic_ai.models.test import TestModel
-from pydantic_ai.toolsets import AbstractToolset, DynamicToolset, FunctionToolset, WrapperToolset
+from pydantic_ai.toolsets import AbstractToolset, CombinedToolset, DynamicToolset, FunctionToolset, WrapperToolset
 from real_server import RealServer
 
 import corvo
@@ -170,12 +171,12 @@ def paid() -> list[int]:
 def refund(paid: list[int]) -> Callable[..., Tool[Any]]:
     """Makes the tool `refund`, which needs approval by default."""
 
-    def make(requires_approval: bool = True) -> Tool[Any]:
+    def make(requires_approval: bool = True, **more: Any) -> Tool[Any]:
         async def refund(usd: int, reason: str = "") -> str:
             paid.append(usd)
             return "refunded"
 
-        return Tool(refund, requires_approval=requires_approval)
+        return Tool(refund, requires_approval=requires_approval, **more)
 
     return make
 
@@ -254,12 +255,14 @@ async def test_a_dropped_stream_is_retried_and_no_header_is_stored(bench: Bench,
     assert "a private prompt" not in stored
 
 
-@pytest.mark.parametrize(("status", "calls"), [(400, 1), (500, 2)])
-async def test_only_temporary_errors_are_retried(bench: Bench, provider: Provider, status: int, calls: int) -> None:
+@pytest.mark.parametrize(("status", "calls", "cost"), [(400, 1, 0), (500, 2, 0), (502, 2, 0.5)])
+async def test_only_temporary_errors_are_retried(
+    bench: Bench, provider: Provider, status: int, calls: int, cost: float
+) -> None:
     provider.faults = [status] * 2
     await bench.start(support_agent(openai_model(provider.port), provider.port))
     assert f'step "model:1" failed: status_code: {status}' in await bench.error()
-    assert len(provider.calls) == calls
+    assert (len(provider.calls), (await bench.client.job(bench.id)).cost_usd) == (calls, cost)
     assert SECRET_HEADER not in str(await bench.client.job(bench.id))
 
 
@@ -303,6 +306,65 @@ async def test_an_agent_in_a_tool_counts_towards_the_tools_step(bench: Bench) ->
     steps = await bench.steps()
     assert {name: one.usage.cost_usd for name, one in steps.items()} == {"model:1": 1, "tool:1:ask:c": 2, "model:2": 1}
     assert steps["tool:1:ask:c"].max_attempts == 1
+
+
+@pytest.mark.parametrize("price", [lambda _: {}["gpt"], lambda _: None, lambda _: float("nan"), lambda _: -1])
+async def test_a_faulty_price_keeps_the_response(bench: Bench, caplog: Any, price: Any) -> None:
+    await bench.start(durable(model := Script("done"), options={"price": price, "reserve_usd": 0.25}))
+    assert (await bench.result(), len(model.requests)) == ("done", 1)
+    assert (await bench.client.job(bench.id)).cost_usd == 0.25
+    assert "its reservation of $0.25 is charged" in caplog.text
+
+
+async def test_a_call_without_tokens_is_not_free(bench: Bench, provider: Provider) -> None:
+    provider.faults = ["no_usage"] * 2
+    options = {"stream": True, "reserve_usd": 0.25, "price": lambda response: response.usage.total_tokens / 1000}
+    await bench.start(durable(openai_model(provider.port), options=options))
+    await bench.result()
+    assert (await bench.client.job(bench.id)).cost_usd == 0.5
+
+
+def delegating(expert: Agent[Any, Any], **step_options: Any) -> Agent[Any, Any]:
+    """Returns an agent that costs nothing, and whose tool runs `expert` twice."""
+
+    async def ask() -> None:
+        for _ in range(2):
+            with suppress(ModelAPIError):
+                await expert.run("?")
+
+    tool = Tool(ask, metadata={"corvo": step_options})
+    return durable(Script(("ask", {}), "done"), tool, options={"price": lambda _: 0})
+
+
+async def test_a_sub_agent_cannot_reserve_money_by_itself(bench: Bench) -> None:
+    await bench.start(delegating(durable(model := Script("42"), options={"reserve_usd": 1})))
+    assert 'inside the step "tool:1:ask:c" cannot reserve money' in await bench.error()
+    assert model.requests == []
+
+
+@pytest.mark.parametrize(("fault", "cost"), [(None, 4), ("drop", 2), (502, 2)])
+async def test_each_unpriced_call_of_a_sub_agent_is_charged(
+    bench: Bench, provider: Provider, fault: Any, cost: int
+) -> None:
+    provider.faults = [fault] * 2
+    options = {"stream": True, "reserve_usd": 1, "price": lambda _: None}
+    await bench.start(delegating(durable(openai_model(provider.port), options=options), reserve_usd=10))
+    await bench.result()
+    assert (await bench.client.job(bench.id)).cost_usd == cost
+
+
+async def test_a_sub_agent_has_a_key_for_each_call_and_writes_no_text(bench: Bench) -> None:
+    keys = []
+
+    def send() -> None:
+        keys.append(corvo.current_step().key)
+        if len(keys) == 4:
+            raise ConnectionError
+
+    tools = [Tool(send, name=name, sequential=True) for name in "ab"]
+    await bench.start(delegating(durable(TestModel(), *tools, options={"stream": True})))
+    await bench.result()
+    assert (len(set(keys)), keys[:4], await bench.text()) == (4, keys[4:], "")
 
 
 # Approvals.
@@ -352,8 +414,11 @@ async def test_a_reused_call_id_needs_its_own_approval(bench: Bench, paid: list[
 
     await bench.start(durable(Script(("refund", {"usd": 5}), ("refund", {"usd": 5000}), "done"), refund))
     await bench.approve()
-    assert ((await bench.question()).question, paid) == ("Run refund(usd=5000)?", [5])
-    assert list(await bench.steps())[1:4] == ["tool:1:refund:c", "approval:1:refund:c", "tool:1:refund:c#2"]
+    question = await bench.question()
+    assert (question.question, paid) == ("Run refund(usd=5000)?", [5])
+    assert list(await bench.steps())[1:4] == ["tool:1:refund:c", "approval:1:refund:c#2", "tool:1:refund:c#2"]
+    await bench.client.reject(bench.id, hold_id=question.hold_id)
+    assert (await bench.result(), paid) == ("done", [5])
 
 
 async def test_calls_with_the_same_id_do_not_share_an_approval(bench: Bench, refund: Any, paid: list[int]) -> None:
@@ -405,13 +470,37 @@ async def test_a_retry_cannot_change_approved_arguments(
     assert paid == [5]
 
 
-async def test_a_rejection_outlasts_the_need_for_approval(bench: Bench, refund: Any, paid: list[int]) -> None:
+@pytest.mark.parametrize("is_approved", [False, True])
+@pytest.mark.parametrize("kind", ["plain", "prefixed", "not durable"])
+async def test_a_question_outlasts_the_need_for_approval(
+    bench: Bench, refund: Any, paid: list[int], kind: str, is_approved: bool
+) -> None:
+    shop = FunctionToolset([refund(False, **({"durable": False} if kind == "not durable" else {}))], id="shop")
+    toolset, name = (shop.prefixed("shop"), "shop_refund") if kind == "prefixed" else (shop, "refund")
+    is_risky = True
+    agent = durable(Script((name, {"usd": 5}), "ok"), toolsets=[toolset.approval_required(lambda *_: is_risky)])
+
+    async def handler(job: corvo.Job) -> None:
+        await agent.run("?")
+        await job.approval("replay", "Go on?")
+
+    await bench.start(handler)
+    question, is_risky = await bench.question(), False
+    await (bench.client.approve if is_approved else bench.client.reject)(bench.id, hold_id=question.hold_id)
+    await bench.approve()
+    await bench.result()
+    assert paid == [5] * is_approved * (2 if kind == "not durable" else 1)
+
+
+async def test_a_new_handler_cannot_override_a_rejection(bench: Bench, refund: Any, paid: list[int]) -> None:
     model = Script(("refund", {"usd": 5}), "sorry")
     await bench.start(durable(model, refund()))
     question = await bench.question()
-    bench.deploy(durable(model, refund(requires_approval=False)))
+    lenient = HandleDeferredToolCalls(lambda _, requests: requests.build_results(approve_all=True))
+    bench.deploy(durable(model, refund(durable=False), capabilities=[lenient]))
     await bench.client.reject(bench.id, hold_id=question.hold_id)
-    assert (await bench.result(), paid) == ("sorry", [])
+    await bench.client.finished(bench.id)
+    assert paid == []
 
 
 async def test_long_names_and_arguments_are_shortened(bench: Bench, refund: Any, paid: list[int]) -> None:
@@ -438,7 +527,7 @@ async def test_a_cancelled_job_starts_no_further_call(bench: Bench) -> None:
 async def test_a_forced_cancellation_stops_a_stream(bench: Bench, provider: Provider) -> None:
     async def pause(_: str) -> None:
         await bench.client.cancel(bench.id, force=True)
-        await bench.event("lease_lost")
+        await provider.reader.read()  # This returns when the worker closes the connection.
         stopped.set()
 
     provider.pause, stopped = pause, asyncio.Event()
@@ -547,6 +636,68 @@ async def test_a_deploy_does_not_run_a_call_that_was_refused(bench: Bench, refun
     assert (await bench.result(), paid) == ("done", [5])
 
 
+@pytest.mark.parametrize("change", ["renamed", "new parameter", "hidden", "not durable", "question hidden"])
+async def test_a_replay_cannot_skip_a_recorded_call(bench: Bench, refund: Any, paid: list[int], change: str) -> None:
+    calls = [ToolCallPart("shop_pay", {"usd": 1}, "a"), ToolCallPart("refund", {"usd": 5}, "b")]
+    model = Script(calls, "done")
+
+    def agent(pay: Tool[Any], asking: Tool[Any]) -> Agent[Any, Any]:
+        toolsets = [FunctionToolset([pay], id="shop").prefixed("shop")]
+        return durable(model, asking, toolsets=toolsets)
+
+    async def hide(*_: Any) -> None:
+        return None
+
+    def with_currency(usd: int, currency: str) -> None:
+        paid.append(usd)
+
+    pay = refund(False, name="pay")
+    await bench.start(agent(pay, refund()))
+    question = await bench.question()
+    changed = {
+        "renamed": (refund(False, name="send"), refund()),
+        "new parameter": (Tool(with_currency, name="pay"), refund()),
+        "hidden": (refund(False, name="pay", prepare=hide), refund()),
+        "not durable": (refund(False, name="pay", durable=False), refund()),
+        "question hidden": (pay, refund(prepare=hide)),
+    }
+    bench.deploy(agent(*changed[change]))
+    await bench.client.approve(bench.id, hold_id=question.hold_id)
+    step = "approval:1:refund:b" if change == "question hidden" else "tool:1:shop_pay:a"
+    assert f'STEP_CHANGED: step "{step}" is recorded' in await bench.error()
+    bench.deploy(agent(pay, refund()))
+    await bench.client.retry(bench.id, keep_steps=True)
+    assert (await bench.result(), paid) == ("done", [1, 5])
+
+
+async def test_a_replay_cannot_skip_a_call_of_the_last_turn(bench: Bench, refund: Any, paid: list[int]) -> None:
+    model = Script([ToolCallPart("refund", {"usd": 5}, "a"), ToolCallPart("final_result", {"response": 1}, "b")])
+
+    async def handler(job: corvo.Job) -> None:
+        tool = refund(False, name="renamed" if paid else "refund")
+        await durable(model, tool, output_type=int, end_strategy="exhaustive").run("?")
+        await job.approval("replay", "Go on?")
+
+    await bench.start(handler)
+    await bench.approve()
+    assert 'STEP_CHANGED: step "tool:1:refund:a" is recorded' in await bench.error()
+
+
+class Adding(AbstractCapability[Any]):
+    def __init__(self, tool: Tool[Any], toolset_id: str | None = None) -> None:
+        self.added = FunctionToolset([tool], id=toolset_id)
+
+    def get_wrapper_toolset(self, toolset: Any) -> Any:
+        return CombinedToolset([toolset, self.added])
+
+
+async def test_a_tool_from_a_wrapper_toolset_is_recorded(bench: Bench, refund: Any, paid: list[int]) -> None:
+    model = Script(("pay", {"usd": 1}), ("refund", {"usd": 5}), "done")
+    await bench.start(durable(model, refund(), capabilities=[Adding(refund(False, name="pay"), "extra")]))
+    await bench.approve()
+    assert (await bench.result(), paid) == ("done", [1, 5])
+
+
 async def test_an_operator_can_repeat_one_tool_call(bench: Bench, refund: Any, paid: list[int]) -> None:
     await bench.start(durable(Script(("refund", {"usd": 5}), "done"), refund(requires_approval=False)))
     await bench.result()
@@ -606,6 +757,10 @@ def returning(value: Any) -> Agent[Any, Any]:
         (lambda: running(durable(Script("x")), times=2), "Two agent runs overlap.*corvo_run"),
         (lambda: running(durable(Script("x"), toolsets=[OwnToolset()])), "OwnToolset.*Wrap it"),
         (lambda: running(durable(Script("x")), toolsets=[FunctionToolset([Tool(lambda: 1, name="f")])]), "at runtime"),
+        (
+            lambda: running(durable(Script("x"), capabilities=[Adding(Tool(lambda: 1, name="f"))])),
+            "Give it a unique id",
+        ),
         (lambda: running(durable(Script("x")), model=Script("y")), "not registered.*models="),
         (lambda: running(durable(Script("x"), capabilities=[ModelFallback(Script("y"))])), "Use a FallbackModel"),
     ],

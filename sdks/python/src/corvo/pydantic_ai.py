@@ -12,8 +12,10 @@ import asyncio
 import hashlib
 import json
 import logging
+import math
 from collections import Counter
-from collections.abc import AsyncIterable, Awaitable, Callable, Mapping
+from collections.abc import AsyncIterable, Awaitable, Callable, Mapping, Sequence
+from contextlib import ExitStack
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
@@ -21,12 +23,12 @@ from typing import Any, TypeVar
 from weakref import WeakKeyDictionary
 
 from pydantic_ai import durable_exec as durable, exceptions as errors, messages
-from pydantic_ai.capabilities import ModelFallback, WrapRunHandler
+from pydantic_ai.capabilities import ModelFallback, WrapModelRequestHandler, WrapRunHandler, WrapToolExecuteHandler
 from pydantic_ai.messages import ModelResponse, ToolCallPart
 from pydantic_ai.models import Model
 from pydantic_ai.run import AgentRunResult
 from pydantic_ai.tools import DeferredToolRequests, DeferredToolResults, RunContext, ToolDefinition, ToolDenied
-from pydantic_ai.toolsets import AbstractToolset, ExternalToolset, FunctionToolset, WrapperToolset
+from pydantic_ai.toolsets import AbstractToolset, DynamicToolset, ExternalToolset, FunctionToolset, WrapperToolset
 from pydantic_core import to_jsonable_python
 
 import corvo
@@ -45,8 +47,11 @@ _SNOOZE_S_MAX = 3600
 class _Run:
     """Names the steps of one run of an agent. A job has one more of these, as the parent of its runs.
 
+    A step in which agents run also has one, which names their tool calls.
+
     Attributes:
         model_calls: The number of the latest model call.
+        calls: The tool calls in the recorded response to the latest model call.
         uses: How often each name was used, for a step or for a run that this one has started.
         running: The names of the runs that this one has started and that have not finished.
         approved: The arguments that were approved for each call ID, or None after a rejection.
@@ -55,6 +60,7 @@ class _Run:
     job: corvo.Job[Any, Any] | None = None
     prefix: str = ""
     model_calls: int = 0
+    calls: list[ToolCallPart] = field(default_factory=list)
     uses: Counter[str] = field(default_factory=Counter)
     running: set[str] = field(default_factory=set)
     approved: dict[str, Any] = field(default_factory=dict)
@@ -65,8 +71,27 @@ class _Run:
         self.uses[base] += take
         return _shortened(self.prefix + base + (f"#{number}" if number > 1 else ""), _NAME_BYTES_MAX)
 
+    def label(self, tool: str, call_id: str) -> str:
+        """Identifies a call by its turn and ID. The tool has the model's name for it, which no toolset can change."""
+        recorded = [call.tool_name for call in self.calls if call.tool_call_id == call_id]
+        return f"{self.model_calls}:{recorded[0] if len(recorded) == 1 else tool}:{call_id}"
 
-_roots: WeakKeyDictionary[corvo.Job[Any, Any], _Run] = WeakKeyDictionary()
+    def unreached(self, base: str) -> str | None:
+        """Returns the next step name for a base name if it has a record that this replay has not reached yet."""
+        name = self.name(base, take=False)
+        return name if self.job and self.job.has_step(name) else None
+
+    def end_turn(self) -> None:
+        """Fails if this replay has skipped a recorded call or question, which the model would then ask for again."""
+        for call in self.calls:
+            label = self.label(call.tool_name, call.tool_call_id)
+            if name := self.unreached(f"tool:{label}") or self.unreached(f"approval:{label}"):
+                raise _skipped(name)
+        self.calls, self.approved = [], {}
+
+
+_roots: WeakKeyDictionary[corvo.Job[Any, Any] | corvo.StepRun, _Run] = WeakKeyDictionary()
+_is_in_tool = ContextVar("corvo_agent_is_in_tool", default=False)
 _current_run: ContextVar[_Run] = ContextVar("corvo_agent_run")
 
 
@@ -81,9 +106,11 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
 
     Args:
         reserve_usd: The most that one model call can cost, in US dollars. It is reserved in the job's budgets before
-            each call, and charged if the real cost is unknown. Default: nothing is reserved.
+            each call, and charged if the real cost is unknown. Default: nothing is reserved. Inside a step, that
+            step needs its own `reserve_usd`.
         price: Returns the cost of a response in US dollars. Default: the provider's figure, or that of `genai-prices`.
-        stream: True streams every model call, also in `agent.run`. Streamed text always goes to the job's output.
+        stream: True streams every model call, also in `agent.run`. Streamed text always goes to the job's output,
+            unless a tool has called the agent.
         approval_timeout: How long to wait for an approval, in seconds or as a `timedelta`. Default: 366 days.
         models: The `Model` instances that you pass to `agent.run(model=...)`, under names of your choice.
     """
@@ -99,6 +126,7 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
         tool_config_key="corvo",
         control_flow_error_types=(corvo.Interrupted,),
     )
+    _records_wrapper_toolset_leaves = True  # Pydantic AI has no public setting for this.
 
     def __init__(
         self,
@@ -124,12 +152,6 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
     def get_durable_operation_backend(self) -> durable.DurableOperationBackend[Any]:
         return _Backend(self)
 
-    def get_wrapper_toolset(self, toolset: AbstractToolset[Any]) -> AbstractToolset[Any] | None:
-        wrapped = super().get_wrapper_toolset(toolset)
-        if self.in_durable_context:
-            (wrapped or toolset).visit_and_replace(_require_recording)
-        return wrapped
-
     async def wrap_run(self, ctx: RunContext[Any], *, handler: WrapRunHandler) -> AgentRunResult[Any]:
         if not self.in_durable_context:
             return await handler()
@@ -147,16 +169,34 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
             raise corvo.Discard(f"Two agent runs overlap in this job, and both have the name {name!r}. {remedy}")
         label = parent.name(name or "run")
         is_first = not name and label == "run"
-        token = _current_run.set(_Run(job, "" if is_first and not parent.job else f"{label}:"))
+        token = _current_run.set(run := _Run(job, "" if is_first and not parent.job else f"{label}:"))
         parent.running.add(name)
         try:
-            return await super().wrap_run(ctx, handler=handler)
+            result = await super().wrap_run(ctx, handler=handler)
+            run.end_turn()
+            return result
         finally:
             parent.running.discard(name)
             _current_run.reset(token)
 
     async def durable_sleep(self, seconds: float) -> None:
         await _job().sleep(_current_run.get().name("sleep"), seconds)
+
+    async def wrap_model_request(
+        self, ctx: RunContext[Any], *, request_context: Any, handler: WrapModelRequestHandler
+    ) -> ModelResponse:
+        if self.in_durable_context and ctx.tool_manager:
+            ctx.tool_manager.toolset.visit_and_replace(_require_recording)
+        if self._reserve_usd and (step := corvo.current_step()) and not step.reserve_usd:
+            remedy = 'Give that step its own reserve_usd. For a tool, that is metadata={"corvo": {"reserve_usd": 1}}.'
+            raise corvo.Discard(f'An agent inside the step "{step.name}" cannot reserve money by itself. {remedy}')
+        try:
+            return await super().wrap_model_request(ctx, request_context=request_context, handler=handler)
+        except (Exception, asyncio.CancelledError) as error:
+            is_cut_off = not (_is_free(error) or isinstance(error, errors.ModelRetry))
+            if is_cut_off and self._reserve_usd and (step := corvo.current_step()):
+                step.usage(corvo.Usage(cost_usd=self._reserve_usd))
+            raise
 
     async def after_model_request(
         self, ctx: RunContext[Any], *, request_context: Any, response: ModelResponse
@@ -174,7 +214,11 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
 
         async def ask(call: ToolCallPart) -> bool | ToolDenied:
             arguments = requests.validated_args[call.tool_call_id]
-            name = run.name(f"approval:{run.model_calls}:{call.tool_name}:{call.tool_call_id}")
+            label = run.label(call.tool_name, call.tool_call_id)
+            base = f"approval:{label}"
+            # If the tool itself has asked, the question gets `#2`, so that a replay first reaches the tool's step.
+            run.uses[base] = max(run.uses[base], run.uses[f"tool:{label}"])
+            name = run.name(base)
             answer = await _job().approval(name, _question(call.tool_name, arguments), timeout=self._approval_timeout)
             run.approved[call.tool_call_id] = arguments if answer else None
             if answer.timed_out:
@@ -185,20 +229,46 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
         ids = [call.tool_call_id for call in requests.approvals]
         return requests.build_results(approvals=dict(zip(ids, answers, strict=True)))
 
+    async def wrap_tool_execute(
+        self,
+        ctx: RunContext[Any],
+        *,
+        call: ToolCallPart,
+        tool_def: ToolDefinition,
+        args: dict[str, Any],
+        handler: WrapToolExecuteHandler,
+    ) -> Any:
+        with ExitStack() as stack:
+            stack.callback(_is_in_tool.reset, _is_in_tool.set(True))
+            if step := corvo.current_step():  # The whole agent runs inside a step, but each call needs its own key.
+                name = _roots.setdefault(step, _Run()).name(f"{ctx.run_step}:{call.tool_name}:{call.tool_call_id}")
+                stack.enter_context(step.subkey(hashlib.sha256(name.encode()).hexdigest()[:16]))
+            return await super().wrap_tool_execute(ctx, call=call, tool_def=tool_def, args=args, handler=handler)
+
     async def before_tool_execute(
         self, ctx: RunContext[Any], *, call: ToolCallPart, tool_def: ToolDefinition, args: dict[str, Any]
     ) -> dict[str, Any]:
         if self.in_durable_context:  # A tool with `durable=False` gets no other check.
+            run = _current_run.get()
+            label = run.label(call.tool_name, call.tool_call_id)
+            if run.unreached(f"approval:{label}"):
+                raise errors.ApprovalRequired  # A question stays in force even if the tool no longer needs approval.
+            is_durable = (tool_def.metadata or {}).get("corvo", tool_def.durable) is not False
+            if not is_durable and (name := run.unreached(f"tool:{label}")):
+                raise _skipped(name)
             _require_approved_arguments(call.tool_name, call.tool_call_id, args)
         return args
 
     def _report_usage(self, step: corvo.StepRun, response: ModelResponse) -> None:
         used, model = response.usage, response.model_name or ""
         usage = corvo.Usage(model=model, provider=response.provider_name or "")
-        cost = self._cost_of(response)
-        if cost is None:
-            remedy = "Only the step's reservation is charged. Pass price= to CorvoDurability."
-            _log.warning('The cost of the model "%s" in step "%s" is unknown. %s', model, step.name, remedy)
+        cost: float | None
+        try:
+            cost = self._cost_of(response)
+        except Exception as error:  # noqa: BLE001 - a faulty `price` must not lose a response that has been paid for
+            cost = self._reserve_usd or None
+            text = 'The cost of the model "%s" in step "%s" is unknown, so its reservation of $%g is charged: %r'
+            _log.warning(text, model, step.name, self._reserve_usd, error)
         if cost != 0:  # Tokens without a cost would make the server charge the reservation.
             usage = replace(
                 usage,
@@ -211,15 +281,22 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
         if cost is not None or used.total_tokens:
             step.usage(usage)
 
-    def _cost_of(self, response: ModelResponse) -> float | None:
-        if self._price:
-            return float(self._price(response))
-        if response.usage.cost is not None:
-            return float(response.usage.cost)
-        try:
-            return float(response.cost().total_price) if response.usage.total_tokens else None
-        except (LookupError, ValueError):
-            return None
+    def _cost_of(self, response: ModelResponse) -> float:
+        """Returns a response's cost in US dollars, or raises an exception that says why it is unknown."""
+        used = response.usage
+        if used.cost is not None and not (self._price and used.total_tokens):
+            return float(used.cost)
+        if not used.total_tokens:
+            raise LookupError("The provider has reported no tokens.")
+        if not self._price:
+            try:
+                return float(response.cost().total_price)
+            except (LookupError, ValueError):
+                raise LookupError("The model has no known price. Pass price= to CorvoDurability.") from None
+        cost = self._price(response)
+        if cost is None or not 0 <= float(cost) < math.inf:
+            raise ValueError(f"The price function has returned {cost!r} instead of US dollars.")
+        return float(cost)
 
 
 class _Backend(durable.DurableOperationBackend[Any]):
@@ -258,16 +335,14 @@ class _Operation(durable.BoundDurableOperation[Any, Any, Any]):
         options: dict[str, Any] = {}
         is_paid = isinstance(kind, (durable.ModelRequestId, durable.ModelCompactMessagesId))
         if is_paid:
+            run.end_turn()
             run.model_calls += 1
-            run.approved.clear()
             base, options = f"model:{run.model_calls}", {"reserve_usd": self._owner._reserve_usd}
         elif isinstance(kind, durable.ToolsetCallToolId):
-            call = f"{run.model_calls}:{params.name}:{params.ctx.tool_call_id}"
-            base, options = f"tool:{call}", config or {}
-            _respect_earlier_question(run, call)
+            base, options = f"tool:{run.label(params.name, params.ctx.tool_call_id)}", config or {}
             _require_approved_arguments(params.name, params.ctx.tool_call_id, params.tool_args)
         elif isinstance(kind, durable.ToolsetValidateToolArgumentsId):
-            base = f"validate:{run.model_calls}:{params.name}:{params.ctx.tool_call_id}"
+            base = f"validate:{run.label(params.name, params.ctx.tool_call_id)}"
         else:
             what = durable.JournalOperationNamer("").operation_name(kind).strip("_").replace("__", ":")
             base = f"{what}:{run.model_calls}"
@@ -284,12 +359,16 @@ class _Operation(durable.BoundDurableOperation[Any, Any, Any]):
             return self._operation.result_codec.dump(result)
 
         try:
-            return self._operation.result_codec.load(await job.step(run.name(base), function, **options))
+            stored = await job.step(run.name(base), function, **options)
         except corvo.StepFailed as error:
             if error.reason != "TOO_LARGE":
                 raise
             advice = "Store large data elsewhere and return a reference, or raise the server's --max-payload-size."
             raise corvo.StepFailed(error.step, f"{error.error}. {advice}", error.reason, key=error.key) from None
+        result = self._operation.result_codec.load(stored)
+        if is_paid:
+            run.calls = getattr(result, "response", result).tool_calls
+        return result
 
 
 def _job() -> corvo.Job[Any, Any]:
@@ -298,11 +377,12 @@ def _job() -> corvo.Job[Any, Any]:
     return job
 
 
-def _respect_earlier_question(run: _Run, call: str) -> None:
-    """Keeps a question in force if a deploy has removed the tool's need for approval since it was asked."""
-    has_step = _job().has_step
-    if has_step(run.name(f"approval:{call}", take=False)) and not has_step(run.name(f"tool:{call}", take=False)):
-        raise errors.ApprovalRequired
+def _skipped(step: str) -> errors.UserError:
+    return errors.UserError(
+        f'STEP_CHANGED: step "{step}" is recorded, but this replay has skipped it. Its tool may have been renamed, '
+        "removed, hidden by `prepare` or given `durable=False`, or may no longer accept the call's arguments. "
+        "Restore the earlier tool until this job has finished."
+    )
 
 
 def _require_approved_arguments(tool: str, call_id: str, arguments: Mapping[str, Any]) -> None:
@@ -329,10 +409,10 @@ async def _with_outcomes(step: corvo.StepRun, work: Awaitable[_T], is_model: boo
     try:
         return await work
     except Exception as error:
-        causes = error.exceptions if isinstance(error, errors.FallbackExceptionGroup) else [error]
+        causes = _causes(error)
         rejections = [one for one in causes if isinstance(one, errors.ModelHTTPError) and not one.in_stream]
-        if is_model and len(rejections) == len(causes) and all(one.status_code != 504 for one in rejections):
-            step.usage(corvo.Usage())  # A rejected request is free, but one that timed out at a gateway may not be.
+        if is_model and _is_free(error):
+            step.usage(corvo.Usage())
         if waits := [one.retry_after for one in rejections if one.status_code == 429 and one.retry_after is not None]:
             reason = f'step "{step.name}" is rate limited by its provider'
             raise corvo.Snooze(min(max(min(waits), 1), _SNOOZE_S_MAX), reason=reason) from error
@@ -341,8 +421,20 @@ async def _with_outcomes(step: corvo.StepRun, work: Awaitable[_T], is_model: boo
         raise
 
 
+def _causes(error: BaseException) -> Sequence[Any]:
+    return error.exceptions if isinstance(error, errors.FallbackExceptionGroup) else [error]
+
+
+def _is_free(error: BaseException) -> bool:
+    """Whether the provider has rejected a request. After a gateway's 502 or 504, the model may have done its work."""
+    return all(
+        isinstance(one, errors.ModelHTTPError) and not one.in_stream and one.status_code not in (502, 504)
+        for one in _causes(error)
+    )
+
+
 async def _write_text(ctx: RunContext[Any], events: AsyncIterable[messages.AgentStreamEvent]) -> None:
-    step = corvo.current_step()
+    step = None if _is_in_tool.get() else corvo.current_step()  # A sub-agent's text is for the agent that called it.
     async for event in events:
         if step and isinstance(event, messages.PartStartEvent) and isinstance(event.part, messages.TextPart):
             step.write(event.part.content)
@@ -351,9 +443,12 @@ async def _write_text(ctx: RunContext[Any], events: AsyncIterable[messages.Agent
 
 
 def _require_recording(toolset: AbstractToolset[Any]) -> AbstractToolset[Any]:
-    """Rejects a toolset of a class that Pydantic AI cannot record, because each replay would repeat its calls."""
-    if not isinstance(toolset, (WrapperToolset, FunctionToolset, ExternalToolset)):
+    """Rejects a toolset that Pydantic AI has not wrapped for recording, because each replay would repeat its calls."""
+    is_exempt = isinstance(toolset, FunctionToolset) and all(one.durable is False for one in toolset.tools.values())
+    if not (is_exempt or toolset.id == "<output>" or isinstance(toolset, (WrapperToolset, ExternalToolset))):
         remedy = 'Wrap it: DynamicToolset(lambda ctx: toolset, id="NAME").'
+        if isinstance(toolset, (FunctionToolset, DynamicToolset)):
+            remedy = "Give it a unique id, or return it from the capability's get_toolset."
         raise corvo.Discard(f"The calls of {toolset.label} cannot be recorded as steps. {remedy}")
     return toolset
 
