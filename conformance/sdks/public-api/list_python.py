@@ -25,5 +25,5 @@ for path in PUBLIC_MODULES:
     print(f"# {path}")
     for name, member in sorted(module.members.items()):
         is_reexport = module.is_init_module and member.is_alias and member.target_path.startswith(f"{path}.")
-        if member.is_public or (is_reexport and not name.startswith("_")):
+        if member.is_public or (is_reexport and not module.exports and not name.startswith("_")):
             describe(member)

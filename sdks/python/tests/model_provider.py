@@ -21,7 +21,7 @@ class Provider:
 
     Attributes:
         calls: The names of all calls so far.
-        faults: What to do instead of answering the next requests: a status, `drop`, `silent` or `no_usage`.
+        faults: What happens to the next requests: a status, `drop`, `end_early`, `silent` or `no_usage`.
         reader: The latest request's connection.
         pause: Awaited in the middle of each call, with its name.
     """
@@ -69,6 +69,9 @@ class Provider:
             send({"role": "assistant", "content": first})
             await self.pause(name)
             if fault == "drop":
+                return
+            if fault == "end_early":
+                writer.write(b"0\r\n\r\n")
                 return
             send({"content": second})
         for at, (tool, arguments) in enumerate(tools):

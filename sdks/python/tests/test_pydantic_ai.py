@@ -243,7 +243,7 @@ async def test_a_429_snoozes_the_job_for_free(bench: Bench, provider: Provider) 
 
 
 async def test_a_dropped_stream_is_retried_and_no_header_is_stored(bench: Bench, provider: Provider) -> None:
-    provider.faults = ["drop", "silent", "drop"]
+    provider.faults = ["drop", "silent", "end_early"]
     await bench.start(support_agent(openai_model(provider.port), provider.port))
     await bench.approve()
     await bench.result()
@@ -340,6 +340,14 @@ async def test_a_sub_agent_cannot_reserve_money_by_itself(bench: Bench) -> None:
     await bench.start(delegating(durable(model := Script("42"), options={"reserve_usd": 1})))
     assert 'inside the step "tool:1:ask:c" cannot reserve money' in await bench.error()
     assert model.requests == []
+
+
+async def test_a_sub_agent_stops_before_a_call_that_its_steps_reservation_does_not_cover(bench: Bench) -> None:
+    model = Script(("ping", {}), ("ping", {}), "42")
+    inner = durable(model, Tool(lambda: "pong", name="ping"), options={"reserve_usd": 1, "price": lambda _: 1})
+    await bench.start(delegating(inner, reserve_usd=2))
+    assert "have used up its $2" in await bench.error()
+    assert len(model.requests) == 2
 
 
 @pytest.mark.parametrize(("fault", "cost"), [(None, 4), ("drop", 2), (502, 2)])

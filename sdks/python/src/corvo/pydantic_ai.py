@@ -55,6 +55,7 @@ class _Run:
         uses: How often each name was used, for a step or for a run that this one has started.
         running: The names of the runs that this one has started and that have not finished.
         approved: The arguments that were approved for each call ID, or None after a rejection.
+        used_usd: For a step, what the agents inside it have spent, or have reserved for running calls.
     """
 
     job: corvo.Job[Any, Any] | None = None
@@ -64,6 +65,7 @@ class _Run:
     uses: Counter[str] = field(default_factory=Counter)
     running: set[str] = field(default_factory=set)
     approved: dict[str, Any] = field(default_factory=dict)
+    used_usd: float = 0
 
     def name(self, base: str, *, take: bool = True) -> str:
         """Returns the next step name for a base name. Repeated names get `#2`, `#3` and so on."""
@@ -190,19 +192,27 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
         if self._reserve_usd and (step := corvo.current_step()) and not step.reserve_usd:
             remedy = 'Give that step its own reserve_usd. For a tool, that is metadata={"corvo": {"reserve_usd": 1}}.'
             raise corvo.Discard(f'An agent inside the step "{step.name}" cannot reserve money by itself. {remedy}')
+        outer = _roots.setdefault(step, _Run()) if (step := corvo.current_step()) else _Run()
+        if step and self._reserve_usd and outer.used_usd + self._reserve_usd > step.reserve_usd + 1e-9:
+            problem = f'The agents inside the step "{step.name}" have used up its ${step.reserve_usd:g}.'
+            raise corvo.Discard(f"{problem} Raise that step's reserve_usd.")
+        outer.used_usd += self._reserve_usd
         try:
             return await super().wrap_model_request(ctx, request_context=request_context, handler=handler)
         except (Exception, asyncio.CancelledError) as error:
             is_cut_off = not (_is_free(error) or isinstance(error, errors.ModelRetry))
-            if is_cut_off and self._reserve_usd and (step := corvo.current_step()):
+            if is_cut_off and self._reserve_usd and step:
                 step.usage(corvo.Usage(cost_usd=self._reserve_usd))
+                outer.used_usd += self._reserve_usd
             raise
+        finally:
+            outer.used_usd -= self._reserve_usd
 
     async def after_model_request(
         self, ctx: RunContext[Any], *, request_context: Any, response: ModelResponse
     ) -> ModelResponse:
         if step := corvo.current_step():  # The whole agent runs inside a step.
-            self._report_usage(step, response)
+            _roots.setdefault(step, _Run()).used_usd += self._report_usage(step, response)
         return response
 
     async def handle_deferred_tool_calls(
@@ -259,7 +269,8 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
             _require_approved_arguments(call.tool_name, call.tool_call_id, args)
         return args
 
-    def _report_usage(self, step: corvo.StepRun, response: ModelResponse) -> None:
+    def _report_usage(self, step: corvo.StepRun, response: ModelResponse) -> float:
+        """Adds a response's usage to a step, and returns what it is charged in US dollars."""
         used, model = response.usage, response.model_name or ""
         usage = corvo.Usage(model=model, provider=response.provider_name or "")
         cost: float | None
@@ -280,6 +291,7 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
             )
         if cost is not None or used.total_tokens:
             step.usage(usage)
+        return cost or 0
 
     def _cost_of(self, response: ModelResponse) -> float:
         """Returns a response's cost in US dollars, or raises an exception that says why it is unknown."""
@@ -355,6 +367,7 @@ class _Operation(durable.BoundDurableOperation[Any, Any, Any]):
             if is_paid:
                 self._owner._report_usage(step, getattr(result, "response", result))
             if isinstance(kind, durable.ModelRequestId) and kind.streaming:
+                _require_complete(getattr(result, "response", result))
                 step.write("")  # A response without text must still replace the text of a failed attempt.
             return self._operation.result_codec.dump(result)
 
@@ -419,6 +432,15 @@ async def _with_outcomes(step: corvo.StepRun, work: Awaitable[_T], is_model: boo
         if all(durable.is_non_retryable(one) or isinstance(one, errors.ModelRequestRejectedError) for one in causes):
             raise corvo.Discard from error
         raise
+
+
+def _require_complete(response: ModelResponse) -> None:
+    """A proxy can end a stream cleanly in the middle. Pydantic AI accepts that, and makes up a finish reason."""
+    if not (response.usage.total_tokens or (response.provider_details or {}).get("finish_reason")):
+        raise ConnectionError(
+            "The model's stream ended without a finish reason or a count of tokens, so it may be incomplete. "
+            "If your provider never sends either of them, do not stream."
+        )
 
 
 def _causes(error: BaseException) -> Sequence[Any]:
