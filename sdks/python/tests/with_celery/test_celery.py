@@ -72,6 +72,13 @@ class Shop:
         while f"{result.id}] received" not in worker.output:
             await worker.prints("received")
 
+    def send_together(self, *tasks: Any) -> list[Any]:
+        """Makes one fetch get all of these tasks, because a worker whose pool is full prefetches nothing more."""
+        self.client.pause_queue(self.queue)
+        results = [task.delay() for task in tasks]
+        self.client.resume_queue(self.queue)
+        return results
+
     def finish(self, *names: str) -> None:
         for name in names:
             (self.folder / name).touch()
@@ -123,7 +130,7 @@ async def test_each_pool_runs_chains_and_chords_and_reports_failures(open_shop: 
         assert (shop.ended(declined).state, declined.state) == ("completed", "SUCCESS")
 
         # A warm shutdown finishes the running tasks, and returns the prefetched one without using up a delivery.
-        results = [shop.hold.delay(name) for name in "abc"]
+        results = shop.send_together(*map(shop.hold.s, "abc"))
         await printed(worker, "started a", "started b")
         await shop.received(worker, results[2])
         worker.process.terminate()
@@ -151,7 +158,7 @@ async def test_each_end_of_a_task_gives_its_job_the_right_state(open_shop: Any) 
         assert error_of(shop.ended(too_slow)).startswith("TimeLimitExceeded: ")
         assert shop.ended(expired).state == "cancelled"
 
-        running, _, prefetched = (shop.hold.delay(name) for name in ("running", "busy", "prefetched"))
+        running, _, prefetched = shop.send_together(*map(shop.hold.s, ("running", "busy", "prefetched")))
         await printed(worker, "started running", "started busy")
         await shop.received(worker, prefetched)
         shop.client.cancel(shop.jobs(prefetched)[0].id)
@@ -239,7 +246,8 @@ async def test_tasks_that_finish_during_a_soft_shutdown_are_completed(open_shop:
 
 async def test_a_task_with_a_flow_is_not_starved_by_prefetched_or_rate_limited_tasks(open_shop: Any) -> None:
     shop = open_shop()
-    shop.client.limits.put(shop.queue, queues=[shop.queue], concurrency=1)
+    # If the worker fetched the task too early and gave it back, this rate would be used up.
+    shop.client.limits.put(shop.queue, queues=[shop.queue], rate=1, period=3600)
     shop.finish("rare", "limited")
     for _ in range(3):
         shop.hold_rarely.delay("rare")
@@ -254,6 +262,21 @@ async def test_a_task_with_a_flow_is_not_starved_by_prefetched_or_rate_limited_t
             if "> started limited" in worker.output:
                 break
         assert n < 20
+
+
+async def test_celery_can_skip_a_task_that_has_succeeded_or_was_revoked_while_it_waited(open_shop: Any) -> None:
+    shop = open_shop(worker_deduplicate_successful_tasks=True)
+    succeeded = shop.hold_late.delay("again")
+    [job] = shop.client.fetch([shop.queue])
+    shop.app.backend.mark_as_done(succeeded.id, None)
+    shop.client.fail(job.id, "Its worker has died.")
+    async with shop.worker("--without-mingle", "-P", "threads", name=shop.queue) as worker:
+        assert shop.ended(succeeded).state == "completed"
+        *_, revoked = shop.send_together(*map(shop.hold.s, "abc"))
+        await shop.received(worker, revoked)
+        shop.app.control.revoke(revoked.id, [f"{shop.queue}@test"], reply=True, timeout=30)
+        shop.finish(*"abc")
+        assert shop.ended(revoked).state == "cancelled"
 
 
 async def test_a_cancelled_job_stops_its_task_if_that_has_acks_late(open_shop: Any) -> None:
@@ -295,7 +318,7 @@ async def test_a_revocation_outlives_the_workers_and_fails_the_tasks_chord(open_
         await printed(worker, "reported ChordError")
         assert delayed.state == "REVOKED"
         assert "> add" not in worker.output
-        *_, prefetched = (shop.hold.delay(name) for name in "abc")
+        *_, prefetched = shop.send_together(*map(shop.hold.s, "abc"))
         await shop.received(worker, prefetched)
         prefetched.revoke()
     shop.finish(*"abc")
@@ -330,7 +353,7 @@ async def test_a_worker_waits_for_the_server_and_a_sender_gets_celerys_own_error
         shop = open_shop(server.url)
         impatient = open_shop(server.url, broker_transport_options={"timeout": 0.2}, task_publish_retry=False)
         async with shop.worker("--without-mingle", "-c", "1") as worker:
-            running, prefetched = shop.hold.delay("a"), shop.hold_in_time.delay("b")
+            running, prefetched = shop.send_together(shop.hold.s("a"), shop.hold_in_time.s("b"))
             await printed(worker, "started a")
             await shop.received(worker, prefetched)
             server.kill()

@@ -22,7 +22,7 @@ _COUNT_MAX = 100
 _QUEUES_MAX = 100
 """The server's limit for one fetch."""
 _PREFETCH_PAUSE_S = 60.0
-"""After a job with limits or a group, nothing is prefetched for this long, because such jobs need a free slot."""
+"""After a job with limits or a group, nothing is prefetched for this long, so that such jobs get their share."""
 _REGISTER_S = 20.0
 _SWEEP_S = 300.0
 
@@ -56,6 +56,8 @@ class Fetcher:
         self._listener_id = f"{process_id()}:listener-{number}"
         self._arrived = arrived
         self._turn = 0
+        self._allowed: list[str] = []
+        """The queues of the latest fetch that has succeeded."""
         self._prefetch_at = 0.0
         self._is_closed = False
         self._changed = threading.Event()
@@ -137,52 +139,47 @@ class Fetcher:
                     log.warning("Could not fetch jobs, and will try again: %s", error)
                 elif isinstance(error, corvo.PermissionDeniedError) and self._has_only_temporary_queues():
                     broadcasts.warn_without_permission()
+                elif isinstance(error, corvo.PermissionDeniedError) and self._has_added_queues():
+                    log.error("The worker ignores the queues that were added to it: %s", error)
+                    self.use_queues(queue for queue in self.queues if queue in self._allowed)
                 else:
                     self._arrived(error)
                 time.sleep(1)
 
+    def _has_added_queues(self) -> bool:
+        return bool(self._allowed) and set(self.queues) > set(self._allowed)
+
     def _has_only_temporary_queues(self) -> bool:
         return all(queue.startswith(broadcasts.PREFIX) for queue in self.queues)
 
-    def _free_slots(self) -> int:
-        if not self.pool:
-            return _COUNT_MAX
-        return self.pool.free_slots() - sum(not one.is_delivered for one in self.unfinished.copy())
-
-    def _wanted(self, free_slots: int) -> int:
-        """Returns how many jobs to fetch."""
-        if not self.pool:
-            return (self.prefetch_count or _COUNT_MAX) - len(self.unfinished)
-        room = self.prefetch_count - len(self.unfinished) if self.prefetch_count else _COUNT_MAX + free_slots
-        if time.monotonic() < self._prefetch_at:
-            return min(room, free_slots)
-        # One request for many jobs is cheaper, so prefetched jobs are replaced when half of them have started.
-        return room if room >= min(_COUNT_MAX, -free_slots) else 0
+    def _wanted(self) -> tuple[int, int]:
+        """Returns how many jobs to fetch, and how many of them could start at once."""
+        undelivered = sum(not one.is_delivered for one in self.unfinished.copy())
+        room = self.prefetch_count - len(self.unfinished) if self.prefetch_count else _COUNT_MAX - undelivered
+        room = min(room, _COUNT_MAX)
+        free_slots = min(room, self.pool.free_slots() - undelivered) if self.pool else room
+        # A worker that always replaced its prefetched jobs would never have a slot for a job with limits or a group.
+        may_prefetch = free_slots > 0 and time.monotonic() >= self._prefetch_at
+        return room if may_prefetch else free_slots, free_slots
 
     def _fetch_more(self) -> bool:
         """Returns whether it has fetched. Otherwise there is nothing to do until something changes."""
-        queues, free_slots = list(self.queues), self._free_slots()
-        count = min(_COUNT_MAX, self._wanted(free_slots))
+        queues, (count, free_slots) = list(self.queues), self._wanted()
         if not queues or count <= 0:
             return False
         if not self.leases.settings.has_strict_order:
             self._turn = (self._turn + 1) % len(queues)
             queues = queues[self._turn :] + queues[: self._turn]
-        # A worker that never claimed a free slot would never learn that a job is waiting for one.
-        claimed = min(count, max(1, free_slots))
         deliveries: list[Delivery] = []
         for at in range(0, len(queues), _QUEUES_MAX):
             is_last = at + _QUEUES_MAX >= len(queues)
-            if deliveries := self.fetch(queues[at : at + _QUEUES_MAX], count, _WAIT_S if is_last else 0, claimed):
+            if deliveries := self.fetch(queues[at : at + _QUEUES_MAX], count, _WAIT_S if is_last else 0, free_slots):
                 break
-        free_slots = self._free_slots() + len(deliveries)
-        for position, delivery in enumerate(deliveries):
+        self._allowed = queues
+        for delivery in deliveries:
             job = delivery.job
-            if job.start_now and self.pool:
+            if job.start_now:
                 self._prefetch_at = time.monotonic() + _PREFETCH_PAUSE_S
-                if position >= free_slots:
-                    delivery.release(unstarted=True)
-                    continue
             if job.attempt == 1 and has_started(job.last_checkpoint):
                 self._forget_start(job)
             self._arrived(delivery)

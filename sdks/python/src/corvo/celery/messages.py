@@ -141,6 +141,7 @@ def message_of(job: corvo.FetchedJob[Any]) -> dict[str, Any]:
     """Returns the arguments for kombu's `Message`. Raises an exception if the job does not contain a message."""
     payload = kombu_json.loads(json.dumps(job.payload))
     headers, properties = {**payload["headers"]}, {**payload["properties"]}
+    properties.pop("delivery_tag", None)  # It was the sender's request ID, which a forwarded copy must not reuse.
     eta = headers.get("eta") and maybe_iso8601(headers["eta"])
     if eta and eta > datetime.now(UTC if eta.tzinfo else None):
         headers["eta"] = None  # The server has decided that the job is due, for example because someone ran it early.

@@ -53,7 +53,8 @@ def start_task(
     settings: Settings, job_id: str, fence: int, timeout: float, trace: Callable[..., Any], *args: Any
 ) -> Any:
     """Runs in the pool. It starts a task only when the server has recorded that, which also confirms the lease."""
-    if is_worker_stopping():
+    _, task_id, *_ = args
+    if is_worker_stopping() or task_id in state.revoked:  # The pools without processes queue their prefetched tasks.
         return _NOT_STARTED
     started = corvo.Heartbeat(fence=fence, lease=settings.lease, checkpoint={"started": True})
     try:
@@ -119,7 +120,8 @@ class Request(CeleryRequest):
         """Takes the pool's result."""
         if result == _NOT_STARTED:
             state.task_ready(self)
-            self.delivery.release(checkpoint={}, unstarted=True, delay=0 if is_worker_stopping() else 1)
+            checkpoint = {"revoked": True} if self.id in state.revoked else {}
+            self.delivery.release(checkpoint=checkpoint, unstarted=True, delay=0 if is_worker_stopping() else 1)
         elif result == _LEASE_LOST:
             state.task_ready(self)
             log.info("Skipped the task %s, because its job was cancelled or its lease had expired.", self.humaninfo())
@@ -128,7 +130,7 @@ class Request(CeleryRequest):
             self.on_failure(result)
         else:
             has_failed, _, runtime = result
-            if runtime is None and not has_failed:  # This is how the gevent pool reports a task that it has killed.
+            if self.stopped_by and not has_failed and runtime is None:  # The gevent pool has killed the task.
                 self._end_stopped()
             try:
                 self.on_success(result)
