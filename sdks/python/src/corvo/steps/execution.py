@@ -103,6 +103,10 @@ class Execution:
         self._scheduler = Scheduler(self, self._journal, branches, self.loop)
         self._order = self._scheduler.order
         self.verdict: Outcome | None = None
+        self._stopping = Release()
+        """The verdict if a stopping worker has refused to start a function."""
+        self._chosen: Outcome | None = None
+        """The outcome of a function, if it has replaced the verdict of a shutdown."""
         self.interrupted = asyncio.Event()
         self._idle = asyncio.Event()
         self._is_finishing = self._is_aborted = self._has_stuck_function = False
@@ -110,7 +114,10 @@ class Execution:
         self._loaded_version = 0
         self._functions: dict[str, _Function] = {}
         self._unreported: set[str] = set()
-        """The steps whose functions have started, and have neither a recorded outcome nor asked for a release."""
+        """The steps whose functions have started, and have neither a recorded outcome nor asked for a release.
+
+        A function that the handler has cancelled is included only if it has a single attempt.
+        """
         self._reserving: set[str] = set()
         self._cancelled: list[tuple[list[pb.StepWrite], bool]] = []
         """The writes for each call that the handler has cancelled, and whether no step's result has caused that."""
@@ -175,7 +182,7 @@ class Execution:
         try:
             await self._prepare([write], caller)
             if self._lease.is_stopping:  # The shutdown timeout could cut the function short.
-                await self.halt(Release())
+                await self.halt(self._stopping)
             is_announced = (
                 bool(reserve_usd or max_attempts or uncancellable or undo or self.rollback) or self._must_announce()
             )
@@ -229,6 +236,8 @@ class Execution:
             else:
                 if not is_cut_off:
                     self._unreported.discard(step.name)
+                    self._report_cancelled_functions()
+                    self._overrule_shutdown(step, outcome)
                 self._stop(outcome)
                 self._settle(function)
         return (await self.receive([step.name], caller, "always"))[0]
@@ -240,6 +249,19 @@ class Execution:
             self._settle(function)
             if isinstance(caller, asyncio.Task) and caller.cancelling():
                 self._note_cancellation([function.write_of(pb.StepWrite(cancel=True))], "always")
+                if not self._is_aborted and (function.write.max_attempts or self._job.max_retries) > 1:
+                    self._unreported.discard(step.name)
+
+    def _report_cancelled_functions(self) -> None:
+        """Records the cancellation of functions with a single attempt, so that a release need not fail any step."""
+        names = (write.name for writes, _ in self._cancelled for write in writes)
+        if not self._is_halted and not self._unreported.isdisjoint(names):
+            self._send_reports()
+
+    def _overrule_shutdown(self, step: StepRun, outcome: Outcome) -> None:
+        """Lets the outcome that a function has chosen replace a verdict that only releases the job for a shutdown."""
+        if self.verdict is self._stopping or (isinstance(self.verdict, Failed) and step._context.is_shutting_down):
+            self.verdict = self._chosen = outcome
 
     def _remove(self, name: str) -> _Function | None:
         function = self._functions.pop(name, None)
@@ -253,6 +275,8 @@ class Execution:
         def on_recorded() -> None:
             self._unreported.discard(function.step.name)
             if not is_finished(self._record(function.step.name)):
+                if isinstance(outcome, Retry) and not self._unreported:  # Only a release reports cut-off functions.
+                    self._overrule_shutdown(function.step, outcome)
                 self._stop(outcome)
             elif is_loser and not self._is_halted:
                 self._run_again(function.step.name)
@@ -694,6 +718,7 @@ class Execution:
             outcome = step_error("STEP_CHANGED", self.replay.patches[0].name, UNDECIDED_PATCH)
         if isinstance(outcome, (Done, Continue)):
             outcome = self.verdict or outcome
+        outcome = self._chosen or outcome  # A function can outlast its handler.
         if self._lease.is_ours:
             self.output.end(has_returned=isinstance(outcome, (Done, Continue, Hold)))
             await self.output.flush()
