@@ -134,15 +134,24 @@ def work(what, job):
     return {"pid": os.getpid(), "imported_by": IMPORTED_BY, "size": len(what), "releases": job.releases}
 
 
-@corvo.job(f"{QUEUE}-strict", process=True, on_error=lambda _: corvo.Discard())
+def retry_only_timeouts(error):
+    return corvo.Retry(after=600) if isinstance(error, TimeoutError) else corvo.Discard()
+
+
+@corvo.job(f"{QUEUE}-strict", process=True, on_error=retry_only_timeouts)
 def strict(what, job):
+    def fail():
+        wait_for_go()
+        terminated = subprocess.CalledProcessError(-15, "convert")
+        if "terminated" in what:
+            raise OSError("the conversion has failed") from terminated
+        if what == "retry":
+            raise corvo.Retry(after=600) from terminated
+        raise TimeoutError if what == "timeout" else KeyError("customer")
+
     if job.releases:
         return "released"
-    wait_for_go()
-    error = OSError("the subprocess was terminated")
-    if what == "retry":
-        raise corvo.Retry(after=600) from error
-    raise error
+    return job.step("work", fail) if "step" in what else fail()
 
 
 @corvo.job(f"{QUEUE}-soft", process=True, soft_time_limit=0.5)

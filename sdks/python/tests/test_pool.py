@@ -234,15 +234,21 @@ async def test_a_crash_fails_only_its_job_and_a_signal_to_all_processes_none(wor
         assert await program.exit_code() == 0
 
 
-async def test_an_error_after_a_signal_bypasses_on_error(worker, client: corvo.Client, queue: str, tmp_path) -> None:
-    async with worker("--processes 2") as program:
-        plain, own = [await client.enqueue(f"{queue}-strict", what) for what in ("error", "retry")]
-        for _ in range(2):
+async def test_only_an_error_that_a_signal_caused_bypasses_on_error(
+    worker, client: corvo.Client, queue: str, tmp_path: Path
+) -> None:
+    released, dead = ["terminated", "terminated in a step", "timeout"], ["bug", "bug in a step"]
+    async with worker("--processes 6 --concurrency 6") as program:
+        ids = {what: (await client.enqueue(f"{queue}-strict", what)).id for what in [*released, *dead, "retry"]}
+        for _ in ids:
             os.kill(int((await program.prints(r"waiting in (\d+)"))[1]), signal.SIGTERM)
         (tmp_path / "go").touch()
-        assert (await client.finished(plain.id)).result == "released"
+        for what in released:
+            assert (await client.finished(ids[what])).result == "released"
+        for what in dead:
+            assert (await client.finished(ids[what])).state == "dead"
         assert await program.terminate() == 0
-    assert (await client.job(own.id)).state == "retrying"
+    assert (await client.job(ids["retry"])).state == "retrying"
 
 
 async def test_values_errors_logs_and_spans_reach_the_worker(worker, call, client: corvo.Client, queue: str) -> None:

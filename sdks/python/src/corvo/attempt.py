@@ -12,7 +12,7 @@ from typing import Any
 from .delivery import Job, SyncJob
 from .errors import Interrupted, JobCancelledError
 from .exits import install_factory
-from .failures import apply_on_error, described, outcome_in
+from .failures import described, outcome_in
 from .job import JobDefinition, OnError
 from .outcome import Done, Failed, Outcome
 from .steps.branches import Branch, current_branches
@@ -70,10 +70,11 @@ async def _run_handler(definition: JobDefinition[Any, Any], job: Job[Any, Any], 
     except BaseException as error:
         returned = context.verdict or outcome_in(error)
         if returned is None:
-            context.is_cut_off = context.is_shutting_down
+            context.is_cut_off |= context.is_from_shutdown(error)
             raise
     verdict = context.verdict
-    context.is_cut_off |= isinstance(verdict or returned, Failed) and context.is_shutting_down
+    if isinstance(ending := verdict or returned, Failed):
+        context.is_cut_off |= context.is_from_shutdown(ending.error)
     if isinstance(verdict, Failed) and isinstance(verdict.error, BaseException):
         raise verdict.error
     return verdict or returned
@@ -91,9 +92,9 @@ async def _run_middleware(job: Job[Any, Any], step: Next, middleware: Sequence[M
     except Exception as error:  # noqa: BLE001 - whatever a handler raises fails its attempt
         if context.process_failure and context.process_failure.__cause__ is error:
             return context.process_failure
-        if isinstance(error, JobCancelledError) or context.is_shutting_down:  # `on_error` must not override these
+        if isinstance(error, JobCancelledError) or context.is_cut_off:  # `on_error` must not override these
             return Failed(error)
-        return context.verdict or apply_on_error(error, context.on_error)
+        return context.verdict or context.outcome_of(error, context.on_error)
     except asyncio.CancelledError:
         if context.verdict:
             return context.verdict
@@ -127,7 +128,8 @@ async def call_handler(definition: JobDefinition[Any, Any], job: Job[Any, Any], 
                 returned = await returned
         except BaseException as error:
             if not context.rollback or _is_from_outside(error, context):
-                context.is_cut_off = context.is_shutting_down and not outcome_in(error)  # `around` may replace it.
+                # `around` may replace the error.
+                context.is_cut_off = context.is_from_shutdown(error) and not outcome_in(error)
                 raise
             if not isinstance(error, asyncio.CancelledError):
                 context.rollback.obstacle = context.rollback.obstacle or described(Failed(error))[0]

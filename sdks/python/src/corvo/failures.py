@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import traceback
 from collections.abc import Sequence
+from subprocess import CalledProcessError
 from types import TracebackType
 
 from .errors import JobCancelled, StepFailed
@@ -24,6 +25,21 @@ def outcome_in(error: BaseException) -> Outcome | None:
         return error if isinstance(error, Outcome) else None
     outcomes = [outcome_in(one) for one in error.exceptions]
     return outcomes[0] if all(outcomes) else None
+
+
+def has_signalled_subprocess(error: object) -> bool:
+    """Whether an error or one of its causes shows that SIGTERM or SIGINT has ended a subprocess."""
+    causes, seen = [error], set[int]()
+    while causes:
+        if not isinstance(cause := causes.pop(), BaseException) or id(cause) in seen:
+            continue
+        if isinstance(cause, CalledProcessError) and cause.returncode in (-15, -2, 143, 130):  # A shell adds 128.
+            return True
+        seen.add(id(cause))
+        causes += [cause.__cause__, cause.__context__]
+        if isinstance(cause, BaseExceptionGroup):
+            causes += cause.exceptions
+    return False
 
 
 def _step_failure_in(error: Exception) -> StepFailed | JobCancelled | None:

@@ -17,7 +17,6 @@ from django.utils import timezone
 from ..conversions import Duration
 from ..delivery import SyncJob
 from ..errors import CorvoError, JobCancelledError
-from ..failures import apply_on_error
 from ..job import JobDefinition, OnError, job
 from ..outcome import Cancel, Discard, Failed, Outcome, Release, Retry, Snooze, Suspend, text_of
 from . import framework
@@ -97,10 +96,10 @@ class TaskRunner:
     def _outcome_of(self, error: BaseException, delivery: SyncJob[Any, Any]) -> Outcome:
         """A task can raise an outcome such as `Retry`, `Snooze` or `RateLimited`. Any other exception is a failure."""
         outcome = error = delivery._context.verdict or error  # What the task's steps have decided takes precedence.
-        if delivery._context.is_shutting_down and (isinstance(error, Failed) or not isinstance(error, Outcome)):
+        if isinstance(error, Exception) and not isinstance(error, (Outcome, JobCancelledError)):
+            outcome = delivery._context.outcome_of(error, [self._on_error])
+        if delivery._context.is_shutting_down and (isinstance(outcome, Failed) or not isinstance(outcome, Outcome)):
             outcome = error = delivery._shutdown_outcome()
-        elif isinstance(error, Exception) and not isinstance(error, (Outcome, JobCancelledError)):
-            outcome = apply_on_error(error, [self._on_error])
         if isinstance(outcome, (Snooze, Release, Cancel, Suspend)):
             return outcome
         if isinstance(outcome, Failed) and isinstance(outcome.error, BaseException):

@@ -218,6 +218,7 @@ class _Child:
         execution = self._context and self._context.execution
         finished.is_between_steps = bool(execution and execution.is_between_steps)
         finished.can_resume, finished.was_signalled = self._lease.can_resume, self._lease.was_signalled
+        finished.is_cut_off = isinstance(outcome, Failed) and bool(self._context and self._context.is_cut_off)
         finished.charges, finished.is_stuck = self._lease.charges, is_stuck
         finished.resident_bytes = resident_bytes() if self._setup.measures_memory else 0
         self._send(finished)

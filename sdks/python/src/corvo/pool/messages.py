@@ -124,5 +124,6 @@ class Finished:
     is_between_steps: bool = False
     can_resume: bool = False
     was_signalled: bool = False
+    is_cut_off: bool = False
     charges: list[tuple[str, int]] = field(default_factory=list)
     resident_bytes: int = 0

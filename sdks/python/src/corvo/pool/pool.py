@@ -353,6 +353,7 @@ def _unpack(finished: Finished, job: Job[Any, Any]) -> Any:
     job._lease_state.charges += finished.charges
     job._lease_state.can_resume |= finished.can_resume
     job._lease_state.was_signalled = finished.was_signalled
+    job._context.is_cut_off = finished.is_cut_off  # An error loses its causes on the way to this process.
     job._context.was_between_steps = finished.is_between_steps
     if finished.error is not None:
         outcome.__cause__ = error = _exception(finished.error, outcome)

@@ -14,8 +14,9 @@ from corvo.v1.worker_pb2 import FetchBatchJob
 
 from ..connection import fill
 from ..errors import Interrupted
+from ..failures import apply_on_error, has_signalled_subprocess
 from ..job import OnError
-from ..outcome import Outcome, Suspend
+from ..outcome import Failed, Outcome, Retry, Suspend
 from ..threads import post, running_loop
 from .branches import Branches
 from .closures import Closures
@@ -41,7 +42,7 @@ class StepContext:
         get_job: Returns the job for `current_job`, from the start of the handler until the attempt is over.
         on_error: The functions that turn an exception into an outcome.
         is_closed: True when the attempt is over.
-        is_cut_off: The handler has ended with an error instead of an outcome after a shutdown had interrupted it.
+        is_cut_off: The handler has ended with an error that a shutdown has caused, instead of an outcome.
         branches: The handler's tasks, if it takes the job as an argument.
         closures: The variables that the handler's undos read, if it has declared any.
         refusals: How many steps were called after the handler had been told to stop.
@@ -134,6 +135,17 @@ class StepContext:
         """Whether a shutdown has interrupted the handler, or a signal may have ended one of its subprocesses."""
         lease = self.lease
         return lease.cancelled == "SHUTDOWN" if lease.cancelled else lease.was_signalled and self.may_restart
+
+    def is_from_shutdown(self, error: object) -> bool:
+        """Whether a shutdown has caused an error. Before the shutdown timeout, the error itself has to show that."""
+        return self.is_shutting_down and (bool(self.lease.cancelled) or has_signalled_subprocess(error))
+
+    def outcome_of(self, error: Exception, rules: Sequence[OnError | None]) -> Outcome:
+        """Applies `on_error`, unless a shutdown has caused the error. In a shutdown, `Failed` releases the job."""
+        if self.is_from_shutdown(error):
+            return Failed(error)
+        outcome = apply_on_error(error, rules)
+        return Failed(error) if self.is_shutting_down and isinstance(outcome, Retry) else outcome
 
     @property
     def is_between_steps(self) -> bool:

@@ -17,7 +17,7 @@ from corvo.v1.output_pb2 import OUTPUT_KIND_TEXT, OutputEntry
 
 from ..connection import fill
 from ..errors import CorvoError, Interrupted, JobCancelledError
-from ..failures import apply_on_error, described, outcome_in
+from ..failures import described, outcome_in
 from ..outcome import Discard, Failed, Outcome, Retry, Usage
 from ..requests import usage_report
 from ..threads import post
@@ -141,8 +141,8 @@ class StepRun:
         except JobCancelledError as error:  # `on_error` must not override a cancellation.
             result = Failed(error)
         except Exception as error:  # noqa: BLE001 - whatever the function raises fails the step
-            rules = () if self._stop_reason or self._context.is_shutting_down else self._context.on_error
-            result = outcome_in(error) or apply_on_error(error, rules)
+            rules = () if self._stop_reason else self._context.on_error
+            result = outcome_in(error) or self._context.outcome_of(error, rules)
         except asyncio.CancelledError as error:
             if not (task and self._has_cancelled_task and task.cancelling() == cancellations + 1):
                 raise
