@@ -13,6 +13,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -54,7 +55,7 @@ type execution struct {
 	functions    map[string]*StepRun  // the functions that are running or being recorded
 	reports      []*corvov1.StepWrite // are sent before the next step starts
 	busy         int                  // calls that run their function or talk to the server
-	unfinished   int                  // functions that may have started, and have no finished record
+	unfinished   map[string]bool      // functions that may have started, and have no finished record
 	isReading    bool                 // a read for the waiting calls is in flight
 	timer        *time.Timer          // calls advance, or abandons a halted handler
 	timerDueAt   time.Time
@@ -68,7 +69,7 @@ type execution struct {
 func newExecution(d *Delivery, records *stepRecords) *execution {
 	e := &execution{
 		job: d, records: records, attemptsLeft: d.MaxAttempts - d.Attempt + d.attemptsBefore, drained: make(chan struct{}),
-		calls: make(map[*stepCall]bool), functions: make(map[string]*StepRun),
+		calls: make(map[*stepCall]bool), functions: make(map[string]*StepRun), unfinished: make(map[string]bool),
 	}
 	e.used, e.watchers, e.unawaited = make(map[string]bool), make(map[string][]*stepCall), make(map[string]bool)
 	e.lease, e.endLease = context.WithCancelCause(d.worker.over)
@@ -137,6 +138,8 @@ func (e *execution) finish(returned error) error {
 	defer e.mu.Unlock()
 	e.timer.Stop()
 	e.writeKeptLogs()
+	// A cancelled function gets its record only when the handler goes on.
+	maps.DeleteFunc(e.unfinished, func(name string, _ bool) bool { return isFinished(e.records.byName[name]) })
 	if !e.outcome.isFailure() || e.outcome == cmp.Or(abandonment, own) { // otherwise the replay was cut short, and the next one gets further
 		e.job.rewriteOutput()
 	}
@@ -258,6 +261,16 @@ func (e *execution) haltLocked(o *outcome) {
 		e.outcome = o
 	}
 	e.advance()
+}
+
+// overruleShutdown lets the outcome that a function has chosen replace a halt that only releases the job for a shutdown.
+func (e *execution) overruleShutdown(chosen *outcome) {
+	isCutOff := e.job.endedBy(Shutdown)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if o := e.outcome; o != nil && ((o.kind == outcomeFail && isCutOff) || (o.kind == outcomeRelease && errors.Is(o.cause, Shutdown))) {
+		e.outcome = chosen
+	}
 }
 
 var errReturned = errors.New("corvo: the handler has returned, so its steps cannot continue")

@@ -176,7 +176,7 @@ func (s *StepRun) named(write *corvov1.StepWrite) *corvov1.StepWrite {
 func (s *StepRun) begin() (mayRun bool, _ *outcome) {
 	e, write := s.call.e, s.named(&corvov1.StepWrite{ReserveUsd: s.reserveUSD, UndoKey: s.call.undoKey(s.Name)})
 	e.mu.Lock()
-	e.unfinished++
+	e.unfinished[s.Name] = true
 	if s.reserveUSD == 0 { // a function that a budget may still reject must not delay the hold
 		write.Begin = len(e.records.byName) == 0 || e.attemptsLeft <= 0 || e.records.isCancelling || s.maxAttempts != nil ||
 			s.isUncancellable || write.UndoKey != "" || e.rollback != nil
@@ -205,7 +205,7 @@ func (s *StepRun) end() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if hasOutcome {
-		e.unfinished--
+		delete(e.unfinished, s.Name)
 	}
 	delete(e.functions, s.Name)
 }
@@ -218,7 +218,7 @@ func (d *Delivery) isBetweenSteps() bool {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.unfinished == 0
+	return len(e.unfinished) == 0
 }
 
 // stepTimeout is the cause with which a function's context is cancelled when its time is over.
@@ -316,8 +316,11 @@ func (s *StepRun) record(run *corvov1.StepOutcome, err error) (o *outcome) {
 	case errors.Is(e.haltedWith(), NestedStep): // some function may have ignored that error
 	case err != nil && c.isCancelled() && (o.kind == outcomeFail || errors.Is(err, context.Cause(c.ctx))):
 		o = nil // the call is withdrawn
+		s.noteWithdrawal()
 	case err != nil && (!o.isFailure() || interruption != nil): // the step has not failed
-		s.isUnreported = interruption != nil
+		if s.isUnreported = interruption != nil; !s.isUnreported {
+			e.overruleShutdown(o)
+		}
 	default:
 		rejection := e.tryWrite(s.named(&corvov1.StepWrite{Run: run}))
 		if rejection != nil && rejection.stepAction == actionFailStep {
@@ -340,6 +343,15 @@ func (s *StepRun) record(run *corvov1.StepOutcome, err error) (o *outcome) {
 		_ = e.tryWrite(s.named(&corvov1.StepWrite{Settle: run.Usage}))
 	}
 	return o
+}
+
+// noteWithdrawal notes that the handler has cancelled the function. With a single attempt, it stays unreported until the
+// server knows that, because it would otherwise run again after a release.
+func (s *StepRun) noteWithdrawal() {
+	e := s.call.e
+	if *cmp.Or(s.maxAttempts, &e.job.MaxAttempts) > 1 {
+		s.isUnreported = false
+	}
 }
 
 // checkNewResult decodes a result as a replay would, so that a result which does not fit its type is never stored.

@@ -47,6 +47,56 @@ func expectJob(t *testing.T, client *corvo.Client, id string, state corvo.JobSta
 	}
 }
 
+func TestAStepCancelsItsJobAtAShutdownBesideACutOffStep(t *testing.T) {
+	client, _ := connect(t)
+	started, cutOff := make(chan struct{}, 2), make(chan struct{})
+	id, _, stop := startFlow(t, client, func(ctx context.Context) error {
+		go func() {
+			_ = runStep(ctx, "a", func(ctx context.Context) error {
+				defer close(cutOff)
+				started <- struct{}{}
+				<-ctx.Done()
+				return ctx.Err()
+			})
+		}()
+		return runStep(ctx, "b", func(context.Context) error {
+			started <- struct{}{}
+			<-cutOff
+			time.Sleep(20 * time.Millisecond) // either order must pass, and this makes the harder one likely
+			return corvo.Cancel("no longer needed")
+		})
+	}, corvo.WithShutdownTimeout(time.Millisecond))
+	receive(t, started)
+	receive(t, started)
+	stop()
+	expectJob(t, client, id, corvo.StateCancelled, 2)
+}
+
+func TestAStepWithOneAttemptSnoozesAfterACancelledStep(t *testing.T) {
+	client, _ := connect(t)
+	var starts, charges atomic.Int32
+	id, events, _ := startFlow(t, client, func(ctx context.Context) error {
+		race, cancel := context.WithCancel(ctx)
+		defer cancel()
+		if starts.Load() > 0 {
+			cancel()
+		}
+		_ = runStep(race, "slow", func(ctx context.Context) error { starts.Add(1); cancel(); return ctx.Err() })
+		return runStep(ctx, "charge", func(context.Context) error {
+			if charges.Add(1) == 1 {
+				return corvo.Snooze(time.Millisecond)
+			}
+			return nil
+		})
+	})
+	receive(t, events)
+	receive(t, events)
+	expectJob(t, client, id, corvo.StateCompleted, 2)
+	if starts.Load() != 1 {
+		t.Fatalf("the cancelled function started %d times", starts.Load())
+	}
+}
+
 func TestAnInterruptedStepsOwnErrorIsNotRecorded(t *testing.T) {
 	for _, state := range []corvo.JobState{corvo.StatePending, corvo.StateCancelled} {
 		client, _ := connect(t)
