@@ -410,6 +410,15 @@ export class Execution {
     this.scheduleCheck();
   }
 
+  /** Lets the outcome that a function has chosen replace a halt that only releases the job for a shutdown. */
+  overruleShutdown(chosen: Halt): void {
+    const verdict = this.halt?.verdict;
+    if (!verdict || verdict.by || this.isOver) return;
+    const { backend, isShuttingDown } = this.delivery;
+    const isRefusal = verdict.call === "release" && !verdict.how.delayMs && backend.isStopping;
+    if (isRefusal || (verdict.call === "fail" && isShuttingDown)) this.halt = chosen;
+  }
+
   /** Halts and throws if the worker is shutting down, because the shutdown timeout could cut a new function short. */
   releaseIfStopping(): void {
     if (!this.delivery.backend.isStopping) return;

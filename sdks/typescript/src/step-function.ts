@@ -153,6 +153,7 @@ export async function runStep(
     const isCutOff = delivery.interrupted && !(delivery.isShuttingDown && verdict.by);
     if (verdict.call !== "fail" || isMisuse || isCutOff) {
       if (!isCutOff) execution.unreported.delete(name);
+      if (!isCutOff && !isMisuse) execution.overruleShutdown({ verdict, stepError: { thrown } });
       execution.stop({ verdict, stepError: { thrown } });
       await settle();
       throw new Interrupted(false);

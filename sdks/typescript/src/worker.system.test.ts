@@ -314,6 +314,55 @@ test.each([
   expect(await client.job(id)).toMatchObject({ state, attempt: state === "dead" ? 1 : 0 });
 });
 
+test.each(["cut-off", "refused"])("a step cancels its job at a shutdown, beside a %s step", async (other) => {
+  const { worker } = make({ shutdownTimeoutMs: other === "refused" ? 30_000 : 0 });
+  const [first, second] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const halted = Promise.withResolvers<void>();
+  worker.handle(`chooses.${other}`, (_, { step }) => {
+    const choose = async () => {
+      first.resolve();
+      await halted.promise;
+      await new Promise(setImmediate);
+      return outcome.cancel();
+    };
+    const hang = async ({ signal }: { signal: AbortSignal }) => {
+      second.resolve();
+      await new Promise((resolve) => signal.addEventListener("abort", resolve));
+      halted.resolve();
+      throw signal.reason;
+    };
+    const branch = async () => {
+      if (other === "refused") {
+        await step("stop", () => first.promise.then(() => void worker.stop()));
+        halted.resolve();
+      }
+      await step("other", hang);
+    };
+    return Promise.all([branch(), step("choose", choose)]);
+  });
+  void Promise.all([first.promise, second.promise]).then(() => worker.stop());
+  const { id } = await client.enqueue(`chooses.${other}`, 1);
+  await worker.run();
+  expect(await client.job(id)).toMatchObject({ state: "cancelled" });
+});
+
+test("a step with one attempt snoozes after another step has lost a race", async () => {
+  const { worker } = make();
+  const snoozed = Promise.withResolvers<void>();
+  worker.handle("race-then-snooze", async (_, { job, step }) => {
+    await Promise.race([step("slow", () => snoozed.promise), step("fast", () => 1)]);
+    await step("charge", () => {
+      snoozed.resolve();
+      if (job.releases === 0) throw outcome.snooze({ delayMs: 1 });
+    });
+  });
+  const { id } = await client.enqueue("race-then-snooze", 1, { maxAttempts: 1 });
+  const running = worker.run();
+  const finished = await client.finished(id).finally(() => worker.stop());
+  await running;
+  expect(finished).toMatchObject({ state: "completed" });
+});
+
 test("a handler that is told to stop can store where it is", async () => {
   const { worker, events } = make({ shutdownTimeoutMs: 0 });
   worker.handle("last-words", async (_, { signal, checkpoint }) => {
