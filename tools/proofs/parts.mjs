@@ -74,6 +74,16 @@ export const parts = {
     about: "two or three faults at once on simulated clusters",
     files: /^conformance\/test\/cluster\/combined-simulated\./,
   },
+  "celery-suite": {
+    about: "Celery's own integration tests with Corvo as the broker",
+    files: /\/celery-suite\./,
+    longOnly: true,
+  },
+  celery: {
+    about:
+      "10,000 Celery tasks with acks_late and 10,000 without it on three nodes while workers and leaders are killed",
+    files: /^conformance\/test\/cluster\/celery\./,
+  },
   shards: {
     about: "the server with several shards",
     files: /shard/,
@@ -103,16 +113,6 @@ export const parts = {
     files: /^conformance\/sdks\/(chaos|cluster|deployments|sdks\.smoke)\./,
     secondsMin: 60,
     longOnly: true,
-  },
-  "celery-suite": {
-    about: "Celery's own integration tests with Corvo as the broker",
-    files: /\/celery-suite\./,
-    longOnly: true,
-  },
-  celery: {
-    about:
-      "10,000 Celery tasks with acks_late and 10,000 without it on three nodes while workers and leaders are killed",
-    files: /^conformance\/test\/cluster\/celery\./,
   },
   sdks: {
     about: "every case with every SDK on one shard and on four, the SDKs' own tests, and Go's race detector",

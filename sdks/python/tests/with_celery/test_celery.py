@@ -274,9 +274,29 @@ async def test_celery_can_skip_a_task_that_has_succeeded_or_was_revoked_while_it
         assert shop.ended(succeeded).state == "completed"
         *_, revoked = shop.send_together(*map(shop.hold.s, "abc"))
         await shop.received(worker, revoked)
-        shop.app.control.revoke(revoked.id, [f"{shop.queue}@test"], reply=True, timeout=30)
+        shop.app.control.revoke(revoked.id, [f"{shop.queue}@test"], terminate=True, reply=True, timeout=30)
         shop.finish(*"abc")
         assert shop.ended(revoked).state == "cancelled"
+
+
+async def test_the_solo_pool_skips_a_revoked_task(open_shop: Any) -> None:
+    shop = open_shop()
+    running, revoked = shop.hold.delay("a"), shop.hold.delay("b")
+    async with shop.worker("--without-mingle", "-P", "solo") as worker:
+        await printed(worker, "started a")
+        revoked.revoke()
+        shop.finish("a", "b")
+        assert [shop.ended(result).state for result in (running, revoked)] == ["completed", "cancelled"]
+
+
+async def test_a_raised_autoscaling_maximum_applies(open_shop: Any) -> None:
+    shop = open_shop()
+    async with shop.worker("--without-mingle", "--autoscale=1,1", name=shop.queue) as worker:
+        shop.hold.delay("a")
+        await printed(worker, "started a")
+        shop.app.control.autoscale(2, 1, [f"{shop.queue}@test"])
+        shop.hold.delay("b")
+        await printed(worker, "started b")
 
 
 async def test_a_cancelled_job_stops_its_task_if_that_has_acks_late(open_shop: Any) -> None:

@@ -30,6 +30,8 @@ _SWEEP_S = 300.0
 class Pool(Protocol):
     """The pool of the Celery worker that a channel fetches for."""
 
+    may_prefetch: bool
+
     def free_slots(self) -> int:
         """Returns how many more tasks could start now. It is negative if tasks are waiting for the pool."""
         ...
@@ -56,8 +58,6 @@ class Fetcher:
         self._listener_id = f"{process_id()}:listener-{number}"
         self._arrived = arrived
         self._turn = 0
-        self._allowed: list[str] = []
-        """The queues of the latest fetch that has succeeded."""
         self._prefetch_at = 0.0
         self._is_closed = False
         self._changed = threading.Event()
@@ -139,15 +139,9 @@ class Fetcher:
                     log.warning("Could not fetch jobs, and will try again: %s", error)
                 elif isinstance(error, corvo.PermissionDeniedError) and self._has_only_temporary_queues():
                     broadcasts.warn_without_permission()
-                elif isinstance(error, corvo.PermissionDeniedError) and self._has_added_queues():
-                    log.error("The worker ignores the queues that were added to it: %s", error)
-                    self.use_queues(queue for queue in self.queues if queue in self._allowed)
                 else:
                     self._arrived(error)
                 time.sleep(1)
-
-    def _has_added_queues(self) -> bool:
-        return bool(self._allowed) and set(self.queues) > set(self._allowed)
 
     def _has_only_temporary_queues(self) -> bool:
         return all(queue.startswith(broadcasts.PREFIX) for queue in self.queues)
@@ -159,7 +153,7 @@ class Fetcher:
         room = min(room, _COUNT_MAX)
         free_slots = min(room, self.pool.free_slots() - undelivered) if self.pool else room
         # A worker that always replaced its prefetched jobs would never have a slot for a job with limits or a group.
-        may_prefetch = free_slots > 0 and time.monotonic() >= self._prefetch_at
+        may_prefetch = self.pool and self.pool.may_prefetch and free_slots > 0 and time.monotonic() >= self._prefetch_at
         return room if may_prefetch else free_slots, free_slots
 
     def _fetch_more(self) -> bool:
@@ -175,7 +169,6 @@ class Fetcher:
             is_last = at + _QUEUES_MAX >= len(queues)
             if deliveries := self.fetch(queues[at : at + _QUEUES_MAX], count, _WAIT_S if is_last else 0, free_slots):
                 break
-        self._allowed = queues
         for delivery in deliveries:
             job = delivery.job
             if job.start_now:

@@ -178,8 +178,19 @@ class Channel(virtual.Channel):
                         raise
                     broadcasts.warn_without_permission()
                     return
+        elif self.fetcher.pool:
+            self._check_scope(name)
         self._consumed[name] = (consumer_tag, queue, callback, no_ack)
         self._update_fetcher()
+
+    def _check_scope(self, queue: str) -> None:
+        """Rejects a queue that the API key cannot reach, which would make the fetches for all queues fail."""
+        try:
+            self.client.validate_only().with_options(tries=1).enqueue(queue, {})
+        except corvo.PermissionDeniedError:
+            raise
+        except corvo.CorvoError:
+            pass  # The queue may be full, for example.
 
     def basic_cancel(self, consumer_tag: str) -> None:
         """Stops fetching from a consumer's queue."""

@@ -16,6 +16,7 @@ from typing import Any, Literal
 
 from billiard.einfo import ExceptionInfo
 from celery import bootsteps
+from celery.concurrency import solo
 from celery.exceptions import Ignore, Reject, Terminated, WorkerLostError
 from celery.utils.imports import symbol_by_name
 from celery.worker import state
@@ -129,9 +130,10 @@ class Request(CeleryRequest):
         elif isinstance(result, ExceptionInfo):
             self.on_failure(result)
         else:
-            has_failed, _, runtime = result
-            if self.stopped_by and not has_failed and runtime is None:  # The gevent pool has killed the task.
-                self._end_stopped()
+            has_failed = result[0]
+            if has_failed is False:  # The gevent pool reports a killed task like this. Celery itself returns 0 or 1.
+                self.failure = ("The task's greenlet was killed.", "")
+                self._end_failed()
             try:
                 self.on_success(result)
             finally:
@@ -179,6 +181,13 @@ class Request(CeleryRequest):
             self.delivery.fail(*self.failure, final=not fields["requeue"])
         super().send_event(type, **fields)
 
+    def terminate(self, pool: Any, signal: Any = None) -> None:
+        """Celery also calls this just before it starts a task, where an exception would leave the job active."""
+        try:
+            super().terminate(pool, signal)
+        except NotImplementedError:
+            log.warning("This pool cannot stop a task that has started, such as %s.", self.humaninfo())
+
     def reject(self, requeue: bool = False) -> None:
         """Keeps the channel from deciding the outcome, because only the request knows the error."""
         self.delivery.is_in_pool = True
@@ -217,6 +226,8 @@ class TrackTasks(bootsteps.StartStopStep):
     def create(self, consumer: Any) -> None:
         """Runs once, before Celery prepares the tasks."""
         self._consumer = consumer
+        # The solo pool cannot hear of a revocation while it runs a task, so its next task must stay on the server.
+        self.may_prefetch = not isinstance(consumer.pool, solo.TaskPool)
         self._leases = leases_of(consumer.conninfo.transport.settings)
         self._in_pool: set[Request] = set()
         consumer.update_strategies = partial(self._update_strategies, consumer.update_strategies)
@@ -256,7 +267,8 @@ class TrackTasks(bootsteps.StartStopStep):
                 request.cancel(self._consumer.pool, emit_retry=False)
 
     def _concurrency(self) -> int:
-        return int(getattr(self._consumer.controller, "max_concurrency", None) or self._consumer.pool.num_processes)
+        autoscaler = getattr(self._consumer.controller, "autoscaler", None)
+        return int(autoscaler.max_concurrency if autoscaler else self._consumer.pool.num_processes)
 
     def free_slots(self) -> int:
         """Tasks that wait for Celery's own `rate_limit` are not reserved yet, so they take no slot."""
