@@ -22,8 +22,22 @@ export interface DurableOptions {
   toolSteps?: Record<string, Pick<StepOptions, "reserveUsd" | "maxAttempts" | "timeoutMs">>;
 }
 
-/** The step in which a tool is running. `usedUsd` is what its sub-agents have spent, or have reserved for running calls. */
-type Scope = { job: JobContext; step: StepRun; reserveUsd?: number; usedUsd?: number };
+/** The step in which a tool is running, and what its sub-agents share. */
+interface Scope {
+  job: JobContext;
+  step: StepRun;
+  reserveUsd: number;
+  /** What the sub-agents have spent, or have reserved for running calls. */
+  usedUsd: number;
+  /** The scope of the tool that has called this tool's agent, if that is a sub-agent. */
+  outer: Scope | undefined;
+  /** Aborted when the tool has ended. */
+  closed: AbortSignal;
+  /** How many sub-agents of each name have started. */
+  runs: Map<string, number>;
+  /** The reservations of the running calls that have not reported a cost yet. */
+  unpriced: Set<{ costUsd: number }>;
+}
 export const scopes = new AsyncLocalStorage<Scope>();
 
 /** How many runs of each name have started in this execution of the handler, and whether the latest is still going. */
@@ -74,7 +88,10 @@ export class Run {
     if (this.outer && options.reserveUsd && !this.outer.reserveUsd)
       throw mistake("A sub-agent cannot reserve money by itself. Set reserveUsd for its tool in the option toolSteps.");
     const { name = "" } = options;
-    if (!this.outer) {
+    if (this.outer) {
+      this.state.count += this.outer.runs.get(name) ?? 0;
+      this.outer.runs.set(name, this.state.count);
+    } else {
       const runs = runsOfJobs.get(job) ?? new Map();
       if (runs.get(name)?.isActive)
         throw mistake("Two runs of an agent overlap in this job. Give each its own name with durable(job, { name }).");
@@ -135,27 +152,59 @@ export class Run {
     }
   }
 
+  /** Runs a tool in its own scope. Sub-agents that it leaves behind are stopped, and their running calls are charged. */
+  async scoped<T>(step: StepRun, reserveUsd: number | undefined, tool: () => T): Promise<Awaited<T>> {
+    const closing = new AbortController();
+    const scope: Scope = {
+      job: this.job,
+      step,
+      reserveUsd: reserveUsd ?? 0,
+      usedUsd: 0,
+      outer: this.outer,
+      closed: closing.signal,
+      runs: new Map(),
+      unpriced: new Set(),
+    };
+    try {
+      return await scopes.run(scope, tool);
+    } finally {
+      closing.abort(new Error("The tool that started this sub-agent has ended. Await the sub-agent in that tool."));
+      for (const reservation of scope.unpriced) step.usage(reservation);
+      scope.unpriced.clear();
+    }
+  }
+
   /** Runs a sub-agent's call without recording it, and charges the outer step as the server would charge a step. */
   private async inline<T>(scope: Scope, name: string, run: (step: StepRun) => Promise<T>, reserveUsd = 0) {
-    const { step: outer, usedUsd = 0 } = scope;
-    if (reserveUsd > 0 && usedUsd + reserveUsd > (scope.reserveUsd ?? 0) + 1e-9)
+    let payer = scope;
+    for (let one: Scope | undefined = scope; one; one = one.outer) {
+      one.closed.throwIfAborted();
+      if (!payer.reserveUsd && !reserveUsd) payer = one;
+    }
+    const leftUsd = payer.reserveUsd - payer.usedUsd;
+    const isUsedUp = payer.reserveUsd > 0 && leftUsd < 1e-9 && name.startsWith("model:");
+    if (isUsedUp || (reserveUsd > 0 && reserveUsd > leftUsd + 1e-9))
       throw mistake(
-        `A sub-agent has used up the $${scope.reserveUsd ?? 0} that its tool has reserved. Raise reserveUsd for that tool in the option toolSteps.`,
+        `A sub-agent has used up the $${payer.reserveUsd} that its tool has reserved. Raise reserveUsd for that tool in the option toolSteps.`,
       );
-    scope.usedUsd = usedUsd + reserveUsd;
-    const { signal, log, write, data } = outer;
-    let isPriced = false;
+    const { step: outer, closed, unpriced } = scope;
+    const reservation = { costUsd: reserveUsd };
+    scope.usedUsd += reserveUsd;
+    if (reserveUsd) unpriced.add(reservation);
     function usage(used: Usage): void {
-      if (used.costUsd !== undefined) scope.usedUsd! += used.costUsd - (isPriced ? 0 : reserveUsd);
-      isPriced ||= used.costUsd !== undefined;
+      if (closed.aborted) return;
+      if (used.costUsd !== undefined) scope.usedUsd += used.costUsd - (unpriced.delete(reservation) ? reserveUsd : 0);
       outer.usage(used);
     }
+    const { log, write, data } = outer;
+    const signal = AbortSignal.any([outer.signal, closed]);
     try {
       return await run({ key: `${outer.key}/${this.nameOf(name)}`, signal, log, write, data, usage });
     } catch (cause) {
+      closed.throwIfAborted();
       throw outcome.retry({ cause });
     } finally {
-      if (!isPriced && reserveUsd) outer.usage({ costUsd: reserveUsd });
+      if (unpriced.delete(reservation)) outer.usage(reservation);
     }
   }
 }

@@ -1,7 +1,7 @@
 // Makes each call of an AI SDK tool a step. That step first decides whether the call needs approval, so the decision is
 // recorded, and no deploy can release a call that a person has rejected. If it does, the question is the step
 // `NAME:approval`, and the tool runs in the step `NAME:approved`.
-import { mistake, type Run, scopes, sha256, signalOf } from "./ai-run.js";
+import { mistake, type Run, sha256, signalOf } from "./ai-run.js";
 import { encode } from "./ai-values.js";
 import { CorvoError, Outcome, type StepRun } from "./index.js";
 
@@ -45,6 +45,11 @@ export function durableTools(run: Run, settings: ToolSettings): ToolSettings {
   const unknown = Object.keys(options.toolSteps ?? {}).find((name) => !tools[name]?.execute);
   if (unknown && settings.tools && !run.outer)
     throw mistake(`The option toolSteps names "${unknown}", but the agent has no such tool with an execute function.`);
+  const once = run.outer && Object.keys(tools).find((name) => tools[name]?.execute && tools[name].replay === "never");
+  if (once)
+    throw mistake(
+      `The tool "${once}" has replay: "never", but a sub-agent can start again. Give it to the main agent.`,
+    );
   /** The AI SDK picks the rule that applies to a call. We keep it for the call's step, and let the call through. */
   const rules = new Map<string, () => Promise<Status> | Status>();
   const defer = (rule: Rule) => async (input: unknown, call: Call) => {
@@ -60,7 +65,7 @@ export function durableTools(run: Run, settings: ToolSettings): ToolSettings {
     rules.delete(call.toolCallId);
     const stepOptions = { maxAttempts: tool.replay === "never" ? 1 : undefined, ...options.toolSteps?.[toolName] };
     const invoke = (step: StepRun) =>
-      scopes.run({ job, step, reserveUsd: stepOptions.reserveUsd }, () => resultOf(run, step, tool, input, call));
+      run.scoped(step, stepOptions.reserveUsd, () => resultOf(run, step, tool, input, call));
     async function decide(step: StepRun): Promise<Stored> {
       const status = await rule?.();
       const { type, reason } = typeof status === "object" && status ? status : { type: status, reason: undefined };
@@ -100,7 +105,7 @@ export function durableTools(run: Run, settings: ToolSettings): ToolSettings {
     const { invalid } = await run.step<Stored>(
       name,
       async (step) => {
-        const repaired = await scopes.run({ job, step }, () => repairToolCall?.(failure) ?? null);
+        const repaired = await run.scoped(step, 0, () => repairToolCall?.(failure) ?? null);
         return { error: { name: error.name, message: error.message }, invalid: { repaired } };
       },
       {},

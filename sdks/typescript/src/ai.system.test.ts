@@ -64,6 +64,65 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
     "agent.stream": (one: Durable, settings: Settings) => one.agent(agentOf(settings)).stream({ prompt: "Hi" }),
   };
 
+  describe("a sub-agent", () => {
+    const ask = (job: JobContext, settings: Settings, options?: DurableOptions) =>
+      durable(job, options).generateText(full(settings));
+    /** Runs an agent whose only tool has reserved $2. */
+    const delegate = (job: JobContext, execute: () => unknown) =>
+      ask(job, { model: scripted([use("r")]), tools: { r: tool(execute) } }, { toolSteps: { r: { reserveUsd: 2 } } });
+
+    test("stops when its tool ends, and its running call is charged", async () => {
+      const [started, ended] = [gate<AbortSignal>(), gate<unknown>()];
+      const [model, send] = [scripted([use("send")]), vi.fn()];
+      const { doGenerate } = model;
+      model.doGenerate = async (request) => {
+        started.open(request.abortSignal!);
+        await ended.promise;
+        return doGenerate(request);
+      };
+      const job = await start(async (job) => {
+        let leftover!: Promise<unknown>;
+        await delegate(job, async () => {
+          leftover = ask(job, { model, tools: { send: tool(send) } }, { reserveUsd: 0.5, price: () => 0.1 });
+          await started.promise;
+        });
+        ended.open(undefined);
+        return [(await started.promise).aborted, await leftover.then(() => "finished", String)];
+      });
+      expect(await job.end()).toMatchObject({ result: [true, expect.stringMatching(/has ended/)], costUsd: 0.5 });
+      expect(send).not.toHaveBeenCalled();
+    });
+
+    test.each([1, 2])("without a reservation stops at its tool's amount, at depth %i", async (depth) => {
+      const model = scripted([use("t")], [use("t")], [use("t")]);
+      const job = await start(async (job) => {
+        const inner = () => ask(job, { model, tools: { t: tool(() => 1) } }, { price: () => 1 });
+        const middle = () => ask(job, { model: scripted([use("m")]), tools: { m: tool(inner) } });
+        await delegate(job, async () => void (await (depth === 1 ? inner() : middle())));
+      });
+      expect(await job.end()).toMatchObject(failure(/used up the \$2/));
+      expect(model.calls).toHaveBeenCalledTimes(2);
+    });
+
+    test("has other keys than the previous one in its tool", async () => {
+      const keys = new Set<string>();
+      const settings = { model: scripted([use("send")]), tools: { send: tool(() => keys.add(toolStep()!.key).size) } };
+      const job = await start(async (job) => {
+        await delegate(job, async () => (await ask(job, settings)).text + (await ask(job, settings)).text);
+      });
+      await job.end();
+      expect(keys.size).toBe(2);
+    });
+
+    test("cannot have a tool that must never run twice", async () => {
+      const settings = { model: scripted([use("send")]), tools: { send: tool(() => 1, { replay: "never" }) } };
+      const job = await start(async (job) => {
+        await delegate(job, async () => (await ask(job, settings)).text);
+      });
+      expect(await job.end()).toMatchObject(failure(/"send" has replay: "never"/));
+    });
+  });
+
   describe.each(Object.entries(ways))("%s", (way, call) => {
     const textOf = async (job: JobContext, settings: Settings, options?: DurableOptions) =>
       (await call(durable(job, options), settings)).text;
