@@ -71,6 +71,7 @@ class Provider:
             if fault == "drop":
                 return
             if fault == "end_early":
+                send({}, usage={"prompt_tokens": 1000, "completion_tokens": 1, "total_tokens": 1001})
                 writer.write(b"0\r\n\r\n")
                 return
             send({"content": second})

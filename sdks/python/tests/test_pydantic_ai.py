@@ -27,6 +27,7 @@ from pydantic_ai import (
     BinaryContent,
     FilePart,
     ModelAPIError,
+    ModelRequest,
     ModelResponse,
     ModelRetry,
     RequestUsage,
@@ -36,6 +37,7 @@ from pydantic_ai import (
     ToolCallPart,
     UsageLimitExceeded,
     UsageLimits,
+    UserPromptPart,
 )
 from pydantic_ai.capabilities import AbstractCapability, HandleDeferredToolCalls, Hooks, ModelFallback
 from pydantic_ai.models.fallback import FallbackModel
@@ -342,12 +344,91 @@ async def test_a_sub_agent_cannot_reserve_money_by_itself(bench: Bench) -> None:
     assert model.requests == []
 
 
-async def test_a_sub_agent_stops_before_a_call_that_its_steps_reservation_does_not_cover(bench: Bench) -> None:
+@pytest.mark.parametrize("reserve_usd", [0, 1])
+async def test_a_sub_agent_stops_when_its_steps_reservation_is_used_up(bench: Bench, reserve_usd: int) -> None:
     model = Script(("ping", {}), ("ping", {}), "42")
-    inner = durable(model, Tool(lambda: "pong", name="ping"), options={"reserve_usd": 1, "price": lambda _: 1})
+    inner = durable(model, Tool(lambda: "pong", name="ping"), options={"reserve_usd": reserve_usd})
     await bench.start(delegating(inner, reserve_usd=2))
     assert "have used up its $2" in await bench.error()
     assert len(model.requests) == 2
+
+
+@pytest.mark.parametrize("waits_in", ["model", "tool"])
+async def test_a_sub_agent_that_outlives_its_tool_stops(bench: Bench, waits_in: str) -> None:
+    has_started, has_ended, tasks, calls = asyncio.Event(), asyncio.Event(), [], []
+
+    async def visit(place: str) -> None:
+        calls.append(place)
+        if place == waits_in:
+            has_started.set()
+            await has_ended.wait()
+
+    async def respond(*_: Any) -> ModelResponse:
+        await visit("model")
+        return ModelResponse([ToolCallPart("think", {})] if len(calls) == 1 else [TextPart("notes")])
+
+    async def think() -> None:
+        await visit("tool")
+
+    async def ask() -> None:
+        tasks.append(asyncio.create_task(durable(FunctionModel(respond), think).run("?")))
+        await has_started.wait()
+
+    async def handler(_: corvo.Job) -> str:
+        await durable(Script(("ask", {}), "done"), ask).run("?")
+        has_ended.set()
+        return str(await asyncio.gather(*tasks, return_exceptions=True))
+
+    await bench.start(handler)
+    assert "has ended" in await bench.result()
+    assert calls == (["model"] if waits_in == "model" else ["model", "tool"])
+    assert list(await bench.steps()) == ["model:1", "tool:1:ask:c", "model:2"]
+
+
+@pytest.mark.parametrize("way", ["run", "run_stream"])
+async def test_a_stream_that_ends_early_fails_the_step_around_it(bench: Bench, provider: Provider, way: str) -> None:
+    provider.faults = ["end_early", "end_early"]
+    agent = durable(openai_model(provider.port), options={"stream": True, "reserve_usd": 2})
+
+    async def ask() -> Any:
+        if way == "run":
+            return (await agent.run("?")).output
+        async with agent.run_stream("?") as stream:
+            return await stream.get_output()
+
+    await bench.start(lambda job: job.step("ask", ask, reserve_usd=5))
+    assert "without a finish reason" in await bench.error()
+    assert (await bench.client.job(bench.id)).cost_usd == 4
+
+
+async def test_a_step_can_leave_a_stream_early(bench: Bench, provider: Provider) -> None:
+    async def ask() -> Any:
+        async with durable(openai_model(provider.port)).run_stream("?") as stream:
+            async for text in stream.stream_text(debounce_by=None):
+                return text
+        return None
+
+    await bench.start(lambda job: job.step("ask", ask))
+    assert await bench.result() == "Let me "
+
+
+async def test_a_replay_cannot_skip_a_call_from_the_history(bench: Bench, refund: Any) -> None:
+    calls = [ToolCallPart("pay", {}, "a"), ToolCallPart("refund", {"usd": 1}, "b")]
+    history = [ModelRequest([UserPromptPart("?")]), ModelResponse(calls)]
+
+    def handler(name: str) -> Any:
+        agent = durable(Script("", "done"), Tool(lambda: "paid", name=name), refund())
+
+        async def run(_: corvo.Job) -> Any:
+            return (await agent.run(message_history=history)).output
+
+        return run
+
+    await bench.start(handler("pay"))
+    question = await bench.question()
+    bench.handler = handler("transfer")
+    await bench.client.approve(bench.id, hold_id=question.hold_id)
+    assert 'STEP_CHANGED: step "tool:0:pay:a"' in await bench.error()
 
 
 @pytest.mark.parametrize(("fault", "cost"), [(None, 4), ("drop", 2), (502, 2)])

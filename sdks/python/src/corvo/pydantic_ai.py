@@ -14,8 +14,8 @@ import json
 import logging
 import math
 from collections import Counter
-from collections.abc import AsyncIterable, Awaitable, Callable, Mapping, Sequence
-from contextlib import ExitStack
+from collections.abc import AsyncIterable, Awaitable, Callable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
@@ -41,6 +41,7 @@ _NAME_BYTES_MAX = 200
 """This leaves room for a job's ID in the step's key, because many services accept keys of only 255 bytes."""
 _QUESTION_BYTES_MAX = 4096
 _SNOOZE_S_MAX = 3600
+_ROUNDING_USD = 1e-9
 
 
 @dataclass
@@ -95,6 +96,8 @@ class _Run:
 _roots: WeakKeyDictionary[corvo.Job[Any, Any] | corvo.StepRun, _Run] = WeakKeyDictionary()
 _is_in_tool = ContextVar("corvo_agent_is_in_tool", default=False)
 _current_run: ContextVar[_Run] = ContextVar("corvo_agent_run")
+_outer_step: ContextVar[corvo.StepRun | None] = ContextVar("corvo_agent_outer_step", default=None)
+"""The step in which this code has started. Unlike `current_step()`, it stays set after that step has ended."""
 
 
 class CorvoDurability(durable.BaseDurabilityCapability[Any]):
@@ -145,7 +148,7 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
 
     @property
     def in_durable_context(self) -> bool:
-        return corvo.current_job() is not None and corvo.current_step() is None
+        return corvo.current_job() is not None and not (corvo.current_step() or _outer_step.get())
 
     @property
     def has_wrap_run_event_stream(self) -> bool:
@@ -156,7 +159,8 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
 
     async def wrap_run(self, ctx: RunContext[Any], *, handler: WrapRunHandler) -> AgentRunResult[Any]:
         if not self.in_durable_context:
-            return await handler()
+            with _inside(_running_step()):
+                return await handler()
         job = corvo.current_job()
         if not isinstance(job, corvo.Job):
             raise corvo.Discard("A durable agent needs an `async def` handler that awaits `agent.run`.")
@@ -172,6 +176,8 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
         label = parent.name(name or "run")
         is_first = not name and label == "run"
         token = _current_run.set(run := _Run(job, "" if is_first and not parent.job else f"{label}:"))
+        # A history can end with calls that have no results yet, which the run then starts with.
+        run.calls = next((one.tool_calls for one in reversed(ctx.messages) if isinstance(one, ModelResponse)), [])
         parent.running.add(name)
         try:
             result = await super().wrap_run(ctx, handler=handler)
@@ -189,11 +195,13 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
     ) -> ModelResponse:
         if self.in_durable_context and ctx.tool_manager:
             ctx.tool_manager.toolset.visit_and_replace(_require_recording)
-        if self._reserve_usd and (step := corvo.current_step()) and not step.reserve_usd:
+        step = _running_step()
+        if self._reserve_usd and step and not step.reserve_usd:
             remedy = 'Give that step its own reserve_usd. For a tool, that is metadata={"corvo": {"reserve_usd": 1}}.'
             raise corvo.Discard(f'An agent inside the step "{step.name}" cannot reserve money by itself. {remedy}')
-        outer = _roots.setdefault(step, _Run()) if (step := corvo.current_step()) else _Run()
-        if step and self._reserve_usd and outer.used_usd + self._reserve_usd > step.reserve_usd + 1e-9:
+        outer = _roots.setdefault(step, _Run()) if step else _Run()
+        needed_usd = max(self._reserve_usd, 2 * _ROUNDING_USD)  # A call without a reservation needs something too.
+        if step and step.reserve_usd and outer.used_usd + needed_usd > step.reserve_usd + _ROUNDING_USD:
             problem = f'The agents inside the step "{step.name}" have used up its ${step.reserve_usd:g}.'
             raise corvo.Discard(f"{problem} Raise that step's reserve_usd.")
         outer.used_usd += self._reserve_usd
@@ -201,7 +209,7 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
             return await super().wrap_model_request(ctx, request_context=request_context, handler=handler)
         except (Exception, asyncio.CancelledError) as error:
             is_cut_off = not (_is_free(error) or isinstance(error, errors.ModelRetry))
-            if is_cut_off and self._reserve_usd and step:
+            if is_cut_off and self._reserve_usd and step and step is corvo.current_step():
                 step.usage(corvo.Usage(cost_usd=self._reserve_usd))
                 outer.used_usd += self._reserve_usd
             raise
@@ -211,7 +219,11 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
     async def after_model_request(
         self, ctx: RunContext[Any], *, request_context: Any, response: ModelResponse
     ) -> ModelResponse:
-        if step := corvo.current_step():  # The whole agent runs inside a step.
+        if step := _running_step():  # The whole agent runs inside a step.
+            # `incomplete` means that the caller has stopped reading. With the Responses API, it can also mean a cut.
+            is_left = response.state == "incomplete" and not (response.provider_response_id or "").startswith("resp")
+            if request_context.streaming and not is_left:
+                _require_complete(response)
             _roots.setdefault(step, _Run()).used_usd += self._report_usage(step, response)
         return response
 
@@ -250,7 +262,7 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
     ) -> Any:
         with ExitStack() as stack:
             stack.callback(_is_in_tool.reset, _is_in_tool.set(True))
-            if step := corvo.current_step():  # The whole agent runs inside a step, but each call needs its own key.
+            if step := _running_step():  # The whole agent runs inside a step, but each call needs its own key.
                 name = _roots.setdefault(step, _Run()).name(f"{ctx.run_step}:{call.tool_name}:{call.tool_call_id}")
                 stack.enter_context(step.subkey(hashlib.sha256(name.encode()).hexdigest()[:16]))
             return await super().wrap_tool_execute(ctx, call=call, tool_def=tool_def, args=args, handler=handler)
@@ -341,7 +353,7 @@ class _Operation(durable.BoundDurableOperation[Any, Any, Any]):
         kind = self._operation.operation_id
         if isinstance(kind, durable.EventStreamHandlerId):  # `_write_text` needs only the model's events.
             return None
-        if corvo.current_step():
+        if _running_step():
             return await self._operation.handler(params)
         job, run = _job(), _current_run.get()
         options: dict[str, Any] = {}
@@ -362,13 +374,13 @@ class _Operation(durable.BoundDurableOperation[Any, Any, Any]):
         async def function(step: corvo.StepRun) -> Any:
             if isinstance(kind, durable.ToolsetCallToolId):
                 _reject_late_call(run, step)
-            with durable.durable_unit_scope():
+            with durable.durable_unit_scope(), _inside(step):
                 result = await _with_outcomes(step, self._operation.handler(params), is_paid)
-            if is_paid:
-                self._owner._report_usage(step, getattr(result, "response", result))
             if isinstance(kind, durable.ModelRequestId) and kind.streaming:
                 _require_complete(getattr(result, "response", result))
                 step.write("")  # A response without text must still replace the text of a failed attempt.
+            if is_paid:  # A stream that has ended early is charged its reservation instead.
+                self._owner._report_usage(step, getattr(result, "response", result))
             return self._operation.result_codec.dump(result)
 
         try:
@@ -388,6 +400,26 @@ def _job() -> corvo.Job[Any, Any]:
     job = _current_run.get().job
     assert job
     return job
+
+
+@contextmanager
+def _inside(step: corvo.StepRun | None) -> Iterator[None]:
+    token = _outer_step.set(step)
+    try:
+        yield
+    finally:
+        _outer_step.reset(token)
+
+
+def _running_step() -> corvo.StepRun | None:
+    """Returns the current step, and stops an agent that has outlived the step in which it started."""
+    step, outer = corvo.current_step(), _outer_step.get()
+    if outer and not step:
+        raise errors.UserError(
+            f'This agent started inside the step "{outer.name}", which has ended. '
+            "Await or cancel the agent before that step returns, for example with an asyncio.TaskGroup."
+        )
+    return step
 
 
 def _skipped(step: str) -> errors.UserError:
@@ -435,11 +467,22 @@ async def _with_outcomes(step: corvo.StepRun, work: Awaitable[_T], is_model: boo
 
 
 def _require_complete(response: ModelResponse) -> None:
-    """A proxy can end a stream cleanly in the middle. Pydantic AI accepts that, and makes up a finish reason."""
-    if not (response.usage.total_tokens or (response.provider_details or {}).get("finish_reason")):
+    """A proxy can end a stream cleanly in the middle. Pydantic AI accepts that, and may make up the reason `stop`."""
+    provider, reason = response.provider_name, response.finish_reason
+    if (response.provider_details or {}).get("finish_reason") or response.state in ("interrupted", "suspended"):
+        return
+    if provider in (None, "test"):  # `FunctionModel` has no provider.
+        return
+    if provider == "snowflake":  # It sends no finish reason for Claude models.
+        is_complete = response.usage.total_tokens > 0
+    elif reason is None:  # OpenAI's chat model drops a reason that arrives without a delta.
+        is_complete = provider in ("openai", "azure") and (response.provider_response_id or "").startswith("chatcmpl")
+    else:  # For xAI and Google's Interactions API, Pydantic AI keeps only the translated reason.
+        is_complete = reason != "stop" or str(provider).startswith(("xai", "google"))
+    if not is_complete:
         raise ConnectionError(
-            "The model's stream ended without a finish reason or a count of tokens, so it may be incomplete. "
-            "If your provider never sends either of them, do not stream."
+            "The model's stream ended without a finish reason, so it may be incomplete. "
+            "If your provider never sends one, do not stream."
         )
 
 
