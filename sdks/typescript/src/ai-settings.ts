@@ -3,7 +3,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import type * as ai from "ai";
 import { durableModel, type Model } from "./ai-model.js";
-import { type DurableOptions, Run } from "./ai-run.js";
+import { type DurableOptions, Run, scopes } from "./ai-run.js";
 import { durableTools, type ToolSettings } from "./ai-tools.js";
 import type { JobContext } from "./index.js";
 
@@ -40,9 +40,14 @@ export function durableFunctions(framework: Framework, job: JobContext, options:
     return { ...failingCallbacks(run, supported(settings)), ...forTools, tools, prepareStep };
   }
 
-  async function generate(call: (run: Run) => unknown): Promise<unknown> {
-    const run = new Run(job, options);
-    return run.unlessFailed((async () => call(run))().catch(run.fail)).finally(run.end);
+  function generate(call: (run: Run) => unknown): Promise<unknown> {
+    const result = (async () => {
+      const run = new Run(job, options);
+      return run.unlessFailed((async () => call(run))().catch(run.fail)).finally(run.end);
+    })();
+    // A sub-agent that nobody awaits is stopped when its tool ends, which must not end the worker's process.
+    if (scopes.getStore()) result.catch(() => {});
+    return result;
   }
 
   function agent<Agent extends object>(original: Agent): Agent {

@@ -220,9 +220,11 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
         self, ctx: RunContext[Any], *, request_context: Any, response: ModelResponse
     ) -> ModelResponse:
         if step := _running_step():  # The whole agent runs inside a step.
-            # `incomplete` means that the caller has stopped reading. With the Responses API, it can also mean a cut.
-            is_left = response.state == "incomplete" and not (response.provider_response_id or "").startswith("resp")
-            if request_context.streaming and not is_left:
+            # With OpenAI's chat API, `incomplete` means that the caller has stopped reading. Others also mean a cut.
+            is_chat = response.provider_name == "openai" and not (response.provider_response_id or "").startswith(
+                "resp"
+            )
+            if request_context.streaming and not (is_chat and response.state == "incomplete"):
                 _require_complete(response)
             _roots.setdefault(step, _Run()).used_usd += self._report_usage(step, response)
         return response
@@ -475,6 +477,8 @@ def _require_complete(response: ModelResponse) -> None:
         return
     if provider == "snowflake":  # It sends no finish reason for Claude models.
         is_complete = response.usage.total_tokens > 0
+    elif provider == "groq" and reason is None:  # It ends like this after invalid arguments, which the model corrects.
+        is_complete = bool(response.tool_calls)
     elif reason is None:  # OpenAI's chat model drops a reason that arrives without a delta.
         is_complete = provider in ("openai", "azure") and (response.provider_response_id or "").startswith("chatcmpl")
     else:  # For xAI and Google's Interactions API, Pydantic AI keeps only the translated reason.

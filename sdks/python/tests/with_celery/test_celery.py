@@ -264,13 +264,16 @@ async def test_a_task_with_a_flow_is_not_starved_by_prefetched_or_rate_limited_t
         assert n < 20
 
 
-async def test_celery_can_skip_a_task_that_has_succeeded_or_was_revoked_while_it_waited(open_shop: Any) -> None:
+@pytest.mark.parametrize("pool", ["threads", "gevent"])
+async def test_a_task_that_has_succeeded_or_was_terminated_while_it_waited_is_skipped(
+    open_shop: Any, pool: str
+) -> None:
     shop = open_shop(worker_deduplicate_successful_tasks=True)
     succeeded = shop.hold_late.delay("again")
     [job] = shop.client.fetch([shop.queue])
     shop.app.backend.mark_as_done(succeeded.id, None)
     shop.client.fail(job.id, "Its worker has died.")
-    async with shop.worker("--without-mingle", "-P", "threads", name=shop.queue) as worker:
+    async with shop.worker("--without-mingle", "-P", pool, name=shop.queue) as worker:
         assert shop.ended(succeeded).state == "completed"
         *_, revoked = shop.send_together(*map(shop.hold.s, "abc"))
         await shop.received(worker, revoked)

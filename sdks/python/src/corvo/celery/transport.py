@@ -16,6 +16,7 @@ from itertools import count
 from typing import Any
 
 import kombu.message
+from celery import current_app
 from kombu.transport import virtual
 
 import corvo
@@ -188,6 +189,7 @@ class Channel(virtual.Channel):
         try:
             self.client.validate_only().with_options(tries=1).enqueue(queue, {})
         except corvo.PermissionDeniedError:
+            current_app.amqp.queues.deselect(queue)  # Otherwise Celery would ask for it again when it reconnects.
             raise
         except corvo.CorvoError:
             pass  # The queue may be full, for example.

@@ -16,7 +16,7 @@ from typing import Any, Literal
 
 from billiard.einfo import ExceptionInfo
 from celery import bootsteps
-from celery.concurrency import solo
+from celery.concurrency import prefork, solo
 from celery.exceptions import Ignore, Reject, Terminated, WorkerLostError
 from celery.utils.imports import symbol_by_name
 from celery.worker import state
@@ -76,6 +76,7 @@ class Request(CeleryRequest):
     failure = ("Celery has rejected the task.", "")
     """The error and the traceback for the job, if the task fails."""
     exception: BaseException | None = None
+    _terminate_on_ack: tuple[Any, Any] | None
     stopped_by: Literal["shutdown", "revocation"] | None = None
     """Why Celery is trying to stop the task. The task may still succeed, and keeps its lease until it has ended."""
 
@@ -181,12 +182,13 @@ class Request(CeleryRequest):
             self.delivery.fail(*self.failure, final=not fields["requeue"])
         super().send_event(type, **fields)
 
-    def terminate(self, pool: Any, signal: Any = None) -> None:
-        """Celery also calls this just before it starts a task, where an exception would leave the job active."""
-        try:
-            super().terminate(pool, signal)
-        except NotImplementedError:
-            log.warning("This pool cannot stop a task that has started, such as %s.", self.humaninfo())
+    def on_accepted(self, pid: int, time_accepted: float) -> None:
+        """Celery would now kill a task that was terminated while it waited, and only processes would report that."""
+        pool, _ = self._terminate_on_ack or (None, None)
+        if pool and not isinstance(pool, prefork.TaskPool):
+            self._terminate_on_ack = None
+            state.revoked.add(self.id)  # `start_task` skips it instead.
+        super().on_accepted(pid, time_accepted)
 
     def reject(self, requeue: bool = False) -> None:
         """Keeps the channel from deciding the outcome, because only the request knows the error."""
