@@ -1,7 +1,9 @@
-// Finds out which jobs the damage in an archive segment concerns, so that an operator can recover or delete them.
+// Finds out which jobs are affected by the damage in an archive segment, so that an operator can recover or delete
+// them.
 //
-// A record's header names its job, but a bad sector destroys headers too. The owner of such a value is then found through
-// its reference to the value. A finished job is in its segment's index, and if that is gone as well, in the search index.
+// A record's header names its job, but a bad sector destroys headers too. The owner of a value without a header is
+// found by searching for the job that refers to the value. A finished job without a header is found in its segment's
+// index or, if that index is damaged as well, in the search index.
 
 import type { Engine } from "@corvo/engine";
 import {
@@ -14,16 +16,19 @@ import {
 } from "@corvo/storage";
 import { findInUse } from "./records-in-use.js";
 
-/** The place of a job's record or of one of its values. */
+/** The position of a job's record, or of one of its values, together with the job's sequence number. */
 export interface OwnedPlace {
   seq: number;
   place: ArchivePlace;
 }
 
-/** What lost ranges have contained. It is expensive to find, and stays true while the damage does not change. */
+/**
+ * The values and jobs that were stored in a segment's lost ranges. Finding them is expensive, so the result is kept for
+ * as long as the damage does not change.
+ */
 export interface LostContent {
   values: readonly OwnedPlace[];
-  /** The finished jobs that the segment's own index lacks, or undefined if they are unknown. */
+  /** The finished jobs that are missing from the segment's own index, or undefined if they could not be identified. */
   hiddenJobs?: readonly OwnedPlace[];
 }
 
@@ -43,7 +48,7 @@ export const hidesJobs = ({ seq, isValue }: DamagedRange): boolean => seq === un
 
 /** Lists the values in the damaged ranges, by reading the records of all jobs that can refer to them. */
 export async function findDamagedValues({ engine, archive }: Parts, damage: Damage): Promise<OwnedPlace[]> {
-  // The unfinished jobs come first, because they can finish during the loop.
+  // Unfinished jobs are checked first, because one that finishes during the loop below would otherwise be missed.
   const values = damagedLiveValues(engine, damage);
   for (const segment of engine.segmentsReferringTo(damage.segment)) {
     const end = segment === engine.archiveEnd.segment ? engine.archiveEnd.offset : restOfSegment;
@@ -56,7 +61,7 @@ export async function findDamagedValues({ engine, archive }: Parts, damage: Dama
   return values;
 }
 
-/** Returns the damaged ranges that a job may still need, and the sequences of those jobs as far as they are known. */
+/** Returns the damaged ranges that a job may still need, and the sequence numbers of those jobs, where known. */
 export async function findAffected({ engine, archive }: Parts, damage: Damage) {
   const { ranges, content } = damage;
   const named = ranges.filter(({ seq }) => seq !== unknownSeq).map((place) => ({ seq: place.seq, place }));

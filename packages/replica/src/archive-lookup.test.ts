@@ -1,3 +1,5 @@
+// Tests that finished dependencies are read from the archive in one search, without keeping their records in memory.
+
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeArchivedJob } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import type { VisitRecord } from "@corvo/storage";

@@ -12,14 +12,15 @@ import type { ArchivePlace } from "@corvo/storage";
 import type { Command } from "./commands.js";
 import type { FinishedJob, JobDamaged, RepairingReader } from "./repairing-reader.js";
 
-/** Finds finished jobs by their creation sequence. */
+/** Finds finished jobs in the archive by their sequence numbers. */
 export type FinishedJobs = Pick<RepairingReader, "find" | "findEach">;
 
 const archived = new ArchivedJobReader();
 
 /**
- * Looks up finished jobs that other jobs depend on, and keeps only the few facts that the engine needs. The result is
- * incomplete if `mayContinue` has returned false. `onDamaged` works as in `RepairingReader.findEach`.
+ * Looks up finished jobs that other jobs depend on, and keeps only the few fields that the engine needs. The lookup
+ * stops early, with an incomplete result, if `mayContinue` returns false. Jobs with an unreadable record are passed to
+ * `onDamaged`, as in `RepairingReader.findEach`.
  */
 export async function finishedFacts(
   jobs: Pick<FinishedJobs, "findEach">,
@@ -43,12 +44,13 @@ export async function finishedFacts(
   return seqs.map((seq) => facts.get(seq) ?? { seq });
 }
 
-/** A corvo.internal.v1.FinishedJobFact. */
+/** What the engine needs to know about a finished dependency. It has only `seq` if the job was not found. */
 export type FinishedFact = FinishedJobFactInit & { seq: number };
 
 /**
- * Combines a request with the archived record, so that applying it never reads a disk. A command without a record says
- * that the leader found none.
+ * Returns a command that carries a finished job's archived record along with the original request, so that the engine
+ * can apply it without reading the disk. If `found` is undefined, the command tells the engine that the leader found no
+ * record.
  */
 export function finishedCommand(
   command: Command,
@@ -62,7 +64,10 @@ export function finishedCommand(
   return { ...command, flags: command.flags | commandFlags.finishedJob, body: w.copy() };
 }
 
-/** Like `finishedCommand`, for a job whose record at this place, or whose result, has no intact copy on any node. */
+/**
+ * Returns a command that tells the engine that no node has an intact copy of a finished job's record, or of its result.
+ * The second argument is the position of the record.
+ */
 export function lostJobCommand(command: Command, { segment, offset }: ArchivePlace): Command {
   const w = new Writer(command.body.length + 64);
   encodeFinishedJobCommand(w, { request: command.body, segment, offset, damaged: true, lost: true });

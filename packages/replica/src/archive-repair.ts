@@ -35,20 +35,23 @@ interface Parts {
   clock: Clock;
   /** Returns the IDs of all other voters and learners. */
   peers(): number[];
+  /** Catches up with the leader, and resolves to undefined if that fails within the timeout. */
   readIndex: RaftNode["readIndex"];
   hasCaughtUp(): boolean;
-  /** Called when a segment has a new file. */
+  /** Called after a repair has replaced a segment's file. */
   onRewritten(): void;
 }
 
 export interface RepairOptions {
   /** Calls `ArchiveRepair.serve` on another node. Rejects if that node does not respond. */
   fetch(node: number, range: ArchiveRange): Promise<ArchiveItem[]>;
-  /** Asks the search index for the finished jobs in these ranges. Resolves to undefined if it cannot tell. */
+  /** Asks the search index which finished jobs were in these ranges. Resolves to undefined if the index cannot tell. */
   locateJobs?(ranges: readonly ArchiveRange[]): Promise<OwnedPlace[] | undefined>;
   /** Called when a segment has been repaired. `ranges` is empty if only its header or footer was damaged. */
   onRepaired?(segment: number, ranges: readonly DamagedRange[]): void;
-  /** Called when an attempt has left other damage than the one before it, or has failed for another reason. */
+  /**
+   * Called when an attempt to repair a segment leaves damage or fails, unless the previous attempt ended the same way.
+   */
   onUnrepaired?(damage: KnownDamage): void;
 }
 
@@ -57,41 +60,46 @@ export interface KnownDamage {
   segment: number;
   /** The damaged ranges, in ascending order. */
   ranges: readonly DamagedRange[];
-  /** Those of the ranges that a job may still need. */
+  /** The damaged ranges that a job may still need. */
   needed: readonly DamagedRange[];
-  /** The sequences of those jobs, as far as they are known. */
+  /** The sequence numbers of the affected jobs, as far as they are known. */
   jobs: readonly number[];
   /** Whether no node has an intact copy of any of the ranges. */
   isLost: boolean;
-  /** What the ranges have contained, if they are lost. Later attempts reuse it while its `key` is the same. */
+  /**
+   * The values and jobs that were in the ranges, once they are lost. Later attempts reuse this while `key` is the same.
+   */
   content?: LostContent & { key: string };
   /** The monotonic time at which the newest of the ranges was found. */
   foundMs?: number;
-  /** Why the last attempt has failed. */
+  /** The reason why the last attempt to repair the segment failed, if it did. */
   problem?: string;
 }
 
 const tickMs = 1000;
-/** The pause after a failed attempt doubles up to this. */
+/** The delay before a failed repair is retried doubles after each attempt, up to this maximum. */
 const retryMsMax = 30_000;
-/** A lost record is looked at again this often, because its job can expire and its file can become readable again. */
+/** A lost record is checked again this often, because its job can expire and its file can become readable again. */
 const lostRetryMs = 5 * 60_000;
 /** If finding the affected jobs takes longer than this, new damage is reported without them in the meantime. */
 const unpublishedMsMax = 2500;
 const readIndexMsMax = 5000;
-/** The number of records about which the engine is asked at once. */
+/** The most records that are checked for garbage in one turn of the event loop. */
 const batchRecords = 4096;
 
+/** Keeps track of the damaged segments of one archive, and repairs them one at a time until no damage is left. */
 export class ArchiveRepair {
   /** The number of damaged ranges, headers and footers that have been repaired since startup. */
   repaired = 0;
   private readonly known = new Map<number, KnownDamage>();
-  /** The segments to look at, each with the monotonic time of its next attempt and the pause before it. */
+  /** The segments to check, each with the monotonic time of its next attempt and the delay that led to that time. */
   private readonly planned = new Map<number, { dueMs: number; pauseMs: number }>();
+  /** The running and queued attempts, by segment. A segment has at most one. */
   private readonly attempts = new Map<number, Promise<void>>();
   private readonly oneAtATime = new Semaphore(1);
-  /** The nodes whose last request has failed. They are asked last. */
+  /** The nodes that did not respond to their last request. They are asked after all the others. */
   private readonly silent = new Set<number>();
+  /** The options are set only between `start` and `stop`, and nothing is repaired without them. */
   private options: RepairOptions | undefined;
   private rewriting: Promise<void> | undefined;
   private stopTimer = (): void => {};
@@ -103,7 +111,7 @@ export class ArchiveRepair {
     for (const segment of parts.archive.unindexedSegments()) this.suspect(segment);
   }
 
-  /** Nothing is repaired before this call. */
+  /** Starts repairing in the background. Damage that was found before this call is repaired too. */
   start(options: RepairOptions): void {
     this.options = options;
     this.stopTimer = repeat(this.parts.clock, tickMs, () => this.tick());
@@ -113,7 +121,8 @@ export class ArchiveRepair {
   async stop(): Promise<void> {
     this.options = undefined;
     this.stopTimer();
-    await this.rewriting?.catch(() => {}); // The attempt gets the error.
+    // A failed rewrite is already reported by the attempt that started it.
+    await this.rewriting?.catch(() => {});
   }
 
   get isIdle(): boolean {
@@ -139,18 +148,21 @@ export class ArchiveRepair {
     for (const { content } of this.known.values()) yield* content?.hiddenJobs ?? [];
   }
 
-  /** Returns this node's content of a range for another node's repair, or undefined if it does not have that yet. */
+  /**
+   * Reads a range of this node's archive for another node's repair. Returns undefined if this node has not written that
+   * range yet, or has not caught up with the leader.
+   */
   serve(range: ArchiveRange): AsyncIterable<ArchiveItem[]> | undefined {
     const { engine, archive, hasCaughtUp } = this.parts;
     const { segment, offset } = engine.archiveEnd;
     const hasRange = range.segment < segment || (range.segment === segment && range.end <= offset);
-    // A node that has not caught up may not have found out yet that it has diverged.
+    // A node that is still catching up may have diverged without knowing it yet, so its records cannot be trusted.
     return hasRange && hasCaughtUp() ? archive.readRange(range) : undefined;
   }
 
   /**
-   * Waits up to `waitMs` for attempts to repair the damage at these places. It does not wait for damage that an earlier
-   * attempt has left. A place without an offset stands for any damage in its segment.
+   * Tries to repair the damage at these positions, and waits up to `waitMs` for the result. It does not wait for damage
+   * that an earlier attempt has already failed to repair. A position without an offset means any damage in its segment.
    */
   async settle(places: Iterable<{ segment: number; offset?: number }>, waitMs: number): Promise<void> {
     const fresh = [...places].filter(({ segment, offset }) =>
@@ -165,7 +177,10 @@ export class ArchiveRepair {
     });
   }
 
-  /** Checks a segment and repairs what it can, or joins such an attempt. It never rejects, and plans any retry itself. */
+  /**
+   * Checks a segment and repairs as much as possible, or waits for the attempt that is already doing so. The promise
+   * never rejects, and another attempt is scheduled if damage remains.
+   */
   attempt(segment: number): Promise<void> {
     const attempt =
       this.attempts.get(segment) ??
@@ -178,14 +193,15 @@ export class ArchiveRepair {
     return rangeAt(this.known.get(segment)?.ranges ?? [], offset) !== undefined;
   }
 
+  /** Schedules a check of the segment for the next tick. */
   private suspect(segment: number): void {
     this.planned.set(segment, { dueMs: 0, pauseMs: 0 });
   }
 
   private tick(): void {
     const { engine, archive, clock, hasCaughtUp, peers } = this.parts;
-    // If this node's log gets damaged, its archive's files are the only copy that it can offer. The archive reports a
-    // failed write itself.
+    // Buffered records are written to the files on every tick. If this node's log is damaged later, those files hold
+    // the only copy that it can offer to its peers. A failed write is reported by the archive itself.
     if (peers().length > 0) archive.written().catch(() => {});
     for (const { segment, jobs } of this.known.values())
       if (this.isDropped(segment) || jobs.some((seq) => engine.wasDeleted(seq))) this.suspect(segment);
@@ -197,6 +213,7 @@ export class ArchiveRepair {
     return this.parts.engine.usageOfSegment(segment) === undefined;
   }
 
+  /** Makes one attempt to repair a segment, records the remaining damage, and schedules the next attempt. */
   private async run(segment: number): Promise<void> {
     const { options } = this;
     if (options === undefined) return;
@@ -239,13 +256,13 @@ export class ArchiveRepair {
     const { segment } = damage;
     const { ranges, hasDamagedMetadata } = await archive.check(segment);
     damage.ranges = ranges;
-    // A node that has already responded without a copy does not get one by being down now.
+    // Ranges that were already lost stay lost, even if a node that reported having no copy is unreachable now.
     damage.isLost = this.known.get(segment)?.isLost === true && ranges.every((range) => this.isKnown(range));
     if (ranges.length === 0 && !hasDamagedMetadata) return;
 
     const { patches: offered, responded, problem } = await this.askPeers(ranges, options);
-    // A peer's gap can be the result of entries that this node has not applied yet, and only a current state knows which
-    // jobs have been deleted and which nodes exist.
+    // This node must catch up with the leader first. A peer may have erased a record because of entries that this node
+    // has not applied yet, and only the current state says which jobs were deleted and which nodes exist.
     if ((await readIndex(readIndexMsMax)) === undefined) throw new Error("this node has no contact with a leader");
     if (this.isDropped(segment)) return;
     const patches = offered.filter(
@@ -264,7 +281,8 @@ export class ArchiveRepair {
         await this.rewrite(segment, mergeRanges(left));
         this.countRepaired(damage, []);
       } else if (left.some(({ seq, isBlank }) => !isBlank && engine.wasDeleted(seq))) {
-        await this.rewrite(segment, []); // This erases what is left of a deleted job.
+        // Rewriting the segment erases the remains of the deleted job's damaged record.
+        await this.rewrite(segment, []);
       }
     } else if (ranges.length === 0) {
       await this.rewrite(segment, []);
@@ -273,7 +291,10 @@ export class ArchiveRepair {
     }
   }
 
-  /** A lost range that becomes a gap does not count, because its job has been deleted or has expired. */
+  /**
+   * Sets `damage.ranges` to the ranges that are `left`, and counts and reports the others as repaired. A lost range
+   * that only became a gap is not counted, because its job was deleted or has expired.
+   */
   private countRepaired(
     damage: KnownDamage,
     left: readonly DamagedRange[],
@@ -288,7 +309,7 @@ export class ArchiveRepair {
     if (repaired.length > 0) this.options?.onRepaired?.(damage.segment, repaired);
   }
 
-  /** Asks one node after the other for what the earlier ones did not have. */
+  /** Asks one peer after another for the ranges that the earlier peers could not supply. */
   private async askPeers(ranges: readonly DamagedRange[], { fetch }: RepairOptions) {
     const patches: ArchivePatch[] = [];
     const responded = new Set<number>();
@@ -310,7 +331,7 @@ export class ArchiveRepair {
     return { patches, responded, problem };
   }
 
-  /** Replaces the records that no job needs with gaps, because this node may have erased them before its peer. */
+  /** Replaces the fetched records that no job needs with gaps, so that a repair never brings back erased data. */
   private async withoutGarbage(segment: number, patches: ArchivePatch[], isComplete: boolean): Promise<ArchivePatch[]> {
     const { engine, archive } = this.parts;
     const records = patches.flatMap(({ record }) => record ?? []);
@@ -319,7 +340,7 @@ export class ArchiveRepair {
     for (let from = 0; from < records.length; from += batchRecords) {
       const batch = records.slice(from, from + batchRecords);
       const inUse = await findInUse(engine, archive, batch, { jobs, completes: isComplete ? segment : undefined });
-      // A pending callback needs the record of its job even if that has been retried or has expired.
+      // A pending callback needs its job's record, even if the job has since been retried or has expired.
       const isPinned = engine.pinnedSegments.has(segment);
       for (const [i, record] of batch.entries())
         if (inUse[i] === false && (!isPinned || engine.wasDeleted(record.seq))) garbage.add(record);
@@ -333,7 +354,7 @@ export class ArchiveRepair {
     const { segment, ranges } = damage;
     const { engine, archive } = this.parts;
     const end = segment === engine.archiveEnd.segment ? engine.archiveEnd.offset : restOfSegment;
-    // Garbage never comes into use again, so changes during the loop can only leave bytes missing.
+    // Garbage never becomes live again, so a change of state during the loop can only make the result false.
     let missingBytes = engine.usageOfSegment(segment)?.bytesMax ?? 0;
     for await (const items of archive.readRange({ segment, offset: 0, end })) {
       const records = items.filter((item) => "place" in item);
@@ -359,12 +380,12 @@ export class ArchiveRepair {
     if (this.options === undefined) throw new Error("the node is stopping");
   }
 
-  /** Finds out which jobs a segment's damage concerns. */
+  /** Fills in which ranges of the damage are still needed, and by which jobs. */
   private async identifyJobs(damage: KnownDamage, { locateJobs }: RepairOptions): Promise<void> {
     const { segment, ranges } = damage;
     damage.needed = ranges;
     if (damage.isLost) {
-      // Any repair can have brought back a record that refers to a lost value.
+      // The key includes the number of repairs, because any repair may restore a record that refers to a lost value.
       const key = JSON.stringify([this.repaired, mergeRanges(ranges)]);
       const before = this.known.get(segment)?.content;
       damage.content = before?.key === key ? before : { key, values: await findDamagedValues(this.parts, damage) };
@@ -374,10 +395,11 @@ export class ArchiveRepair {
   }
 }
 
+/** Returns the delay before the next attempt to repair this damage. */
 function pauseAfter({ problem, ranges, content }: KnownDamage, lastPauseMs: number): number {
   const doubledMs = 2 * lastPauseMs || tickMs;
   if (problem !== undefined) return Math.min(retryMsMax, doubledMs);
-  // The search index may only be starting, but it may also never know the jobs.
+  // The search index may still be starting, or may never know these jobs, so it is asked with a growing delay.
   const needsSearch = ranges.some(hidesJobs) && content?.hiddenJobs === undefined;
   return needsSearch ? Math.min(lostRetryMs, doubledMs) : lostRetryMs;
 }

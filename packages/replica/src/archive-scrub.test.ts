@@ -1,3 +1,5 @@
+// Tests when the scrub checks the archive, and how it retries a segment that it could not check.
+
 import { ManualClock } from "@corvo/protocol";
 import { expect, test, vi } from "vitest";
 import { ArchiveScrub } from "./archive-scrub.js";

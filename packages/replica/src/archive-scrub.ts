@@ -5,17 +5,18 @@ import { type Clock, sleep, sleepOrAbort } from "@corvo/protocol";
 import type { RepairableArchive } from "@corvo/storage";
 import type { ArchiveRepair } from "./archive-repair.js";
 
-/** The archive is read at this speed, so that requests do not notice it. */
+/** The scrub reads no faster than this, so that it does not slow down requests. */
 const bytesPerSecond = 32 * 1024 * 1024;
 const pauseMs = 100;
 const firstMs = 2000;
 const periodMs = 24 * 60 * 60_000;
 const retryMs = 60_000;
 
+/** Verifies the checksums of all archive segments in the background, and hands damaged segments to the repair. */
 export class ArchiveScrub {
   /** When the last complete pass ended, in Unix milliseconds, or 0 if none has. */
   checkedMs = 0;
-  /** Why a segment of the current pass could not be checked. */
+  /** The most recent error that kept a segment from being checked. It is cleared when a pass completes. */
   problem: string | undefined;
   private readonly stopped = new AbortController();
   private unpacedBytes = 0;
@@ -27,7 +28,10 @@ export class ArchiveScrub {
     private readonly clock: Clock,
   ) {}
 
-  /** `onError` is called if a segment cannot be checked for another reason than damage. It is tried again later. */
+  /**
+   * Starts scrubbing. If a segment cannot be checked for a reason other than damage, `onError` is called and the
+   * segment is checked again a minute later.
+   */
   start(onError: (cause: Error) => void): void {
     void this.run(onError);
   }

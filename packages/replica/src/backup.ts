@@ -1,4 +1,7 @@
-// Creates backups of a running replica, and restores them into one or several empty data directories.
+// Creates backups of a running replica, and restores them into empty data directories.
+//
+// A backup is a snapshot of the engine, followed by the archive up to the same point. A restore reads the backup once
+// to check it before it writes anything, and can divide the backup of a single shard among several shards.
 
 import {
   Engine,
@@ -46,7 +49,7 @@ export interface BackupSource {
   onDamaged?: (range: DamagedRange) => void;
 }
 
-/** Thrown if no snapshot is as new as the backup should be, because the disk is full. */
+/** Thrown if a backup cannot be created because no current snapshot could be written, usually on a full disk. */
 class BackupImpossible extends Error {
   override name = "BackupImpossible";
 }
@@ -106,7 +109,8 @@ export async function* writeBackup(
     }
     yield* encoder.end();
   } catch (cause) {
-    if (cause instanceof SnapshotDamaged) snapshotter.forgetLatest(); // The next backup then writes a new snapshot.
+    // A damaged snapshot is forgotten, so that the next backup writes a new one.
+    if (cause instanceof SnapshotDamaged) snapshotter.forgetLatest();
     throw cause;
   } finally {
     release();
@@ -125,19 +129,27 @@ export interface BackupContent {
   withoutFinished?: boolean;
   /** Reports whether retention has dropped an archive segment since the state was saved. */
   isDropped?: (segment: number) => boolean;
-  /** Which shard this is and how many there are, if there are several. */
+  /** The number of this shard and the total number of shards. It is undefined if there is only one shard. */
   place?: { shard: number; shards: number };
-  /** Called with the first invariant that a well-formed state breaks. Without it, such a backup is rejected. */
+  /**
+   * Called with the first broken invariant if the state is readable but inconsistent. Without this callback, such a
+   * backup is rejected.
+   */
   onInconsistent?: (what: string) => void;
   /** Called with the backup's state after all checks. */
   onExamined?: (engine: Engine) => void;
-  /** Called for each thing that is missing, or works differently because the backup is split into several shards. */
+  /**
+   * Called with a warning when data is missing from the backup, or when splitting it into shards changes a behaviour.
+   */
   onWarning?: (warning: string) => void;
-  /** The `holdings` of all shards, whose parts can be from different moments. Only the part of shard 0 needs them. */
+  /**
+   * The `Engine.holdings` of every shard, which shard 0 uses to reconcile shards that were saved at different times.
+   */
   holdings?: readonly Holdings[];
   /**
-   * Applies later log entries to the backup's state, in `restoreBackup` only. It must await `flush` regularly, so that the
-   * archive's records do not pile up in memory. The result and the callbacks then describe the state after those entries.
+   * Applies later log entries to the backup's state. Only `restoreBackup` calls it, and its result and the other
+   * callbacks then describe the state after those entries. The function must await `flush` regularly, so that archive
+   * records do not pile up in memory.
    */
   replay?: (engine: Engine, flush: () => Promise<void>) => Promise<void>;
 }
@@ -170,7 +182,8 @@ export async function examineBackup(
   if (cluster !== undefined && cluster !== meta.clusterId)
     throw new BackupDamaged(0, `it belongs to cluster ${meta.clusterId}, not to ${cluster}`);
   const { place } = meta;
-  // Each part ends like a whole backup, so a file that was cut between two parts has no other damage.
+  // Each shard's part of the file ends like a complete backup. This check is therefore the only way to notice a file
+  // that was truncated between two parts.
   const isMisplaced = place && (place.shard !== backup.place?.shard || place.shards !== backup.place?.shards);
   if (isMisplaced) throw new BackupDamaged(0, `the parts of its ${place.shards} shards are incomplete or out of order`);
   const engine = await asBackupAsync(async () => {
@@ -243,8 +256,8 @@ const keyOf = ({ segment, offset }: ArchivePlace): number => segment * archiveSe
 
 /**
  * Restores a backup into an empty data directory, which becomes a new single-node cluster with its own ID. `open` is
- * called after the backup has been checked. Fencing tokens continue above `fenceFloor`, which the old cluster cannot
- * reach.
+ * called after the backup has been checked. New fencing tokens start above `fenceFloor`, which must be higher than any
+ * token that the old cluster has issued.
  */
 export async function restoreBackup(
   backup: BackupContent,
@@ -261,7 +274,8 @@ export async function restoreBackup(
     const { archive } = storage;
     await archive.rewindTo({ segment: 1, offset: 0 });
     await copyInto(archive, itemsOf(backup));
-    // This must precede `writeRestored`, which raises the fencing tokens and would make the log's acknowledgements stale.
+    // The log must be replayed before `writeRestored` raises the fencing tokens, or its acknowledgements would be
+    // stale.
     if (backup.replay !== undefined) {
       archive.skipTo(engine.archiveEnd);
       sink.archive = archive;
@@ -283,9 +297,9 @@ export async function restoreBackup(
   return found;
 }
 
-/** Passes on what an engine writes to its archive while a restore replays log entries. */
+/** Forwards the engine's writes to the restored archive while a restore replays log entries. */
 class ReplaySink {
-  /** It is set when the replay begins. */
+  /** The archive is set just before the replay. Until then, the engine must not append anything. */
   archive: Storage["archive"] | undefined;
   private unsyncedBytes = 0;
   private readonly dropped: number[] = [];
@@ -309,8 +323,8 @@ class ReplaySink {
 }
 
 /**
- * Restores a backup of one shard into several, dividing it by namespace. All IDs stay the same. `open` returns the empty
- * directory of each shard. The state is in memory twice while this runs.
+ * Restores the backup of a single shard into several shards, dividing it by namespace. All IDs stay the same. `open`
+ * returns the empty directory of each shard. The state is in memory twice while this runs.
  */
 export async function divideBackup(
   backup: BackupContent,
@@ -326,7 +340,7 @@ export async function divideBackup(
     try {
       const { archive } = storage;
       await archive.rewindTo({ segment: 1, offset: 0 });
-      // The segments that the shard drops have not been copied.
+      // Dropping a segment needs no action here, because only the records that this shard needs are ever copied.
       const sink = { append: archive.append.bind(archive), drop() {} };
       const part = await Engine.restore({ ...engineOptions, archive: sink, shard, shards }, chunksOfCut(engine));
       const finished = part.keepOwnPart(plan);
@@ -361,7 +375,10 @@ export async function divideBackup(
   return found;
 }
 
-/** Prepares the engine from `examineBackup` for several shards, and reports the warnings. Throws `RestoreImpossible`. */
+/**
+ * Plans how to split the engine that `examineBackup` returned into several shards, and passes the plan's warnings to
+ * `backup.onWarning`. Throws `RestoreImpossible` if the state cannot be split.
+ */
 export function planDivision(backup: BackupContent, engine: Engine, shards: number): SplitPlan {
   try {
     const plan = engine.planSplit(shards);

@@ -1,3 +1,5 @@
+// Tests that the children of a retried workflow continue in order, and that an unreadable child is retried later.
+
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, it, vi } from "vitest";
 import { CallContinuer } from "./call-continuer.js";

@@ -1,4 +1,7 @@
-// Continues the children of retried jobs, which the engine cannot do by itself because they are in the archive.
+// Continues the child jobs of a workflow that has been retried.
+//
+// A step that calls a child job is dormant after a retry if that child has already finished. The engine cannot read the
+// child's record from the archive, so the leader proposes a command that carries the record for each such call.
 
 import type { Engine } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
@@ -7,9 +10,9 @@ import { type Clock, Verb } from "@corvo/protocol";
 import type { Command, Reply } from "./commands.js";
 import { internalCommand } from "./internal-commands.js";
 
-/** The most commands in flight, so that a wide workflow leaves room for the requests of clients. */
+/** The most commands that are in flight at once, so that a workflow with many children does not delay clients. */
 const batchMax = 64;
-/** How long a parent's calls are skipped after one of them was rejected, for example because memory is full. */
+/** How long a parent job is skipped after one of its commands was rejected, for example because memory is full. */
 const backoffMs = 1000;
 
 /**
@@ -18,6 +21,7 @@ const backoffMs = 1000;
  */
 export class CallContinuer {
   private inFlight = 0;
+  /** The IDs of the parent jobs that are being skipped until `backoffMs` has passed. */
   private readonly skipped = new Set<string>();
 
   constructor(
@@ -27,7 +31,10 @@ export class CallContinuer {
     private readonly submit: (command: Command, reply: Reply) => void,
   ) {}
 
-  /** Call this after entries were applied, and when the node becomes the leader. It is cheap if there is nothing to do. */
+  /**
+   * Proposes the next batch of commands. Call it after entries were applied, and when this node becomes the leader. It
+   * is cheap if there is nothing to do.
+   */
   propose(): void {
     if (this.inFlight > 0 || !this.engine.hasCallsToContinue || !this.isServing()) return;
     const calls = this.engine.callsToContinue(batchMax, this.skipped);

@@ -1,3 +1,5 @@
+// Tests when new jobs are rejected because the memory or the disk is full.
+
 import type { Engine } from "@corvo/engine";
 import { refuse } from "@corvo/protocol";
 import { expect, test, vi } from "vitest";

@@ -4,7 +4,7 @@ import { type Engine, valueBytesMin } from "@corvo/engine";
 import { commandFlags, type Refusal, refuse, Verb } from "@corvo/protocol";
 import type { Command } from "./commands.js";
 
-/** These commands free space or repair the cluster, so they may use the end of the log's reserve. */
+/** These commands free space or repair the cluster, so they may use the last of the disk space reserved for the log. */
 const emergencyVerbs: ReadonlySet<Verb> = new Set([
   Verb.PURGE,
   Verb.CLEAR_QUEUE,
@@ -15,7 +15,10 @@ const emergencyVerbs: ReadonlySet<Verb> = new Set([
   Verb.REMOVE_MEMBER,
 ]);
 
-/** Rejects a command that would use up the log's reserve. A log without any room stops the node and keeps it from starting. */
+/**
+ * Returns an error if a command would use up the disk space that is reserved for the log. That must not happen, because
+ * a node that cannot write to its log stops and cannot start again.
+ */
 export function logFullRefusal({ verb, body }: Command, roomBytes = Number.POSITIVE_INFINITY): Refusal | undefined {
   if (body.length <= roomBytes || emergencyVerbs.has(verb)) return undefined;
   const message =
@@ -23,7 +26,9 @@ export function logFullRefusal({ verb, body }: Command, roomBytes = Number.POSIT
   return refuse("DISK_FULL", message, { retryAfterMs: 1000 });
 }
 
-/** One measurement of the bytes that the node can still write to its disk. Each measurement is a new object. */
+/**
+ * A measurement of the node's free disk space. Each measurement must be a new object, because caches compare identity.
+ */
 export interface FreeDisk {
   readonly bytes: number;
 }
@@ -43,8 +48,8 @@ export class Capacity {
   ) {}
 
   /**
-   * Returns the error for new jobs in a namespace, or undefined if there is room. An empty name means `default`, and no
-   * name means any namespace.
+   * Returns the error for new jobs in a namespace, or undefined if there is room. An empty string means the namespace
+   * `default`. Without a namespace, the shares of individual namespaces are not checked.
    */
   refusal(namespace?: string): Refusal | undefined {
     if (this.diskPressure())
@@ -61,8 +66,9 @@ export class Capacity {
   }
 
   /**
-   * Returns `lowDisk` if a command could store a value, and its namespace uses twice as much of the disk as is free. That
-   * is more generous than the limit for new jobs, so that running jobs can finish.
+   * Returns the flag `lowDisk` if a command is large enough to store a value, and its namespace uses more than twice
+   * the disk space that is still free. Otherwise it returns 0. This limit is more generous than the one for new jobs,
+   * so that running jobs can finish.
    */
   flagsFor({ body, flags, namespace }: Command): number {
     if (body.length < valueBytesMin || (flags & commandFlags.allNamespaces) !== 0) return 0;
@@ -71,7 +77,10 @@ export class Capacity {
     return shares !== undefined && bytes > 2 * shares.free.bytes ? commandFlags.lowDisk : 0;
   }
 
-  /** Adding up the namespaces reads all queues, so it happens once for each measurement of the disk. */
+  /**
+   * Returns the namespaces that exceed their share of the disk. Finding them reads all queues, so the result is cached
+   * until the disk is measured again.
+   */
   private currentDiskShares() {
     const free = this.freeDisk();
     if (free === undefined) return undefined;
@@ -80,7 +89,9 @@ export class Capacity {
     return this.diskShares;
   }
 
-  /** A namespace may add jobs until it uses more of the disk than is still free, so some is always left for the others. */
+  /**
+   * Returns an error if a namespace uses more disk space than is still free, so that some is always left for others.
+   */
   private diskShareRefusal(namespace: string): Refusal | undefined {
     const bytes = this.currentDiskShares()?.exceeded.get(namespace);
     if (bytes === undefined) return undefined;
@@ -92,8 +103,8 @@ export class Capacity {
   }
 
   /**
-   * The free memory for live jobs in bytes, which is negative if they have outgrown the limit. It is undefined while
-   * more is free than this shard uses, because then no namespace can have too much.
+   * The free memory for unfinished jobs, in bytes, which is negative if they exceed the limit. It is undefined while
+   * more memory is free than this shard uses, because no namespace can be above its share then.
    */
   get lowMemoryBytes(): number | undefined {
     const used = this.stateBytes();
@@ -101,7 +112,9 @@ export class Capacity {
     return free > used ? undefined : free;
   }
 
-  /** Returns the size of the state. It is cached per entry, because adding up the tables takes a microsecond. */
+  /**
+   * Returns the state's size in bytes. It is computed once per applied entry, because that takes about a microsecond.
+   */
   stateBytes(): number {
     if (this.measuredIndex !== this.engine.appliedIndex) {
       this.measuredIndex = this.engine.appliedIndex;

@@ -1,10 +1,10 @@
-// Tells when a node's state has caught up with its files. After a restart or a copy from another node, the archive can
-// lack records to which the state still refers, because the entries that made them garbage have not been applied yet.
+// Detects when a node has caught up with the leader after a start. Until then, its state can refer to archive records
+// that were already erased, because it has not yet applied the entries that made them garbage.
 
 import type { RaftNode } from "@corvo/raft";
 import type { Replica } from "./replica.js";
 
-/** A follower that is busy can be some seconds behind its leader. */
+/** This timeout is generous, because a busy follower can be several seconds behind its leader. */
 const readTimeoutMs = 10_000;
 
 /**

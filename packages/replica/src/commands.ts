@@ -1,13 +1,13 @@
-// A command, its reply, and the errors that the replica itself can return for it.
+// Defines the commands that callers submit to a replica, their replies, and the errors that the replica itself returns.
 
 import { verbsThatStopFetches } from "@corvo/engine";
 import { commandFlags, type Refusal, refuse } from "@corvo/protocol";
 
-/** A command for the replica: a verb and the public request in protobuf, already validated. */
+/** A request to change the replicated state. It consists of a verb and a validated request, encoded as protobuf. */
 export interface Command {
-  /** The number of the command's verb. */
+  /** The number of the `Verb`, which identifies the operation in the log. */
   verb: number;
-  /** The value of `Command.flags` in the log. */
+  /** A combination of `commandFlags`, which is stored in the log with the command. */
   flags: number;
   /** The namespace, where an empty string means `default`. */
   namespace: string;
@@ -17,26 +17,27 @@ export interface Command {
   queueScope?: string;
   /** The first 16 bytes of the request's hash, if it has a request ID. */
   requestHash: Uint8Array | undefined;
-  /** Whether one of its jobs depends on other jobs, if that is known. */
+  /** Whether any job in the request depends on other jobs. It is undefined if the caller has not checked. */
   dependsOn?: boolean;
   /**
-   * The client's name or address, for its fair share of each entry. The node's own commands have none, and never wait.
+   * The client's name or address, which `FairShare` uses to limit its share of each entry. The node's own commands have
+   * no client, and are never delayed.
    */
   client?: string;
   /**
-   * Returns false if the caller has lost its access. It is asked before each further part or retry, and during archive
-   * lookups.
+   * Returns false if the caller has lost its permission since it sent the request. It is checked during archive
+   * lookups, and before a command is retried or continued in a later entry.
    */
   mayContinue?: () => boolean;
   /** The encoded request, which is copied before `submit` returns. */
   body: Uint8Array;
 }
 
-/** The caller of a command. Exactly one method is called, once. */
+/** Receives the outcome of a command. Exactly one of its methods is called, exactly once. */
 export interface Reply {
   /**
-   * The command was executed. `bytes` is valid only during the call, and `granted` is the number of jobs that it
-   * leased.
+   * Called when the command has been executed. `bytes` is the encoded response, which is valid only during the call,
+   * and `granted` is the number of jobs that the command leased.
    */
   respond(bytes: Uint8Array, granted: number): void;
   reject(refusal: Refusal): void;
@@ -56,25 +57,28 @@ export function alsoCalling(reply: Reply, replied: () => void): Reply {
   };
 }
 
-/** A command that is not in an entry yet. It has its own copy of its body. */
+/** A command that is waiting for room in a log entry. It owns a copy of its body. */
 export interface Waiting {
   command: Command;
   reply: Reply | undefined;
 }
 
 /**
- * Returns a command's flags in the log. The node's own commands are always executed in their entry, however much work
- * that has done.
+ * Returns the flags with which a command is logged. A client's command gets `mayWait`, which lets the engine postpone
+ * it if the entry has already done too much work. The node's own commands are never postponed.
  */
 export function loggedFlags({ flags, client }: Command): number {
   return client === undefined ? flags : flags | commandFlags.mayWait;
 }
 
-/** The callers of the commands in one entry, in the order of the commands. */
+/** Holds the replies for the commands of one log entry, in the order of the commands. */
 export class Batch {
   readonly replies: (Reply | undefined)[] = [];
-  /** The commands, for the fields that the log does not store. Their bodies are no longer valid. */
+  /**
+   * The original commands, which are kept for the fields that the log does not store. Their bodies are no longer valid.
+   */
   readonly given: (Command | undefined)[] = [];
+  /** Whether one of the commands is among the `verbsThatStopFetches`, such as the revocation of an API key. */
   mayStopFetches = false;
   add(reply: Reply | undefined, command?: Command): void {
     this.mayStopFetches ||= command !== undefined && verbsThatStopFetches.has(command.verb);
@@ -102,8 +106,8 @@ export const outcomeUnknown = (): Refusal =>
   );
 
 /**
- * Returns the error for too many waiting commands. The retry delay grows with the backlog, in the steps that existing
- * clients expect.
+ * Returns the error for a command that arrives while too many others are waiting. The suggested retry delay grows with
+ * the backlog, in the steps that existing clients expect.
  */
 export function overloaded(waiting: number, limit: number): Refusal {
   const score = 1 + (8 * waiting) / limit;

@@ -1,12 +1,12 @@
-// Gives back the disk space of deleted data, and erases that data from all files within a set time. Every node does this
-// by itself, and nothing that it does changes the replicated state.
+// Reclaims the disk space of deleted data, and erases that data from all files within a set time. Every node does this
+// by itself, and the compaction of its files never changes the replicated state.
 //
 // There are three reasons to act:
 // - An archive segment is mostly garbage. It is compacted, which copies at most as many bytes as it frees.
-// - The leader has asked for an erasure, which it does when half of `eraseWithinMs` has passed since a deletion. The node
-//   then replaces its snapshots and its log, and compacts every segment that has any garbage. So however much is deleted,
-//   erasure writes two snapshots and each affected segment only once in that time.
-// - The node has become quiet, and its log and snapshots are much larger than its state, as after a backlog.
+// - The leader has asked for an erasure, which it does when half of `eraseWithinMs` has passed since a deletion. The
+//   node then replaces its snapshots and its log, and compacts every segment that has any garbage. However much is
+//   deleted in that time, the cost is two snapshots and one copy of each affected segment.
+// - The node has become quiet, and its log and snapshots are much larger than its state, as happens after a backlog.
 
 import { snapshotArchiveEnd } from "@corvo/engine";
 import { repeat } from "@corvo/protocol";
@@ -25,68 +25,86 @@ import { findInUse } from "./records-in-use.js";
 export interface CompactorParts extends HistoryParts {
   archive: RepairableArchive;
   repair: Pick<ArchiveRepair, "damage">;
-  /** Reads the clock of the log's timestamps. */
+  /** Returns the current log time, in Unix milliseconds. */
   nowMs: () => number;
   diskPressure: () => boolean;
   hasCaughtUp: () => boolean;
 }
 
 export interface CompactorOptions {
-  /** The time from a job's deletion until no file has it any more. */
+  /** The longest time from a job's deletion until its data is gone from every file. */
   eraseWithinMs: number;
   /** Erases deleted jobs from derived files, such as the search index. Resolves to false if it must be called again. */
   eraseDerived?: () => Promise<boolean>;
   /**
-   * Removes what other records quote from deleted jobs, before the leader asks for an erasure.
-   * Returns undefined if it cannot start yet.
+   * Removes the text that events, webhook deliveries and audit records quote from deleted jobs. The leader calls it
+   * before it requests an erasure. It returns undefined if it cannot start yet.
    */
   eraseQuotes?: () => Promise<void> | undefined;
-  /** Gives the disk's reserved space to a compaction that did not fit, for as long as `retry` runs. */
+  /** Releases the disk's reserved space while `retry` runs, for a compaction that has failed on a full disk. */
   withReserve?: (retry: () => Promise<unknown>) => Promise<unknown>;
   /** Called when a step has failed, for example on a full disk. The step is retried later. */
   onError: (cause: unknown) => void;
 }
 
-/** A node is quiet if it logs less than `quietBytesMax` in this time, and a segment if nothing in it is deleted. */
+/**
+ * A node is quiet if it logs less than `quietBytesMax` within this time. A segment is quiet if none of its records
+ * become garbage within this time.
+ */
 const quietMs = 10_000;
 const quietBytesMax = 1024 * 1024;
-/** Less space than this is not worth two snapshots. */
+/** A quiet node writes two new snapshots to free space only if that frees at least this much. */
 const shrinkBytesMin = 32 * 1024 * 1024;
-/** The longest time for which compactions wait for the last copy of a record to become readable again. */
+/** The longest time for which a segment with a newly lost record is not compacted, in case the read error goes away. */
 const unreadableMsMax = 15 * 60_000;
 
 /** The remaining steps of an erasure. */
 interface Erasure {
   /** The engine's `erasureIndex` that this erasure satisfies, or 0 if it only frees space. */
   readonly index: number;
+  /** The replacement of the log and the snapshots, or undefined once that is done. */
   history: HistoryErasure | undefined;
+  /** Whether derived files, such as the search index, still have to be cleaned. */
   hasDerived: boolean;
-  /** The segments to compact. They are known when the snapshots have been replaced. */
+  /** The segments that remain to be compacted. They are determined after the snapshots have been replaced. */
   segments: Set<number> | undefined;
 }
 
+/** Compacts archive segments and carries out erasures in the background, one step at a time. */
 export class Compactor {
   /** How many segments have been rewritten, and how many erasures have been completed, since startup. */
   readonly counters = { compactions: 0, erasures: 0 };
   private options: CompactorOptions | undefined;
   private stopTimer = (): void => {};
+  /** The pass that is in progress. At most one pass runs at a time. */
   private running: Promise<void> | undefined;
+  /** The removal of quotes that is in progress, after which the leader requests an erasure. */
   private requesting: Promise<void> | undefined;
   private hasDroppedOrphans = false;
   private erasure: Erasure | undefined;
-  /** The engine's `erasureIndex` when the last pass began, and the highest one that has been satisfied. */
+  /** The engine's `erasureIndex` at the start of the last pass. */
   private seenIndex = 0;
+  /** The highest `erasureIndex` for which an erasure has been completed. */
   private erasedIndex = 0;
   private mustEraseAgain = false;
-  /** The monotonic time before which a failed erasure is not continued. */
+  /** After an erasure has failed, it is not continued before this monotonic time. */
   private retryAtMs = 0;
-  /** For each segment that is mostly garbage, the bytes in use, and the monotonic time from which to compact it. */
+  /** The segments that are mostly garbage, each with its bytes in use and the monotonic time at which to compact it. */
   private sparse = new Map<number, { liveBytes: number; dueMs: number }>();
   /** The period in which log bytes are being counted, to tell whether the node is quiet. */
   private period = { startMs: 0, logBytes: 0 };
+  /**
+   * The applied index at which `isWorthShrinking` last estimated the gain, so that an idle node does not repeat that.
+   */
   private shrinkCheckedIndex = 0;
+  /**
+   * The largest total size of the finished jobs since the last erasure, which stands in for the search index's size.
+   */
   private finishedBytesPeak = 0;
-  /** The excess that the last erasure could not remove, because `Engine.snapshotBytes` is only an estimate. */
+  /**
+   * The number of bytes by which the snapshots still exceeded `Engine.snapshotBytes` after the last erasure. That
+   * figure is only an estimate, so new snapshots would not free these bytes either.
+   */
   private stubbornBytes = 0;
   /** The applied index at which no segment was worth compacting, so that an idle node need not look again. */
   private denseIndex = -1;
@@ -96,7 +114,7 @@ export class Compactor {
     this.garbage = new GarbageCounter(parts.replica.engine, parts.archive);
   }
 
-  /** Nothing is compacted before this call. */
+  /** Starts the periodic checks. Nothing is compacted or erased before this call. */
   start(options: CompactorOptions): void {
     const { clock } = this.parts;
     this.options = options;
@@ -104,7 +122,7 @@ export class Compactor {
     this.stopTimer = repeat(clock, Math.min(1000, options.eraseWithinMs / 10), () => this.check());
   }
 
-  /** Resolves when the current step has ended, or after a second, because a step can be waiting for a backup. */
+  /** Stops compacting, and waits for the current step. It waits at most a second, because a backup can block a step. */
   async stop(): Promise<void> {
     this.options = undefined;
     this.stopTimer();
@@ -125,15 +143,15 @@ export class Compactor {
     await this.running;
   }
 
-  /** Call this after entries of this size were applied. It is cheap. */
+  /** Tells the compactor that log entries with this total size were applied. It is cheap enough to call every time. */
   entriesApplied(bytes: number): void {
     this.period.logBytes += bytes;
     if (this.parts.replica.engine.erasureIndex !== this.seenIndex) this.check();
   }
 
   /**
-   * Call this after a repair. It repeats the last erasure, which has kept the values of the jobs that it could not read,
-   * and may have passed the segment just before a record came back.
+   * Repeats the last erasure, and must be called after a repair. That erasure had to keep the values of jobs whose
+   * records it could not read, and it may have compacted the segment just before the repair restored a record.
    */
   eraseAgain(): void {
     this.mustEraseAgain = true;
@@ -158,7 +176,7 @@ export class Compactor {
     const { deletions } = replica.engine;
     const erasing = replica.serving && this.requesting === undefined ? options.eraseQuotes() : undefined;
     if (erasing === undefined) return;
-    // After a failure, the jobs themselves are still erased, and the engine schedules another erasure for their quotes.
+    // If removing the quotes fails, the jobs are still erased, and the engine schedules another erasure for the quotes.
     this.requesting = this.attempt(() => erasing).then((isDone) => {
       this.requesting = undefined;
       if (this.shouldRequestErasure(options)) replica.purge({ erase: true, checkedDeletions: isDone ? deletions : 0 });
@@ -170,7 +188,8 @@ export class Compactor {
     const { deletedSinceMs, archiveEnd } = replica.engine;
     if (deletedSinceMs === 0) return false;
     if (nowMs() >= deletedSinceMs + eraseWithinMs / 2) return true;
-    // The request also seals the open segment, whose garbage cannot wait on a full disk.
+    // On a full disk, an erasure is requested early, because it also seals the open segment so that it can be
+    // compacted.
     return diskPressure() && this.isWorthCompacting(archiveEnd.segment);
   }
 
@@ -180,10 +199,12 @@ export class Compactor {
     return this.garbageBytes(segment) >= Math.max(1, this.parts.diskPressure() ? liveBytes / 8 : liveBytes);
   }
 
+  /** Does all the work that is due: it deletes orphaned segments, compacts sparse ones, and continues an erasure. */
   private async pass(options: CompactorOptions): Promise<void> {
     const { clock, diskPressure, hasCaughtUp } = this.parts;
     await this.attempt(() => this.dropOrphans());
-    // An older state can look for a retried job's erased record, and then take the job's values for garbage.
+    // A state that is behind could look for the erased record of a retried job, and mistake the job's values for
+    // garbage.
     if (!hasCaughtUp()) return;
     await this.attempt(() => this.compactSparseSegments());
     // A full disk has no room for a new log segment and two snapshots.
@@ -195,13 +216,13 @@ export class Compactor {
     if (!isOk) this.retryAtMs = clock.monotonicMs() + Math.min(60_000, options.eraseWithinMs / 10);
   }
 
-  /** Resolves to false if the step has failed or returned false. */
+  /** Runs a step and reports any error to `onError`. Resolves to false if the step has failed or returned false. */
   private async attempt(step: () => Promise<unknown>): Promise<boolean> {
     try {
       this.assertRunning();
       return (await step()) !== false;
     } catch (cause) {
-      // A compaction stops at damage until the repair has looked at it, and the repair reports it.
+      // Damage is not reported here, because `ArchiveRepair` reports it. The compaction is retried after the repair.
       if (!(cause instanceof ArchiveDamaged)) this.options?.onError(cause);
       return false;
     }
@@ -237,7 +258,10 @@ export class Compactor {
     return this.parts.repair.damage.get(segment)?.ranges.at(-1)?.end === restOfSegment;
   }
 
-  /** Reports whether a segment's damage may still be a passing read error, which a compaction would make permanent. */
+  /**
+   * Reports whether a segment's loss is so recent that it may be a transient read error, which compacting would make
+   * permanent.
+   */
   private hasRecentLoss(segment: number): boolean {
     const { isLost, foundMs = 0 } = this.parts.repair.damage.get(segment) ?? {};
     const waitMs = Math.min(unreadableMsMax, (this.options?.eraseWithinMs ?? 0) / 4);
@@ -255,9 +279,9 @@ export class Compactor {
       if (!replica.engine.usageOfSegment(number)?.bytesMax || !this.isWorthCompacting(number)) continue;
       this.denseIndex = -1;
       const liveBytes = this.garbage.liveBytes(number) ?? 0;
-      // A compaction gives up the damaged bytes, which may become readable again. Only an urgent reason justifies that.
+      // Compacting discards the damaged bytes, which might become readable again, so only a full disk justifies it.
       if (this.parts.repair.damage.has(number) && !diskPressure()) continue;
-      // A segment that keeps losing records will probably be empty soon, and then needs no copy.
+      // The wait restarts while a segment's records keep being deleted, because it will probably be empty soon anyway.
       const known = before.get(number);
       const dueMs = nowMs + (diskPressure() ? 0 : quietMs);
       this.sparse.set(number, known?.liveBytes === liveBytes ? known : { liveBytes, dueMs });
@@ -267,7 +291,8 @@ export class Compactor {
     if (due.length === 0) return;
     for (const [, segment] of due) segment.dueMs = nowMs + quietMs;
     const replayedFrom = await this.firstReplayedSegment();
-    // On a full disk, these segments cannot wait for a snapshot, because their garbage can be what keeps it from fitting.
+    // On a full disk, segments that a replay would append to are compacted in place. They cannot wait for a new
+    // snapshot, because their garbage may be the reason why it does not fit.
     for (const [number] of due)
       if (number >= replayedFrom && diskPressure()) await this.attempt(() => this.compact(number, "compactInPlace"));
     for (const [number, segment] of due) {
@@ -282,17 +307,21 @@ export class Compactor {
     }
   }
 
-  /** Returns the first segment that a start from one of the snapshots would append to. Its file must not be replaced. */
+  /**
+   * Returns the first segment to which a replay from the oldest snapshot would append. The files of this segment and of
+   * later ones must not be replaced.
+   */
   private async firstReplayedSegment(): Promise<number> {
     const { snapshots, snapshotter } = this.parts;
-    await snapshotter.settled(); // It would delete the file that is read here.
+    // A running snapshot could delete the file that is read below.
+    await snapshotter.settled();
     const oldest = (await snapshots.list()).at(-1);
     if (oldest !== undefined)
       for await (const chunk of snapshots.read(oldest)) return snapshotArchiveEnd(chunk).segment;
     return 0;
   }
 
-  /** Resolves to false if the segment has to wait. */
+  /** Rewrites a segment without its garbage. Resolves to false if the segment cannot be compacted yet. */
   private async compact(segment: number, method: "compact" | "compactInPlace" = "compact"): Promise<boolean> {
     const { archive, replica } = this.parts;
     await this.garbage.count(segment, this.assertRunning);
@@ -304,15 +333,16 @@ export class Compactor {
     await archive[method](segment, async (records) => {
       const inUse = (await findInUse(replica.engine, archive, records)).map((isInUse) => isInUse !== false);
       this.assertRunning();
-      // A job with a pending callback can be deleted while its segment is being copied.
+      // The segment can become pinned during the copy, if a job with a pending callback is deleted meanwhile.
       isPinned ||= inUse.includes(false) && replica.engine.pinnedSegments.has(segment);
       if (isPinned) return inUse.fill(true);
-      // The engine still counts the values of a job that was deleted without its record, so they must keep their size.
+      // The engine still counts the values of a job that was deleted after its record was lost. They are therefore
+      // overwritten with zeros, which keeps their size.
       for (const record of records)
         if (record.isValue && writtenOff.has(record.seq)) record.bytes = new Uint8Array(record.bytes.length);
       for (const [i, { bytes }] of records.entries())
         if (!inUse[i]) remainingBytes -= bytes.length + archiveRecordOverheadBytes;
-      // Erasing cannot be undone, so the engine's count of bytes must agree with what it says about each record.
+      // Erasing cannot be undone, so the result is checked against the engine's own count of the bytes in use.
       if (remainingBytes < (replica.engine.usageOfSegment(segment)?.bytesMin ?? 0))
         throw new Error(`archive segment ${segment} was not compacted, because it would lose records that are in use`);
       return inUse;
@@ -330,6 +360,7 @@ export class Compactor {
     return false;
   }
 
+  /** Plans the next erasure, or returns undefined if none was requested and none would free enough space. */
   private async nextErasure(options: CompactorOptions): Promise<Erasure | undefined> {
     const { replica, log, snapshots } = this.parts;
     const graceMs = Math.min(quietMs, options.eraseWithinMs / 20);
@@ -338,7 +369,7 @@ export class Compactor {
     const index = replica.engine.erasureIndex;
     if (this.mustEraseAgain) [this.erasedIndex, this.mustEraseAgain] = [0, false];
     if (index > this.erasedIndex) {
-      // After a restart, the last process has usually done this part.
+      // After a restart, the previous process has usually replaced the log and the snapshots already.
       const isClean = log.firstIndex > index && (await snapshots.list()).every((one) => one.index >= index);
       return {
         index,
@@ -351,7 +382,7 @@ export class Compactor {
     return { index: 0, history: history(), hasDerived: true, segments: new Set() };
   }
 
-  /** Resolves to false if a step has to be retried after a pause. */
+  /** Continues an erasure as far as possible. Resolves to false if a step has to be retried after a delay. */
   private async advance(erasure: Erasure, { eraseDerived }: CompactorOptions): Promise<boolean> {
     const { archive, replica, log } = this.parts;
     if (erasure.history !== undefined && !(await erasure.history.advance())) return true;
@@ -367,7 +398,7 @@ export class Compactor {
         erasure.segments.delete(number);
     if (erasure.hasDerived && eraseDerived !== undefined) erasure.hasDerived = !(await this.attempt(eraseDerived));
     else erasure.hasDerived = false;
-    // The log keeps its entries on a full disk, and for a follower that is catching up. Then everything starts again.
+    // Old log entries can remain on a full disk, or for a follower that is catching up. The erasure then starts over.
     const isLogLeft = log.firstIndex <= erasure.index;
     if (isLogLeft || erasure.hasDerived || erasure.segments.size > 0) {
       if (isLogLeft || erasure.index === 0 || replica.engine.erasureIndex > erasure.index) this.erasure = undefined;
@@ -397,9 +428,10 @@ export class Compactor {
     const excessBytes = await this.excessSnapshotBytes();
     this.stubbornBytes = Math.min(this.stubbornBytes, excessBytes);
     let gain = log.bytes + excessBytes - this.stubbornBytes;
-    // These segments are waiting for the snapshots to get past them.
+    // Sparse segments count too, because they can be compacted only once both snapshots are newer than they are.
     for (const number of this.sparse.keys()) if (number < engine.archiveEnd.segment) gain += this.garbageBytes(number);
-    // The search index shrinks only when it is told to.
+    // The search index shrinks only during an erasure, so that counts as a gain once half of the finished jobs are
+    // gone.
     if (finishedBytes <= this.finishedBytesPeak / 2) gain += this.finishedBytesPeak - finishedBytes;
     return gain >= Math.max(shrinkBytesMin, 2 * engine.snapshotBytes);
   }

@@ -18,15 +18,17 @@ import {
 import type { BackupContent } from "./backup.js";
 
 /**
- * A snapshot that was copied from the data directory of a node, with the archive beside it, as the content of a backup.
- * Throws SnapshotDamaged, also if only a part of the archive was copied, for example because the node was running.
+ * Opens a snapshot that was copied from a node's data directory, along with the archive beside it, as the content of a
+ * backup. Throws `SnapshotDamaged` if the snapshot is damaged or the archive was copied only in part, which can happen
+ * if the node was running.
  */
 export async function copiedContent(disk: Disk, name: string): Promise<BackupContent & { close(): Promise<void> }> {
   const copied = await openCopiedSnapshot(disk, name);
   let end: ArchivePlace | undefined;
   for await (const chunk of copied.read()) end ??= snapshotArchiveEnd(chunk);
   if (end === undefined) throw new SnapshotDamaged(name, "the snapshot file is empty");
-  // Retention continues after the snapshot. Replaying the log would drop the same segments, but a copy has no log.
+  // Retention may have dropped segments after the snapshot was written. A copy has no log to replay, so the archive's
+  // list of dropped segments is used instead.
   const { dropped } = await readDropped(disk, { ...copied.identity, directory: archiveDirectory });
   const hasSegments = (await disk.list(archiveDirectory)).some((file) => file.endsWith(".seg"));
   const isDropped = (segment: number): boolean => dropped.has(segment);
@@ -54,7 +56,7 @@ async function openArchive(disk: Disk, copied: CopiedSnapshot, end: ArchivePlace
     return archive;
   } catch (cause) {
     await archive.close().catch(() => {
-      // The first failure is the one to report.
+      // An error from closing is ignored, so that it does not hide the original error.
     });
     throw incomplete(copied, cause);
   }
@@ -66,7 +68,8 @@ function contentOf(copied: CopiedSnapshot, end: ArchivePlace, archive: ArchiveSe
   async function* steps(): AsyncIterable<BackupStep> {
     for await (const bytes of read()) yield { type: "chunk", bytes };
     for await (const record of archive?.records(end) ?? []) {
-      // An older snapshot would need the same records, so damage costs only its jobs, unless a file was not copied to its end.
+      // Damage to a record loses only its job, since an older snapshot would need the same record. But damage that
+      // reaches the end of a segment suggests an incomplete copy, which is rejected.
       const lost = "skipTo" in record ? record.lost : undefined;
       if (lost !== undefined && lost.end === (lost.segment === end.segment ? end.offset : restOfSegment))
         throw incomplete(copied, new ArchiveDamaged(lost.segment, lost.offset, lost.what));

@@ -1,4 +1,5 @@
-// Supplies the engine with the times at which cron schedules are due.
+// Computes the run times of cron schedules for the engine, which cannot interpret cron expressions or time zones
+// itself.
 
 import type { Engine, ScheduleAwaitingSlots } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
@@ -18,11 +19,13 @@ export interface Calendar {
   past(cron: string, timezone: string, afterMs: number, untilMs: number, max: number): number[];
 }
 
-/** The most missed runs that are reported, since the engine makes up for no more, and the most that are counted. */
+/** The most missed runs that a command lists for one schedule. The engine never makes up for more than this. */
 const pastMax = 100;
+/** The most missed runs that are counted for one schedule. */
 const countedMax = 200;
-/** The most schedules in one command, and the longest time spent computing their runs before other work gets a turn. */
+/** The most schedules in one command. */
 const batchMax = 256;
+/** The longest time that is spent on computing run times before the event loop gets a turn. */
 const sliceMs = 5;
 
 /**
@@ -30,7 +33,9 @@ const sliceMs = 5;
  * leader computes them again.
  */
 export class CronScheduler {
+  /** The serial numbers of the schedules whose run times have been proposed but not yet applied. */
   private readonly proposed = new Set<number>();
+  /** Whether a timer will continue with the schedules that did not fit into the last command. */
   private waiting = false;
 
   constructor(
@@ -40,14 +45,16 @@ export class CronScheduler {
     private readonly propose: (command: Command, reply: Reply) => void,
   ) {}
 
-  /** Starts afresh when this node becomes the leader, because earlier commands may have been lost. */
+  /**
+   * Starts over when this node becomes the leader, because the commands that it proposed earlier may have been lost.
+   */
   start(): void {
     this.proposed.clear();
     this.waiting = false;
     this.proposeSlots();
   }
 
-  /** Call this after entries were applied. It is cheap if no schedule needs new run times. */
+  /** Proposes run times for the schedules that need them. Call it after entries were applied. It is cheap when idle. */
   proposeSlots(): void {
     if (this.waiting || !this.engine.asksForSlots) return;
     const awaiting = this.engine.schedulesAwaitingSlots(batchMax, this.proposed);

@@ -1,3 +1,5 @@
+// Tests that one busy client cannot delay the commands of the others, and that no client has its commands reordered.
+
 import { expect, test } from "vitest";
 import type { Command } from "./commands.js";
 import { FairShare } from "./fair-share.js";
@@ -27,7 +29,7 @@ function latencies(flood: number, fair: FairShare | undefined): number[] {
   };
   const waitingSince: [string, number][] = [];
   for (let round = 0; round < 100; round++) {
-    if (round === 3) found.length = 0; // until another client appears, the first one is not delayed
+    if (round === 3) found.length = 0; // The first rounds do not count, because a lone client is not limited.
     // The flooding client has this many open calls. The other one calls now and then.
     const open = entry.filter(({ client }) => client === "flood").length + waitingSince.length;
     for (let i = open; i < flood; i++) submit("flood");

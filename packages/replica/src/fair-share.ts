@@ -8,13 +8,14 @@ interface WaitQueue {
   /** The number and size of the client's commands in the entry that is being collected. */
   commands: number;
   bytes: number;
+  /** The monotonic time of the client's last command. */
   seenMs: number;
 }
 
 /**
- * Limits how much of an entry one client can fill while others are active. A client above its share waits in its own
- * queue; the queues are served in turns. So other clients wait for at most one entry of limited size. A single active
- * client can fill the whole entry.
+ * Limits how much of a log entry one client can fill while other clients are active. The commands above a client's
+ * share wait in its own queue, and the queues are served round-robin. Another client therefore waits for at most one
+ * entry of limited size. A client that is the only active one can fill the whole entry.
  */
 export class FairShare {
   /** The clients' queues, in the order of their turns. */
@@ -23,18 +24,19 @@ export class FairShare {
   private bytes = 0;
   /** The number of commands in all queues. */
   waiting = 0;
+  /** Whether `next` is currently passing waiting commands to its `add` callback. */
   private isPassing = false;
 
   constructor(
     /**
-     * The most commands of one client in one entry while others are active. Applying 256 commands and 128 KiB takes
-     * about as long as a sync.
+     * The most commands that one client may have in an entry while others are active. Applying 256 commands or 128 KiB
+     * takes about as long as a disk sync.
      */
     private readonly commandsMax = 256,
     private readonly bytesMax = 128 * 1024,
     /** A client counts as active for this time after its last command. */
     private readonly presentMs = 1000,
-    /** An entry takes no more commands of clients once they have this size together. Each may have 16 MiB. */
+    /** An entry takes no more client commands once their total size reaches this. A single command can be larger. */
     private readonly entryBytesMax = 4 * 1024 * 1024,
   ) {}
 
@@ -61,7 +63,8 @@ export class FairShare {
 
   /** Starts a new entry, in which every client has a new share. Waiting commands are passed to `add` in turns. */
   next(nowMs: number, add: (command: Command, reply: Reply | undefined) => void): void {
-    // `add` has begun another entry before it took its command. No later command may pass that one.
+    // `add` can fill an entry and so call this method again before it has stored its command. The nested call does
+    // nothing, so that no later command overtakes that one.
     if (this.isPassing) return;
     this.bytes = 0;
     for (const [client, line] of this.lines) {
@@ -84,8 +87,8 @@ export class FairShare {
   }
 
   /**
-   * Takes back commands that an entry has left out. They go to the front of their queues, and those queues get the next
-   * turns.
+   * Requeues commands that the engine did not execute because their entry was too much work. They go to the front of
+   * their clients' queues, and those clients are served first.
    */
   putBack(leftOut: readonly Waiting[]): void {
     const first = new Map<string, WaitQueue>();
@@ -100,7 +103,7 @@ export class FairShare {
     this.waiting += leftOut.length;
   }
 
-  /** Removes and returns all waiting callers, the oldest of each client first. */
+  /** Empties all queues, and returns the replies of the waiting commands, oldest first for each client. */
   takeAll(): (Reply | undefined)[] {
     const replies = [...this.lines.values()].flatMap(({ waiting }) => waiting.map(({ reply }) => reply));
     this.lines.clear();

@@ -1,3 +1,5 @@
+// Tests the limit on concurrent fetches for each queue.
+
 import { isRefusal, refuse } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import type { Reply } from "./commands.js";

@@ -1,19 +1,19 @@
-// Implements `--raft-max-fetch-inflight`.
+// Implements `--raft-max-fetch-inflight`, which limits the number of concurrent fetches for each queue.
 
 import { type Refusal, refuse } from "@corvo/protocol";
 import type { Reply } from "./commands.js";
 
 /**
- * Limits how many fetches of one queue are in the log at a time. Waiting fetches do not count, and a fetch counts for
- * its first queue. The server does not need this, because fetches share entries, but operators can use it to slow down
- * a queue's workers.
+ * Limits how many fetches of one queue can be proposed but not yet applied. A long poll does not count while it waits,
+ * and a fetch of several queues counts for the first. The server does not need this limit, because fetches share log
+ * entries, but operators can use it to slow down a queue's workers.
  */
 export class FetchPermits {
   private readonly inFlight = new Map<string, number>();
 
   constructor(private readonly max: number) {}
 
-  /** Returns a reply that releases the permit, or an error if there is no permit. */
+  /** Takes a permit for a queue, and returns a reply that releases it. Returns an error if no permit is left. */
   take(queue: string, reply: Reply): Reply | Refusal {
     const count = this.inFlight.get(queue) ?? 0;
     if (count >= this.max) return overloadedQueue(queue);
@@ -37,7 +37,9 @@ export class FetchPermits {
   }
 }
 
-/** Varies the retry delay from 2 to 7 ms, so that fetches that are rejected together do not retry together. */
+/**
+ * This counter varies the retry delay from 2 to 7 ms, so that fetches that are rejected together do not retry together.
+ */
 let turn = 0;
 function overloadedQueue(queue: string): Refusal {
   const retryAfterMs = 2 + (turn++ % 6);

@@ -1,4 +1,5 @@
-// Reads and changes the requests of all three kinds of fetch: a single one, a batch and a frame.
+// Reads and edits encoded fetch requests, and chooses the queues of a fetch that uses a queue set. A fetch can be a
+// request for one job, a request for a batch of jobs, or part of a `LifecycleStreamRequest`, which is called a frame.
 
 import type { QueueSelection } from "@corvo/engine";
 import { putInt32, putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
@@ -21,7 +22,7 @@ const single = new FetchRequestReader();
 const batch = new FetchBatchRequestReader();
 const frame = new LifecycleStreamRequestReader();
 
-/** Returns a key that all copies of a retried fetch share, or undefined if it has no request ID. */
+/** Returns a key that is the same for a fetch and all its retries, or undefined if the fetch has no request ID. */
 export function requestKeyOf({ verb, namespace, requestHash, body }: Command): string | undefined {
   if (requestHash === undefined) return undefined;
   const r = (verb === Verb.LIFECYCLE ? frame : verb === Verb.FETCH ? single : batch).read(body, 0, body.length);
@@ -30,7 +31,7 @@ export function requestKeyOf({ verb, namespace, requestHash, body }: Command): s
   return `${verb} ${namespace} ${id}`;
 }
 
-/** Returns how many jobs the worker of a fetch can start at once, and at least 1. */
+/** Returns how many jobs the fetching worker can start immediately. The result is at least 1. */
 export function slotsOf({ verb, body }: Command): number {
   if (verb === Verb.FETCH) return 1;
   const r = (verb === Verb.LIFECYCLE ? frame : batch).read(body, 0, body.length);
@@ -39,8 +40,9 @@ export function slotsOf({ verb, body }: Command): number {
 }
 
 /**
- * Returns the same fetch for `count` jobs. In protobuf the last value of a field counts. The command keeps the hash of the
- * original request, so a retry of that request still finds the response.
+ * Returns a copy of a fetch that asks for `count` jobs. The field is simply appended, because the last value of a
+ * protobuf field wins. The copy keeps the original request's hash, so a retry of that request still finds the stored
+ * response.
  */
 export function withCount(command: Command, count: number): Command {
   const { verb, body } = command;
@@ -51,26 +53,32 @@ export function withCount(command: Command, count: number): Command {
   return { ...command, body: w.view() };
 }
 
-/** Adds queues to a fetch that names none. Like `withCount`, it keeps the request's hash. */
+/** Returns a copy of a fetch with these queues added. The copy keeps the original request's hash. */
 export function withQueues(command: Command, queues: readonly string[]): Command {
   const { verb, body } = command;
   const tags =
     verb === Verb.LIFECYCLE ? LifecycleStreamRequestTag : verb === Verb.FETCH ? FetchRequestTag : FetchBatchRequestTag;
   const w = new Writer(body.length + 64 * (queues.length + 1));
   putRaw(w, body, 0, body.length);
-  // The engine rejects a fetch without queues, and no queue has the empty name.
+  // The engine rejects a fetch without queues, so an empty list becomes the empty name, which matches no queue.
   for (const queue of queues.length > 0 ? queues : [""]) putText(w, tags.queues, queue);
   return { ...command, body: w.view() };
 }
 
-/** A fetch with its queues. If you submit it, you must wrap its reply with `reporting`. */
+/**
+ * A fetch whose queues have been chosen. Whoever submits it must wrap its reply with `reporting`, which tells the queue
+ * selection how many jobs each queue delivered.
+ */
 export interface ChosenFetch {
   command: Command;
   queues: readonly string[];
   reporting(reply: Reply): Reply;
 }
 
-/** Completes a fetch that names no queues with those whose turn it is. */
+/**
+ * Chooses the queues for a fetch that uses a queue set. `arriving` counts, by queue, the new jobs in the entry that is
+ * about to be proposed.
+ */
 export function chooseQueues(
   command: Command,
   selection: QueueSelection,
@@ -101,7 +109,7 @@ const batchResponse = new FetchBatchResponseReader();
 const frameResponse = new LifecycleStreamResponseReader();
 const job = new FetchBatchJobReader();
 
-/** Counts the jobs in the response to a fetch. */
+/** Counts the jobs in the response to a fetch, by queue. */
 function countByQueue(verb: Verb, response: Uint8Array): Map<string, number> {
   const counts = new Map<string, number>();
   let name = "";

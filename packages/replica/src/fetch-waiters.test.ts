@@ -1,3 +1,5 @@
+// Tests the order in which waiting fetches are woken, and their deadlines and cancellation.
+
 import { expect, test } from "vitest";
 import { FakeClock } from "../test/fake-clock.js";
 import { FetchWaiters } from "./fetch-waiters.js";

@@ -1,27 +1,31 @@
-// Keeps the queue of fetches that wait for jobs, and divides new jobs among them.
+// Keeps track of the fetches that are waiting for jobs, and divides new jobs among them in the order of their arrival.
 
 import type { QueueSelection } from "@corvo/engine";
 import type { Clock } from "@corvo/protocol";
 
-/** What a fetch waits for: queues by their full names, or all queues of a queue set. */
+/** The queues that a fetch waits for, either as a list of full names or as the selection of a queue set. */
 export type FetchQueues = readonly string[] | QueueSelection;
 
-/** One waiting fetch. `wake` is called at most once: for a job, at the deadline, or never after `cancel`. */
+/**
+ * A handle to a waiting fetch. The fetch is woken at most once, by a job or by its deadline, and never after `cancel`.
+ */
 export interface WaitingFetch {
   /** Stops waiting. Returns true if the fetch was still waiting. */
   cancel(): boolean;
 }
 
 /**
- * `share`, if given, is the most jobs that the fetch should take, so that other fetches get some too. `place` is given if
- * the fetch is woken early, for jobs that are not stored yet. If it gets none, it can return to that place in line.
+ * Wakes a waiting fetch. `share`, if given, is the most jobs that the fetch should take, so that other fetches get some
+ * too. `place` is given if the fetch is woken early, for jobs that are not committed yet. A fetch that then gets no job
+ * can pass `place` to `FetchWaiters.sleep` to keep its position.
  */
 export type Wake = (byDeadline: boolean, share?: number, place?: number) => void;
 
 interface Entry {
-  /** Entries with a lower number are woken first. */
+  /** The fetch's position in the order of arrival. Fetches with a lower number are woken first. */
   place: number;
   lines: WaitQueue[];
+  /** The number of jobs that the fetch's worker can start immediately. */
   slots: number;
   wake: Wake;
   beforeWake: (() => void) | undefined;
@@ -29,19 +33,18 @@ interface Entry {
   done: boolean;
 }
 
-/**
- * The fetches that wait for one queue or one selection, oldest first. `live` counts the entries that are not done. Done entries are
- * removed before they become the majority.
- */
+/** The fetches that wait for one queue or one queue selection, oldest first. */
 interface WaitQueue {
   queue: string | QueueSelection;
+  /** Entries that are done stay in this list until they outnumber the others, so that cancelling a fetch is cheap. */
   entries: Entry[];
+  /** The number of entries that are not done. It is never 0, because an empty wait queue is deleted. */
   live: number;
-  /** The sum of the live entries' slots. */
+  /** The total number of jobs that the workers of the waiting fetches can start immediately. */
   slots: number;
 }
 
-/** Divides jobs evenly among fetches. What a small fetch cannot take goes to the larger ones, so no job is left over. */
+/** Divides jobs evenly among fetches, and gives those that a small fetch cannot take to the larger ones. */
 function sharesOf(entries: readonly Entry[], jobs: number): Map<Entry, number> | undefined {
   const shares = new Map<Entry, number>();
   let left = jobs;
@@ -50,14 +53,16 @@ function sharesOf(entries: readonly Entry[], jobs: number): Map<Entry, number> |
     shares.set(entry, Math.min(share, entry.slots));
     left -= Math.min(share, entry.slots);
   }
-  // If there are more jobs than slots, every fetch takes what it asks for, which may include jobs fetched ahead.
+  // With more jobs than the workers can start, there are no shares. Each fetch takes all it asked for, including
+  // prefetch.
   return left > 0 ? undefined : shares;
 }
 
 /**
- * Long polls that wait for jobs, by queue, first come, first served. They are woken by events, without polling. Every
- * operation costs O(queues of the fetch), amortised, except that a return to an earlier place is linear in the line.
- * A selection has one line for all its queues, so finding a queue's fetches also asks each selection that has a line.
+ * Holds the long polls that wait for jobs, and wakes them first come, first served. The amortized cost of an operation
+ * is proportional to the number of queues in the fetch, except that returning to an earlier position is linear in the
+ * number of waiting fetches. A queue selection has a single wait queue for all its queues, so finding the fetches for a
+ * queue also checks every selection that has waiting fetches.
  */
 export class FetchWaiters {
   private readonly lines = new Map<string | QueueSelection, WaitQueue>();
@@ -74,8 +79,9 @@ export class FetchWaiters {
   }
 
   /**
-   * Makes a fetch wait. `beforeWake` may cancel it, in which case the next fetch is woken instead. `slots` is the
-   * number of jobs that its worker can start. Without a `place`, it joins the end of the line.
+   * Registers a fetch that waits for up to `waitMs`. `beforeWake` may cancel the fetch, in which case the next one is
+   * woken instead. `slots` is the number of jobs that its worker can start. Without `place`, the fetch is the last in
+   * line.
    */
   sleep(
     queues: FetchQueues,

@@ -1,4 +1,5 @@
-// Decides when waiting fetches should try again.
+// Decides when waiting fetches should try again: after an entry has made jobs available, just before an entry with new
+// jobs is proposed, and when a queue's rate limit allows more jobs.
 
 import type { Engine } from "@corvo/engine";
 import type { FetchWaiters } from "./fetch-waiters.js";
@@ -7,16 +8,21 @@ import { countNewJobs } from "./new-jobs.js";
 
 /** If a queue seems to have jobs that no fetch gets, its waiting fetches retry at most this often. */
 const soonMs = 1;
-/** One wake-up counts at most this many jobs with limits or a group. A fetch that leaves jobs behind wakes the next. */
+/**
+ * A wake-up counts at most this many available jobs with flow control, because counting them is slow. If jobs remain
+ * after a fetch, the next fetch is woken.
+ */
 const countedJobsMax = 256;
 
 /** Wakes waiting fetches when jobs become available, including when a queue's rate limit allows them again. */
 export class FetchWaker {
-  /** Throttled queues with waiting fetches, and when their throttle ends. */
+  /** The throttled queues that have waiting fetches, each with a timer for the end of its throttling. */
   private readonly throttled = new Map<string, { untilMs: number; cancel: () => void }>();
   /** The queues that `wakeSoon` will check. */
   private readonly uncertain = new Set<string>();
-  /** While `wakeEarly` runs, this counts the jobs of its entry by queue. */
+  /**
+   * While `wakeEarly` runs, this holds the number of new jobs for each queue in the entry that is about to be proposed.
+   */
   arriving: ReadonlyMap<string, number> | undefined;
 
   constructor(
@@ -25,7 +31,7 @@ export class FetchWaker {
     private readonly clock: LogClock,
   ) {}
 
-  /** Call it after entries were applied. Wakes as many waiting fetches of each queue as it has jobs for. */
+  /** Wakes as many waiting fetches of each queue as it has jobs for. Call it after entries were applied. */
   wakeReady(): void {
     if (this.waiters.size === 0) return void this.engine.takeReady();
     for (const queue of this.engine.takeReady()) this.wake(queue);
@@ -44,7 +50,7 @@ export class FetchWaker {
     this.arriving = undefined;
   }
 
-  /** Wakes fetches of these queues in a moment, if they have jobs then. */
+  /** Checks these queues again in a millisecond, and wakes their waiting fetches if they have jobs then. */
   wakeSoon(queues: readonly string[]): void {
     const isPlanned = this.uncertain.size > 0;
     for (const queue of queues) this.uncertain.add(queue);
@@ -56,7 +62,7 @@ export class FetchWaker {
     });
   }
 
-  /** Wakes fetches of these queues when their throttle ends. One timer per queue. */
+  /** Arranges to wake the fetches of these queues when their throttling ends. Each queue has at most one timer. */
   watchThrottles(queues: readonly string[]): void {
     const nowMs = this.clock.nowMs();
     for (const queue of queues) {

@@ -5,8 +5,9 @@ import type { Engine, SegmentUsage } from "@corvo/engine";
 import { archiveRecordOverheadBytes, type RepairableArchive, restOfSegment } from "@corvo/storage";
 import { findInUse } from "./records-in-use.js";
 
+/** Combines the engine's estimate of each segment's bytes in use with this node's own counts. */
 export class GarbageCounter {
-  /** The bytes in use that each segment's last count has found, and what the engine said before that count. */
+  /** The result of the last count of each segment, together with the engine's estimate at the start of that count. */
   private readonly counts = new Map<number, { liveBytes: number; usage: SegmentUsage }>();
 
   constructor(
@@ -14,7 +15,10 @@ export class GarbageCounter {
     private readonly archive: RepairableArchive,
   ) {}
 
-  /** Returns the bytes in use, or undefined if the segment was dropped. It is an estimate unless `isExact` agrees. */
+  /**
+   * Returns a segment's bytes in use, or undefined if it was dropped. The number is an estimate unless `isExact` is
+   * true.
+   */
   liveBytes(segment: number): number | undefined {
     const usage = this.engine.usageOfSegment(segment);
     const count = this.counts.get(segment);
@@ -30,7 +34,10 @@ export class GarbageCounter {
     return counted?.revision === usage.revision && counted.bytesMax === usage.bytesMax;
   }
 
-  /** Reads a sealed segment to make `liveBytes` exact. Damage can prevent that. `check` may throw to stop it. */
+  /**
+   * Reads a sealed segment to make `liveBytes` exact, unless the segment is damaged. `check` can throw to abort the
+   * count.
+   */
   async count(segment: number, check: () => void): Promise<void> {
     const { engine, archive } = this;
     const usage = engine.usageOfSegment(segment);
@@ -48,8 +55,9 @@ export class GarbageCounter {
   }
 
   /**
-   * Makes all counts exact without reading, if the files already lack all the garbage that the engine cannot place. That
-   * is usual after a restart. It also forgets the counts that are no longer needed.
+   * Derives exact counts from the sizes of the files, without reading them. This works if all the garbage that the
+   * engine cannot attribute to a segment has already been erased, which is usual after a restart. It also discards the
+   * counts that are no longer needed.
    */
   countBySize(): void {
     const { engine, archive, counts } = this;
@@ -62,7 +70,7 @@ export class GarbageCounter {
       erasedBytes += usage.bytesMax - archive.storedBytes(segment);
     }
     for (const segment of counts.keys()) if (!estimated.has(segment)) counts.delete(segment);
-    // A truncated file is smaller although nothing was erased.
+    // File sizes prove nothing if a segment has lost its index, because it may have been truncated.
     if (erasedBytes !== engine.unplacedGarbageBytes || archive.unindexedSegments().length > 0) return;
     estimated.delete(engine.archiveEnd.segment);
     for (const [segment, usage] of estimated) counts.set(segment, { liveBytes: archive.storedBytes(segment), usage });

@@ -1,3 +1,5 @@
+// Tests that commands which are held during a transfer of leadership always get a reply.
+
 import { ManualClock } from "@corvo/protocol";
 import { expect, test, vi } from "vitest";
 import type { Command, Reply } from "./commands.js";

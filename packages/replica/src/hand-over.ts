@@ -5,6 +5,7 @@ import { type Command, notLeader, type Reply } from "./commands.js";
 import type { Leadership } from "./leadership.js";
 import { waitUntil } from "./wait-until.js";
 
+/** How long a transfer of leadership waits for the entries in flight to be committed. */
 const commitMs = 400;
 
 interface Held {
@@ -13,9 +14,10 @@ interface Held {
 }
 
 /**
- * Hands leadership to another node. Commands that arrive meanwhile are held here instead of going into the next entry.
+ * Transfers leadership to another node. Commands that arrive during the transfer are held instead of being proposed.
  */
 export class HandOver {
+  /** The held commands. The list exists exactly while a transfer is in progress. */
   private held: Held[] | undefined;
   private running: Promise<boolean> | undefined;
 
@@ -35,17 +37,17 @@ export class HandOver {
     return this.held?.length ?? 0;
   }
 
-  /** Holds a command and returns true if a hand-over is in progress. */
+  /** Holds a command if a transfer is in progress, and reports whether it did. */
   hold(command: Command, reply: Reply | undefined): boolean {
     this.held?.push({ command: { ...command, body: command.body.slice() }, reply });
     return this.held !== undefined;
   }
 
   /**
-   * Waits until the entries in flight are committed, and then calls `transfer`. If a slow disk makes that take too
-   * long, the next leader decides their fate. Resolves to false if no node took over, in which case this node executes
-   * the held commands. `transferMs` is the time after which Raft gives up a transfer and accepts proposals again.
-   * A call during another hand-over only waits for the result of that one.
+   * Waits until the entries in flight are committed, and then calls `transfer`. If committing takes too long, the
+   * transfer starts anyway, and the next leader decides whether those entries are kept. Resolves to false if no node
+   * took over, in which case this node executes the held commands. `transferMs` is the time after which Raft abandons a
+   * transfer and accepts proposals again. A call during another transfer returns the result of that transfer.
    */
   run(transfer: () => void, transferMs: number): Promise<boolean> {
     this.running ??= this.attempt(transfer, transferMs).finally(() => {
@@ -64,7 +66,7 @@ export class HandOver {
     return !leadership.leads;
   }
 
-  /** Rejects the held commands, so that they go to the new leader. */
+  /** Rejects the held commands with NOT_LEADER, so that their callers send them to the new leader. */
   rejectHeld(): void {
     for (const { reply } of this.takeHeld()) reply?.reject(notLeader());
   }

@@ -1,4 +1,4 @@
-// Removes the past from a node's log and snapshots, which still contain jobs that were deleted long ago.
+// Replaces a node's snapshots and deletes its old log entries, because both still contain the data of deleted jobs.
 
 import { type Clock, Verb } from "@corvo/protocol";
 import type { RaftNode } from "@corvo/raft";
@@ -17,28 +17,30 @@ export interface HistoryParts {
 }
 
 /**
- * Replaces both snapshots, and deletes all log entries that existed when it began. The node can start from either
- * snapshot at every moment.
+ * Replaces both snapshots, and deletes all log entries that existed when the erasure began. The node can restart from
+ * either of its snapshots at any point in between.
  */
 export class HistoryErasure {
-  /** The last entry to delete. It is 0 before the first step. */
+  /** The index of the last entry to delete. It is 0 until `advance` is first called. */
   private index = 0;
   private startMs = 0;
 
   constructor(
     private readonly parts: HistoryParts,
-    /** How long a cluster node waits between the two snapshots, so that the other nodes still find the entries here. */
+    /** How long a cluster node waits before the second snapshot, so that slower nodes can still get the old entries. */
     private readonly graceMs: number,
     /** Throws if the node is stopping. */
     private readonly assertRunning: () => void,
     /**
-     * How long to wait for the continuous backup before deleting entries that it has not uploaded. If it is undefined, those
-     * entries are kept.
+     * How long to wait for the continuous backup before deleting entries that it has not uploaded. If this is
+     * undefined, those entries are kept.
      */
     private readonly backupWaitMs?: number,
   ) {}
 
-  /** Does as much as is possible now, and resolves to true when it is done. Rejects if a snapshot did not fit. */
+  /**
+   * Continues the erasure as far as possible, and resolves to true once it is complete. Rejects if the disk is full.
+   */
   async advance(): Promise<boolean> {
     const { replica, raft, log, snapshots, snapshotter, clock } = this.parts;
     if (this.index === 0) {
@@ -46,7 +48,7 @@ export class HistoryErasure {
       this.index = log.lastIndex;
       this.startMs = clock.monotonicMs();
     }
-    // A new leader can replace entries that were not committed.
+    // The log can have become shorter, because a new leader can replace entries that were not committed.
     const index = (this.index = Math.min(this.index, log.lastIndex));
     if (replica.engine.appliedIndex < index) return false;
     await this.snapshotThrough(index);
@@ -54,7 +56,8 @@ export class HistoryErasure {
     if ((older?.index ?? 0) < index) {
       const waitedMs = clock.monotonicMs() - this.startMs;
       if (raft.nodes.voters.length > 1 && waitedMs < this.graceMs) return false;
-      // Two snapshots cannot have the same index, so an idle leader logs an entry. Its followers can use that too.
+      // Two snapshots cannot have the same index, so an idle leader logs a tick. That gives its followers a new index
+      // too.
       const next = (snapshotter.latest?.index ?? index) + 1;
       if (replica.engine.appliedIndex < next && replica.serving) await replica.call(internalCommand(Verb.TICK));
       if (replica.engine.appliedIndex >= next) await this.snapshotThrough(next);
@@ -74,7 +77,7 @@ export class HistoryErasure {
   private async snapshotThrough(index: number): Promise<void> {
     const { snapshotter } = this.parts;
     const isDone = (): boolean => (snapshotter.latest?.index ?? 0) >= index;
-    // The first call may only wait for a snapshot that was already running.
+    // Two tries are needed, because the first may only wait for an older snapshot that was already being written.
     for (let tries = 0; tries < 2 && !isDone(); tries++) {
       this.assertRunning();
       await snapshotter.cut({ isQuiet: true });

@@ -1,10 +1,12 @@
+// Tests which reply the callers of a proposed entry get when the leader changes.
+
 import { isRefusal, type Refusal } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { FakeClock } from "../test/fake-clock.js";
 import { Batch } from "./commands.js";
 import { InFlight } from "./in-flight.js";
 
-/** Entries in flight with one command each, and the reasons that their callers got. */
+/** Creates entries in flight with one command each, and records the errors that their callers get. */
 function inFlight(...places: [index: number, term: number][]) {
   const clock = new FakeClock();
   const flights = new InFlight(clock);

@@ -1,23 +1,25 @@
-// Makes sure that every proposed command gets a truthful reply, even if the leader changes.
+// Tracks the entries that this node has proposed, so that their callers get a correct reply even if the leader changes.
 
 import type { Clock } from "@corvo/protocol";
 import { type Batch, notLeader, outcomeUnknown } from "./commands.js";
 
-/** A proposed entry. */
+/** A log entry that this node has proposed, together with the replies for its commands. */
 export interface Flight {
   index: number;
   term: number;
   batch: Batch;
-  /** When its first command arrived, in monotonic milliseconds. */
+  /** The monotonic time at which the entry's first command arrived. */
   sinceMs: number;
 }
 
-/** How long callers wait for the fate of their entry. Finding the next leader can take three elections. */
+/**
+ * How long callers wait after a change of leader to learn if their entry was committed. It allows for three elections.
+ */
 const undecidedMsMax = 10_000;
 
 /**
- * The proposed entries that are not applied yet, oldest first. When this node loses leadership, the next leader may
- * still commit them, so their callers wait until the log has decided.
+ * Holds the proposed entries that have not been applied yet, oldest first. If this node loses leadership, the next
+ * leader may still commit them, so their callers keep waiting until the log shows the outcome.
  */
 export class InFlight {
   private flights: Flight[] = [];
@@ -37,9 +39,9 @@ export class InFlight {
   }
 
   /**
-   * Call this before an entry is applied. It returns the entry's flight if this node proposed it. An entry of a later
-   * term proves that those of earlier terms are not in the log, so their commands were not executed and can go to the
-   * next leader.
+   * Removes and returns the proposed entry with this index and term, if this node proposed it. Call it before each
+   * entry is applied. An entry of a later term proves that the remaining entries of earlier terms will never be
+   * committed, so their commands are rejected with NOT_LEADER and can safely be retried.
    */
   decide(index: number, term: number): Flight | undefined {
     while (this.flights.length > 0 && this.flights[0].term < term) this.take().batch.rejectAll(notLeader());

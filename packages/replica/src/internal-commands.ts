@@ -15,13 +15,14 @@ export function internalCommand(verb: Verb, body: Uint8Array = nothing): Command
   return { verb, flags: 0, namespace: "", principal: "", requestHash: undefined, body };
 }
 
+/** Encodes a LEADERSHIP command, which tells the engine that the last `pauseMs` must not count against leases. */
 export function leadershipBody(pauseMs: number): Uint8Array {
   const w = new Writer(16);
   encodeLeadershipCommand(w, { pauseMs });
   return w.copy();
 }
 
-/** See `PurgeCommand` in log.proto. */
+/** Describes which finished jobs to delete. `PurgeCommand` in log.proto documents the fields. */
 export type Purge = PurgeCommandInit;
 
 export function purgeCommand(what: Purge): Command {

@@ -1,4 +1,5 @@
-// Takes a newly elected leader to the point where it serves.
+// Prepares a newly elected leader to serve requests. Its first command, LEADERSHIP, tells the engine how long the
+// cluster had no leader, so that leases do not expire because of that time.
 
 import type { Engine } from "@corvo/engine";
 import { Verb } from "@corvo/protocol";
@@ -11,9 +12,11 @@ const againMs = 20;
 
 /** Tracks whether this node is the leader. A new leader serves only after its LEADERSHIP command has been applied. */
 export class Leadership {
+  /** Whether Raft has made this node the leader. */
   leads = false;
+  /** Whether this node's LEADERSHIP command has been applied. It is true only while `leads` is true. */
   isConfirmed = false;
-  /** How many times this node has become the leader. */
+  /** The number of times that this node has become the leader, which identifies callbacks from an earlier term. */
   private count = 0;
   private isProposed = false;
   private callbacks: (() => void)[] = [];
@@ -24,7 +27,7 @@ export class Leadership {
     private readonly host: { add: (command: Command, reply: Reply) => void; begins: () => void; begun: () => void },
   ) {}
 
-  /** Resolves when the log has confirmed this node. */
+  /** Resolves the next time that a LEADERSHIP command of this node is applied. */
   whenConfirmed(): Promise<void> {
     return new Promise((resolve) => this.callbacks.push(resolve));
   }
@@ -48,7 +51,7 @@ export class Leadership {
     if (this.leads && !this.isProposed) this.proposeAs(this.count);
   }
 
-  /** Raft can drop this proposal, which is then retried. */
+  /** Proposes the LEADERSHIP command unless the term has ended, and retries if Raft drops the proposal. */
   private proposeAs(count: number): void {
     if (!this.leads || count !== this.count) return;
     this.isProposed = true;

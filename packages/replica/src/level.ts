@@ -1,4 +1,5 @@
-// Engine levels make rolling upgrades safe: a new version behaves like the old one until every node runs it.
+// Tracks the engine level, which is the version of the engine's behaviour that a log entry uses. Levels make rolling
+// upgrades safe, because a new version of Corvo keeps the old level until every node has been upgraded.
 
 import { type Engine, Standing } from "@corvo/engine";
 import { engineLevel, type Refusal, refuse } from "@corvo/protocol";
@@ -7,26 +8,26 @@ import type { Command } from "./commands.js";
 
 /** What a version of Corvo knows about engine levels. */
 export interface Levels {
-  /** The highest level of entries that it can apply. */
+  /** The highest engine level that this version can apply. */
   readonly max: number;
-  /** The lowest level at which a command does all that it asks for. Called only while the log is below `max`. */
+  /** Returns the lowest engine level that fully supports a command. It is called only while the log is below `max`. */
   neededBy(command: Pick<Command, "verb" | "flags" | "body">): number;
-  /** The time from the last upgrade until the level rises. Until then, a node can go back to its previous version. */
+  /** The time from the last node's upgrade until the level rises. Until then, any node can be downgraded again. */
   readonly waitMs: number;
 }
 
 /** This version's levels. Tests pass others to act as a later version. See "Add an engine level" in CONTRIBUTING.md. */
 export const buildLevels: Levels = { max: engineLevel, neededBy: () => 1, waitMs: 10 * 60_000 };
 
-/** Returns the IDs of all other nodes, including those that so far only the Raft group or only the state knows. */
+/** Returns the IDs of all other nodes that are in the Raft configuration or the replicated state, possibly repeated. */
 export function otherNodes({ id, nodes }: Pick<RaftNode, "id" | "nodes">, engine: Engine): number[] {
   const logged = engine.memberRecords().flatMap((one) => (one.standing === Standing.member ? one.id : []));
   return [...nodes.voters, ...nodes.votersOutgoing, ...nodes.learners, ...logged].filter((other) => other !== id);
 }
 
 /**
- * The engine level of one log. It rises only when the leader writes an entry with a higher level, so it is the same on
- * all nodes at each index. `LevelRise` decides when.
+ * Tracks the engine level of one log. The level rises only when the leader writes an entry with a higher level, so all
+ * nodes agree on it at every index. `LevelRise` decides when that happens.
  */
 export class Level {
   /** The level of the entries that this node writes while it is the leader. */
@@ -38,16 +39,16 @@ export class Level {
   ) {}
 
   /**
-   * Call this when this node leads and has applied all earlier leaders' entries. A single node does not wait for any
-   * upgrade.
+   * Sets the level that a new leader writes. Call it once the entries of all earlier leaders have been applied. A node
+   * without peers uses its highest level at once, because it has no other upgrades to wait for.
    */
   begin(raft: Pick<RaftNode, "id" | "nodes">): void {
     this.written = otherNodes(raft, this.engine).length === 0 ? this.known.max : this.engine.level;
   }
 
   /**
-   * Returns an error if a command needs a higher level. Every node checks its own commands, because the leader may run
-   * an older version. A node's level is never above that of the leader's next entry.
+   * Returns an error if a command needs a higher engine level than the log has. Followers check their commands too,
+   * because the leader may run an older version. That is safe because a follower's level is never above the leader's.
    */
   refusal(command: Command): Refusal | undefined {
     const { level } = this.engine;

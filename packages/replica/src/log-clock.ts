@@ -1,14 +1,16 @@
-// The time that the leader writes into log entries. It must stay usable when the system's clock jumps.
+// Provides log time, which is the time that the leader writes into log entries, even when the system clock jumps.
 
 import type { Clock, TimerOptions } from "@corvo/protocol";
 
 /**
- * The leader's clock for the log. It runs evenly like monotonic time and follows the wall clock slowly. If the wall
- * clock is set by more than `stepMinMs`, the next entry contains the difference, so that durations stay correct.
+ * The leader's clock for the log. It advances steadily like monotonic time, and gradually corrects small differences
+ * from the wall clock. If the wall clock jumps by more than `stepMinMs`, the next entry records the jump, so that
+ * durations such as leases stay correct.
  */
 export class LogClock implements Clock {
-  /** Log time minus monotonic time. */
+  /** The offset that converts monotonic time to log time. */
   private aheadMs: number;
+  /** The monotonic time at which `aheadMs` was last adjusted towards the wall clock. */
   private followedMs: number;
 
   constructor(private readonly clock: Clock) {
@@ -17,8 +19,8 @@ export class LogClock implements Clock {
   }
 
   /**
-   * Continues log time after an entry with this time, when this node becomes the leader. Returns how long there was no
-   * leader.
+   * Resets the clock when this node becomes the leader, so that it continues no earlier than `lastMs`, the time of the
+   * last entry. Returns the time since that entry, during which the cluster had no leader.
    */
   leadFrom(lastMs: number): number {
     const startMs = Math.max(this.clock.nowMs(), lastMs);
@@ -30,19 +32,20 @@ export class LogClock implements Clock {
   nowMs(): number {
     const evenMs = this.clock.monotonicMs() + this.aheadMs;
     const wallMs = this.clock.nowMs();
-    // The wall clock has no fractions. If only they differ, it is used unchanged.
+    // The wall clock counts whole milliseconds, so it is used as it is when the difference is only due to rounding.
     return Math.abs(wallMs - evenMs) < 2 ? wallMs : Math.floor(evenMs);
   }
 
   /**
-   * Returns how far the wall clock has been set, for the next entry. It returns 0 for a change so small that log time
-   * adapts slowly.
+   * Returns the size of the wall clock's jump, which the next entry must record. It returns 0 for a small difference,
+   * and moves log time gradually towards the wall clock instead.
    */
   stepMs(): number {
     const beforeMs = this.clock.monotonicMs();
     const wallMs = this.clock.nowMs();
     const nowMs = this.clock.monotonicMs();
-    if (nowMs - beforeMs > 2) return 0; // We were interrupted between the two clocks, so the difference is unknown.
+    // If the process was paused between the readings of the two clocks, their difference is meaningless.
+    if (nowMs - beforeMs > 2) return 0;
     const behindMs = wallMs - (nowMs + this.aheadMs);
     if (Math.abs(behindMs) > stepMinMs) return Math.round(behindMs);
     const mostMs = (nowMs - this.followedMs) * slewMax;
@@ -51,7 +54,9 @@ export class LogClock implements Clock {
     return 0;
   }
 
-  /** Applies a step once an entry with it has been proposed. */
+  /**
+   * Moves log time by the jump that `stepMs` returned. Call it once the entry that records the jump has been proposed.
+   */
   step(ms: number): void {
     this.aheadMs += ms;
   }
@@ -73,7 +78,7 @@ export class LogClock implements Clock {
 
 /** The longest delay of a timer, about 23 days. */
 const timerMsMax = 2_000_000_000;
-/** Time services set a clock that is off by more than this, and slew it otherwise. */
+/** A larger difference from the wall clock counts as a jump. Time services such as NTP use a similar threshold. */
 const stepMinMs = 100;
-/** The largest difference in speed between log time and monotonic time. */
+/** While log time is being corrected, it runs at most this fraction faster or slower than monotonic time. */
 const slewMax = 0.05;

@@ -1,3 +1,5 @@
+// Tests which waiting fetches lease a new job in the same log entry that stores it.
+
 import { create, type DescMessage, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import {
   EnqueueBatchRequestSchema,

@@ -26,11 +26,12 @@ export interface FetchReply extends Reply {
   beforeWake?: () => void;
 }
 
-/** Fetches that can wait for the jobs of an engine. A fetch is proposed only if it is likely to find a job. */
+/** Runs fetches as long polls. A fetch is proposed only if it is likely to find a job, and waits otherwise. */
 export class LongPolls {
   private readonly waker: FetchWaker;
   /**
-   * The waiting fetches that have a request ID, by `requestKeyOf`. Each function makes one of them ask the log again.
+   * The waiting fetches that have a request ID, by `requestKeyOf`. A fetch and its retries are copies with the same
+   * key. Each function wakes one copy, so that it can get the response that another copy has received.
    */
   private readonly copies = new Map<string, Set<() => void>>();
   /** How many copies of each fetch with a request ID have been submitted and have no response yet. */
@@ -41,7 +42,7 @@ export class LongPolls {
     private readonly engine: Engine,
     private readonly waiters: FetchWaiters,
     private readonly clock: LogClock,
-    /** Without permits, fetches are not limited. */
+    /** Limits the concurrent fetches of each queue. If it is undefined, there is no limit. */
     private readonly permits: FetchPermits | undefined,
     private readonly host: Host,
   ) {
@@ -49,8 +50,8 @@ export class LongPolls {
   }
 
   /**
-   * Executes a fetch if a job is available. Otherwise waits for a job, until `waitMs` has passed or the fetch given to
-   * `onSleep` is cancelled. Calls `none()` if no job came.
+   * Executes a fetch at once if a job is available, and otherwise waits up to `waitMs` for one. Each time the fetch
+   * starts waiting, `onSleep` receives a handle with which to cancel it. `reply.none()` is called if no job arrives.
    */
   fetch(
     command: Command,
@@ -64,23 +65,28 @@ export class LongPolls {
     const key = requestKeyOf(own);
     const isSelection = "choose" in wanted;
     const watched = (): readonly string[] => (isSelection ? wanted.backlogged() : wanted);
+    // Submits the fetch if it is likely to get jobs, and otherwise lets it wait. `last` means that it may not wait
+    // again. `share` and `place` are described at `Wake`.
     const attempt = (last: boolean, share?: number, place?: number, mayBeRepeated = false): void => {
       const respond: Reply["respond"] = (bytes, granted) => {
         if (granted === 0) {
           sleep(last, place);
-          // The command named only some queues, and nothing else would announce the jobs that the others already have.
+          // The command named only some of the selection's queues. If the others have jobs, nothing else would wake a
+          // fetch for them.
           if (isSelection) this.passOn(watched().filter((queue) => !queues.includes(queue)));
           return;
         }
         reply.respond(bytes, granted);
         this.wakeCopies(key);
-        if (mayBeRepeated) return; // This fetch was not woken, so there is nothing to pass on.
+        // A fetch that was not woken for a job has not taken another fetch's wake-up, so it has none to pass on.
+        if (mayBeRepeated) return;
         if (isSelection || queues.length > 1) this.passOn(watched());
-        else if (this.waiters.has(queues[0])) this.waker.watchThrottles(queues); // It may have used up a rate limit.
+        // The fetch may have exhausted the queue's rate limit, whose end must wake the next fetch.
+        else if (this.waiters.has(queues[0])) this.waker.watchThrottles(queues);
       };
       const rejected: Reply["reject"] = (refusal) => {
         reply.reject(refusal);
-        // Its worker has cancelled this fetch, so the jobs for which it was woken go to the next one.
+        // The worker has cancelled this fetch, so the jobs for which it was woken go to the next waiting fetch.
         if (refusal.reason === "REQUEST_ID_REUSED") this.passOn(watched());
       };
       const refusal = this.host.notServing();
@@ -123,20 +129,23 @@ export class LongPolls {
   }
 
   /**
-   * Gives the next waiting fetches a chance after a woken fetch of several queues got jobs. It may have taken them from
-   * a different queue than the one that woke it, or used up a rate limit whose end must wake the next fetch.
+   * Checks whether other waiting fetches of these queues can get jobs now. A woken fetch may have taken its jobs from a
+   * different queue than the one that woke it, or exhausted a rate limit whose end must wake the next fetch.
    */
   private passOn(queues: readonly string[]): void {
     const wanted = queues.filter((queue) => this.waiters.has(queue));
     if (wanted.length > 0) this.waker.wakeSoon(wanted);
   }
 
-  /** Call it after entries were applied. */
+  /** Wakes the fetches for which jobs have become available. Call it after entries were applied. */
   wakeReady(): void {
     this.waker.wakeReady();
   }
 
-  /** See `FetchWaker.wakeEarly`. With permits, no fetch is woken early, because it could be rejected for lack of one. */
+  /**
+   * Wakes fetches for the jobs of an entry that is about to be proposed. It does nothing if fetches need permits,
+   * because a woken fetch could be rejected for lack of one.
+   */
   wakeEarly(entry: Uint8Array, fetchesMax: number): void {
     if (this.permits === undefined) this.waker.wakeEarly(entry, fetchesMax);
   }
@@ -149,8 +158,8 @@ export class LongPolls {
   }
 
   /**
-   * Reports whether another copy of a fetch has leased jobs, or may be about to. A retried fetch must get that response,
-   * so it goes into the log even if no job is available.
+   * Reports whether an earlier copy of this fetch has leased jobs, or may be about to. A retried fetch must get the
+   * same response, so it goes into the log even if no job is available.
    */
   private mayBeRemembered({ verb, namespace, body }: Command, key: string | undefined): boolean {
     return key !== undefined && (this.submitted.has(key) || this.engine.remembers(verb, namespace, body));
@@ -175,9 +184,9 @@ export class LongPolls {
   }
 
   /**
-   * A client retries a fetch whose connection broke, but this node may not have noticed that. Then both copies wait,
-   * and the jobs go to the older one. `copyGranted` is called instead of `wake`, so that the other copy gets the same
-   * response.
+   * Lets a fetch with a request ID wait. If a client retries a fetch whose connection broke without this node noticing,
+   * both copies wait, and the jobs go to the older one. `copyGranted` is then called instead of `wake` for the newer
+   * copy, so that it gets the same response.
    */
   private waitAsCopy(
     key: string,

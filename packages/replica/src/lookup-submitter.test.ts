@@ -1,3 +1,5 @@
+// Tests the limits on archive lookups, and what happens when a lookup fails or its caller loses access.
+
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Verb } from "@corvo/protocol";
 import type { VisitRecord } from "@corvo/storage";
@@ -5,7 +7,7 @@ import { expect, it, vi } from "vitest";
 import type { Command, Reply } from "./commands.js";
 import { LookupSubmitter } from "./lookup-submitter.js";
 
-/** Each command has so many dependencies. Their lookups end when the test says so. */
+/** Creates a submitter whose commands have this many dependencies. The test decides when each lookup ends. */
 function submitter(dependencies = 1) {
   const lookups: { visit: VisitRecord; end: () => void }[] = [];
   const added: Reply[] = [];
@@ -42,7 +44,7 @@ it("a namespace has three lookups at a time, and others do not wait for it", asy
   expect(lookups).toHaveLength(4);
   await nextTurn(lookups[0].end());
   expect(lookups).toHaveLength(5);
-  expect(soon).toHaveBeenCalledOnce(); // in a later turn
+  expect(soon).toHaveBeenCalledOnce(); // The next lookup is deferred.
 });
 
 it("a command that its lookup has made large keeps its place until it is answered", async () => {

@@ -8,7 +8,7 @@ import { accessLost, alsoCalling, type Command, outcomeUnknown, type Reply } fro
 import { type FinishedJob, JobDamaged, type RepairingReader } from "./repairing-reader.js";
 import { isValueLost, unreadableRefusal } from "./unreadable-values.js";
 
-/** How often a job may change during its lookup before the caller gets an error. */
+/** The most times that a lookup is repeated because its job changed meanwhile. After that, the caller gets an error. */
 const triesMax = 5;
 /**
  * The most concurrent lookups per namespace. A lookup can read gigabytes, and its result can be ten times as large as
@@ -16,8 +16,8 @@ const triesMax = 5;
  */
 const lookupsMax = 3;
 /**
- * A command that has grown by more than this counts as a lookup until its response, because no other limit counts that
- * memory.
+ * A command that its lookup has enlarged by more than this keeps counting towards `lookupsMax` until it has a response,
+ * because no other limit covers that memory.
  */
 const growthBytesMax = 1024 * 1024;
 
@@ -26,8 +26,9 @@ interface Host {
   add(command: Command, reply: Reply): void;
   /** Returns the error for commands if the replica is not serving. */
   notServing(): Refusal | undefined;
+  /** Stops the replica because of an unexpected error. */
   fail(cause: unknown): void;
-  /** See `Clock.soon`. */
+  /** Runs a function at the end of the current turn of the event loop. */
   soon(run: () => void): void;
 }
 
@@ -54,19 +55,24 @@ export class LookupSubmitter {
     this.add({ ...withLastingLoss(command), body: command.body.slice() }, reply, others, seq, 0);
   }
 
-  /** Returns the creation sequence of the finished job that must be looked up, if any. */
+  /** Returns the sequence number of the finished job whose record the command needs, if any. */
   private finishedJob(command: Command): number | undefined {
     return mayNeedArchive(command.verb) ? this.engine.needsArchive(command.body, command) : undefined;
   }
 
+  /**
+   * Returns the sequence numbers of the finished jobs that the command's jobs depend on, or undefined if they have no
+   * dependencies.
+   */
   private dependencies({ verb, flags, body, dependsOn }: Command): number[] | undefined {
-    // `dependsOn` says nothing about the parents that a confined admin names, or about the jobs that an undelete adds.
+    // `dependsOn` does not cover the parent jobs that a namespace's admin can name, or the jobs that an undelete adds.
     if (dependsOn === false && (flags & commandFlags.confinedAdmin) === 0 && verb !== Verb.UNDELETE) return undefined;
     return this.engine.dependencies(verb, body, flags);
   }
 
   /**
-   * Resolves to the error that this command would get now, if any. The caller must not change `body` in the meantime.
+   * Resolves to the error that a command would get now, if any, without executing it. The caller must not change the
+   * command's body until then.
    */
   async dryRun(given: Command, nowMs: () => number): Promise<Refusal | undefined> {
     const command = withLastingLoss(given);
@@ -93,7 +99,7 @@ export class LookupSubmitter {
       : this.lookups.run(() => this.withRecord(command, seq), command.namespace);
   }
 
-  /** Adds a command after looking up either its dependencies (`others`) or its finished job (`seq`). */
+  /** Adds a command to the log after looking up either its dependencies (`others`) or its finished job (`seq`). */
   private add(
     command: Command,
     reply: Reply,
@@ -129,7 +135,10 @@ export class LookupSubmitter {
     }, command.namespace);
   }
 
-  /** Handles a failed archive read. Returns an error for damage or a failed system call, and otherwise stops this node. */
+  /**
+   * Converts a failed archive read into an error for the caller, if the cause is damage or a failed system call. Any
+   * other cause stops this node.
+   */
   private failed(cause: unknown, command: Command): Refusal | undefined {
     if (cause instanceof ValueUnreadable) return unreadableRefusal(cause, this.finished);
     if (cause instanceof JobDamaged) return cause.toRefusal(idIn(command, cause.seq));
@@ -155,7 +164,7 @@ export class LookupSubmitter {
     };
   }
 
-  /** Adds the archived record of a job and, if it will run again, those of its dependencies. */
+  /** Attaches a finished job's record to a command. If the job will run again, its dependencies are attached too. */
   private async withRecord(command: Command, seq: number): Promise<Command> {
     let found: FinishedJob | undefined;
     try {
@@ -170,23 +179,24 @@ export class LookupSubmitter {
       found && this.engine.runsAgain(command.verb)
         ? await finishedFacts(this.finished, this.engine.dependenciesOfRecord(found.bytes), command.mayContinue)
         : [];
-    if (found === undefined) others.push({ seq }); // A key does not tell the engine which job was looked up.
+    // The request may name the job by a key, so the engine is told which job was not found.
+    if (found === undefined) others.push({ seq });
     const values = this.engine.valuesToAttach(command, found);
     if (!(values instanceof ValueUnreadable)) return finishedCommand(command, found, others, values);
-    // The parent would otherwise wait for ever for its child's result.
+    // If a child's result is lost, the engine must be told, or the parent would wait for it forever.
     const isAwaited = command.verb === Verb.CONTINUE_CALL && isValueLost(values, this.finished);
     if (isAwaited && found !== undefined) return lostJobCommand(command, found.place);
     throw values;
   }
 
-  /** Adds the values that a command copies from an unfinished job, if there are any. */
+  /** Attaches the large values that a command copies from an unfinished job, if there are any. */
   private withValues(command: Command): Command {
     const values = this.engine.valuesToAttach(command);
     if (values instanceof ValueUnreadable) throw values;
     return values.length === 0 ? command : finishedCommand(command, undefined, [], values);
   }
 
-  /** Adds what the archive contains about jobs on which others in the request depend. */
+  /** Attaches the states of the finished jobs on which the request's jobs depend. */
   private async withFacts(command: Command, seqs: readonly number[]): Promise<Command> {
     return finishedCommand(
       asDependent(command),
@@ -196,7 +206,7 @@ export class LookupSubmitter {
   }
 }
 
-/** Returns the ID with which a request names a job. An ID ends with ten digits of the job's sequence. */
+/** Finds the full ID of the job with this sequence number in a request, by the last ten digits of the ID. */
 function idIn({ body }: Command, seq: number): string | undefined {
   return new RegExp(`job_[0-9a-f]{16}${formatJobId(0, seq).slice(-10)}`).exec(
     Buffer.from(body).toString("latin1"),
@@ -208,7 +218,8 @@ function asDependent(command: Command): Command {
 }
 
 /**
- * Makes a loss of access permanent for this command. Access can return, but a lookup that has stopped stays incomplete.
+ * Returns a command whose `mayContinue` stays false once it has been false. A caller can regain its permission, but a
+ * lookup that has stopped early is still incomplete.
  */
 function withLastingLoss(command: Command): Command {
   const { mayContinue } = command;

@@ -13,7 +13,7 @@ const batch = new EnqueueBatchRequestReader();
 const frame = new LifecycleStreamRequestReader();
 const job = new EnqueueRequestReader();
 
-/** The jobs of these commands often have to wait for other jobs, or their request is wrapped in another message. */
+/** Commands with these flags are not counted, because their jobs often wait for others or their request is wrapped. */
 const skippedFlags = commandFlags.dependent | commandFlags.finishedJob | commandFlags.imported;
 
 /**

@@ -39,10 +39,12 @@ export interface OpenReplicaOptions extends ReplicaOptions {
   log: LogStore;
   archive: RepairableArchive;
   snapshots: SnapshotStore;
+  /** The compiled WebAssembly module of the Raft core. */
   core: WebAssembly.Module;
   random: Random;
-  /** This node's ID, and the voters that bootstrap its group. */
+  /** This node's Raft ID. */
   id: number;
+  /** The IDs of the voters with which a new Raft group is bootstrapped. */
   nodes: readonly number[];
   eventsKept: number;
   /** Whether to collect changes for a search index. */
@@ -55,7 +57,7 @@ export interface OpenReplicaOptions extends ReplicaOptions {
    * The archive starts a new segment if a record would end after this offset. It never changes for a data directory.
    */
   archiveSegmentBytesMax?: number;
-  /** See `EngineOptions`. */
+  /** The number of cohorts from which they start sharing ledgers, as in `EngineOptions.sharedLedgersFrom`. */
   sharedLedgersFrom?: number;
   /** A secret seed for hash tables, so that clients cannot choose colliding keys. */
   hashSeed: number;
@@ -72,13 +74,18 @@ export interface OpenReplicaOptions extends ReplicaOptions {
   coreEntriesKept?: number;
   /** Called when another node needs entries that this log no longer contains. Use `offerSnapshot` to serve it. */
   onSnapshotWanted?: (wanted: SnapshotWanted) => void;
-  /** Returns the data directories that this node has set aside to rejoin. They fill the damaged parts of the leader's copy. */
+  /**
+   * Returns the data directories that this node set aside when it rejoined the cluster. Their records replace those
+   * that are damaged in the leader's copy.
+   */
   formerData?: () => Promise<readonly Disk[]>;
   /** Called when a damaged snapshot is skipped in favour of an older one. */
   onDamagedSnapshot: (cause: SnapshotDamaged) => void;
-  /** Called when the disk had no space for a snapshot. The next attempt follows after as many log entries again. */
+  /**
+   * Called when the disk had no space for a snapshot. The next attempt follows after the usual number of log entries.
+   */
   onNoRoomForSnapshot?: (cause: unknown) => void;
-  /** See `SnapshotterOptions.hasRoom`. */
+  /** Decides whether the disk has room for the next chunk of a snapshot, as in `SnapshotterOptions.hasRoom`. */
   hasRoomForSnapshot?: (bytes: number, total: number) => Promise<boolean>;
   /** Creates the exception that a query throws when it needs a value that cannot be read. */
   toError?: (refusal: Refusal) => Error;
@@ -90,27 +97,27 @@ export interface OpenedReplica {
   replica: Replica;
   raft: RaftNode;
   snapshotter: Snapshotter;
-  /** These three do nothing until you start them. */
+  /** The compactor, the repair and the scrub do nothing until the caller starts them. */
   compactor: Compactor;
   repair: ArchiveRepair;
   scrub: ArchiveScrub;
   reader: RepairingReader;
-  /** See `watchCatchingUp`. */
+  /** Reports whether this node has applied every entry that was committed before it started. */
   hasCaughtUp(): boolean;
   /** The snapshot that the state was restored from. */
   restoredFrom: StoredSnapshot | undefined;
   /**
-   * Returns a snapshot that contains `wanted.index`, and the archive from `archiveEnd` on, which is where the other
-   * node's archive ends. Resolves to undefined if the disk is full.
+   * Returns a copy of this node's data for another node: a snapshot that includes `wanted.index`, and the archive from
+   * `archiveEnd` on, which is where the other node's archive ends. Resolves to undefined if the disk is full.
    */
   offerSnapshot(
     wanted: Pick<SnapshotWanted, "to" | "index">,
     archiveEnd: ArchivePlace,
   ): Promise<SnapshotTransfer | undefined>;
   /**
-   * Installs another node's snapshot. From this call on, this replica applies no entries, so the end of its archive,
-   * which `ask` receives, does not move. When the promise has settled, `stop` the replica and open it again. Resolves
-   * to false if there was no snapshot or it was outdated, and the old state is then unchanged.
+   * Installs a snapshot from another node, which `ask` requests. From this call on, the replica applies no entries, so
+   * the `archiveEnd` that `ask` receives stays valid. Once the promise has settled, stop the replica and open it again.
+   * Resolves to false, with the old state unchanged, if no snapshot was offered or it was outdated.
    */
   takeSnapshot(ask: (archiveEnd: ArchivePlace) => Promise<OfferedSnapshot | undefined>): Promise<boolean>;
   /** Responds to pending commands, then stops Raft. The caller closes the log. */
@@ -118,8 +125,8 @@ export interface OpenedReplica {
 }
 
 /**
- * Restores the newest intact snapshot, replays the log after it, and joins the group. Resolves when the log is
- * replayed.
+ * Restores the newest intact snapshot, starts Raft, and replays the log after the snapshot. Resolves when the replay
+ * has finished.
  */
 export async function openReplica(options: OpenReplicaOptions): Promise<OpenedReplica> {
   const { log, archive, snapshots, clock, onFatal } = options;
@@ -128,7 +135,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
   const { engine, restoredFrom } = await restore(options, (place) => repair.isLost(place), appended);
   const othersIn = ({ voters, learners, votersOutgoing }: RaftNode["nodes"]): number[] =>
     [...new Set([...voters, ...learners, ...votersOutgoing])].filter((id) => id !== options.id);
-  // The rewind deletes records, so the log must be able to write them again.
+  // Rewinding the archive deletes records, so first check that replaying the log can write them again.
   await assertRecoverable({ log, snapshot: restoredFrom });
   await archive.rewindTo(engine.archiveEnd, restoredFrom && othersIn(decodeConf(restoredFrom.conf)).length > 0);
   failpoint("start-after-restore");
@@ -169,7 +176,8 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
     onFatal: (cause) => replica.stopNow(cause),
     onRole: (role) => replica.roleChanged(role === "leader"),
     onCommitted: (entries) => {
-      if (superseded) return; // The entries are in the log, and the next replica applies them.
+      // While a snapshot is being installed, entries stay in the log until the replica is opened again.
+      if (superseded) return;
       replica.committed(entries);
       if (!snapshotter) return;
       let bytes = 0;
@@ -236,6 +244,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
   };
 }
 
+/** Restores the engine from the newest intact snapshot, or creates an empty engine if there is none. */
 async function restore(
   options: OpenReplicaOptions,
   isLost: ArchiveRepair["isLost"],

@@ -12,9 +12,9 @@ interface Submitter {
 }
 
 /**
- * Delivers an entry's responses to their callers. If the engine has left out items of a command, or whole commands,
- * this resubmits them and replies when the last one has been applied. That takes further entries, so other requests are
- * served in between.
+ * Delivers the responses of a log entry to their callers. The engine limits the work of one entry, so it may execute
+ * only part of a command, or none of it. This class submits the remainder in later entries, which lets other requests
+ * run in between, and replies once the last part has been applied.
  */
 export class PartialCommands {
   private leftOut: Waiting[] = [];
@@ -26,6 +26,7 @@ export class PartialCommands {
     private readonly fair: FairShare,
   ) {}
 
+  /** Returns the receiver for the engine's outcomes of the commands in one entry. */
   sinkOf({ replies, given }: Batch): OutcomeSink {
     return {
       respond: (i, bytes, granted, remainder) => {
@@ -52,8 +53,8 @@ export class PartialCommands {
   }
 
   /**
-   * Submits the remainder of a command, unless its caller has lost its access. `responseSoFar` is the response to the part
-   * before it.
+   * Submits the remainder of a partly executed command, unless its caller has lost its permission. `responseSoFar` is
+   * the response to the part that was just applied.
    */
   private submitRemainder(
     { client, mayContinue }: Command,
@@ -70,7 +71,7 @@ export class PartialCommands {
   }
 }
 
-/** Waits for the last part of a request. */
+/** Collects the responses to the parts of a request, and gives the caller one combined response after the last part. */
 class Parts implements Reply {
   readonly responses: Uint8Array[] = [];
 

@@ -1,27 +1,28 @@
-// Leases run only while the server can take heartbeats. A new leader accounts for the time without a leader. This file
-// accounts for the times in which a leader stayed in office and could not be reached: its process was suspended, its disk
-// or its majority did not confirm entries, or its node did not pass calls to it.
+// Measures the time during which a leader could not receive heartbeats, so that it does not count against leases.
+// `Leadership` covers the time without any leader. This file covers a leader that stalls, for example because its
+// process is suspended, its disk or its followers are slow, or its node does not pass requests to it.
 //
-// While any job is leased, the leader logs an entry at least once a second, and the next one only after a commit. So all
-// stalls look the same: a longer gap between two entries.
+// While any job is leased, the leader logs an entry at least once a second, but only after the previous entry has been
+// committed. Every kind of stall therefore shows up as a long gap between two entries.
 
 import { markMs } from "./ticker.js";
 
 /**
- * This much of each gap still counts, so that the leases of dead workers also expire on a server that stalls all the
- * time. It is small enough to let a waiting heartbeat in first.
+ * This much of each gap still counts against leases, so that the leases of dead workers expire even on a server that
+ * stalls constantly. It is short enough for a delayed heartbeat to arrive before its lease expires.
  */
 const countedMs = 250;
 
+/** Computes how long leases must be paused because of the gap since the leader's last entry. */
 export class Pauses {
-  /** Whether callers can reach this replica. While they cannot, no time counts for leases. */
+  /** Reports whether requests can reach this replica. While they cannot, no time counts against leases. */
   isReachable: () => boolean = () => true;
   /** The log time of the last entry that this node has proposed. */
   lastEntryMs = 0;
 
   constructor(private readonly pauseMsMin = 1.5 * markMs) {}
 
-  /** Returns how much of the time before an entry with this log time must not count for leases. */
+  /** Returns how much of the time between the last entry and a new one at `nowMs` must not count against leases. */
   before(nowMs: number): number {
     const gapMs = nowMs - this.lastEntryMs;
     if (!this.isReachable()) return gapMs;

@@ -1,4 +1,5 @@
-// Decides which records of the archive a job still needs. Compactions erase the others, and repairs do not bring them back.
+// Decides which archive records a job still needs. Compactions erase all other records, and repairs do not restore
+// them.
 
 import type { Engine } from "@corvo/engine";
 import type { ArchivedRecord, RepairableArchive } from "@corvo/storage";
@@ -7,13 +8,13 @@ import type { FinishedJob } from "./repairing-reader.js";
 /** The records that a repair is about to add to a segment. */
 interface Restored {
   jobs: ReadonlyMap<number, FinishedJob>;
-  /** The segment's number, if it has no damage left afterwards. */
+  /** The number of the segment under repair, if the repair leaves no damage in it. */
   completes: number | undefined;
 }
 
 /**
- * Returns for each record whether it is in use. That is undefined for a value if damage hides the record of its owner.
- * The node must have caught up (see `watchCatchingUp`).
+ * Reports for each record whether a job still needs it. The result for a value is undefined if damage hides the record
+ * of its job. The node must have caught up with the leader (see `watchCatchingUp`).
  */
 export async function findInUse(
   engine: Engine,
@@ -46,7 +47,7 @@ export async function findInUse(
   return records.map(({ isValue, seq, place, bytes }, i) => {
     if (!isValue) return engine.isRecordInUse(bytes, place);
     if (unfinished[i]) return true;
-    // A job's record always comes after its values.
+    // A job's record is written after its values, so only damage in the same or a later segment can hide it.
     const mayBeHidden = owners.has(seq) && !found.has(seq) && unindexed.some((number) => number >= place.segment);
     if (damaged.has(seq) || (mayBeHidden && (!engine.wasDeleted(seq) || writtenOff?.has(seq)))) return undefined;
     return engine.isValueInUse(seq, place, found.get(seq));

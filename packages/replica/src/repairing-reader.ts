@@ -1,5 +1,5 @@
-// Reads the archive for requests, backups and copies. When it meets damage, it waits for one attempt to repair it and then
-// reads again, so callers only ever see the damage that could not be repaired.
+// Reads the archive for requests, backups and copies to other nodes. When a read meets damage, it waits for one attempt
+// to repair it and then reads again, so callers see only the damage that could not be repaired.
 
 import { damageRefusal, type Engine } from "@corvo/engine";
 import { formatJobId, type Refusal } from "@corvo/protocol";
@@ -15,17 +15,17 @@ import type { ArchiveRepair } from "./archive-repair.js";
 
 /** How long a request waits for a repair. */
 const requestWaitMs = 3000;
-/** How long a backup or a copy waits. A copy fails if it makes no progress for 30 seconds. */
+/** How long a backup or a copy to another node waits for a repair. A copy fails after 30 seconds without progress. */
 const copyWaitMs = 20_000;
 
 /** A finished job in the archive. */
 export interface FinishedJob {
   place: ArchivePlace;
-  /** An encoded corvo.internal.v1.ArchivedJob. */
+  /** The job's record, encoded as a `corvo.internal.v1.ArchivedJob`. */
   bytes: Uint8Array;
 }
 
-/** A finished job whose record cannot be read. */
+/** Thrown if the record of a finished job cannot be read. */
 export class JobDamaged extends Error {
   override name = "JobDamaged";
 
@@ -43,6 +43,7 @@ export class JobDamaged extends Error {
   }
 }
 
+/** Wraps the archive's read methods, so that they try to repair damage before they report it. */
 export class RepairingReader implements ArchiveExport {
   constructor(
     private readonly engine: Engine,
@@ -54,7 +55,9 @@ export class RepairingReader implements ArchiveExport {
   readonly hold: RepairableArchive["hold"] = () => this.archive.hold();
   readonly isLost: ArchiveRepair["isLost"] = (place) => this.repair.isLost(place);
 
-  /** Like `ArchiveStore.find`. It throws `JobDamaged`, also if unrepaired damage could hide the job. */
+  /**
+   * Finds a finished job. Throws `JobDamaged` if its record is unreadable, or if unrepaired damage could be hiding it.
+   */
   async find(seq: number): Promise<FinishedJob | undefined> {
     const { archive } = this;
     try {
@@ -70,7 +73,10 @@ export class RepairingReader implements ArchiveExport {
     return found;
   }
 
-  /** Like `ArchiveStore.findEach`. Unreadable jobs go to `onDamaged`. Without it, the first one is thrown. */
+  /**
+   * Passes the records of these finished jobs to `visit`. Each job that stays unreadable is passed to `onDamaged`.
+   * Without that callback, the first such job is thrown as `JobDamaged`.
+   */
   async findEach(seqs: readonly number[], visit: VisitRecord, onDamaged?: (job: JobDamaged) => void): Promise<void> {
     const unreadable = await this.visitReadable(seqs, visit);
     if (unreadable.size === 0) return;
@@ -83,7 +89,10 @@ export class RepairingReader implements ArchiveExport {
     }
   }
 
-  /** Returns the other jobs that may exist, each with the place of its damaged record if that is known. */
+  /**
+   * Visits the jobs that can be read. Returns the jobs that may exist but could not be read, each with the position of
+   * its damaged record if that is known.
+   */
   private async visitReadable(seqs: readonly number[], visit: VisitRecord) {
     const { engine, archive } = this;
     const unreadable = new Map<number, ArchivePlace | undefined>();
@@ -118,7 +127,7 @@ export class RepairingReader implements ArchiveExport {
     return unreadable;
   }
 
-  /** Returns the segments in which a repair may still bring unknown jobs back. */
+  /** Returns the segments whose index is damaged and may still be repaired. Any job could be hidden in them. */
   private hidingSegments(): number[] {
     const { engine, archive, repair } = this;
     return archive
@@ -126,6 +135,7 @@ export class RepairingReader implements ArchiveExport {
       .filter((number) => engine.usageOfSegment(number) !== undefined && !repair.damage.get(number)?.isLost);
   }
 
+  /** Yields the archive's records up to `end`. In each damaged segment, it waits once for a repair and reads again. */
   async *records(end: ArchivePlace, { from }: { from?: ArchivePlace } = {}): AsyncIterable<CheckedItem> {
     let settledSegment = 0;
     reading: for (;;) {

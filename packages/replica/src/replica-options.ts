@@ -1,4 +1,4 @@
-// The settings and counters of a `Replica`.
+// Defines the options and the counters of a `Replica`.
 
 import type { ValueUnreadable } from "@corvo/engine";
 import type { Clock } from "@corvo/protocol";
@@ -14,15 +14,18 @@ export interface ReplicaOptions {
   /** The most commands that may wait to be applied (`--raft-max-pending`). More are rejected as OVERLOADED. */
   pendingMax: number;
   /**
-   * The most entries in flight. With two, the second is written while the first is applied. More would only make
-   * entries smaller.
+   * The most entries that may be proposed but not yet applied. With two, the second is written while the first is
+   * applied. A higher limit would only make the entries smaller.
    */
   entriesInFlightMax: number;
-  /** The most memory for live jobs, whose values are on disk and do not count. Above it, new jobs get MEMORY_FULL. */
+  /**
+   * The memory limit for unfinished jobs, without their values on disk. Above it, new jobs are rejected with
+   * MEMORY_FULL.
+   */
   memoryBytesMax: number;
   /**
-   * The number of entries between two commands that record the state hash, which the next startup compares. In a
-   * cluster, `Agreement` compares states instead.
+   * A single node logs its state hash after this many entries, and checks the hash when it replays the log. A cluster
+   * compares states through `Agreement` instead.
    */
   stateHashEntries: number;
   /** The most fetches of one queue in the log at a time, or 0 for no limit. More are rejected as OVERLOADED. */
@@ -34,7 +37,7 @@ export interface ReplicaOptions {
    * continue.
    */
   diskPressure: () => boolean;
-  /** Returns the latest measurement of the free disk space. Without it, namespaces have no share of the disk. */
+  /** Returns the latest measurement of the free disk space. Without it, a namespace's disk usage is not limited. */
   freeDisk?: () => FreeDisk | undefined;
   /** Returns how many bytes callers' commands may still add to the log. By default there is no limit. */
   logRoomBytes?: () => number;
@@ -42,20 +45,25 @@ export interface ReplicaOptions {
   calendar?: Calendar;
   /** A longer gap between two entries counts as a pause of the server (see `Pauses`). The default is 1.5 s. */
   pauseMsMin?: number;
-  /** The default is `programLevels`. */
+  /** The engine levels that this version supports. The default is `buildLevels`. */
   levels?: Levels;
-  /** Called when a fetch has left out a job because a value was unreadable. The replica takes care of the job. */
+  /**
+   * Called when a fetch has left out a job because one of its values was unreadable. The replica ends the job's lease.
+   */
   onUndelivered?: (problem: ValueUnreadable) => void;
   /** Called when storage, Raft or the engine has failed. The process must exit without responding to any caller. */
   onFatal: (cause: unknown) => void;
 }
 
-/** How long a node that is shutting down waits for a new leader to decide the fate of its last entries. */
+/** How long a stopping node waits to learn whether a new leader has committed its last entries. */
 export const decidedMs = 1000;
-/** Applying 32 KiB takes about as long as a sync, so both can overlap. */
+/**
+ * An entry of this size is worth proposing while another is in flight, because applying it takes as long as a disk
+ * sync.
+ */
 export const overlapBytesMin = 32 * 1024;
 
-/** Counters since startup, for metrics and status. */
+/** Counts what a replica has done since startup, for metrics and the status API. */
 export interface ReplicaCounters {
   appliedCommands: number;
   appliedEntries: number;

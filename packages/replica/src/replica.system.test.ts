@@ -1,3 +1,5 @@
+// Tests how a replica collects commands into entries and replies to them, with a real engine and a fake Raft core.
+
 import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { timestampMs } from "@bufbuild/protobuf/wkt";
 import {
@@ -110,7 +112,7 @@ test("a repeated fetch that waits beside its first copy gets the job that the fi
     };
     replica.fetch({ ...pause("a"), verb: Verb.FETCH_BATCH, requestHash: hash, body }, ["q"], 20_000, reply, () => {});
   };
-  fetch("first", "id-1"); // its connection is dead
+  fetch("first", "id-1"); // The connection of this fetch has broken.
   fetch("other", "id-2");
   fetch("repeated", "id-1");
 
@@ -138,7 +140,7 @@ test("an entry that is proposed while another one is applied has no hash of a ha
   expect(responses).toBe(2);
 });
 
-/** A leader with 140 active jobs of 250 KB in a namespace: too much for two commands. */
+/** Creates a leader with 140 active jobs of 250 KB in a namespace, which is too much work for two commands. */
 function withLargeJobs() {
   const { clock, core, lead, replica } = node();
   lead();
@@ -225,7 +227,7 @@ test("a heartbeat that changes large jobs takes several entries, and reports the
   expect(timestampMs(response.leaseExpiresAt!)).toBe(timestampMs(response.jobs[ids[0]].leaseExpiresAt!) - 90_000);
 });
 
-/** A leader whose queue has jobs for 10 fetches of 4 MiB. `said`: who got what, in the order of the answers. */
+/** Creates a leader whose queue has jobs for 10 fetches of 4 MiB. `said` records the responses in order. */
 function withCostlyFetches() {
   const { clock, core, engine, lead, replica } = node();
   lead();
@@ -267,13 +269,13 @@ test("an entry does a limited amount of work, also on other members, and clients
 test("commands that an entry leaves out are refused as not executed if this node does not lead any more", () => {
   const { clock, fetch, replica, said } = withCostlyFetches();
   for (let i = 0; i < 9; i++) fetch("a");
-  clock.soon(() => replica.roleChanged(false)); // after the entry was proposed
+  clock.soon(() => replica.roleChanged(false)); // This runs after the entry was proposed.
   clock.endTurn();
   expect(said).toEqual([...Array(8).fill("a 17"), "NOT_LEADER"]);
   expect(replica.pending).toBe(0);
 });
 
-/** A leader with a job whose lease lasts 12 s. `hold` runs before the replica is done with the entry that grants it. */
+/** Creates a leader with a job that is leased for 12 s. `hold` runs before the replica has finished that entry. */
 function withLease(hold = (_: FakeClock): void => {}) {
   const { clock, engine, lead, replica } = node();
   lead();

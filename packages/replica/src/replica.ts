@@ -1,5 +1,8 @@
-// The path of every command, from its caller through the log to the engine and back. The other files in this package
-// each take over one concern from it.
+// Carries every command from its caller through the log to the engine, and the response back to the caller.
+//
+// `submit` checks that the node can accept a command, `gather` adds it to the next log entry, and `flush` proposes that
+// entry to Raft. Once the entry is committed, `applyEntry` passes it to the engine, which produces the responses. Each
+// of the other concerns, such as long polls or fairness between clients, has its own file in this package.
 
 import type { Engine } from "@corvo/engine";
 import { ConditionWaits, EntryWriter, failpoint, limits, type Refusal, Verb } from "@corvo/protocol";
@@ -32,16 +35,16 @@ import { waitUntil } from "./wait-until.js";
  * Executes commands: stamps them with the time, proposes them, applies committed entries, responds to callers and wakes
  * waiting fetches.
  *
- * All commands of one turn of the event loop become one entry. While `entriesInFlightMax` entries are in flight, the
- * next one is collected. Invariant: engine.appliedIndex ≤ commit index ≤ last index.
+ * All commands that arrive in one turn of the event loop become one entry. While an entry is in flight, further
+ * commands are collected for the next one. The engine's applied index never exceeds Raft's commit index.
  */
 export class Replica {
   readonly counters = newCounters();
-  /** Called after each entry with its index. The server publishes events and metrics from it. */
+  /** Called after an entry with commands has been applied. The server publishes events and metrics from it. */
   onApplied: ((index: number, commands: number, waitedMs: number, applyMs: number) => void) | undefined;
   /** Called when the leader or the nodes have changed, and when this node begins to serve. */
   onMembership: (() => void) | undefined;
-  /** The `memoryBytes` of this node's other shards together. They count against the same `memoryBytesMax`. */
+  /** Returns the total `memoryBytes` of this node's other shards, which count against the same `memoryBytesMax`. */
   otherShardsMemory: () => number = () => 0;
   readonly level: Level;
   readonly pauses: Pauses;
@@ -55,8 +58,9 @@ export class Replica {
   private readonly fair = new FairShare();
   private readonly calls: CallContinuer;
   private readonly slots: CronScheduler | undefined;
+  /** The replies for the entry that is being collected, or undefined if no command is waiting to be proposed. */
   private gathering: Batch | undefined;
-  /** Contains the commands of `gathering`. */
+  /** The encoded form of the entry that is being collected. It has one command for each reply in `gathering`. */
   private readonly entry = new EntryWriter();
   private gatheringSinceMs = 0;
   private readonly inFlight: InFlight;
@@ -65,8 +69,11 @@ export class Replica {
   private stopsFetchesIndex = 0;
   private flushPlanned = false;
   private readonly leadership: Leadership;
+  /** Whether `drain` has been called, after which no new commands are accepted. */
   private stopping = false;
+  /** The error for submitted commands while `close` is in effect. */
   private closed: Refusal | undefined;
+  /** Whether a fatal error has stopped the replica. It then applies no entries and sends no replies. */
   private dead = false;
   /** The error for all commands, once `freeze` has been called. */
   frozen: Refusal | undefined;
@@ -131,13 +138,15 @@ export class Replica {
     }
   }
 
-  /** Called once, right after the Raft node was created. */
+  /** Connects the replica to its Raft node. Call it once, right after that node was created. */
   attach(raft: RaftNode): void {
     this.raft = raft;
     if (this.gathering) this.planFlush();
   }
 
-  /** Whether this node is the leader and its first command has been applied. */
+  /**
+   * Whether this node accepts commands, which means that it is the confirmed leader and is neither stopping nor frozen.
+   */
   get serving(): boolean {
     return this.leadership.isConfirmed && !this.stopping && !this.dead && this.frozen === undefined;
   }
@@ -159,19 +168,19 @@ export class Replica {
   }
 
   /**
-   * How long the earliest lease expiry and the earliest scheduled job have been due without an entry. At 0 or less,
-   * nothing is due.
+   * How long the earliest lease expiry and the earliest scheduled job have been overdue. A value of 0 or less means
+   * that nothing is overdue.
    */
   get overdueMs(): { leases: number; scheduled: number } {
     if (!this.serving) return { leases: 0, scheduled: 0 };
     const nowMs = this.clock.nowMs();
     const { leaseMs, scheduledMs } = this.engine.nextDeadlines();
-    // Callers can give times in the past.
+    // A job can be scheduled for a time in the past, so the delay counts from the last entry at the earliest.
     const since = (dueMs: number): number => nowMs - Math.max(dueMs, this.engine.logTimeMs);
     return { leases: since(leaseMs), scheduled: since(scheduledMs) };
   }
 
-  /** Resolves when this node serves. */
+  /** Resolves once this node is the leader and accepts commands. */
   whenServing(): Promise<void> {
     return this.serving ? Promise.resolve() : this.leadership.whenConfirmed();
   }
@@ -186,7 +195,10 @@ export class Replica {
     return this.frozen ?? this.capacity.refusal(namespace);
   }
 
-  /** Executes a command. `reply` is called exactly once, later. */
+  /**
+   * Executes a command. `reply` is called exactly once, which happens before this returns if the command is rejected at
+   * once.
+   */
   submit(command: Command, reply: Reply): void {
     const reason =
       this.level.refusal(command) ??
@@ -194,7 +206,7 @@ export class Replica {
       this.closed ??
       logFullRefusal(command, this.options.logRoomBytes?.());
     if (reason !== undefined) return reply.reject(reason);
-    // One client may fill half of the queue.
+    // A client's own waiting commands count double, so that one client can fill only half of `pendingMax`.
     const waiting = Math.max(this.pending, 2 * this.fair.waitingOf(command.client));
     if (waiting >= this.options.pendingMax) {
       this.counters.overloaded++;
@@ -204,7 +216,8 @@ export class Replica {
   }
 
   /**
-   * Resolves to the error that this command would get now, if any. The caller must not change `body` in the meantime.
+   * Resolves to the error that a command would get now, if any, without executing it. The caller must not change the
+   * command's body until then.
    */
   async dryRun(command: Command): Promise<Refusal | undefined> {
     return this.level.refusal(command) ?? this.lookups.dryRun(command, () => this.clock.nowMs());
@@ -217,7 +230,7 @@ export class Replica {
     );
   }
 
-  /** See `LongPolls.fetch`. */
+  /** Executes a fetch that may wait for a job, as `LongPolls.fetch` describes. */
   fetch(...args: Parameters<LongPolls["fetch"]>): void {
     this.longPolls.fetch(...args);
   }
@@ -246,7 +259,7 @@ export class Replica {
     this.clock.soon(() => this.onMembership?.());
   }
 
-  /** Call this when the leader has changed. */
+  /** Tells the replica that the leader has changed, and whether this node is the leader now. */
   roleChanged(leads: boolean): void {
     this.membershipChanged();
     if (leads === this.leadership.leads) return;
@@ -254,12 +267,14 @@ export class Replica {
     else this.stopServing();
   }
 
-  /** Completes all waiting fetches with an empty response and lets no more wait, because the node is shutting down. */
+  /**
+   * Completes all waiting fetches with an empty response, and keeps later fetches from waiting. It is part of shutdown.
+   */
   endLongPolls(): void {
     this.longPolls.end();
   }
 
-  /** Accepts no more commands. Resolves after all pending ones have a response. */
+  /** Stops accepting commands, and resolves once all pending commands have a response. */
   async drain(): Promise<void> {
     this.stopping = true;
     this.waits.check();
@@ -274,7 +289,9 @@ export class Replica {
     return this.inFlight.length === 0 && this.gathering === undefined;
   }
 
-  /** Whether every command that this node has accepted as the leader was applied. */
+  /**
+   * Whether every command that this node has accepted was applied. A node that is not serving always counts as idle.
+   */
   get isIdle(): boolean {
     return this.isDrained || !this.serving;
   }
@@ -293,8 +310,8 @@ export class Replica {
   }
 
   /**
-   * Makes a single node read-only for good. It no longer counts as serving, so its timers, schedules, retention and webhooks
-   * stop, and every command gets this error.
+   * Makes a single node permanently read-only. The node no longer counts as serving, so its timers, schedules,
+   * retention and webhooks stop, and every command is rejected with this error.
    */
   freeze(refusal: Refusal): void {
     this.frozen = refusal;
@@ -312,7 +329,7 @@ export class Replica {
     return this.handingOver.run(transfer, this.raft.coreTimeoutMs + this.raft.heartbeatMs);
   }
 
-  /** Stops at once. No caller gets a response. */
+  /** Stops the replica after a fatal error. Pending commands get no response, because their outcome is unknown. */
   stopNow(cause: unknown): void {
     if (this.dead) return;
     this.dead = true;
@@ -321,12 +338,16 @@ export class Replica {
     this.options.onFatal(cause);
   }
 
-  /** Adds a command to the current entry, or to the queue of its client if that has used its share. */
+  /**
+   * Adds a command to the current entry. It waits instead during a transfer of leadership, or if its client has used up
+   * its share of the entry.
+   */
   private add(command: Command, reply: Reply | undefined): void {
     if (this.handingOver.hold(command, reply)) return;
     if (this.fair.admit(command, reply, this.clock.monotonicMs())) this.gather(command, reply);
   }
 
+  /** Writes a command into the entry that is being collected, and starts a new entry if necessary. */
   private gather(command: Command, reply: Reply | undefined): void {
     if (this.gathering && this.isFull(this.gathering, command)) this.flush(true);
     if (!this.gathering) {
@@ -347,8 +368,9 @@ export class Replica {
   }
 
   /**
-   * Proposes the entry at the end of this turn. If the turn starts with a large command, that one goes ahead, so that the
-   * disk writes it while the next ones are validated. This happens once in a turn, so the event loop is never starved.
+   * Schedules the entry to be proposed at the end of this turn of the event loop. If the turn's first command is large,
+   * it is proposed sooner, so that the disk writes it while the next commands are validated. That happens at most once
+   * per turn, so it cannot starve the event loop.
    */
   private planFlush(isLarge = false): void {
     if (this.flushPlanned || !this.raft || !this.mayPropose()) return;
@@ -361,8 +383,8 @@ export class Replica {
   }
 
   /**
-   * While an entry is in flight, another one is worth its cost only if it is large, because each one needs a call of
-   * the Raft core and a write.
+   * Reports whether the collected entry may be proposed now. While another entry is in flight, it must be large to be
+   * worth the cost of an extra call into the Raft core and an extra write.
    */
   private mayPropose(): boolean {
     const under = this.inFlight.length;
@@ -372,12 +394,14 @@ export class Replica {
   /** Lets waiting fetches join the entry that has their jobs, so that storing and leasing a job take a single sync. */
   private addWaitingFetches(): void {
     if (this.waiters.size === 0 || !this.gathering || !this.mayPropose() || !this.serving || this.closed) return;
-    // A fetch is authorized against the applied state, which lacks the revocations that are still on their way.
+    // Fetches are authorized against the applied state, so they must not join while a revocation is still in flight.
     if (this.gathering.mayStopFetches || this.engine.appliedIndex < this.stopsFetchesIndex) return;
-    // These fetches must not be rejected as overloaded, and one client may fill only half of the queue.
+    // The woken fetches must not be rejected as overloaded, so they may fill only the half of `pendingMax` that one
+    // client gets.
     this.longPolls.wakeEarly(this.entry.peek(), this.options.pendingMax / 2 - this.pending);
   }
 
+  /** Proposes the collected entry to Raft. With `force`, it does so however many entries are in flight. */
   private flush(force: boolean): void {
     if (!force) this.addWaitingFetches();
     const batch = this.gathering;
@@ -405,9 +429,13 @@ export class Replica {
     this.waits.check();
   }
 
-  /** A pause gets an entry of its own, because it must come before the commands that have gathered during it. */
+  /**
+   * Pauses the leases if the leader has stalled since its last entry. The pause gets an entry of its own, because it
+   * must be applied before the commands that were collected during the stall.
+   */
   private proposePause(raft: RaftNode, nowMs: number): void {
-    // An entry in flight may grant a lease. The first entry of a leader has its own pause.
+    // An entry in flight may be about to grant a lease. An unconfirmed leader needs no pause, because its LEADERSHIP
+    // command has one.
     const mayLease = this.engine.leasing || this.inFlight.length > 0;
     const pauseMs = mayLease && this.leadership.isConfirmed ? this.pauses.before(nowMs) : 0;
     if (pauseMs <= 0) return;
@@ -417,8 +445,10 @@ export class Replica {
     if (raft.propose(entry.finish())) this.pauses.lastEntryMs = nowMs;
   }
 
+  /** Applies a committed entry to the engine, and responds to its callers if this node proposed it. */
   private applyEntry(entry: CommittedEntry): void {
     const mine = this.inFlight.decide(entry.index, entry.term);
+    // Raft's own entries, which are empty or change the configuration, only advance the engine's index.
     if (entry.data.length === 0 || entry.type !== 0) {
       if (entry.type !== 0) this.membersVersion = 0;
       return this.engine.skip(entry.index, entry.term);
@@ -447,7 +477,8 @@ export class Replica {
   /** Ends the leases of jobs whose values could not be read, and loads the values of the next jobs. */
   private afterFetches(): void {
     for (const job of this.engine.takeUndelivered()) {
-      // A hand-over waits for this command instead of holding it. The job would otherwise lose an attempt.
+      // This command bypasses `add`, so that a transfer of leadership cannot hold it. The job would otherwise lose an
+      // attempt.
       if (this.leadership.isConfirmed) this.gather(commandForUndelivered(job, this.archive), undefined);
       this.options.onUndelivered?.(job.problem);
     }
@@ -461,7 +492,7 @@ export class Replica {
     this.add(internalCommand(Verb.TICK), undefined);
   }
 
-  /** Proposes a command of the leader itself, without a caller. */
+  /** Proposes a command that has no caller and needs no reply. It does nothing unless this node is serving. */
   submitInternal(verb: Verb, body: Uint8Array): void {
     if (this.serving) this.add(internalCommand(verb, body), undefined);
   }
@@ -475,6 +506,7 @@ export class Replica {
     if (this.engine.wouldPurge(command.body, this.clock.nowMs())) this.add(command, undefined);
   }
 
+  /** Rejects the commands that have not been proposed yet, because this node is no longer the leader. */
   private stopServing(): void {
     this.leadership.end();
     this.ticker.stop();

@@ -1,3 +1,5 @@
+// Tests when snapshots are written, and how much of the log is deleted afterwards.
+
 import type { Engine } from "@corvo/engine";
 import type { RaftNode } from "@corvo/raft";
 import type { ArchiveStore, LogStore, SnapshotStore } from "@corvo/storage";
@@ -5,7 +7,7 @@ import { expect, test } from "vitest";
 import { FakeClock } from "../test/fake-clock.js";
 import { Snapshotter } from "./snapshotter.js";
 
-/** A snapshotter with stores that only count. `apply` logs entries, by default of 100 bytes. */
+/** Creates a snapshotter with fake stores that count calls. `apply` logs entries, by default of 100 bytes. */
 function room(given: {
   thresholdEntries: number;
   logBytesMin: number;

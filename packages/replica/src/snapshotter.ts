@@ -12,11 +12,13 @@ export interface SnapshotterOptions {
   archive: ArchiveStore;
   snapshots: SnapshotStore;
   clock: Clock;
-  /** The fewest entries between two snapshots, unless they have eight times `logBytesMin`. */
+  /**
+   * The fewest entries between two snapshots. Fewer are enough if their total size reaches eight times `logBytesMin`.
+   */
   thresholdEntries: number;
   /**
-   * A snapshot is written only if the log since the last one has this many bytes and is larger than the state, or the
-   * last one is old. With 0, only `thresholdEntries` counts.
+   * A snapshot is written only if the log has grown by this many bytes and by more than the size of the state, or if
+   * the last snapshot is old. If this is 0, only `thresholdEntries` applies.
    */
   logBytesMin: number;
   /** Returns the size of all values that the engine has appended to the archive since startup. */
@@ -27,8 +29,8 @@ export interface SnapshotterOptions {
   /** Called when the disk had no space for a snapshot. The log since the last one is kept, and grows. */
   onNoRoom?: (cause: unknown) => void;
   /**
-   * Decides whether the next chunk may be written. `total` is the snapshot's size including that chunk. By default it
-   * always may.
+   * Decides whether the disk has room for the next chunk of a snapshot. `total` is the snapshot's size including that
+   * chunk. By default, every chunk is written.
    */
   hasRoom?: ((bytes: number, total: number) => Promise<boolean>) | undefined;
 }
@@ -43,23 +45,27 @@ export class Snapshotter {
   latestMs = 0;
   /** The engine's log time when the last snapshot began, or 0 if that was before startup. */
   cutLogTimeMs = 0;
+  /** The number of snapshots that are being kept, which is at most 2. */
   kept = 0;
-  /** The last entry that the continuous backup has uploaded, or Infinity if there is no such backup. */
+  /** The index of the last entry that the continuous backup has uploaded, or Infinity if there is no such backup. */
   backedUpIndex = Infinity;
+  /** The snapshot that is being written. At most one is written at a time. */
   private running: Promise<void> | undefined;
   private trimming: Promise<void> | undefined;
-  /** The index of the snapshot before which `freeSpace` has deleted everything. */
+  /** The index through which `dropFallback` has deleted the log. */
   private trimmedIndex = 0;
-  /** The monotonic time before which `freeSpace` writes no further snapshot. */
+  /** `freeSpace` writes no further snapshot before this monotonic time. */
   private pausedUntilMs = 0;
   /** The monotonic time until which `freeSpace` waits for the continuous backup, if it is waiting. */
   private backupDueMs: number | undefined;
   private isStopped = false;
-  /** While above 0, only callers of `cut` start a snapshot. */
+  /** While this count is above 0, no snapshot starts automatically, but `cut` still works. */
   private holds = 0;
+  /** The applied index at which the last snapshot was started, even if it then failed. */
   private lastIndex: number;
   private logBytesAtLast: number;
   private valueBytesAtLast = 0;
+  /** The size of the log at startup, plus the size of all entries that have been applied since. */
   private appended = 0;
   /** The value of `appended` at some recent entries, from which the size of the log after `backedUpIndex` is estimated. */
   private readonly marks: { index: number; bytes: number }[];
@@ -78,14 +84,20 @@ export class Snapshotter {
     this.cancelFirst = o.latest ? () => {} : o.clock.after(firstAfterMs, () => void (this.latest ?? this.cut()));
   }
 
-  /** The last entry that may be deleted without an urgent reason. The continuous backup still needs the later ones. */
+  /**
+   * The index of the last entry that may be deleted without an urgent reason, because the continuous backup still needs
+   * the later ones. It is Infinity if there is no such backup, or if its backlog has grown too large.
+   */
   get deletableIndex(): number {
     const uploadedBytes = this.marks.findLast(({ index }) => index <= this.backedUpIndex)?.bytes ?? 0;
     const waitingBytes = Math.min(this.o.log.bytes, this.appended - uploadedBytes);
     return waitingBytes > backupLogBytesMax ? Infinity : this.backedUpIndex;
   }
 
-  /** Call this after entries up to `index` were applied. It is cheap if there is nothing to do. */
+  /**
+   * Starts a snapshot if one is due. Call it after the entries up to `index`, with a total size of `bytes`, were
+   * applied.
+   */
   entriesApplied(index: number, bytes: number): void {
     this.appended += bytes;
     if (this.appended - this.marks.at(-1)!.bytes >= backupLogBytesMax / marksMax) {
@@ -96,14 +108,19 @@ export class Snapshotter {
     void this.cut();
   }
 
-  /** A few large entries are enough too, because thousands of them could fill the disk. */
+  /**
+   * Reports whether enough entries have been applied for a snapshot. A few large ones count too, since they fill the
+   * disk.
+   */
   private hasEnoughEntries(index: number): boolean {
     const { thresholdEntries, logBytesMin } = this.o;
     const isLong = logBytesMin > 0 && this.appended - this.logBytesAtLast >= 8 * logBytesMin;
     return isLong || index - this.lastIndex >= thresholdEntries;
   }
 
-  /** A snapshot contains the whole state, so one that is cut too early costs more than it saves at the next start. */
+  /**
+   * Reports whether a snapshot, which writes the whole state, would cost less than replaying the log that it replaces.
+   */
   private isWorthwhile(): boolean {
     const { logBytesMin, engine, clock } = this.o;
     const valueBytes = (this.o.valueBytes?.() ?? 0) - this.valueBytesAtLast;
@@ -114,15 +131,15 @@ export class Snapshotter {
   }
 
   /**
-   * Writes a snapshot now. Resolves when it is durable and the old log is deleted. With `isQuiet`, a full disk is not
-   * reported.
+   * Writes a snapshot now, or waits for the one that is being written. Resolves when the snapshot is durable and the
+   * old log is deleted, or when the attempt has failed. With `isQuiet`, a full disk is not reported to `onNoRoom`.
    */
   cut({ isQuiet = false } = {}): Promise<void> {
     const startMs = this.o.clock.monotonicMs();
     this.running ??= this.cutOnce()
       .catch((cause: unknown) => {
-        // A full disk prevents this snapshot, but does not stop the node: the log is kept, and the next attempt follows
-        // after as many entries again.
+        // A full disk prevents this snapshot, but does not stop the node. The log is kept, and the next attempt follows
+        // after the usual number of entries.
         if (!isDiskFull(cause)) this.o.onFatal(cause);
         else if (!isQuiet) this.o.onNoRoom?.(cause);
       })
@@ -135,16 +152,17 @@ export class Snapshotter {
   }
 
   /**
-   * Call it regularly while disk space is short. It deletes the fallback snapshot and all of the log that the latest snapshot
-   * contains, and writes a new snapshot for the next call. By then followers have those entries, so they do not need a copy.
-   * If the snapshot does not fit, it calls `makeRoom`, and tries once more if that returns true.
+   * Frees disk space, and should be called regularly while space is short. It deletes the older snapshot and the log
+   * that the latest snapshot covers. It then writes a new snapshot, whose log the next call deletes, so that followers
+   * have time to receive those entries. If the snapshot does not fit, it calls `makeRoom`, and tries once more if that
+   * returns true.
    */
   async freeSpace(makeRoom: () => Promise<boolean>): Promise<void> {
     const isBusy = (): boolean => this.isStopped || this.holds > 0 || this.running !== undefined;
     const { clock, engine } = this.o;
     if (isBusy()) return;
     if (this.deletableIndex < (this.latest?.index ?? 0)) {
-      // A bucket that works has these entries in a moment, and deleting them now would leave a gap in its history.
+      // A working backup will upload these entries in a moment, and deleting them now would leave a gap in its history.
       this.backupDueMs ??= clock.monotonicMs() + backupWaitMs;
       if (clock.monotonicMs() < this.backupDueMs) return this.dropFallback();
     }
@@ -158,7 +176,7 @@ export class Snapshotter {
     this.pausedUntilMs = startMs + 5 * (clock.monotonicMs() - startMs);
   }
 
-  /** Deletes the older snapshot, and the log that the latest snapshot contains, but no entry after `indexMax`. */
+  /** Deletes the older snapshot, and the log entries that the latest snapshot covers, up to `indexMax` at most. */
   async dropFallback(indexMax = this.deletableIndex): Promise<void> {
     while (this.running !== undefined) await this.running;
     this.trimming = this.trim(indexMax).catch(this.o.onFatal);
@@ -180,7 +198,9 @@ export class Snapshotter {
     this.lastIndex = 0;
   }
 
-  /** Cuts no more snapshots. Resolves after a running one has finished. */
+  /**
+   * Stops the timer for the first snapshot and disables `freeSpace`. Resolves after a running snapshot has finished.
+   */
   stop(): Promise<void> {
     this.isStopped = true;
     this.cancelFirst();
@@ -201,7 +221,7 @@ export class Snapshotter {
     }
   }
 
-  /** Waits for a running snapshot. */
+  /** Waits until a running snapshot, and any running deletion of the older snapshot, have finished. */
   async settled(): Promise<void> {
     await this.trimming;
     await this.running;
@@ -241,7 +261,7 @@ export class Snapshotter {
         failpoint("snapshot-after-finish");
       } catch (cause) {
         await writer.abort().catch(() => {
-          /** The first failure is the one to report. */
+          // An error from aborting is ignored, so that it does not hide the original error.
         });
         throw cause;
       }
@@ -251,7 +271,7 @@ export class Snapshotter {
     await this.trimming;
     await snapshots.prune();
     this.kept = Math.min(this.kept + 1, 2);
-    // Deletes the log before the older of the two snapshots, so that the node can start from either of them.
+    // Only the log before the older of the two snapshots is deleted, so that the node can start from either snapshot.
     failpoint("log-drop-before");
     if (previous)
       await raft.compact(Math.min(previous.index, this.deletableIndex), logBytes >= followerBytesMin ? 0 : undefined);
@@ -259,11 +279,14 @@ export class Snapshotter {
   }
 }
 
-/** A byte of a large value counts this much of another byte in the log, because replaying it only copies it. */
+/**
+ * Large values count for only this fraction of their size when the log's growth is measured, because they replay
+ * quickly.
+ */
 const valueWeight = 1 / 4;
 /**
- * Raft keeps thousands of older entries for slow followers, which can be gigabytes. They are not needed if the log
- * between the two snapshots has this size.
+ * Raft normally keeps thousands of older entries for slow followers, which can add up to gigabytes. It keeps none if
+ * the log between the two snapshots has at least this size, because that is enough for them.
  */
 const followerBytesMin = 32 * 1024 * 1024;
 /** At most this much log waits for the continuous backup, so that an outage of the bucket cannot fill the disk. */
@@ -271,11 +294,11 @@ const backupLogBytesMax = 1024 ** 3;
 const marksMax = 64;
 /** How long a node that is short of disk space keeps entries that the continuous backup has not uploaded. */
 const backupWaitMs = 5000;
-/** The first snapshot is cut after this time, however small the log is, because operators expect one. */
+/** The first snapshot is written after this time, however small the log is, because operators expect to see one. */
 const firstAfterMs = 30_000;
 /**
- * A snapshot counts as old after this time or 50 times its duration, so that writing snapshots takes at most 2 % of the
- * time.
+ * A snapshot counts as old after this time, or after 50 times as long as it took to write if that is longer. Replacing
+ * old snapshots therefore takes at most 2 % of the time.
  */
 const oldAfterMs = 60_000;
 

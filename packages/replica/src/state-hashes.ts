@@ -9,7 +9,8 @@ import { internalCommand, stateHashBody } from "./internal-commands.js";
 /** Decides which entries carry the state hash, which the next startup compares with its replay. */
 export class StateHashes {
   /**
-   * Whether callers are getting their responses. They can submit commands then, while the state is between two indexes.
+   * Whether an entry is being applied. Callers can submit commands from their replies during that time, when the state
+   * is between two indexes and its hash is meaningless.
    */
   isApplying = false;
   private entriesSince = 0;
@@ -20,8 +21,9 @@ export class StateHashes {
   ) {}
 
   /**
-   * Returns the hash command for the entry that is being proposed, if one is due. In a cluster `Agreement` compares
-   * states instead, because a wrong hash in the log would stop the nodes that are right.
+   * Returns the command that records the state hash, if the entry that is being proposed should have one. Only a single
+   * node logs hashes. In a cluster, a wrong hash in the log would stop the healthy nodes, so `Agreement` is used
+   * instead.
    */
   next({ id, nodes }: RaftNode): Command | undefined {
     if (this.entriesSince++ < this.entriesBetween || this.isApplying || !isAlone(nodes, id)) return undefined;

@@ -1,3 +1,5 @@
+// Tests that the ticker fires at the engine's deadlines, and neither too early nor too often.
+
 import { ManualClock } from "@corvo/protocol";
 import { expect, test, vi } from "vitest";
 import { FakeClock } from "../test/fake-clock.js";

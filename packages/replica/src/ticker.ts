@@ -3,10 +3,10 @@
 import type { Clock } from "@corvo/protocol";
 
 /**
- * Calls `run` when the next deadline of the engine is reached, never early and at most a few milliseconds late. Two
- * calls are at least `spacingMs` apart, so that a million leases do not cause a million entries. While a deadline is
- * pending, the ticker reads the clock every second, because it may have been set, and calls `run` also if `needsMark`
- * returns true: then the log should record the time.
+ * Calls `run` when the engine's next deadline is reached, at most a few milliseconds late. Two calls are at least
+ * `spacingMs` apart, so that a million leases do not cause a million entries. While it waits for a deadline, the ticker
+ * checks the clock every second in case it has jumped. It then also calls `run` if `needsMark` returns true, which
+ * means that the log should record the current time.
  */
 export class Ticker {
   private cancel: (() => void) | undefined;
@@ -18,7 +18,7 @@ export class Ticker {
     private readonly clock: Clock,
     private readonly run: () => void,
     private readonly needsMark: () => boolean = () => false,
-    /** The default is less than the documented precision of 20 ms. */
+    /** The shortest time between two calls of `run`. The default is well below the documented precision of 20 ms. */
     private readonly spacingMs = 5,
   ) {}
 

@@ -1,4 +1,5 @@
-// Copies a snapshot and the archive to a node that the log can no longer bring up to date.
+// Copies a snapshot and the archive to a node that needs log entries which the leader has already deleted. This file
+// reads and writes the data, and the server carries it over the network.
 
 import { snapshotArchiveEnd } from "@corvo/engine";
 import { decodeConf, type RaftNode, type SnapshotWanted } from "@corvo/raft";
@@ -15,18 +16,19 @@ import {
 } from "@corvo/storage";
 import type { Snapshotter } from "./snapshotter.js";
 
-/** The data for a node that is further behind than the other nodes' logs reach. */
+/** A snapshot together with the part of the archive that the receiving node lacks. */
 export interface SnapshotTransfer {
   meta: SnapshotMeta;
   /**
-   * The records, gaps and damaged ranges between the end of the receiver's archive and that of the snapshot. The sender keeps
-   * reclaiming space meanwhile, so the snapshot can refer to erased records. The log after it says why they are gone.
+   * The records, gaps and damaged ranges from the end of the receiver's archive up to the snapshot's position. The
+   * sender keeps reclaiming space meanwhile, so the snapshot can refer to erased records. That is harmless, because the
+   * log after the snapshot deletes the jobs that they belonged to.
    */
   records: AsyncIterable<ArchiveItem>;
   chunks: AsyncIterable<Uint8Array>;
 }
 
-/** The data that a node receives. */
+/** A transfer as the receiving node gets it, along with the Raft message that announces the snapshot. */
 export interface OfferedSnapshot {
   transfer: SnapshotTransfer;
   /** The Raft message to pass to `installSnapshot`. */
@@ -48,7 +50,7 @@ export async function offerSnapshot(
 ): Promise<SnapshotTransfer | undefined> {
   const { raft, snapshotter, archive } = source;
   await snapshotter.settled();
-  // Raft rejects a snapshot from before the receiver joined, so such a receiver needs a new one.
+  // Raft rejects a snapshot that was written before the receiver joined the cluster, so a new node needs a newer one.
   const nodes = snapshotter.latest && decodeConf(snapshotter.latest.conf);
   const wasMember = nodes !== undefined && [...nodes.voters, ...nodes.learners].includes(wanted.to);
   const index = wasMember ? wanted.index : Math.max(wanted.index, raft.appliedIndex);
@@ -67,7 +69,7 @@ export async function offerSnapshot(
   };
 }
 
-/** Yields a snapshot's chunks. If it turns out to be damaged, the next receiver gets a new one. */
+/** Yields a snapshot's chunks. If the snapshot turns out to be damaged, the next transfer writes a new one. */
 async function* chunksOf({ snapshots, snapshotter }: TransferSource, snapshot: StoredSnapshot) {
   try {
     yield* snapshots.read(snapshot);
@@ -89,8 +91,8 @@ export interface TransferTarget {
 }
 
 /**
- * Writes another node's data to disk: first the archive, then the snapshot that refers to it. Only then may the
- * log start after it. If this is interrupted at any point, the next startup finds either the old state or the new one.
+ * Writes another node's data to disk: first the archive, then the snapshot that refers to it. Only then does Raft
+ * discard the old log. If this is interrupted at any point, the next startup finds either the old state or the new one.
  */
 export async function takeSnapshot(
   { raft, snapshots, archive }: TransferTarget,
@@ -103,7 +105,7 @@ export async function takeSnapshot(
     await writer.finish();
   } catch (cause) {
     await writer.abort().catch(() => {
-      /** The first failure is the one to report. */
+      // An error from aborting is ignored, so that it does not hide the original error.
     });
     throw cause;
   }

@@ -1,5 +1,5 @@
-// Decides what happens when a large payload, checkpoint or result cannot be read from this node's archive: what a caller is
-// told, and what becomes of a job that was leased but could not be sent to its worker.
+// Decides what happens when a value (a large payload, checkpoint or result) cannot be read from this node's archive. It
+// chooses the error for the caller, and the fate of a job that was leased but could not be sent to its worker.
 
 import { damagedJobPrefix, damageRefusal, type UndeliveredJob, type ValueUnreadable } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
@@ -10,7 +10,7 @@ import type { ArchiveRepair } from "./archive-repair.js";
 import type { Command } from "./commands.js";
 import { internalCommand } from "./internal-commands.js";
 
-/** A job that this node cannot deliver waits this long, so that it does not keep the jobs behind it from being fetched. */
+/** A job that could not be delivered is delayed by this much, so that it does not block the jobs behind it. */
 const retryDelayMs = 1000;
 
 type Losses = Pick<ArchiveRepair, "isLost">;
@@ -25,16 +25,17 @@ export function unreadableRefusal({ jobId, field, place, cause }: ValueUnreadabl
 }
 
 /**
- * Reports whether no node has a value that a job needs. Such a value can be erased only after a restore from copied
- * snapshots, and is then erased on all nodes. A read can also fail for a passing reason, such as a lack of file descriptors.
+ * Reports whether a value is permanently lost, as opposed to a read that failed for a transient reason such as a lack
+ * of file descriptors. A value is lost if it is damaged on every node, or if it was erased although its job still needs
+ * it. The latter happens only after a restore from copied snapshots, and then affects all nodes.
  */
 export function isValueLost({ cause, place }: ValueUnreadable, losses: Losses): boolean {
   return cause === undefined || (cause instanceof ArchiveDamaged && losses.isLost(place));
 }
 
 /**
- * Returns the command that ends the lease of an undelivered job. If no node has an intact copy of its value, the job fails
- * for good. Otherwise it goes back to its queue, and the attempt does not count.
+ * Returns the command that ends the lease of an undelivered job. If no node has an intact copy of its value, the job is
+ * marked as dead. Otherwise it goes back to its queue, and the attempt does not count.
  */
 export function commandForUndelivered({ problem, fence }: UndeliveredJob, losses: Losses): Command {
   const { jobId, field } = problem;

@@ -16,13 +16,13 @@ export class VirtualClock extends LogClock {
     this.ms = clock.nowMs();
   }
 
-  /** Moves log time forward and runs what was waiting for it. Never moves it back. */
+  /** Moves log time forward to `ms`, and runs the callbacks that are due by then. Log time never moves backwards. */
   moveTo(ms: number): void {
     this.ms = Math.max(this.ms, Math.ceil(ms));
     for (const alarm of [...this.alarms]) if (alarm.atMs <= this.ms && this.alarms.delete(alarm)) alarm.run();
   }
 
-  /** The next log time that something outside the engine waits for, or Infinity if nothing does. */
+  /** The log time of the earliest callback that was registered with `at`, or Infinity if there is none. */
   get nextMs(): number {
     return Math.min(Number.POSITIVE_INFINITY, ...[...this.alarms].map(({ atMs }) => atMs));
   }

@@ -1,3 +1,5 @@
+// Gives the tests of this package control over time and over the turns of the event loop.
+
 import { ManualClock } from "@corvo/protocol";
 
 /** A manual clock for tests that also decide when a turn of the event loop ends. */

@@ -1,3 +1,5 @@
+// Runs a replica with a real engine but without Raft or a disk, so that tests decide what is committed.
+
 import { Engine } from "@corvo/engine";
 import { type CommittedEntry, confOf, type RaftNode } from "@corvo/raft";
 import { Replica } from "../src/replica.js";

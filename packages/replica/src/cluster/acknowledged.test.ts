@@ -1,3 +1,5 @@
+// Tests that a node learns what it has acknowledged from its peers, and notices when its log is shorter than that.
+
 import type { RaftNode } from "@corvo/raft";
 import { expect, test } from "vitest";
 import { Acknowledgements, LogTooShort } from "./acknowledged.js";
@@ -19,7 +21,7 @@ test("what a member has acknowledged reaches it through others that heard it fro
     undefined,
   ]);
   expect(follower.report()).toEqual([]);
-  follower.observe([{ member: 1n, term: 2n, index: 99n }]); // older
+  follower.observe([{ member: 1n, term: 2n, index: 99n }]); // An older position is ignored.
   expect(follower.by(1)).toEqual({ term: 3, index: 20 });
 });
 

@@ -3,17 +3,17 @@
 import type { Acknowledged, RaftNode } from "@corvo/raft";
 
 /**
- * Thrown if this node has acknowledged entries that it does not have, because its disk was rolled back. It must not
- * vote.
+ * Thrown if this node lacks entries that it once acknowledged, which means that its disk was rolled back. Such a node
+ * must not vote.
  */
 export class LogTooShort extends Error {
   override name = "LogTooShort";
 }
 
 /**
- * Remembers what each node has acknowledged. The leader tells all nodes every second, and each node tells any node that
- * connects. So a node whose disk was rolled back learns of it from those that want its vote, unless they all started
- * after it.
+ * Remembers the last log entry that each node has acknowledged. The leader sends these positions to all nodes every
+ * second, and every node tells a connecting peer what that peer has acknowledged. A node whose disk was rolled back
+ * therefore finds out before it votes, unless all its peers have restarted and forgotten the positions.
  */
 export class Acknowledgements {
   private readonly known = new Map<number, Acknowledged>();
@@ -29,12 +29,13 @@ export class Acknowledgements {
     });
   }
 
-  /** Records what the leader has reported. */
+  /** Records the acknowledged positions from a report of the leader. */
   observe(reported: readonly { member: bigint; term: bigint; index: bigint }[]): void {
     for (const { member: raftId, term, index } of reported)
       this.note(Number(raftId), { term: Number(term), index: Number(index) });
   }
 
+  /** Returns the last entry that a node is known to have acknowledged. */
   by(raftId: number): Acknowledged | undefined {
     this.check();
     return this.known.get(raftId);
@@ -51,13 +52,14 @@ export class Acknowledgements {
     );
   }
 
+  /** On the leader, records how far each node's log matches, according to Raft. */
   private check(): void {
     const { raft } = this;
     if (raft.role !== "leader") return;
     for (const { id, match } of raft.status().progress) if (match > 0) this.note(id, { term: raft.term, index: match });
   }
 
-  /** Keeps the newer position. Within a term, a node only gains entries. */
+  /** Records a node's position unless a later one is already known. Within a term, a node's position only advances. */
   private note(raftId: number, next: Acknowledged): void {
     const last = this.known.get(raftId);
     if (last !== undefined && (last.term > next.term || (last.term === next.term && last.index >= next.index))) return;

@@ -1,9 +1,11 @@
+// Tests which nodes stop when their state hashes differ.
+
 import { confOf, type RaftNode } from "@corvo/raft";
 import { expect, test } from "vitest";
 import type { Replica } from "../replica.js";
 import { Agreement } from "./agreement.js";
 
-/** Member 1 of `voters`, whose state has the hash 7 after entry 1024. */
+/** Creates node 1 of `voters`, whose state has the hash 7 after entry 1024. */
 function memberOf(voters: number[], role = "follower", leaderId = 2) {
   const stopped: string[] = [];
   const replica = {

@@ -4,7 +4,7 @@ import { InvariantBroken } from "@corvo/engine";
 import type { RaftNode } from "@corvo/raft";
 import type { Replica } from "../replica.js";
 
-/** The hash of the state after one entry. */
+/** The hash of the engine's state after the log entry at `index` was applied. */
 export interface StateHash {
   index: bigint;
   hash: bigint;
@@ -16,8 +16,8 @@ class StateDiffers extends Error {
 }
 
 /**
- * Compares this node's state with the others' after every 1,024th entry. A node whose state differs from that of a
- * majority stops. The leader also stops if no majority can agree with it.
+ * Compares this node's state hash with those of the other nodes after every 1,024th entry. A node stops if a majority
+ * agrees on a different hash. The leader also stops if too many nodes disagree for its own hash to reach a majority.
  */
 export class Agreement {
   /** The hashes that each other node has reported, by index. */
@@ -36,8 +36,8 @@ export class Agreement {
   /** Records another node's hashes, and stops this node if they prove it wrong. */
   compare(from: number, hashes: readonly StateHash[]): void {
     this.reported.set(from, new Map(hashes.map(({ index, hash }) => [index, hash])));
-    // A node whose state differs gives up its data. So wait for a leader, which shows that all committed entries still
-    // exist.
+    // A node with a wrong state discards its data. That is safe only while there is a leader, which proves that all
+    // committed entries still exist elsewhere.
     if (this.options.raft.leaderId === 0) return;
     for (const { index, hash } of this.hashes()) {
       const fault = this.faultAt(index, hash);

@@ -5,7 +5,7 @@ import type { RaftNode } from "@corvo/raft";
 
 const behindMs = 1000;
 
-/** Tells the leader whether a learner has caught up, which means that it has what was the last entry one second ago. */
+/** Tells the leader whether a learner has caught up, meaning that its log is at most one second behind the leader's. */
 export class CatchUp {
   /** The log's last index at recent times, oldest first. */
   private samples: { atMs: number; lastIndex: number }[] = [];
@@ -16,13 +16,14 @@ export class CatchUp {
   ) {}
 
   /**
-   * Discards the samples. Call it when this node is not the leader or has no learners, because they would be stale next
-   * time.
+   * Discards the samples, so that stale ones are never used. Call it whenever this node is not the leader or has no
+   * learners.
    */
   reset(): void {
     this.samples = [];
   }
 
+  /** Takes a sample of the leader's log, and reports whether the learner with this Raft ID has caught up. */
   isDone(id: number): boolean {
     const nowMs = this.clock.monotonicMs();
     this.samples.push({ atMs: nowMs, lastIndex: this.raft.lastIndex });

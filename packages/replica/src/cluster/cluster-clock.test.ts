@@ -1,8 +1,10 @@
+// Tests that one node's wrong clock does not change the cluster's time.
+
 import { expect, test } from "vitest";
 import { FakeClock } from "../../test/fake-clock.js";
 import { ClusterClock } from "./cluster-clock.js";
 
-/** A node whose wall clock can be wrong; `others`: by how much those of the other members are. */
+/** Creates a node whose wall clock can be wrong. `others` has the errors of the other nodes' clocks. */
 function nodeWith(others: number[]) {
   const clock = new FakeClock();
   let errorMs = 0;

@@ -5,18 +5,19 @@ import type { Clock, TimerOptions } from "@corvo/protocol";
 /** Synchronized clocks differ by less than this, including the time that a report takes to arrive. */
 const toleranceMs = 50;
 /**
- * A report expires after this time, in which monotonic time drifts by less than the tolerance. Nodes report every
- * second.
+ * A node's reported time is forgotten after this long, before the monotonic clocks can drift apart by more than the
+ * tolerance. Nodes report every second.
  */
 const forgetMs = 60_000;
 
 /**
- * A clock whose wall time is the median of the nodes' wall clocks. So one wrong clock does not become the log's time
- * when its node leads, or when an operator sets it. With fewer than three nodes, it is this node's clock.
+ * A clock whose wall time follows the median of all nodes' wall clocks. One wrong clock therefore never determines the
+ * log's time, even on the leader. With fewer than three nodes, this is simply the local clock.
  */
 export class ClusterClock implements Clock {
-  /** Each other node's wall time minus this node's monotonic time. */
+  /** For each other node, this holds its wall time minus this node's monotonic time, and when it last reported. */
   private readonly ahead = new Map<number, { ms: number; lastSeenMs: number }>();
+  /** The wall time is kept between the monotonic time plus `lowestMs` and the monotonic time plus `highestMs`. */
   private lowestMs = Number.NEGATIVE_INFINITY;
   private highestMs = Number.POSITIVE_INFINITY;
 
@@ -28,7 +29,7 @@ export class ClusterClock implements Clock {
     this.ahead.set(from, { ms: wallMs - lastSeenMs, lastSeenMs });
     for (const [id, one] of [...this.ahead]) if (lastSeenMs - one.lastSeenMs > forgetMs) this.ahead.delete(id);
     const others = [...this.ahead.values()].map(({ ms }) => ms).sort((a, b) => a - b);
-    // The median of all clocks lies between these two, wherever this node's clock is.
+    // Whatever this node's own clock says, the median of all clocks lies between these two bounds.
     this.lowestMs = (others[Math.floor(others.length / 2) - 1] ?? Number.NEGATIVE_INFINITY) - toleranceMs;
     this.highestMs = (others[Math.ceil(others.length / 2)] ?? Number.POSITIVE_INFINITY) + toleranceMs;
   }

@@ -1,3 +1,5 @@
+// Tests that the leader does not overwrite a node's settings with outdated ones.
+
 import { Standing } from "@corvo/engine";
 import { ManualClock } from "@corvo/protocol";
 import { expect, test, vi } from "vitest";

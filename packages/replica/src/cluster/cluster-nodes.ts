@@ -1,5 +1,5 @@
-// Adds, replaces and removes the nodes of a cluster. The engine's state says who should belong to it, and the leader
-// makes Raft's configuration follow, one safe change at a time.
+// Adds, replaces and removes the nodes of a cluster. The engine's state lists the nodes that should belong to the
+// cluster, and the leader updates Raft's configuration to match that list, one safe change at a time.
 
 import { create, toBinary } from "@bufbuild/protobuf";
 import { type MemberRecord, Standing } from "@corvo/engine";
@@ -16,34 +16,31 @@ import { CatchUp } from "./catch-up.js";
 import { LevelRise } from "./level-rise.js";
 import { nextChange } from "./next-change.js";
 
-/** What a node says about itself. */
+/** The description of itself that a node sends when it joins the cluster or connects to a peer. */
 export interface NodeInfo {
   /** The node's Raft ID, from 1 to 2^53 - 1. It is never reused after the node is removed. */
   id: number;
   /** The node's name, which is unique in the cluster. */
   name: string;
-  /** The `host:port` at which other nodes reach it. */
+  /** The `host:port` at which the other nodes reach this node. */
   peerAddress: string;
-  /** The URL at which clients reach it. */
+  /** The URL at which clients reach this node. */
   clientUrl: string;
   /** The node's Corvo version. */
   version: string;
-  /** The highest engine level that its version supports. */
+  /** The highest engine level that the node's version supports. */
   engineLevelMax: number;
-  /** The values of the flags that all nodes should share. A node reports them when it connects, and not when it joins. */
+  /** The values of the flags that should be the same on all nodes. They are sent on connecting, but not on joining. */
   settings?: Readonly<Record<string, string>>;
 }
 
 export interface NodeState extends NodeInfo, Pick<MemberRecord, "drained"> {
   /**
-   * Whether the node counts towards majorities. A learner only receives the log, and so does a node whose promotion
-   * still needs a majority of the former voters.
+   * Whether the node counts towards majorities. It is false for a learner, which only receives the log, and for a node
+   * whose promotion to a voter is still in progress.
    */
   voter: boolean;
-  /**
-   * Whether the node is replacing a former ID with the same name, whose data was damaged or lost, and does not vote
-   * yet.
-   */
+  /** Whether the node is rejoining under a new ID because its data was damaged or lost, and does not vote yet. */
   rejoining: boolean;
 }
 
@@ -53,18 +50,18 @@ export interface ClusterNodesOptions {
   clock: Clock;
   /** Returns when a node was last heard from, in monotonic milliseconds, or 0 if it never was. */
   lastSeenMs: (id: number) => number;
-  /** See `LevelRiseOptions`. */
+  /** Returns the engine level of another shard on the same nodes, which this shard then adopts (see `LevelRise`). */
   followsLevel?: () => number;
   /** Reports whether the node with this name should lead only if no other node can. By default no node is drained. */
   isDrained?: (name: string) => boolean;
 }
 
-/** A node counts as reachable if it was heard from within this time. It reports every second. */
+/** A node counts as reachable if it was heard from within this time. Every node sends a report once a second. */
 const reachableWithinMs = 3000;
-/** A new ID may replace a node that has been silent for this long. */
+/** A joining node may take over the name of a node that has been silent for this long. */
 const replaceableMs = 10_000;
 const checkMs = 250;
-/** A follower under load is a few entries behind. */
+/** Under load, a healthy follower may lag by up to this much time, or by up to `entriesBehindMax` entries. */
 const behindMsMax = 1000;
 const entriesBehindMax = 1000;
 
@@ -77,11 +74,15 @@ export class ClusterNodes {
   onChanged: () => void = () => {};
   private readonly catchUp: CatchUp;
   private readonly levelRise: LevelRise;
-  /** What nodes have said about themselves since this process started. */
+  /** The latest description that each node has sent since this process started, by Raft ID. */
   private readonly announced = new Map<number, NodeInfo>();
+  /** The checks of the callers of `until`, which run whenever the nodes or the leader change. */
   private readonly waiting = new Set<() => void>();
+  /** Whether a node's announcement is being written to the log. Only one is written at a time. */
   private logging = false;
-  /** Every forwarded request looks up the leader, so the records are decoded only when they have changed. */
+  /**
+   * The engine's node records are decoded only when they change, because every forwarded request looks up the leader.
+   */
   private decoded: { version: number; records: MemberRecord[] } | undefined;
   private cancelCheck: (() => void) | undefined;
 
@@ -93,8 +94,8 @@ export class ClusterNodes {
   }
 
   /**
-   * Returns the nodes in the order in which they joined. A node that is being removed is included until the group works
-   * without it.
+   * Returns the nodes in the order in which they joined. A node that is being removed stays in the list until it has
+   * left the Raft configuration.
    */
   all(): readonly NodeState[] {
     const { voters, votersOutgoing } = this.options.raft.nodes;
@@ -107,7 +108,7 @@ export class ClusterNodes {
       });
   }
 
-  /** Returns the IDs that were removed. They are never reused. */
+  /** Returns the Raft IDs of the nodes that were removed or replaced. Those IDs are never reused. */
   removed(): ReadonlySet<number> {
     return new Set(this.records().flatMap((one) => (this.isGone(one) ? one.id : [])));
   }
@@ -125,8 +126,8 @@ export class ClusterNodes {
   }
 
   /**
-   * Records what a node, possibly this one, says about itself at startup and in each PeerHello. If the state says
-   * otherwise, the leader logs the change. Nodes that have not joined are ignored.
+   * Records the description that a node sends in its `PeerHello`, or that this node gives at startup. If it differs
+   * from the replicated state, the leader logs the change. Nodes that have not joined the cluster are ignored.
    */
   announce(node: NodeInfo): void {
     this.announced.set(node.id, { ...node });
@@ -135,9 +136,10 @@ export class ClusterNodes {
   }
 
   /**
-   * Adds a node, on the leader. It gets the log or a snapshot, and votes once it has caught up. `added` is false if it
-   * had already joined. A new ID under a known name replaces that node if it has the same address or the old node has
-   * been silent for 10 s.
+   * Adds a node to the cluster, and must be called on the leader. The node receives the log or a snapshot, and can
+   * become a voter once it has caught up. `added` is false if the node had already joined. If the name is taken, the
+   * new node replaces the old one, provided that both have the same address or the old one has been silent for 10
+   * seconds.
    */
   async join(node: NodeInfo): Promise<{ added: boolean } | Refusal> {
     const { replica, raft, clock, lastSeenMs } = this.options;
@@ -161,18 +163,18 @@ export class ClusterNodes {
   }
 
   /**
-   * Lets the node `former`, whose data is damaged, replace itself with a new ID, on the leader. This is rejected while
-   * another node is rejoining, and unless the other reachable nodes are a majority of the voters and have the whole
-   * log. A node that was still taking part asks again after it has gone silent, and only then gives up its data.
-   * NOT_FOUND means that it has been removed.
+   * Replaces the Raft ID `former` of a node whose data is damaged with the new ID in `node`. It must be called on the
+   * leader. The request is rejected while another node is rejoining, and unless a majority of the voters is reachable
+   * and has every committed entry without this node. A node that was still voting asks a second time after it has left
+   * Raft, and only then sets its data aside. The error NOT_FOUND means that the node was removed from the cluster.
    */
   async rejoin(former: number, node: NodeInfo): Promise<Refusal | undefined> {
     const { replica, raft } = this.options;
     if (!replica.serving) return notLeader();
     const records = this.records();
     const known = records.find(({ id }) => id === node.id);
-    // The node is asking again, perhaps because the response was lost. That cannot be so if its new ID already votes:
-    // then its disk was rolled back, and it has forgotten its votes.
+    // If the new ID is already known, the node is retrying its request, perhaps because the response was lost. But if
+    // that ID already votes, the node's disk must have been rolled back and it has forgotten its votes.
     if (known?.standing === Standing.member && !raft.nodes.voters.includes(node.id)) return this.mustKeepData(former);
     const old = records.find(({ id, standing }) => id === former && standing === Standing.member);
     if (known !== undefined || old === undefined)
@@ -199,7 +201,7 @@ export class ClusterNodes {
     return (await this.mustKeepData(former)) ?? this.set({ ...node, name: old.name });
   }
 
-  /** Returns an error unless a majority of the voters, not counting this one, has every committed entry. */
+  /** Returns an error unless a majority of the voters has every committed entry, without counting `voter`. */
   private async mustKeepData(voter: number): Promise<Refusal | undefined> {
     const { raft, clock } = this.options;
     const { voters } = raft.nodes;
@@ -213,8 +215,9 @@ export class ClusterNodes {
   }
 
   /**
-   * Removes a node, on the leader. This is rejected if the remaining reachable voters are not a majority. It resolves
-   * when the removal is logged, and the Raft group then changes by itself.
+   * Removes a node from the cluster, and must be called on the leader. The request is rejected unless a majority of the
+   * remaining voters is reachable. It resolves once the removal is in the log, and the Raft configuration follows
+   * later.
    */
   async remove(name: string): Promise<Refusal | undefined> {
     const { replica } = this.options;
@@ -229,7 +232,7 @@ export class ClusterNodes {
     return isRefusal(response) ? response : undefined;
   }
 
-  /** Records, on the leader, whether a node is drained. At least one voter must remain that is not. */
+  /** Marks a node as drained or not, and must be called on the leader. At least one voter must stay undrained. */
   async setDrained(name: string, drained: boolean): Promise<Refusal | undefined> {
     const node = this.records().find((one) => one.name === name && one.standing === Standing.member);
     if (node === undefined) return unknownNode(name);
@@ -243,8 +246,8 @@ export class ClusterNodes {
   }
 
   /**
-   * Hands leadership to the named node, or to the voter with the longest log. Resolves to false if no node took over in
-   * time.
+   * Transfers leadership to the named node, or by default to the voter with the longest log. Resolves to false if no
+   * node took over in time.
    */
   async handOver(to?: string): Promise<boolean> {
     const { raft, replica } = this.options;
@@ -262,7 +265,7 @@ export class ClusterNodes {
     return raft.lastIndex - match <= entriesBehindMax;
   }
 
-  /** Stops timers. */
+  /** Stops the timers, and stops listening to the replica. */
   stop(): void {
     this.options.replica.onMembership = undefined;
     this.levelRise.stop();
@@ -302,7 +305,7 @@ export class ClusterNodes {
     return lastSeenMs(id) > 0 && clock.monotonicMs() - lastSeenMs(id) < reachableWithinMs;
   }
 
-  /** Finds a voter that another ID is replacing, optionally only one with this name. */
+  /** Finds a voter that is being replaced by a rejoining node. If `name` is given, the voter must have that name. */
   private replacedVoter(name?: string): MemberRecord | undefined {
     const { voters } = this.options.raft.nodes;
     return this.records().find(
@@ -311,6 +314,7 @@ export class ClusterNodes {
     );
   }
 
+  /** Returns an error if removing this node would leave the cluster without a reachable majority. */
   private mustStay({ id, name }: MemberRecord): Refusal | undefined {
     const { raft } = this.options;
     if (!raft.nodes.voters.includes(id)) return undefined;
@@ -325,6 +329,7 @@ export class ClusterNodes {
     return refuse("WRONG_STATE", `Node ${name} cannot be removed: ${why}.`, { field: "name" });
   }
 
+  /** Writes a node's description to the log, unless its version is too old for the cluster. */
   private async set(node: NodeInfo, drained?: boolean): Promise<Refusal | undefined> {
     const tooOld = this.levelRise.admit(node);
     if (tooOld !== undefined) return tooOld;
@@ -365,7 +370,7 @@ export class ClusterNodes {
     for (const node of this.announced.values()) {
       const known = records.find(({ id }) => id === node.id);
       const isInitialNode = known === undefined && voters.includes(node.id);
-      // A silent node may have told an earlier leader newer settings than those that this node has heard.
+      // An unreachable node's settings are not logged, because it may have sent newer ones to a previous leader.
       const isHeard = node.id === this.options.raft.id || this.isReachable(node.id);
       const logsSettings = known === undefined || (isHeard && this.hasNewSettings(known));
       if (!isInitialNode && (known?.standing !== Standing.member || (isSame(known, node) && !logsSettings))) continue;

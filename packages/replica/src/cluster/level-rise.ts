@@ -1,4 +1,4 @@
-// Decides when a cluster has finished a rolling upgrade.
+// Decides when a rolling upgrade has finished, so that the cluster can switch to the new version's engine level.
 
 import { type Clock, type Refusal, refuse, Verb } from "@corvo/protocol";
 import type { RaftNode } from "@corvo/raft";
@@ -14,20 +14,21 @@ export interface LevelRiseOptions {
   /** Reports whether a node was heard from recently. */
   isReachable: (id: number) => boolean;
   /**
-   * Returns the level of another shard on the same nodes, which this one adopts at once. Without it, this shard
-   * decides.
+   * Returns the engine level of another shard on the same nodes, which this shard then adopts without waiting. If this
+   * is not set, the shard decides by itself when to raise its level.
    */
   followsLevel?: () => number;
 }
 
 /**
- * Raises the engine level when all nodes are reachable, support a higher level, and have run the same version for a
- * while. It trusts only what nodes have reported to this process, because the log does not know that a node was
- * downgraded a moment ago. Every node keeps track, so the next leader need not start waiting again.
+ * Raises the engine level once all nodes are reachable, support a higher level, and have run the same version for
+ * `Levels.waitMs`. It relies on what the nodes have reported directly to this process, because the log may not yet show
+ * that a node was just downgraded. Followers keep track too, so that a new leader does not have to restart the wait.
  */
 export class LevelRise {
   /** The highest level that each node's version supports. */
   private readonly known = new Map<number, number>();
+  /** The monotonic time at which a node's supported level last changed, from which the waiting period is measured. */
   private changedMs: number;
   private cancelCheck: (() => void) | undefined;
 
@@ -36,15 +37,16 @@ export class LevelRise {
     this.checkLater();
   }
 
-  /** Records the highest level of a node that has connected. */
+  /** Records the highest engine level that a newly connected node supports. */
   observe(id: number, levelMax: number): void {
     if (this.known.get(id) !== levelMax) this.changedMs = this.options.clock.monotonicMs();
     this.known.set(id, levelMax);
   }
 
   /**
-   * Called on the leader just before it logs a node. It rejects a node that is too old, and otherwise keeps the level
-   * from rising above that node's in the meantime.
+   * Returns an error if a node's version is too old for the cluster's engine level. The leader calls it just before it
+   * writes the node to the log. For a node that is older than this one, it restarts the waiting period, so that the
+   * level cannot rise before that entry is applied.
    */
   admit({ name, engineLevelMax }: { name: string; engineLevelMax: number }): Refusal | undefined {
     const { written, known } = this.options.replica.level;
@@ -74,7 +76,7 @@ export class LevelRise {
     const { replica, followsLevel } = this.options;
     const { level, engine } = replica;
     level.written = Math.max(level.written, followsLevel?.() ?? this.knownToAll());
-    // An idle cluster writes no entry by itself.
+    // The level takes effect with the next entry, so a tick is logged in case the cluster is idle.
     if (level.written > engine.level) replica.submitInternal(Verb.TICK, new Uint8Array());
   }
 

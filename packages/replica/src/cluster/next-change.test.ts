@@ -1,3 +1,5 @@
+// Tests the order in which nodes are added to, promoted in and removed from Raft's configuration.
+
 import { type MemberRecord, Standing } from "@corvo/engine";
 import { type ConfChange, ConfChangeType, confOf } from "@corvo/raft";
 import { expect, test } from "vitest";
@@ -14,7 +16,7 @@ const verbs = {
 };
 const words = (changes: readonly ConfChange[]) => changes.map(({ type, id }) => `${verbs[type]} ${id}`).join(", ");
 
-/** `ready`: learners that have caught up. */
+/** `ready` lists the learners that have caught up. */
 const next = (nodes: MemberRecord[], voters: number[], learners: number[], ready: number[] = []) =>
   words(nextChange(nodes, { ...confOf(...voters), learners }, (id) => ready.includes(id)));
 const [one, two, three, four] = [1, 2, 3, 4].map((id) => record(id));

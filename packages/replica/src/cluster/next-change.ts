@@ -1,4 +1,4 @@
-// Computes the next step from Raft's current configuration towards the wanted one.
+// Computes the next change that brings Raft's configuration closer to the list of nodes in the replicated state.
 
 import { type MemberRecord, Standing } from "@corvo/engine";
 import { limits } from "@corvo/protocol";
@@ -37,7 +37,7 @@ export function nextChange(
   ];
 }
 
-/** Returns how many of the ready learners become voters. */
+/** Returns how many of the learners that have caught up can become voters, such that the number of voters is odd. */
 function promotions(voters: number, ready: number): number {
   const most = Math.min(ready, limits.votersMax - voters);
   return Math.max((voters + most) % 2 === 1 ? most : most - 1, 0);
