@@ -1,5 +1,5 @@
-// Writes the log lines of a start: the version and settings, warnings about unsafe settings, and the line that says the
-// server is ready.
+// Writes the log lines of the server's startup: the version and settings, warnings about unsafe settings, and the line
+// that says the server is ready.
 import type { AddressInfo } from "node:net";
 import type { Guard } from "../auth/guard.js";
 import type { ServerOptions } from "../config/options.js";
@@ -39,7 +39,7 @@ export function announceStart(options: ServerOptions, log: Log): void {
 /** Logs the ready line, which lists every port that the server listens on. */
 export function announceReady({ address, streamAddresses }: Listening, node: NodeDeps, guard: Guard): void {
   const { shards, membership, options, log } = node;
-  // A node that still waits for its copy of the state does not know the keys yet.
+  // A node that is still waiting for the leader's data does not know yet whether any API keys exist.
   if (guard.directory.open && !membership?.receivesCopy)
     warnUnauthenticated([address, ...streamAddresses.values()], options, log);
   if (options.adminPassword !== "" && options.adminPassword.length < passwordLengthMin)
@@ -62,7 +62,7 @@ export function warnIfShardsAreIdle({ shards, namespaces, membership, log }: Nod
   });
 }
 
-/** How programs on this machine reach the server. */
+/** Returns the URL at which applications on this machine reach the server. */
 export function urlOf(address: AddressInfo, { tls }: Pick<ServerOptions, "tls">): string {
   return `${tls === undefined ? "http" : "https"}://${isEverywhere(address) ? "localhost" : hostOf(address)}:${address.port}`;
 }

@@ -1,3 +1,5 @@
+// Tests that the connection limits are lowered to fit the process's limit on open files.
+
 import { execFileSync } from "node:child_process";
 import { expect, test, vi } from "vitest";
 import type { ServerOptions } from "../config/options.js";

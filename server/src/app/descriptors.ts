@@ -13,11 +13,12 @@ const reserveOfProcess = 1024;
  */
 const reserveOfShard = 768;
 /**
- * The fraction of the descriptors for each use in `socketsPerUseMax`. If the reserves do not fit, clients get a quarter of
- * the descriptors, so more than half are left for files.
+ * Each kind of socket that `socketsPerUseMax` limits, such as those for webhooks, may use this fraction of all
+ * descriptors. Even if the reserves do not fit and clients get a quarter of the descriptors, more than half are then
+ * left for files.
  */
 const shareOfUse = 1 / 16;
-/** The other nodes open several connections at the same moment. */
+/** `socketsPerUseMax` is never lowered below this, because other nodes open several connections at the same time. */
 const socketsPerUseMin = 8;
 
 /**
@@ -33,7 +34,10 @@ export function descriptorsMax(): number | undefined {
   }
 }
 
-/** Lowers the limits on connections until they leave descriptors for files: a server that cannot open its log must stop. */
+/**
+ * Returns the options with their connection limits lowered far enough to leave descriptors for files. That matters
+ * because a server that cannot open its log has to stop.
+ */
 export function fitConnections(options: ServerOptions, descriptors: number | undefined, log: Log): ServerOptions {
   if (descriptors === undefined) return options;
   const reserve = reserveOfProcess + options.shards * reserveOfShard;

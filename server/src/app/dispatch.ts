@@ -1,11 +1,11 @@
-// Each shard has its own set of services, which see one replica, one engine and one search index. This file joins them to
-// one list of routes: after authentication, a call goes to the services of the shard that has the caller's namespace.
+// Routes each call to the shard that stores the caller's namespace. Every shard has its own set of services, which see
+// one replica, one engine and one search index, and this file merges them into a single list of routes.
 import type { Call, Handler, Route } from "@corvo/transport";
 import { confined, Principal } from "../auth/principal.js";
 import { belongsToServer, needsShard } from "../shards/methods.js";
 import { type NamespaceShards, noShardYet } from "../shards/namespaces.js";
 
-/** `ofShards` has the routes of each shard, all in the same order. With one shard, they are used as they are. */
+/** Merges the routes of all shards into one list. `ofShards` must list each shard's routes in the same order. */
 export function dispatchByNamespace(ofShards: readonly Route[][], namespaces: NamespaceShards): Route[] {
   if (ofShards.length === 1) return ofShards[0];
   return ofShards[0].map((route, at) => {
@@ -14,7 +14,8 @@ export function dispatchByNamespace(ofShards: readonly Route[][], namespaces: Na
       const who = call.principal;
       if (!(who instanceof Principal)) return route.handler;
       const shard = namespaces.shardOf(who.namespace);
-      // Authentication has placed the namespace. A job that was written to another shard would be unreachable.
+      // Authentication has normally assigned the namespace to a shard. Falling back to shard 0 could store a job where
+      // it would never be found.
       if (shard === undefined && mustHaveShard) throw noShardYet(who.namespace);
       if (!isOfServer) call.principal = confined(who);
       return ofShards[shard ?? 0][at].handler;

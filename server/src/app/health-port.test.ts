@@ -1,3 +1,5 @@
+// Tests that idle connections cannot block the health port, and that a port in use gives a helpful error.
+
 import { once } from "node:events";
 import { connect } from "node:net";
 import { expect, onTestFinished, test } from "vitest";

@@ -9,11 +9,13 @@ import type { Closable } from "../util/closers.js";
 import type { Log } from "../util/log.js";
 
 interface HealthPort extends Closable {
-  /** Returns why `/readyz` fails, or undefined if the node is ready. The steps of the start replace this function. */
+  /**
+   * Returns why `/readyz` fails, or undefined if the node is ready. The server replaces this function as it starts up.
+   */
   whyNotReady: () => string | undefined;
 }
 
-/** Opens the port, or rejects with the error of `listen`. */
+/** Opens the health port. Rejects with the system's error if the address cannot be used. */
 export async function openHealthPort(
   { host, port }: Bind,
   { socketsPerUseMax }: Pick<ServerOptions, "socketsPerUseMax">,
@@ -29,7 +31,8 @@ export async function openHealthPort(
     const [status, body] = responseTo(url.split("?", 1)[0]);
     res.writeHead(status, { "content-type": "application/json", connection: "close" }).end(JSON.stringify(body));
   });
-  // At the limit, the oldest connection makes room. Otherwise silent connections could get the node restarted.
+  // At the limit, the oldest connection is closed. Otherwise idle connections could block the probes and get the node
+  // restarted.
   const sockets = new Set<Socket>();
   server.on("connection", (socket) => {
     const [oldest] = sockets;

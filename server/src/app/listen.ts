@@ -48,7 +48,7 @@ import type { Restart } from "./restart.js";
 import { publicRoutes } from "./routes.js";
 import type { Wiring } from "./wiring.js";
 
-/** Newer clients of Corvo send several jobs to the route for one. */
+/** Some clients send a list of jobs to the route for a single job. Such a request is handled as a batch enqueue. */
 const enqueueLists = [{ template: "/api/v1/enqueue", listField: "jobs", by: "/api/v1/enqueue/batch" }];
 /** The fields that existing clients send although they have no effect. */
 const redundantFields = [
@@ -59,20 +59,24 @@ const redundantFields = [
 ];
 const expiryIntervalMs = 1000;
 
+/** A server that is accepting requests on its ports. */
 export interface Listening extends Closable {
   readonly address: AddressInfo;
-  /** The addresses of the ports for codeQ's streams, by their name in the log. */
+  /** The addresses of the ports for codeQ's streams, keyed by the names under which they are logged. */
   readonly streamAddresses: ReadonlyMap<string, AddressInfo>;
   /** Returns why `/readyz` fails, or undefined if the node is ready. */
   whyNotReady(): string | undefined;
-  /** Logs and counts an exception of a connection. */
+  /** Logs and counts an unexpected exception that has ended a connection. */
   connectionFailed(cause: unknown, where: string, peer?: string): void;
 }
 
 /** The options that all protocols share. */
 type Shared = Required<Pick<ListenerOptions, "limits" | "clock" | "authenticate" | "observe" | "onError" | "budget">>;
 
-/** Serves all shards on a new port, or on that of the previous server in this process. */
+/**
+ * Starts serving all shards. It opens a new port unless `port` is given, which is the case if the port was opened
+ * earlier in the startup or by the previous server in this process.
+ */
 export async function listen(
   wiring: Wiring,
   observers: Observers,
@@ -168,7 +172,7 @@ export async function listen(
   };
 }
 
-/** With several shards, makes a call wait after its authentication until its namespace has the shard that it needs. */
+/** Wraps authentication so that, with several shards, a call waits until its namespace has been assigned to a shard. */
 function placingNamespaces(
   { shards, namespaces }: NodeDeps,
   routes: readonly Route[],
@@ -182,7 +186,7 @@ function placingNamespaces(
   };
 }
 
-/** Returns what decides which node serves a request, or undefined if this node cannot have others. */
+/** Creates the object that decides which node serves a request. Returns undefined if this node cannot have peers. */
 function placementOf(wiring: Wiring, rules: ForwardRules, shared: Shared, { metrics }: Observers) {
   const [{ codeq: first }] = wiring.ofShards;
   const clusters = wiring.ofShards.flatMap(({ rpc }) => rpc.cluster ?? []);
@@ -213,14 +217,17 @@ function restHandler(wiring: Wiring, routes: readonly Route[], shared: Shared): 
 }
 
 /**
- * Maximum size of one JSON value: a payload with the other fields of its job. Without a limit for payloads, that of
- * messages applies.
+ * Returns the maximum size of one JSON value in a request, which must hold a payload along with its job's other fields.
+ * If payloads are not limited, the limit for a whole message applies.
  */
 function valueBytesMax(payloadBytesMax: number): number {
   return payloadBytesMax === 0 ? transportLimits.messageBytesMax : Math.max(1024 * 1024, 4 * payloadBytesMax);
 }
 
-/** Handles all requests except RPC: administration, probes, documents, REST. */
+/**
+ * Returns the handler for all requests that are not RPCs: administration, probes, documentation, the dashboard and
+ * REST.
+ */
 function otherRequests(
   wiring: Wiring,
   { metrics }: Observers,
@@ -267,8 +274,8 @@ function counted(handler: BufferedHandler, { metrics }: Observers): BufferedHand
 }
 
 /**
- * Ends open calls of callers that have lost access because keys or roles changed, or keys expired. Returns a function
- * that stops this.
+ * Ends the open calls of callers who have lost their access, because a key or a role has changed or a key has expired.
+ * Returns a function that stops the periodic check.
  */
 function endForbiddenCalls(
   { guard, log, clock }: RpcDeps,

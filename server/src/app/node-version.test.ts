@@ -1,3 +1,5 @@
+// Tests which Node.js releases the server rejects or warns about.
+
 import { expect, it } from "vitest";
 import { assertSupportedNode, saferNode } from "./node-version.js";
 

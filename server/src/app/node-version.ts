@@ -13,7 +13,7 @@ const rankOf = (version: string): number =>
 /** Returns the major version, which Node calls a release line. */
 const lineOf = (version: string): number => Number.parseInt(version, 10);
 
-/** Throws on a Node that is too old for the server. SQLite's addon would crash such a process without a message. */
+/** Throws if this Node.js version is too old for the server, because the SQLite addon would crash without a message. */
 export function assertSupportedNode(version: string): void {
   if (lineOf(version) < lineOf(firstSafe[0]))
     throw new Error(`The Corvo server needs Node ${lineOf(firstSafe[0])} or newer, but this is Node ${version}.`);

@@ -20,7 +20,7 @@ import { Tracing } from "../tracing/spans.js";
 import type { BackgroundWork } from "../util/idle.js";
 import type { Wiring } from "./wiring.js";
 
-/** Components that follow the applied log entries: metrics, events, webhooks, traces. */
+/** The running components that follow the applied log entries, such as metrics, events, webhooks and traces. */
 export interface Observers {
   readonly metrics: Metrics;
   readonly traces: Tracing | undefined;
@@ -71,7 +71,7 @@ export async function observe({ node, metrics: metricsDeps, ofShards }: Wiring):
         if (commands > 0) traces?.applied(index, commands, waitedMs);
       },
     });
-  // Entries may have been applied while nothing observed them.
+  // Entries may have been applied before the observers were attached, so each shard catches up once.
   for (const shard of ofShards) shard.applied();
   return {
     metrics,

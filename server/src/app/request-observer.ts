@@ -12,6 +12,7 @@ import type { Metrics } from "../monitoring/metrics/metrics.js";
 import { logRequest } from "../monitoring/request-log.js";
 import type { RpcDeps } from "../rpc/deps.js";
 
+/** The HTTP method and path with which a route is labelled in the metrics. */
 interface Place {
   verb: string;
   path: string;
@@ -19,7 +20,7 @@ interface Place {
 
 const unknownPlace: Place = { verb: "POST", path: "unknown" };
 
-/** Reports requests of all protocols to metrics and log. */
+/** Provides the callbacks through which the transport reports finished requests, errors and misbehaving clients. */
 export class RequestObserver {
   private readonly rpcPlaces = new Map<Route, Place>();
   private readonly restPlaces = new Map<Route, Place>();

@@ -3,10 +3,13 @@
 import { sleep, systemClock } from "@corvo/protocol";
 import type { Port } from "@corvo/transport";
 
-/** Clients must notice that their idle connections are closed before they read the response and send the next call. */
+/**
+ * How long to wait before responding to a restore. Clients must notice that their idle connections were closed before
+ * they read the response and send their next request.
+ */
 const closingNoticedMs = 50;
 
-/** Restarts the server in this process with restored data. New connections wait in the meantime. */
+/** Passes a request for a restart, along with the open port, from the running server to `runServer`. */
 export class Restart {
   private resolve: (port: Port) => void = () => {};
   /** Resolves with the port when the server must stop and be replaced. */
@@ -16,11 +19,12 @@ export class Restart {
   /** Takes the port away from the listener. Returns undefined if the server is stopping. */
   release: () => Port | undefined = () => undefined;
 
-  /** Restored data are ready. Send the response when this resolves. */
+  /** Requests the restart, once the new data is ready. A restore should send its response when this resolves. */
   readonly request = async (): Promise<void> => {
     const port = this.release();
     if (port === undefined) return;
     await sleep(systemClock, closingNoticedMs);
-    setImmediate(() => this.resolve(port)); // after the response
+    // The restart waits for the next turn of the event loop, so that the response is sent first.
+    setImmediate(() => this.resolve(port));
   };
 }

@@ -78,7 +78,7 @@ import type { Tracing } from "../tracing/spans.js";
 import { dispatchByNamespace } from "./dispatch.js";
 import type { ShardWiring, Wiring } from "./wiring.js";
 
-/** Every method of the public API with its handler. */
+/** Returns a route for every method of the public API. With several shards, each route dispatches by namespace. */
 export function publicRoutes({ node, backup, ofShards }: Wiring, traces: Tracing | undefined): Route[] {
   const [{ rpc, clusterServices }] = ofShards;
   const ofServer = {
@@ -96,7 +96,10 @@ export function publicRoutes({ node, backup, ofShards }: Wiring, traces: Tracing
   ];
 }
 
-/** Services that exist once. Their calls still pass the interceptors of the caller's shard, whose log index they report. */
+/**
+ * The services that exist once per server, and not once per shard. Their calls still pass through the interceptors of
+ * the caller's shard, and report that shard's log index.
+ */
 interface ServerServices {
   rpc: RpcDeps;
   auth: ReturnType<typeof authService>;
@@ -111,7 +114,9 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
   const interceptors = [
     audit(rpc.guard),
     ...tracing,
-    fieldLimits(rpc), // before all that waits: a decoded request can be much larger than its counted bytes
+    // This must precede every interceptor that waits, because a decoded request can use much more memory than was
+    // counted for it.
+    fieldLimits(rpc),
     tokenSignals,
     logIndex(rpc),
     readTurns(rpc),

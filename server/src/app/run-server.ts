@@ -52,13 +52,15 @@ import { type Wiring, wire } from "./wiring.js";
 /** A server that runs in this process. */
 export interface RunningServer {
   readonly address: AddressInfo;
-  /** Stops cleanly: rejects new calls, lets running ones finish for a limited time, and seals the log. */
+  /**
+   * Stops the server cleanly. It rejects new calls, gives running calls a limited time to finish, and seals the log.
+   */
   stop(): Promise<void>;
-  /** Resolves with the cause when the server ends by itself. */
+  /** Resolves with the cause if the server fails fatally. */
   readonly failed: Promise<unknown>;
   /**
-   * Resolves when restored data are ready: stop this server and start another one with the port. New connections wait
-   * in the meantime.
+   * Resolves when the server must restart with new data, after a restore or a copy from the leader. The caller must
+   * stop this server and start another one with the given port. New connections wait in the meantime.
    */
   readonly restart: Promise<Port>;
   /**
@@ -66,15 +68,19 @@ export interface RunningServer {
    * that have been answered. It does not wait for work that is due later, such as the retry of a webhook.
    */
   idle(): Promise<void>;
-  /** Resolves when at least `count` fetches wait for a job, or when none waits if `count` is 0. */
+  /**
+   * Resolves when at least `count` fetches are waiting for a job. If `count` is 0, it resolves when none is waiting.
+   */
   whenFetchesWait(count: number): Promise<void>;
-  /** Logs and counts an exception of a connection. */
+  /** Logs and counts an unexpected exception that has ended a connection. */
   connectionFailed(cause: unknown, where: string, peer?: string): void;
 }
 
-/** What `corvo dev` wants of a server, beyond its flags. */
+/** Options that `corvo dev` sets in addition to the server's flags. */
 export interface RunOptions {
-  /** Called with the URL when the server serves for the first time. */
+  /**
+   * Called with the server's URL when it is first ready, and not again after a restart. `past` belongs to `rewindMs`.
+   */
   ready?: (url: string, past?: Pick<RewoundClock, "isInPast" | "nowMs" | "moveTo" | "catchUp">) => void;
   /** Called after SIGTERM or SIGINT, before the server rejects anything. */
   stopping?: () => void;
@@ -87,7 +93,7 @@ export interface RunOptions {
   rewindMs?: number;
 }
 
-/** `corvo server`: runs until SIGTERM or SIGINT. Resolves with the exit code. */
+/** Implements `corvo server`, which runs until it receives a signal to stop. Resolves with the process's exit code. */
 export async function runServer(
   given: GivenFlags,
   { ready, stopping, virtualClock, rewindMs }: RunOptions = {},
@@ -106,7 +112,7 @@ export async function runServer(
   if (past) options = { ...options, logClock: past };
   const log = openLog(options.logLevel, options.logFormat);
   options = fitConnections(options, descriptorsMax(), log);
-  // A command ends when the reader of its output has left. A server goes on.
+  // Other commands exit when their standard output is closed, but a server must keep running.
   process.stdout.removeAllListeners("error").on("error", () => {});
   killAtFailpoint(process.env.CORVO_FAILPOINT);
   ExitGate.install();
@@ -144,10 +150,13 @@ export async function runServer(
   }
 }
 
-/** How long closing may take after the calls in progress have had their time. */
+/** The time that the server has to close its files, in addition to the shutdown timeout for running calls. */
 const closeMsMax = 60_000;
 
-/** Ends the process if it cannot stop, because it would keep its data directory locked. Returns a function that cancels this. */
+/**
+ * Exits the process if the shutdown hangs, because it would otherwise keep the data directory locked. Returns a
+ * function that cancels the timer.
+ */
 function exitIfStuck({ clock, shutdownTimeoutMs }: ServerOptions, log: Log): () => void {
   return clock.after(shutdownTimeoutMs + closeMsMax, () => {
     log.error(
@@ -158,9 +167,9 @@ function exitIfStuck({ clock, shutdownTimeoutMs }: ServerOptions, log: Log): () 
 }
 
 /**
- * Starts a server, and resolves when it serves. `given` is the port of the previous server in this process. `signal`
- * aborts the attempts to join a cluster. `damaged` says that the previous attempt found corrupt data, which other nodes
- * can replace.
+ * Starts a server, and resolves when it accepts requests. `given` is the port of the previous server in this process.
+ * `signal` aborts the attempts to join a cluster. `damaged` says that the previous attempt found corrupt data, which
+ * other nodes can replace.
  */
 export async function startServer(
   options: ServerOptions,
@@ -173,12 +182,13 @@ export async function startServer(
   assertNodeInternals();
   announceStart(options, log);
   if (given === undefined) await assertAddressFree(options);
-  const closers = new Closers(); // closes in reverse order
+  // Everything that is added here is closed in reverse order.
+  const closers = new Closers();
   const failure = new FatalFailure(log);
   const restart = new Restart();
   let port = given;
   try {
-    // Before anything else, because another server may be restoring a backup in this directory.
+    // The lock comes first, because another server may be restoring a backup in this directory.
     closers.add({ close: await lockDirectory(options.dataDir) });
     const health = options.healthBind && closers.add(await openHealthPort(options.healthBind, options, log));
     const core = compileCore();
@@ -251,7 +261,8 @@ export async function startServer(
       fetches.until(() => (count === 0 ? waiting() === 0 : waiting() >= count));
     return { address, failed: failure.happened, restart: requested, idle, whenFetchesWait, connectionFailed, stop };
   } catch (cause) {
-    await closers.close().catch(() => {}); // the first error is thrown
+    // An error from closing is ignored, so that it does not hide the original error.
+    await closers.close().catch(() => {});
     if (cause instanceof MustReopen) return startServer(options, log, port, signal);
     if (port && (await prepareRejoin(cause, optionsOfShard(options, shardOfFailure(cause)), log)))
       return startServer(options, log, port, signal, true);
@@ -261,8 +272,9 @@ export async function startServer(
 }
 
 /**
- * Resolves with the first signal. Ctrl-C below npm arrives twice, from the terminal and from npm, so another signal counts only a second later:
- * it ends the process at once, which loses nothing that was acknowledged.
+ * Resolves with the first signal that asks the server to stop. Another signal ends the process immediately, which loses
+ * nothing that was acknowledged. Repeats within the first second are ignored, because Ctrl-C under npm arrives twice,
+ * from the terminal and from npm.
  */
 function nextSignal(): Promise<NodeJS.Signals> {
   return new Promise((resolve) => {
@@ -283,8 +295,8 @@ function activateRestored({ dataDir }: ServerOptions, log: Log): Promise<void> {
 }
 
 /**
- * Rejects with the error of `listen` before any file is created. Another program may still take the address before the
- * real call, which then fails with the same error.
+ * Checks that the server's address is free, so that the start can fail before it creates any file. Another process may
+ * still take the address afterwards, in which case the start fails later with the same error.
  */
 function assertAddressFree({ host, port }: Pick<ServerOptions, "host" | "port">): Promise<void> {
   if (port === 0) return Promise.resolve();
@@ -300,7 +312,7 @@ const messageOf = (cause: unknown): string =>
     ? "this version of Corvo is too old for the cluster or the data directory; start a newer version"
     : "exiting because of a storage or replication failure";
 
-/** A failure of storage, consensus or engine. After it, no call gets a response, not even a queued one. */
+/** Handles a fatal failure of storage, Raft or the engine. The process exits without responding to any pending call. */
 class FatalFailure {
   private resolve: (cause: unknown) => void = () => {};
   readonly happened = new Promise<unknown>((resolve) => {
@@ -311,7 +323,9 @@ class FatalFailure {
 
   constructor(private readonly log: Log) {}
 
-  /** Ends the process. Only the first failure is logged: others follow from it. */
+  /**
+   * Logs the failure and ends the process. Only the first failure is logged, because later ones are its consequences.
+   */
   readonly report = (cause: unknown, message = messageOf(cause)): void => {
     if (this.isReported) return;
     this.isReported = true;

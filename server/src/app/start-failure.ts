@@ -6,13 +6,13 @@ import { BackupError } from "../backup/continuous/errors.js";
 import { clusterFileName } from "../cluster/cluster-file.js";
 import type { ServerOptions } from "../config/options.js";
 
-/** Why a server could not start, for people: a sentence, and the next step. */
+/** Tells an operator why the server could not start (`message`), and what to do next (`hint`). */
 export interface StartFailure {
   message: string;
   hint: string;
 }
 
-/** Error of a system call. */
+/** The error that Node.js throws for a failed system call. */
 type SystemError = NodeJS.ErrnoException & { address?: string; port?: number; hostname?: string };
 
 type Addresses = Partial<Pick<ServerOptions, "cluster" | "shards" | "healthBind">>;
@@ -37,7 +37,7 @@ export function startFailure(cause: Error, options: Pick<ServerOptions, "dataDir
       message: cause.message,
       hint: `check this machine's disk and memory, then move ${options.dataDir} away and start the node with --join`,
     };
-  // The text comes from the system's loader. The error has no code when it comes from another thread.
+  // The system loader's error is recognized by its text, because it loses its code when it comes from another thread.
   if (cause.message.includes("failed to map segment from shared object"))
     return {
       message: `cannot load a native library: ${cause.message}`,

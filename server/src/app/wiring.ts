@@ -55,7 +55,7 @@ export interface Wiring {
   readonly backup: BackupDeps;
   readonly metrics: MetricsDeps;
   readonly outputStreams: OutputStreams;
-  /** One element for each shard, by its number. */
+  /** The dependencies of each shard, indexed by the shard's number. */
   readonly ofShards: readonly ShardWiring[];
   close(): void;
 }
@@ -100,8 +100,9 @@ export async function wire(given: WiringOptions): Promise<Wiring> {
   );
   const namespaces = new NamespaceShards(shards, firstCopy);
   const mayBeRevoked: GuardOptions["mayBeRevoked"] = (who, access) => {
-    if (who.identity.credential === "password") return false; // it is a flag, and not stored in shard 0
-    // Backups, exports and metrics show the data of all shards.
+    // The admin password comes from a flag and is not stored in shard 0, so it cannot be revoked there.
+    if (who.identity.credential === "password") return false;
+    // Backups, exports and metrics show the data of all shards, so every shard must be checked for them.
     const shown = access?.scope === Scope.cluster ? dependent : [dependent[namespaces.shardOfCaller(who)]];
     return shown.some((cluster) => cluster?.hasOutdatedKeys);
   };

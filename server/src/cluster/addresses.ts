@@ -24,7 +24,9 @@ export interface AddressesOptions {
   changed: () => void;
 }
 
+/** Resolves each node's current peer address, which can be newer than the address in the replicated state. */
 export class Addresses {
+  /** The nodes with a new address. An entry applies only while the replicated state still has the address `from`. */
   private readonly moved = new Map<number, { from: string; to: string }>();
   readonly stop: () => void;
 
@@ -45,7 +47,8 @@ export class Addresses {
     const node = this.given.nodes().find((one) => one.id === id);
     if (node === undefined || this.of(node) === address) return;
     this.moved.set(id, { from: node.peerAddress, to: address });
-    setImmediate(this.given.changed); // the connection that brought it is just being opened
+    // The callback is deferred, because the connection that reported the address is still being set up.
+    setImmediate(this.given.changed);
   }
 
   private async ask(url: string): Promise<void> {

@@ -1,5 +1,5 @@
-// Handles JoinCluster on the leader: checks that the new node fits the cluster and can be reached, adds it, and tells
-// it what it needs to connect. join.ts is the other side.
+// Handles the JoinCluster request on the leader. It checks that the new node is compatible and reachable, adds it to
+// the cluster, and tells it how to connect to the other nodes. The joining node's side is in join.ts.
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { JoinClusterRequest, JoinClusterResponseSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { isRefusal } from "@corvo/protocol";
@@ -43,8 +43,9 @@ export async function admit(
 }
 
 /**
- * Returns what a new node must know from the start, so that it can ask the others for their data if its own is corrupt.
- * This node first saves the new node's address for the same reason.
+ * Returns the cluster's ID, key and addresses for a new node. The node needs the addresses from the start, so that it
+ * can ask the others for their data if its own gets corrupted. This node first saves the new node's address for the
+ * same reason.
  */
 async function introduction({ nodes, kept, keyForNew }: Membership, added: NodeInfo): Promise<Introduction> {
   const all = nodes.all();
@@ -112,8 +113,9 @@ function assertFits({ shardCount, shard, member: node }: JoinClusterRequest, sha
 }
 
 /**
- * Rejects a mix of loopback and other addresses, because 127.0.0.1 only works if all nodes run on one machine. If this
- * node is still alone and no flag sets its address, it switches to `host`, at which the new node reached it.
+ * Rejects a mix of loopback and other addresses, because 127.0.0.1 works only if all nodes run on one machine. If this
+ * node is still alone and no flag sets its address, it instead starts advertising `host`, at which the new node reached
+ * it.
  */
 async function assertReachable(membership: Membership, { nodeId, addr }: JoinClusterRequest, host: string) {
   const nodes = membership.nodes.all();

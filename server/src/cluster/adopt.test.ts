@@ -1,3 +1,5 @@
+// Tests the handshake with which the leader adds a waiting node, including its errors and the rotation of keys.
+
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

@@ -1,5 +1,5 @@
-// The handshake behind `corvo cluster add`. A node with an empty data directory waits at its peer port. The leader
-// connects, learns who the node is, adds it, and sends it the cluster's ID, key and addresses.
+// Implements the handshake behind `corvo cluster add`. A node with an empty data directory waits at its peer port. The
+// leader connects, learns who the node is, adds it, and sends it the cluster's ID, key and addresses.
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import type { TLSSocket } from "node:tls";
@@ -26,7 +26,10 @@ const keysOf = ({ cluster }: ServerOptions) => (cluster.keys.length > 0 ? cluste
 /** What a waiting node reports about itself. A missing `shards` means one shard. */
 type WaitingNode = NodeInfo & { shards?: number };
 
-/** A node of `--bootstrap=false` without `--join` waits here until `corvo cluster add` names it. */
+/**
+ * Waits until `corvo cluster add` adds this node to a cluster, and returns the node's new cluster file. This is how a
+ * node starts with `--bootstrap=false` and without `--join`.
+ */
 export async function waitToBeAdded(
   options: ServerOptions,
   port: number,
@@ -71,8 +74,8 @@ export async function waitToBeAdded(
 }
 
 /**
- * On the leader: connects to a waiting node and calls `add` with what the node says about itself. Rejects with an error that says what is
- * wrong.
+ * Runs the leader's side of the handshake. It connects to a waiting node, calls `add` with the node's description of
+ * itself, and sends the result back. Rejects with an explanation if the handshake fails.
  */
 export async function adopt(
   address: string,
@@ -105,7 +108,7 @@ async function connect(address: string, [key, ...others]: readonly Uint8Array[])
   }
 }
 
-/** The messages of OpenSSL tell an operator nothing. */
+/** Replaces a TLS handshake error with its likely causes, because OpenSSL's messages mean nothing to an operator. */
 function explainHandshake(cause: NodeJS.ErrnoException): never {
   if (!cause.code?.startsWith("ERR_SSL_") && cause.code !== "EPROTO") throw cause;
   const message =

@@ -1,4 +1,5 @@
-// The request with which a node gets a part of another node's archive to repair its own, and the handler for it.
+// Lets a node read a range of another node's archive in order to repair its own. This file has both the client and the
+// handler for that request.
 import { pipeline } from "node:stream/promises";
 import type { OpenedReplica } from "@corvo/replica";
 import type { ArchiveItem, ArchiveRange } from "@corvo/storage";
@@ -6,7 +7,9 @@ import type { PeerHttp } from "./peer-http.js";
 import { decodeItems, encodeItems } from "./snapshot-format.js";
 
 const path = "/peer/archive";
-/** Names the node that must respond, because its address can belong to another node or cluster by now. */
+/**
+ * This header names the node that is meant to respond, because its address may now belong to another node or cluster.
+ */
 const nodeHeader = "corvo-node";
 const rangeHeader = "corvo-archive-range";
 /** A request fails if it makes no progress for this long. */
@@ -20,7 +23,7 @@ interface NodeIdentity {
 
 const nameOf = ({ clusterId, shard, id }: NodeIdentity): string => `${clusterId}/${shard}/${id}`;
 
-/** Returns a node's records, gaps and damaged ranges within a range. Rejects unless its response is complete. */
+/** Fetches another node's records, gaps and damaged ranges within a range. Rejects if the response is incomplete. */
 export function fetchArchiveRange(
   http: PeerHttp,
   address: string,
@@ -38,7 +41,8 @@ export function fetchArchiveRange(
 
 export function serveArchiveRanges(http: PeerHttp, self: NodeIdentity, repair: OpenedReplica["repair"]): void {
   http.on(path, (stream, headers) => {
-    stream.on("error", () => {}); // The other node sees an incomplete response, and asks again.
+    // Errors are ignored here, because the other node sees an incomplete response and asks again.
+    stream.on("error", () => {});
     const [, segment, offset, end] =
       /^(\d{1,10})\/(\d{1,10})\/(\d{1,10})$/.exec(String(headers[rangeHeader]))?.map(Number) ?? [];
     const isValid = end !== undefined && headers[nodeHeader] === nameOf(self);

@@ -47,10 +47,11 @@ export function askLeader(
       .on("data", hold)
       .on("end", () => (isEnded = true))
       .on("frameError", (_type, code) => {
-        // Other codes mean that the connection was ending already.
+        // Any other error code means that the connection was already closing, which the `close` handler reports.
         if (code === constants.NGHTTP2_FRAME_SIZE_ERROR) resolve("oversized");
       })
-      .on("error", () => {}) // `close` follows
+      // Errors are handled by the `close` event that follows them.
+      .on("error", () => {})
       .on("close", () => {
         gone.removeEventListener("abort", cancel);
         if (stream.pending) resolve("unsent");
@@ -65,8 +66,8 @@ export function askLeader(
 }
 
 /**
- * Tells a real response from the error of a node that has lost its leadership, which says either that the request was
- * not executed or that the outcome is unknown.
+ * Distinguishes a real response from the error of a node that has lost its leadership. Such an error means either that
+ * the request was not executed, or that its outcome is unknown.
  */
 function interpret(response: LeaderResponse): Outcome {
   const { headers } = response;
@@ -80,12 +81,14 @@ function interpret(response: LeaderResponse): Outcome {
   return response;
 }
 
-/** Reports whether the leader executed the call without an error, as far as the part that has arrived shows. */
+/**
+ * Reports whether the leader executed the call without an error, judging by the part of the response received so far.
+ */
 export function isSuccess(response: LeaderResponse): boolean {
   return Number(response.headers[":status"]) < 400 && (grpcStatusOf(response) ?? "0") === "0";
 }
 
-/** Reports whether the leader rejected the call because of its credentials, a lack of room, or an outage. */
+/** Reports whether the leader rejected the call because of its credentials, a resource limit, or an outage. */
 export function isNotAdmitted(response: LeaderResponse): boolean {
   const codes = [Code.Unauthenticated, Code.PermissionDenied, Code.ResourceExhausted, Code.Unavailable];
   return (
@@ -95,16 +98,16 @@ export function isNotAdmitted(response: LeaderResponse): boolean {
 
 function grpcStatusOf({ headers, trailers, parts }: LeaderResponse): string | undefined {
   const status = trailers["grpc-status"] ?? headers["grpc-status"];
-  // Over gRPC-Web, trailers are the last part of the body, and the only one of an error.
+  // gRPC-Web sends its trailers as the last frame of the body, which is the only frame in an error response.
   const isWebError = headers["content-type"]?.startsWith("application/grpc-web") && parts[0]?.[0] === 0x80;
   return isWebError ? /grpc-status: ?(\d+)/i.exec(Buffer.concat(parts).toString("latin1"))?.[1] : status?.toString();
 }
 
-/** A response of the leader, whose body may still be arriving. */
+/** A response from the leader, whose body may still be arriving. */
 export interface LeaderResponse {
   headers: IncomingHttpHeaders;
   trailers: IncomingHttpHeaders;
-  /** What has arrived of the body. */
+  /** The chunks of the body that have arrived so far. */
   parts: Buffer[];
   /** The stream with the rest of the body. It is undefined if the body is complete. */
   rest: ClientHttp2Stream | undefined;

@@ -1,5 +1,5 @@
-// Decides at start how this node gets into a cluster: it continues in the cluster that it knows, rejoins after
-// corruption, joins or discovers one, waits to be added, or bootstraps a new one.
+// Decides at startup how this node gets into a cluster. The node can continue in the cluster that it knows, rejoin it
+// after corruption, join or discover a cluster, wait to be added, or bootstrap a new one.
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { rename, rm } from "node:fs/promises";
@@ -22,13 +22,13 @@ import type { StartState } from "./startup-responses.js";
 
 const joining = "the node is joining its cluster";
 
-/** Reports whether this node is in a cluster or may become part of one. Other nodes open no peer port. */
+/** Reports whether this node is in a cluster or may become part of one. If not, it opens no peer port. */
 export async function mayHavePeers(options: ServerOptions): Promise<boolean> {
   if (options.cluster.peerPortGiven) return true;
   return (await clusterFiles(options)).length > 0;
 }
 
-/** Whether this node knows no other nodes, and neither joins nor expects any. */
+/** Reports whether this node knows no other nodes, and is not about to join or wait for any. */
 export async function startsAlone(options: ServerOptions): Promise<boolean> {
   const { bootstraps, discover, expect } = options.cluster;
   const files = await clusterFiles(options);
@@ -70,7 +70,8 @@ export async function findCluster(
     );
   if (known !== undefined) return known;
   if (existsSync(resolve(dataDir, "identity"))) {
-    if (cluster.bootstraps || cluster.join.length === 0) return undefined; // a node that was alone so far
+    // The node has data but no cluster file, so it has been running alone until now.
+    if (cluster.bootstraps || cluster.join.length === 0) return undefined;
     log.warn("ignoring --join because this node already has data", {
       data_dir: dataDir,
       hint: "this is expected after corvo cluster recover or a restore. To join another cluster, start this node with an empty data directory",
@@ -89,8 +90,8 @@ export async function findCluster(
 }
 
 /**
- * Reports whether this node must replace its data with that of the others. `damaged` says that its own data could not
- * be opened.
+ * Reports whether this node must replace its data with a copy from the leader. `damaged` says that its own data could
+ * not be opened.
  */
 export const mustRejoin = (
   known: ClusterFile | undefined,
@@ -113,7 +114,9 @@ export async function prepareRejoin(cause: unknown, { dataDir }: ServerOptions, 
   return true;
 }
 
-/** Snapshots that were copied here would be in the way of those from the leader, which are newer. */
+/**
+ * Moves away any snapshots that an operator has copied here, because they would conflict with the leader's snapshot.
+ */
 async function setSnapshotsAside(dataDir: string, log: Log): Promise<void> {
   const [from, to] = [resolve(dataDir, "snapshots"), resolve(dataDir, "before-join")];
   if (!existsSync(from)) return;
@@ -192,7 +195,7 @@ export async function openMembership(
   );
 }
 
-/** If `--raft-bind` has changed, the others reach this node at its new host or port. */
+/** Returns the cluster file with its peer address updated, if `--raft-bind` has changed since the last start. */
 function whereItListens(file: ClusterFile, { cluster: { peerBind } }: ServerOptions): ClusterFile {
   if (file.peerBind === undefined || file.peerBind === joinHostPort(peerBind)) return file;
   const host = isAnyHost(peerBind.host) ? parseBind(file.peerAddress).host : peerBind.host;

@@ -1,3 +1,5 @@
+// Tests that cluster.json stays private, and is repaired from its copy when it is damaged.
+
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -13,19 +13,19 @@ export const clusterFileNames: readonly string[] = [clusterFileName, copyName];
 
 /** What a node must know before it opens its data or talks to the others. */
 export interface ClusterFile {
-  /** 32 hexadecimal digits. */
+  /** The cluster's ID, as 32 hexadecimal digits. */
   clusterId: string;
-  /** Raft ID of this node. */
+  /** This node's Raft ID. */
   member: number;
-  /** The Raft IDs of the nodes that bootstrapped the cluster. Its log begins with them. */
+  /** The Raft IDs of the nodes that bootstrapped the cluster, which form the initial configuration of its log. */
   founders: readonly number[];
-  /** The cluster key in hexadecimal digits. It is empty if every start gets the key from `--cluster-key`. */
+  /** The cluster key in hexadecimal digits. It is empty if the key is always given with `--cluster-key`. */
   key: string;
-  /** `host:port` at which the others reach this node, unless `--raft-advertise` says something else. */
+  /** The `host:port` at which the other nodes reach this node, unless `--raft-advertise` overrides it. */
   peerAddress: string;
   /** The value of `--raft-bind` at the time when `peerAddress` was determined. */
   peerBind?: string;
-  /** `host:port` of the other nodes. */
+  /** The peer addresses of the other nodes, each as `host:port`. */
   others?: readonly string[];
   /**
    * Whether this node has ever had data. If the data is gone, the node has forgotten what it acknowledged and needs a
@@ -36,11 +36,11 @@ export interface ClusterFile {
    * The boot ID of the machine when this node last ran with `--durable=false`. It is undefined if the log was synced.
    */
   unsynced?: string;
-  /** This node is joining again, because its data are damaged. */
+  /** This is set while the node has to rejoin the cluster because its data is damaged. */
   rejoin?: Rejoin;
-  /** Why this node has stopped for good: it holds committed entries that the leader lacks. */
+  /** This is set, with the reason, if the node has stopped because it has committed entries that the leader lacks. */
   diverged?: string;
-  /** When it joined again because of damaged data, in Unix milliseconds. */
+  /** The times at which this node has rejoined the cluster because of damaged data, in Unix milliseconds. */
   rejoinedMs?: readonly number[];
 }
 
@@ -49,7 +49,9 @@ export interface Rejoin {
   reason: string;
   /** The Raft ID under which the node will rejoin. It stays the same across retries. */
   member: number;
-  /** Whether a start would not notice the damage by itself, and so must not open the data. */
+  /**
+   * Whether the damage would go unnoticed when the data is opened. The next start must then rejoin without opening it.
+   */
   hidden: boolean;
 }
 
@@ -59,8 +61,8 @@ export function clusterKeys(given: readonly Uint8Array[], file: ClusterFile | un
 }
 
 /**
- * Reports whether `--cluster-key` replaces the key in the file, which must then not be used by a later start without
- * the flag.
+ * Reports whether `--cluster-key` replaces the key in the file. The old key must then be removed, so that a later start
+ * without the flag does not use it.
  */
 export function isKeyReplaced([newest]: readonly Uint8Array[], { key }: ClusterFile): boolean {
   return newest !== undefined && key !== "" && Buffer.from(newest).toString("hex") !== key;
@@ -83,7 +85,7 @@ export async function readClusterFile(dataDir: string): Promise<ClusterFile | un
   return file;
 }
 
-/** Replaces the file as a whole. Only the server's user may read it. */
+/** Atomically replaces the file, and then its copy. Only the server's user may read them. */
 export async function writeClusterFile(dataDir: string, file: ClusterFile): Promise<void> {
   const root = resolve(dataDir);
   for (const name of clusterFileNames) await replaceFile(root, name, encode(file));
@@ -103,7 +105,7 @@ function decode(text: string | undefined): ClusterFile | undefined {
   }
 }
 
-/** Older versions wrote only the first file, and no checksum. */
+/** Decodes the format of older versions, which wrote no checksum and no second copy. */
 function decodeOld([text, copy]: readonly (string | undefined)[]): ClusterFile | undefined {
   if (text === undefined || copy !== undefined) return undefined;
   try {
@@ -155,7 +157,8 @@ export class ClusterFileStore {
   change(changes: Partial<ClusterFile>): Promise<void> {
     this.content = { ...this.content, ...changes };
     const writing = this.written.then(() => writeClusterFile(this.dataDir, this.content));
-    this.written = writing.catch(() => {}); // the caller got the error
+    // A failed write is reported to its own caller, and must not fail the next one.
+    this.written = writing.catch(() => {});
     return writing;
   }
 
@@ -169,17 +172,18 @@ export class ClusterFileStore {
     const written = this.change({ others });
     this.noted = { others: others.join(), written };
     written.catch(() => {
-      this.noted = undefined; // the next call tries again
+      // After a failed write, the next call tries again.
+      this.noted = undefined;
     });
     return written;
   }
 
   /**
-   * Call this when another node has accepted the keys of `--cluster-key`. Only then is the old key deleted, so that a
-   * mistyped flag cannot lose it.
+   * Deletes the old cluster key if `--cluster-key` replaces it. Call this only after another node has accepted the new
+   * key, so that a mistyped flag cannot lose the old one.
    */
   keysAccepted(given: readonly Uint8Array[]): void {
-    // Each later change writes all of the file again.
+    // A failed write can be ignored, because the next change writes the whole file again.
     if (isKeyReplaced(given, this.content)) this.change({ key: "" }).catch(() => {});
   }
 

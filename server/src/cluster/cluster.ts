@@ -1,13 +1,13 @@
-// The view of a cluster that request handling needs: who leads, and whether this node's state is current. `Membership`
-// implements it, and tests replace it.
+// Defines what request handling needs to know about the cluster: which node is the leader, and whether this node's
+// state is current. `Membership` implements the interface, and tests replace it.
 import type { Clock } from "@corvo/protocol";
 import type { PeerHttp } from "./peer-http.js";
 
 /** The addresses of the leader. */
 export interface Leader {
-  /** The address of its peer port, such as `host:9400`. */
+  /** The address of the leader's peer port, such as `host:9400`. */
   readonly peerAddress: string;
-  /** Its URL for clients, such as `http://host:8080`. It is empty if unknown. */
+  /** The leader's URL for clients, such as `http://host:8080`. It is empty if it is unknown. */
   readonly clientUrl: string;
 }
 
@@ -16,23 +16,27 @@ export interface Cluster {
   readonly clock: Clock;
   readonly http: PeerHttp;
   /**
-   * If this is false, the node is alone and serves every request. It is a plain field because every request reads it.
+   * Whether the cluster has other nodes. If not, this node serves every request itself. It is a plain field because
+   * every request reads it.
    */
   readonly hasPeers: boolean;
-  /** This node leads, and its state contains everything that was acknowledged before. */
+  /** Whether this node is the leader, and has applied every entry that earlier leaders acknowledged. */
   readonly leads: boolean;
   /**
-   * This node leads and accepts commands. During a leadership transfer it is false, and requests wait for the next
-   * leader.
+   * Whether this node is the leader and accepts commands. It is false during a transfer of leadership, when requests
+   * wait for the next leader.
    */
   readonly takesWrites: boolean;
-  /** Until this time (`clock.monotonicMs()`), no other node leads: a majority has confirmed this one shortly before. */
+  /**
+   * The monotonic time until which no other node can be the leader, because a majority has recently confirmed this
+   * node.
+   */
   readonly leadsUntilMs: number;
   /** The current leader, if one is known. */
   readonly leader: Leader | undefined;
   /**
-   * Resolves with the leader once one is known. This node counts only while it accepts writes. Resolves with undefined
-   * after the timeout, or when `isWanted` returns false.
+   * Resolves with the leader once one is known. If this node is the leader, it also waits until the node accepts
+   * writes. Resolves with undefined after the timeout, or when `isWanted` returns false.
    */
   whenLeader(timeoutMs: number, isWanted?: () => boolean): Promise<Leader | undefined>;
   /**
@@ -41,7 +45,7 @@ export interface Cluster {
    */
   readonly isRecent: boolean;
   /**
-   * Asks the other nodes whether this node still leads. Resolves with false if no majority has confirmed that in time.
+   * Confirms with a majority that this node's state is current. Resolves with false if that does not happen in time.
    */
   confirm(timeoutMs: number): Promise<boolean>;
 }

@@ -8,6 +8,7 @@ import { damageIn, logDamage } from "./damage.js";
 import type { Membership } from "./membership.js";
 import { randomRaftId } from "./node-info.js";
 
+/** Restarts a running node so that it can rejoin the cluster, when its replica has stopped because of corruption. */
 export class CorruptionRecovery {
   private isClosed = false;
   /** Whether the replica has stopped because of corruption and serves no more requests. */
@@ -25,8 +26,9 @@ export class CorruptionRecovery {
   ) {}
 
   /**
-   * The replica has stopped for this reason. Returns false if the process must end. Otherwise this node starts again, either to replace its
-   * damaged data with that of the others, or to wait for an operator because it has diverged.
+   * Handles the error that has stopped the replica. Returns false if the process must exit. Otherwise the node
+   * restarts, either to replace its damaged data with a copy from the leader, or to wait for an operator because it has
+   * diverged.
    */
   recover(cause: unknown): boolean {
     if (cause instanceof Diverged) {
@@ -43,8 +45,8 @@ export class CorruptionRecovery {
   }
 
   /**
-   * Call this when the cluster no longer has a node with this ID. Returns true if that is because it is rejoining under
-   * a new ID.
+   * Handles the news that this node's ID is no longer in the cluster. If the node was already rejoining under a new ID,
+   * this restarts it to finish that, and returns true.
    */
   replaced(): boolean {
     const { rejoin } = this.file.content;
@@ -61,7 +63,7 @@ export class CorruptionRecovery {
     this.restartWith({ rejoin: { member: randomRaftId(), ...this.file.content.rejoin, reason, hidden: true } });
   }
 
-  /** Leaves a note for the next start in the cluster file, and starts again. */
+  /** Records in the cluster file what the next start has to do, and then restarts the node. */
   private restartWith(note: Partial<ClusterFile>): void {
     if (this.isClosed) return;
     this.isClosed = true;

@@ -4,7 +4,7 @@ import type { Log } from "../util/log.js";
 
 export const damageRunbook = "docs/operations/troubleshooting.md#a-node-is-damaged";
 
-/** The names of the errors for files whose content is not what was written. */
+/** The names of the error classes which mean that a file's content differs from what was written. */
 const ofFiles = new Set(["DataDirectoryError", "LogDamaged", "SnapshotDamaged", "RecoveryError"]);
 /**
  * Matches errors for files that are in use or belong to a newer version or another node. The data is intact then, and
@@ -12,7 +12,7 @@ const ofFiles = new Set(["DataDirectoryError", "LogDamaged", "SnapshotDamaged", 
  */
 const intact =
   / is in use by |its format is \d+|version \d+ of the header is unknown|is not one of a snapshot of this version|the directory belongs to|uses the backend|the data directory has /;
-/** What Raft's core says when the leader knows of entries that this node has acknowledged and does not have. */
+/** Matches the Raft core's message for a log that lacks entries which this node has acknowledged to the leader. */
 const logTooShort = /tocommit\(\d+\) is out of range/;
 
 export function logDamage(reason: string, log: Log): void {
@@ -31,7 +31,7 @@ export function damageIn(cause: unknown): string | undefined {
   return ofFiles.has(name) && !intact.test(message) ? message : undefined;
 }
 
-// The gauges of faults that keep a node from opening its data. Such a node serves only the gauge of its fault.
+// These gauges report faults that keep a node from opening its data. Such a node serves only its fault's gauge.
 
 export const divergedGauge = {
   name: "corvo_cluster_diverged",
@@ -43,6 +43,6 @@ export const damagedGauge = {
   help: "1 while this node has damaged data and is waiting for a fresh copy from the leader.",
 };
 
-/** Returns the whole response to a scrape while the fault lasts. */
+/** Returns a complete Prometheus response that has only this gauge, with the value 1. */
 export const raised = ({ name, help }: { name: string; help: string }): string =>
   `# HELP ${name} ${help}\n# TYPE ${name} gauge\n${name} 1\n`;

@@ -1,4 +1,4 @@
-// Tells the server's own files from anything else in its data directory.
+// Distinguishes the server's own files from anything else in its data directory.
 
 const own =
   /^(identity|hard-state|log|log-level|snapshots|view|shards\.json|source\.json|shard-\d+|cluster\.json)(\.(copy|tmp|damaged))*$/;

@@ -1,3 +1,5 @@
+// Tests that nodes which discover each other bootstrap exactly one cluster.
+
 import { randomBytes } from "node:crypto";
 import { TlsLinks } from "@corvo/raft";
 import { expect, it } from "vitest";
@@ -17,7 +19,7 @@ async function freePlaces(count: number): Promise<Place[]> {
   return Array.from({ length: count }, (_, i) => ({ peerAddress: `127.0.0.1:${first + i}`, url: `http://node-${i}` }));
 }
 
-/** The node number `i` at these places. `waits` resolves when it has asked all of them three times. */
+/** Starts node number `i` at these addresses. `waits` resolves when it has asked all of them three times. */
 function start(places: readonly Place[], i: number, options: { name?: string; keys?: Uint8Array[] } = {}) {
   const stop = new AbortController();
   cleanUps.push(() => stop.abort());
@@ -32,7 +34,7 @@ function start(places: readonly Place[], i: number, options: { name?: string; ke
   };
   const discovery = { name: `node-${i}`, bind: places[i].peerAddress, keys, expect: 3, places: look, clock };
   const found = discover({ ...discovery, ...options }, log, stop.signal);
-  found.catch(() => {}); // when it is stopped
+  found.catch(() => {}); // Stopping the node rejects this promise.
   return { found, waits, stop };
 }
 

@@ -1,5 +1,5 @@
-// Decides whether a node with an empty data directory joins a cluster or bootstraps one, when no `--join` says so. It
-// finds other nodes by DNS, and notices when nodes of a former cluster still try to connect.
+// Decides whether a node with an empty data directory and no `--join` should join a cluster or bootstrap a new one. It
+// finds other nodes through DNS, and notices when the nodes of a former cluster are still trying to connect.
 
 import { randomBytes } from "node:crypto";
 import { lookup } from "node:dns/promises";
@@ -19,22 +19,22 @@ const waitingPrefix = "waiting ";
 
 /** An address at which a node may be running. */
 export interface Place {
-  /** The address of its peer port, such as `host:9400`. */
+  /** The address of the node's peer port, such as `host:9400`. */
   peerAddress: string;
-  /** The URL of its HTTP port. If it is empty, the node is asked for its URL. */
+  /** The URL of the node's HTTP port. If it is empty, the node is asked for its URL. */
   url: string;
 }
 
 export interface Discovery {
-  /** Name of this node. */
+  /** This node's name. */
   name: string;
-  /** Address of its peer port, which is open for other waiting nodes meanwhile. */
+  /** The address of this node's peer port, at which it responds to other waiting nodes during the discovery. */
   bind: string;
-  /** The cluster's keys. */
+  /** The cluster keys, which authenticate the nodes to each other. */
   keys: readonly Uint8Array[];
   /** The number of nodes that must be waiting before one of them bootstraps the cluster. */
   expect: number;
-  /** All places where nodes may run, with that of this node. Called for each attempt. */
+  /** Returns all addresses at which nodes may be running, including this node's. It is called for each attempt. */
   places: () => Promise<readonly Place[]>;
   clock: Clock;
 }
@@ -77,8 +77,8 @@ export const respondAsNode = (links: TlsLinks, url: () => string): void =>
   links.accept(protocol, (socket) => socket.end(nodePrefix + url()));
 
 /**
- * Resolves a host name to candidate nodes, which all use the same ports. `httpPort` is undefined with HTTPS, because no
- * certificate is valid for an IP address.
+ * Resolves a host name to candidate nodes, which all use the same ports. `httpPort` is undefined with HTTPS, because
+ * the nodes' certificates are not valid for their IP addresses.
  */
 export async function placesOf(hostName: string, peerPort: number, httpPort?: number): Promise<readonly Place[]> {
   const found = await lookup(hostName, { all: true }).catch(() => []);
@@ -111,9 +111,9 @@ function ask(links: TlsLinks, address: string): Promise<string> {
 const listenMs = 1500;
 
 /**
- * Keeps a first node that has lost its data from bootstrapping a second cluster. Resolves with the URL of a node of its
- * former cluster that connects, or with undefined if none does. Rejects with JoinRejected if nodes connect with another
- * key, because they cannot report their URL then.
+ * Listens briefly for nodes of a former cluster, so that a first node which has lost its data does not bootstrap a
+ * second cluster. Resolves with the URL of a node that connects, or with undefined if none does. Rejects with
+ * `JoinRejected` if a node connects with an unknown key, because it cannot report its URL then.
  */
 export async function findFormerCluster(
   { cluster, clock }: ServerOptions,

@@ -1,5 +1,5 @@
-// Keeps the leadership away from a node that an operator has drained. Such a node still takes part in elections, because it
-// may be the only one that has the whole log. If it wins, it hands over as soon as another node has caught up.
+// Keeps leadership away from a node that an operator has drained. Such a node still takes part in elections, because it
+// may be the only one with the complete log. If it wins, it transfers leadership as soon as another node has caught up.
 import { repeat } from "@corvo/protocol";
 import type { Log } from "../util/log.js";
 import { detach } from "../util/uncaught.js";
@@ -7,15 +7,17 @@ import { isReachable } from "./group-facts.js";
 import type { Membership } from "./membership.js";
 
 const checkMs = 500;
-/** Requests wait during a handover, so one that has failed is not repeated sooner than this. */
+/** Requests wait during a transfer of leadership, so a failed transfer is not retried sooner than this. */
 const pauseAfterFailureMs = 10_000;
 
-/** Reports whether a follower is reachable and has caught up, so that a handover to it is quick. */
+/** Reports whether a follower is reachable and has caught up, so that transferring leadership to it would be quick. */
 export function canTakeOver(membership: Membership, id: number): boolean {
   return isReachable(membership, id) && !membership.reports.isBehind(id) && membership.nodes.isCurrent(id);
 }
 
-/** Hands one shard over whenever this node leads it although it is drained. Returns a function that stops this. */
+/**
+ * Transfers a shard's leadership away whenever this node is drained and leads it. Returns a function that stops this.
+ */
 export function handOverWhileDrained(membership: Membership, log: Log): () => void {
   const {
     nodes,
@@ -39,7 +41,7 @@ export function handOverWhileDrained(membership: Membership, log: Log): () => vo
       .filter(({ id }) => canTakeOver(membership, id));
     const healthy = ready.filter(({ id }) => health?.otherMayLead(id));
     const candidates = healthy.length > 0 ? healthy : ready;
-    // Shards choose different successors, and each tries another one after a failure.
+    // Each shard prefers a different successor, to spread the load, and tries the next candidate after a failure.
     if (candidates.length > 0)
       detach("transferring leadership", handOver(candidates[(self.shard + failures) % candidates.length].name));
   });

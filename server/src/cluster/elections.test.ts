@@ -1,3 +1,5 @@
+// Tests how leader changes are counted.
+
 import { expect, test } from "vitest";
 import { Elections } from "./elections.js";
 

@@ -3,6 +3,7 @@
 
 const changesMax = 20;
 
+/** Records the history of leader changes for one shard, as this node has observed it. */
 export class Elections {
   /** The number of leader changes since this node started. The first leader does not count. */
   count = 0;

@@ -1,5 +1,5 @@
-// What this node knows about the Raft group of one shard, as plain data for the status, the health checks, the metrics and
-// the spreading of leaders.
+// Summarizes what this node knows about the Raft group of one shard, as plain data for the status, the health checks,
+// the metrics and the balancing of shard leaders.
 import type { RaftNode } from "@corvo/raft";
 import type { Membership } from "./membership.js";
 
@@ -14,13 +14,13 @@ export interface NodeInGroup {
   voter: boolean;
   rejoining: boolean;
   isReachable: boolean;
-  /** This node has heard from it since this node started. */
+  /** Whether this node has heard from the node since its own start. */
   wasSeen: boolean;
-  /** It has announced a clean stop, and has not connected since. */
+  /** Whether the node has announced a clean shutdown, and has not connected since. */
   hasStopped: boolean;
-  /** It is still starting, or its state is not recent. */
+  /** Whether the node is still starting, or its state lags behind the leader's. */
   isBehind: boolean;
-  /** It is healthy enough to become the leader, and is not drained. */
+  /** Whether the node is healthy enough to become the leader, and is not drained. */
   mayLead: boolean;
 }
 

@@ -24,7 +24,7 @@ const pauseMsFirst = 250;
 const pauseMsMax = 5000;
 const responseMsMax = 30_000;
 
-/** The cluster has rejected this node. The message says why. */
+/** Thrown if the cluster has rejected this node, or could not be joined in time. The message says why. */
 export class JoinRejected extends Error {
   override name = "JoinRefused";
 }
@@ -77,7 +77,7 @@ export async function joinCluster(
         if (!(response instanceof Error) && isFinal(response, patienceMs - (untilMs - clock.monotonicMs())))
           throw new JoinRejected(`${target}: ${why}`);
         if (clock.monotonicMs() > untilMs) throw new JoinRejected(`${target}: ${why}; gave up after 5 minutes`);
-        // Nodes that start at the same time have to wait for each other, so the first attempts are no problem.
+        // Nodes that start together have to wait for each other, so early failures are not logged as warnings.
         const level = patienceMs - (untilMs - clock.monotonicMs()) < startingMs ? "info" : "warn";
         if (logged.get(target) !== level + why)
           log[level]("cannot join the cluster yet; retrying", { member: target, reason: why });
@@ -91,12 +91,13 @@ export async function joinCluster(
 }
 
 /**
- * Reports whether a retry is pointless. It can succeed after an election, an overload or an unknown outcome, and the
- * name of a lost node becomes free when the leader has not heard from it for 10 s.
+ * Reports whether retrying the join request is pointless. A retry can succeed after an election, an overload or an
+ * unknown outcome. It can also succeed if the name is taken, because a lost node's name is freed after 10 seconds of
+ * silence.
  */
 const isFinal = ({ status, text }: JoinResponse, sinceMs: number): boolean =>
   status === 409 ? sinceMs >= nameTakenMsMax || text.includes(otherShards) : status < 500 && status !== 429;
-/** The runbook tells operators to look for this code. */
+/** This error code is kept in the message, because the runbook tells operators to look for it. */
 const otherShards = "SHARD_COUNT_MISMATCH";
 
 function fileOf(
@@ -131,11 +132,13 @@ interface JoinAttempt {
   options: ServerOptions;
   member: number;
   key: Buffer;
-  /** HTTP port of this node. */
+  /** This node's HTTP port. */
   port: number;
 }
 
-/** Sends the join call. The local address of its connection is where others reach this node, if no flag says it. */
+/**
+ * Sends one join request. Unless a flag sets this node's peer address, the connection's local address is used for it.
+ */
 function ask(
   target: string,
   { options, member: raftId, key, port }: JoinAttempt,
@@ -198,7 +201,9 @@ export function clientCertificates({ tls, cluster }: ServerOptions): https.Reque
   };
 }
 
-/** An error for several addresses of a host has no message of its own. */
+/**
+ * Describes a connection error. If a host has several addresses, Node.js throws an aggregate error without a message.
+ */
 function reasonOf(cause: Error): string {
   const { code, errors } = cause as NodeJS.ErrnoException & { errors?: Error[] };
   return cause.message || errors?.[0]?.message || code || "not reachable";

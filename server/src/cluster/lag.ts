@@ -4,20 +4,21 @@
 /** A follower is ready for clients while it lags by less than this. */
 const lagMsMax = 5000;
 
+/** Compares a follower's applied index with the recent history of the leader's. */
 export class Lag {
-  /** What the leader had applied at some times, oldest first. */
+  /** The leader's applied index at recent times, oldest first. */
   private samples: { atMs: number; index: number }[] = [];
   private hasCaughtUp = false;
 
-  /** The leader has reported the index of its last applied entry. */
+  /** Records the applied index that the leader has reported. */
   observe(index: number, nowMs: number): void {
     const old = this.samples.filter(({ atMs }) => nowMs - atMs >= lagMsMax);
     this.samples = [...this.samples.slice(Math.max(old.length - 1, 0)), { atMs: nowMs, index }];
   }
 
   /**
-   * After a start, a follower is behind until it has caught up once. Later it is behind whenever it lacks what the
-   * leader had 5 s ago.
+   * Reports whether a follower with this applied index is behind. After a start, it is behind until it has caught up
+   * once. From then on, it is behind whenever it lacks an entry that the leader had applied five seconds ago.
    */
   isBehind(applied: number, nowMs: number): boolean {
     const latest = this.samples.at(-1);

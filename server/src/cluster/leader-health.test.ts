@@ -1,3 +1,5 @@
+// Tests when an unhealthy leader transfers leadership, and which node it chooses.
+
 import type { Clock } from "@corvo/protocol";
 import { beforeEach, expect, test } from "vitest";
 import { LeaderHealth, type LeaderHealthOptions } from "./leader-health.js";
@@ -47,7 +49,7 @@ beforeEach(() => {
   });
 });
 
-/** Members report, and this node looks at itself. */
+/** Lets time pass while the other nodes report and this node checks its own health. */
 function seconds(count: number, reports = { 2: healthy, 3: healthy }): void {
   for (let i = 0; i < count; i++) {
     nowMs += 1000;

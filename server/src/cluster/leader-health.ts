@@ -1,5 +1,5 @@
-// Transfers leadership away from a node that still leads but does it badly: its disk is full or slow, or other nodes
-// cannot connect to it and so cannot forward requests.
+// Transfers leadership away from an unhealthy leader. A leader is unhealthy if its disk is full or slow, or if other
+// nodes cannot connect to it and therefore cannot forward requests.
 import type { PeerReport } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
 import type { Clock } from "@corvo/protocol";
 import type { Peers } from "@corvo/raft";
@@ -7,18 +7,22 @@ import type { LogCounters, SpaceReserve } from "@corvo/storage";
 import { type MainThread, SyncSpeed, watchEventLoop } from "./sync-speed.js";
 
 const checkMs = 1000;
-/** A fault must last this long, because a shorter one costs less than a leader change. */
+/**
+ * A fault must last this long before leadership is transferred, because a shorter one costs less than a leader change.
+ */
 const lastingMs = 3000;
+/** A disk that takes this long for a sync is too slow, whatever the other nodes' disks do. */
 const slowSyncMs = 1000;
-/** A faster disk than that is also too slow if it needs this long, and this many times as long as those of the others. */
+/** A disk is also too slow if its syncs take at least this long, and `slowerFactor` times as long as on other nodes. */
 const noticeableSyncMs = 100;
 const slowerFactor = 5;
-/** An older report no longer counts. Nodes report every second. */
+/** Another node's report is ignored once it is this old. Nodes report every second. */
 const reportMsMax = 3000;
 /** The minimum time between two transfers, so that leadership does not circle among unhealthy nodes. */
 const pauseMs = 60_000;
 /**
- * Some faults show only on a leader, so load balancing gives no shard to a node for this long after it has resigned.
+ * After a node has resigned as an unhealthy leader, load balancing gives it no shard for this long, because some faults
+ * appear only while a node leads.
  */
 const resignedMs = 5 * 60_000;
 
@@ -31,19 +35,20 @@ export interface LeaderHealthOptions {
   syncs: Pick<LogCounters, "syncMsLast" | "syncMsSum" | "syncs" | "syncingSinceMs">;
   /** By default, the event loop of this process is measured. */
   mainThread?: MainThread;
-  /** Returns the IDs of the other voters, or undefined unless this node leads. */
+  /** Returns the IDs of the other voters if this node is the leader, and otherwise undefined. */
   followers: () => readonly number[] | undefined;
   handOver: (to: number, why: string) => void;
   isDrained: (id: number) => boolean;
   hasCaughtUp: (id: number) => boolean;
 }
 
+/** Checks this node's health once a second, and tracks which other nodes are healthy enough to take over from it. */
 export class LeaderHealth {
   private readonly reports = new Map<number, { atMs: number; isFit: boolean; resigned: boolean; syncMs: number }>();
   private readonly speed: SyncSpeed;
   private syncsSeen = 0;
   private slowSyncs = 0;
-  /** What is wrong, and since when. */
+  /** The leader's current fault, and the monotonic time at which it began. */
   private fault: { why: string; sinceMs: number } | undefined;
   private pauseUntilMs = 0;
   private resignedUntilMs = 0;
@@ -70,7 +75,7 @@ export class LeaderHealth {
     this.cancel();
   }
 
-  /** A node has reported. */
+  /** Records the health that another node has reported. */
   observe(from: number, { diskFull, slowestSyncUs, resigned = false, typicalSyncUs = 0n }: Report): void {
     const isFit = !diskFull && slowestSyncUs < slowSyncMs * 1000;
     this.reports.set(from, {
@@ -102,7 +107,7 @@ export class LeaderHealth {
     return this.slowSyncs > 0 ? Math.round(this.options.syncs.syncMsLast * 1000) : 0;
   }
 
-  /** The usual duration of a sync in microseconds, with which the leader compares its own. It is 0 if unknown. */
+  /** This node's median sync time in microseconds, or 0 if it is unknown. The leader compares it with its own. */
   get typicalSyncUs(): bigint {
     return BigInt(Math.ceil(this.speed.typicalMs * 1000));
   }
@@ -118,7 +123,8 @@ export class LeaderHealth {
     const nowMs = clock.monotonicMs();
     this.countSyncs();
     this.speed.sample();
-    // Load balancing must not bring shards back to a disk that is still slow.
+    // The resignation is extended while this disk is still slow, so that load balancing does not bring shards back to
+    // it.
     if (this.hasResigned && [...this.reports.keys()].some((id) => this.isFarFaster(id)))
       this.resignedUntilMs = nowMs + resignedMs;
     const others = followers();
@@ -128,7 +134,7 @@ export class LeaderHealth {
     if (this.fault === undefined || nowMs - this.fault.sinceMs < lastingMs || nowMs < this.pauseUntilMs) return;
     const fit = others?.filter((id) => this.isFit(id, nowMs) && !this.options.isDrained(id));
     const ready = fit?.filter(this.options.hasCaughtUp);
-    // While this node's disk hangs, the others may never catch up.
+    // If this node's disk hangs, the others may never catch up, so any healthy node will do.
     const lastResort = this.hangsMs >= slowSyncMs ? fit?.[0] : undefined;
     const successor = ready?.find((id) => this.isFarFaster(id)) ?? ready?.[0] ?? lastResort;
     if (successor === undefined) return;
@@ -151,14 +157,17 @@ export class LeaderHealth {
     if (this.slowSyncs > 1 || this.hangsMs >= slowSyncMs) return "its disk takes more than a second to sync";
     const oneWayPeers = others.filter((id) => peers.isConnected(id) && !peers.isCalledBy(id));
     if (oneWayPeers.length > 0 && oneWayPeers.length * 2 >= others.length) return "other nodes cannot connect to it";
-    // Writes get fast again only if the faster nodes are a majority by themselves.
+    // Resigning makes writes faster only if the faster nodes form a majority by themselves.
     const faster = others.filter((id) => this.isFarFaster(id));
     if (faster.length * 2 > others.length + 1 && !faster.every(this.options.isDrained))
       return "its disk is far slower than those of the other nodes";
     return undefined;
   }
 
-  /** A node that has resigned does not count, because its disk may be fast only while it does not lead. */
+  /**
+   * Reports whether another node's disk is far faster than this node's. A node that has resigned does not count,
+   * because its disk may be fast only while it is not the leader.
+   */
   private isFarFaster(id: number): boolean {
     const otherMs = this.reports.get(id)?.syncMs ?? 0;
     return (

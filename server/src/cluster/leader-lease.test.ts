@@ -1,7 +1,9 @@
+// Tests that a leader's lease always expires before another node can be elected.
+
 import { expect, test } from "vitest";
 import { LeaderLease, LeaderLeaseTimes } from "./leader-lease.js";
 
-/** A lease whose time, timer and majority the test controls. */
+/** Creates a lease whose time, timer and majority the test controls. */
 function leased(times = new LeaderLeaseTimes()) {
   const world = { nowMs: 0, timer: undefined as (() => void) | undefined, rounds: [] as ((yes: boolean) => void)[] };
   const after = (_: number, run: () => void) => {

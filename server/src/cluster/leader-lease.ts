@@ -1,6 +1,6 @@
-// The leader's lease: the time until which no other node can lead. A leader that was paused or partitioned does not
-// know at once that it was replaced. Its commands cannot commit, but many requests need no command, such as an empty
-// fetch or one with an unknown key, and those rely on the lease.
+// Maintains the leader's lease, which is the time until which no other node can be elected. A leader that was paused or
+// partitioned does not know at once that it was replaced. Its commands cannot commit, but many requests need no
+// command, such as an empty fetch or a request with an unknown API key, and those rely on the lease.
 import type { Clock } from "@corvo/protocol";
 import { defaultTiming } from "@corvo/raft";
 import { detach } from "../util/uncaught.js";
@@ -12,15 +12,21 @@ export interface LeaseTimes {
 }
 
 /**
- * The times of a leader's lease. A node helps to elect another leader only after its election timeout, and a tenth of
- * that is left for clocks that differ in speed. Nodes may have different timeouts, for example while a change is rolled
- * out, so the shortest one counts.
+ * Derives the lease's duration from the election timeout. A node votes for a new leader only after that timeout, and a
+ * tenth of it is kept as a margin for clock drift. Nodes may have different timeouts, for example while a change is
+ * rolled out, so the shortest one counts.
  */
 export class LeaderLeaseTimes implements LeaseTimes {
-  /** A node that restarts forgets its leader and may vote at once, so a longer timeout does not allow a longer lease. */
+  /**
+   * This never exceeds the default timeout, because a restarted node forgets its leader and may vote sooner than its
+   * configured timeout suggests.
+   */
   #timeoutMs = defaultTiming.electionTimeoutMs;
 
-  /** Call it with the election timeout of each node, before that node can confirm the leader. 0 means the default. */
+  /**
+   * Takes a node's election timeout into account, where 0 means the default. Call it before that node can confirm the
+   * leader.
+   */
   consider(electionTimeoutMs: number): void {
     if (electionTimeoutMs > 0) this.#timeoutMs = Math.min(this.#timeoutMs, electionTimeoutMs);
   }
@@ -34,25 +40,26 @@ export class LeaderLeaseTimes implements LeaseTimes {
 }
 
 /**
- * The timeout of one confirmation. On a busy machine it may arrive late, and is still valid for requests that came
+ * The timeout for one confirmation. It is long because a late confirmation is still valid for the requests that arrived
  * before it was requested.
  */
 const roundMsMax = 5000;
 
+/** Keeps a lease up to date by regularly asking a majority for confirmation. */
 export class LeaderLease {
   /** The monotonic time at which the lease expires. */
   untilMs = Number.NEGATIVE_INFINITY;
   #cancel: (() => void) | undefined;
   #isStopped = false;
 
-  /** `confirm`: asks a majority whether this node leads. It must not reject. */
+  /** `confirm` asks a majority whether this node is still the leader, and must never reject. */
   constructor(
     private readonly clock: Pick<Clock, "monotonicMs" | "after">,
     private readonly confirm: (timeoutMs: number) => Promise<boolean>,
     private readonly times: LeaseTimes,
   ) {}
 
-  /** Call it whenever this node may have begun or ceased to lead other nodes. */
+  /** Starts or stops renewing the lease. Call it whenever this node may have gained or lost leadership. */
   follow(leads: boolean): void {
     if (this.#isStopped || leads === (this.#cancel !== undefined)) return;
     this.#cancel?.();
@@ -66,8 +73,8 @@ export class LeaderLease {
   }
 
   /**
-   * Asks for a confirmation now. The lease begins with the question: a response may have waited in a socket during a
-   * pause.
+   * Asks for a confirmation now. The lease counts from the time of the request, because the response may have waited in
+   * a socket while this process was paused.
    */
   async ask(timeoutMs: number): Promise<boolean> {
     const askedMs = this.clock.monotonicMs();

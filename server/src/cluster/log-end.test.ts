@@ -1,3 +1,5 @@
+// Tests the checks that keep a node from starting when it may have lost acknowledged entries or its cluster file.
+
 import { confOf, encodeConf } from "@corvo/raft";
 import { expect, test } from "vitest";
 import { damageIn } from "./damage.js";
@@ -34,5 +36,5 @@ test("with --durable=false, an unclean end of the machine is damage of a member;
   expect(check(true, "an earlier start")).toBe("whole");
   expect(check(false, start)).toBe("whole");
   expect(check(false, undefined)).toBe("whole");
-  expect(check(false, "an earlier start", [])).toBe("whole"); // no other member has the data
+  expect(check(false, "an earlier start", [])).toBe("whole"); // A single node has no peer to copy from.
 });

@@ -8,22 +8,23 @@ import type { Log } from "../util/log.js";
 import type { ClusterFile } from "./cluster-file.js";
 
 /**
- * A snapshot only contains entries that were in the log on disk, unless another node has sent it: then it replaces the
- * log. A log that ends before it has lost acknowledged data, not just a torn last record. Without `--durable`, the log
- * may be behind a snapshot after a power cut. A node without other nodes then starts again after the snapshot; any
- * other one has forgotten what it acknowledged to them.
+ * Checks that the log does not end before the newest snapshot. A snapshot contains only entries that were in the log on
+ * disk, unless it came from another node, so a shorter log has lost acknowledged entries. With `--durable=false`, that
+ * can happen in a power cut, and a single node then continues from the snapshot. In all other cases this throws.
  */
 export async function assertLogReachesSnapshot(storage: Storage, durable: boolean, logger: Log): Promise<void> {
   const { log, snapshots } = storage;
   const [newest] = await snapshots.list();
-  const isNew = log.lastIndex === 0 && log.found.hardState === undefined; // after a restored snapshot
+  // A data directory that was just restored has a snapshot but no log yet.
+  const isNew = log.lastIndex === 0 && log.found.hardState === undefined;
   if (newest === undefined || newest.received === true) return;
   if (isNew || log.lastIndex >= newest.index) return;
   const what = `the log ends at index ${log.lastIndex}, but a snapshot contains entries up to ${newest.index}, so the end of the log is lost, including any requests acknowledged after that snapshot`;
   if (hasOthers(newest, storage.identity.nodeId)) throw new DataDirectoryError("log", what);
   if (durable) throw new DataDirectoryError("log", `${what}, unless the server ran with --durable=false`);
   const usable = await newestIntact(storage);
-  if (usable === undefined || usable.index <= log.lastIndex) return; // an older snapshot, which the log continues
+  // If the newest snapshot is damaged, the node starts from an older one, which the log continues.
+  if (usable === undefined || usable.index <= log.lastIndex) return;
   logger.warn("the end of the log is missing; continuing from the snapshot", {
     last_index: log.lastIndex,
     snapshot_index: usable.index,
@@ -32,8 +33,9 @@ export async function assertLogReachesSnapshot(storage: Storage, durable: boolea
 }
 
 /**
- * Without `cluster.json`, a node founds a cluster of its own. A member that has lost this file cannot: it would wait for ever for the votes of
- * the others, which it can only reach with their key.
+ * Throws if a node without `cluster.json` belongs to a cluster according to its snapshot. Such a node would wait
+ * forever for the votes of the other nodes, because it cannot reach them without the cluster key. It may start if its
+ * flags provide the key and the peer port.
  */
 export async function assertAlone(
   { snapshots, identity }: Pick<Storage, "snapshots" | "identity">,
@@ -52,7 +54,8 @@ export function machineBootId(): string {
   try {
     return readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
   } catch {
-    return ""; // not Linux
+    // Only Linux has this file.
+    return "";
   }
 }
 

@@ -14,7 +14,9 @@ const leaderMsMax = 10_000;
 const responseMsMax = 10_000;
 const pauseMs = 25;
 
-/** A node joins the group of a shard, or the node with this name leaves it, or becomes its leader. */
+/**
+ * A change to one shard's Raft group, which adds a node, removes the named node, or makes the named node the leader.
+ */
 export type Change = { join: NodeInfo } | { remove: string } | { lead: string };
 export type Outcome = { added: boolean } | Refusal;
 
@@ -57,7 +59,8 @@ export function acceptChanges(http: Pick<Membership["http"], "on">, nodes: Clust
     await once(stream, "close");
   };
   http.on(path, (stream) => {
-    stream.on("error", () => {}); // the reader gets it, too
+    // The same error also rejects the code that reads the stream, so it is ignored here.
+    stream.on("error", () => {});
     respond(stream).catch(() => stream.destroy());
   });
 }
@@ -67,7 +70,10 @@ async function change(nodes: ClusterNodes, wanted: Change): Promise<Outcome> {
   return (await ("lead" in wanted ? handOver(nodes, wanted.lead) : nodes.remove(wanted.remove))) ?? { added: false };
 }
 
-/** Only the leader knows how much of the log each node has. Commands would wait while the next one catches up. */
+/**
+ * Transfers leadership to the named node, provided that it has caught up, because commands would otherwise wait for it.
+ * This is checked on the leader, which alone knows how much of the log each node has.
+ */
 async function handOver(nodes: ClusterNodes, name: string): Promise<Refusal | undefined> {
   const next = nodes.all().find((node) => node.name === name);
   if (next === undefined || !nodes.isCurrent(next.id))

@@ -1,3 +1,5 @@
+// Tests that a request stops waiting for a leader when its client disconnects.
+
 import { ManualClock } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { Membership } from "./membership.js";

@@ -1,6 +1,6 @@
-// This node's membership in the Raft group of one shard. It owns the connections to the other nodes, follows who leads,
-// and connects the parts of this folder: snapshot transfers, the leader's lease and health, and the recovery from
-// corruption.
+// Manages this node's membership in the Raft group of one shard. It owns the connections to the other nodes, tracks the
+// leader, and connects the parts of this folder: snapshot transfers, the leader's lease and health, and the recovery
+// from corruption.
 import { randomBytes } from "node:crypto";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { ProgramTooOld } from "@corvo/engine";
@@ -46,11 +46,15 @@ import { deleteFormerData } from "./rejoin.js";
 import { SharedPoll } from "./shared-poll.js";
 import { SnapshotTransfers } from "./snapshot-transfer.js";
 
-/** The node must start again, because it received a snapshot or found its data corrupt while it was starting. */
+/** Thrown if the node must start again, because it received a snapshot or found corrupt data while it was starting. */
 export class MustReopen extends Error {
   override name = "MustReopen";
 }
 
+/**
+ * This node's connection to the other nodes of one shard. It is created before the shard's replica, which needs its
+ * `network`, and becomes fully usable once `begin` has been called with that replica.
+ */
 export class Membership implements Cluster {
   readonly http: PeerHttp;
   readonly peers: Peers;
@@ -58,21 +62,23 @@ export class Membership implements Cluster {
   readonly network: Network;
   readonly self: { -readonly [Name in keyof Self]: Self[Name] };
   hasPeers = false;
-  /** Resolves when the group must be opened again: a copy of the state has arrived, or the data are damaged. */
+  /**
+   * Resolves when the shard must be reopened, because a snapshot has arrived from the leader or the data is damaged.
+   */
   readonly mustReopen: Promise<void>;
   private reopen: () => void = () => {};
   readonly elections = new Elections();
   readonly reports: NodeReports;
-  /** IDs of the nodes that have announced a clean stop, and have not connected since. */
+  /** The IDs of the nodes that have announced a clean shutdown, and have not connected since. */
   readonly stopped = new Set<number>();
   /**
-   * Set shortly before a restart with new data, to stop sending Raft messages. Otherwise the leader could make this
-   * node a voter and then miss its vote.
+   * This is set shortly before a restart with new data, and stops all outgoing Raft messages. Otherwise the leader
+   * could promote this node to a voter just as it becomes unavailable.
    */
   private isLeaving = false;
   readonly kept: ClusterFileStore;
   readonly recovery: CorruptionRecovery;
-  /** Damaged data from before this node joined again are deleted once. */
+  /** Whether this process has already started deleting the damaged data that was set aside for a rejoin. */
   private formerDeleted = false;
   private opened: OpenedReplica | undefined;
   /** The median of the nodes' clocks, so that one wrong clock cannot change the time of the log. */
@@ -80,22 +86,22 @@ export class Membership implements Cluster {
   private known: ClusterNodes | undefined;
   private agreement: Agreement | undefined;
   private acknowledgements: Acknowledgements | undefined;
-  /** It is created by `begin`. */
+  /** Sends and receives snapshots. It is undefined until `begin` has been called. */
   copies: SnapshotTransfers | undefined;
   private watch: Watch | undefined;
   private stopDraining: (() => void) | undefined;
-  /** It is created by `begin`. */
+  /** Watches the health of this node and its peers. It is undefined until `begin` has been called. */
   health: LeaderHealth | undefined;
   private readonly lag = new Lag();
   private readonly elected: SharedPoll;
   private readonly lease: LeaderLease;
   private readonly leaseTimes = new LeaderLeaseTimes();
-  /** The last leader that this node knew, also during an election. */
+  /** The most recent leader that this node has known. It keeps its value during an election. */
   private lastLeader: NodeState | undefined;
   readonly addresses: Addresses;
   /** This node's memberships in all shards. It is set after all shards have started. */
   inAllShards: readonly Membership[] = [];
-  /** False while the node starts. It takes part in Raft before that, and reports itself as behind. */
+  /** Whether the node has finished starting. Until then, it takes part in Raft but reports itself as behind. */
   servesClients = false;
   /** The address of the peer port, once it is open. */
   listensOn: string | undefined;
@@ -109,7 +115,7 @@ export class Membership implements Cluster {
     private readonly log: Log,
     /** Ends the process. */
     private readonly onFatal: (cause: Error | string, message?: string) => void,
-    /** URL at which clients reach this node. */
+    /** The URL at which clients reach this node. */
     clientUrl: string,
   ) {
     this.clock = new ClusterClock(options.clock);
@@ -214,13 +220,16 @@ export class Membership implements Cluster {
     return true;
   }
 
-  /** Raft needs a copy of the state for another node. */
+  /** Sends a snapshot to another node. Raft calls this when that node needs entries that the log no longer has. */
   readonly snapshotWanted = (wanted: SnapshotWanted): void => {
     const to = this.known?.all().find(({ id }) => id === wanted.to);
     detach("sending a snapshot to another node", this.copies?.send(wanted, to?.peerAddress));
   };
 
-  /** Connects with the others. Opens the peer port if there are any, or if its flag was given. */
+  /**
+   * Connects the replica to the other nodes. The peer port is opened if there are other nodes, or if a flag asks for
+   * it.
+   */
   async begin(opened: OpenedReplica, archive: Storage["archive"]): Promise<void> {
     const { raft, replica } = opened;
     this.opened = opened;
@@ -278,7 +287,9 @@ export class Membership implements Cluster {
     return this.inAllShards[0]?.nodes.all().some((node) => node.name === name && node.drained) === true;
   }
 
-  /** Resolves when a leader is known, or after 5 s, because clients should then get a response in any case. */
+  /**
+   * Resolves when a leader is known. It gives up after five seconds, so that clients get a response even without one.
+   */
   async whenReady(): Promise<void> {
     if (this.hasPeers) await this.whenLeader(startMsMax);
   }
@@ -317,14 +328,14 @@ export class Membership implements Cluster {
     return { copiedBytes: sum("copiedBytes"), copyTotalBytes: sum("totalBytes") };
   }
 
-  /** This node's state is not recent. */
+  /** Whether this node is a follower whose state lags too far behind the leader's (see `Lag`). */
   get isBehind(): boolean {
     const { opened } = this;
     if (opened === undefined || !this.hasPeers || opened.raft.role === "leader") return false;
     return this.lag.isBehind(opened.replica.engine.appliedIndex, this.clock.monotonicMs());
   }
 
-  /** The cluster is new, and nodes of `--expect` have not joined yet. */
+  /** Whether the cluster is new and is still waiting for the number of nodes given in `--expect`. */
   get isForming(): boolean {
     if (this.opened === undefined || this.opened.raft.nodes.voters.length > 1) return false;
     return this.nodes.all().length + this.nodes.removed().size < this.options.cluster.expect;
@@ -340,7 +351,8 @@ export class Membership implements Cluster {
       const leader = await this.nodes.whenLeader(Math.min(wantedCheckMs, untilMs - this.clock.monotonicMs()));
       if (leader !== undefined && (leader.id !== this.self.id || this.takesWrites)) return leader;
       if (this.clock.monotonicMs() >= untilMs || !isWanted()) return undefined;
-      if (leader !== undefined) await this.elected.changed(); // it serves when its first entry is applied
+      // This node was elected, but accepts writes only once its first entry has been applied.
+      if (leader !== undefined) await this.elected.changed();
     }
   }
 
@@ -358,8 +370,8 @@ export class Membership implements Cluster {
   }
 
   /**
-   * Call it on the leader before it stops: another node takes over, and until then this one continues. Returns the name of the new
-   * leader, or undefined if no node took over.
+   * Transfers leadership before this node stops, and keeps serving until another node has taken over. Returns the name
+   * of the new leader, or undefined if no node took over.
    */
   async leave(): Promise<string | undefined> {
     if (!(await this.nodes.handOver())) return undefined;
@@ -371,7 +383,7 @@ export class Membership implements Cluster {
     return this.known?.all().find((node) => node.id === id)?.name ?? id?.toString();
   }
 
-  /** This node should not lead any more. */
+  /** Transfers leadership to another node because this node is unhealthy. */
   private resign(to: number, reason: string): void {
     const name = this.nameOf(to);
     this.log.warn("this node is unhealthy, so it is transferring leadership to another node", { to: name, reason });
@@ -391,6 +403,7 @@ export class Membership implements Cluster {
     await this.kept.settled();
   }
 
+  /** Updates the lease and the connections after the leader, the list of nodes or an address has changed. */
   private follow(): void {
     if (this.opened === undefined || this.known === undefined) return;
     this.elections.seen(this.opened.raft.leaderId, this.clock.monotonicMs());
@@ -399,16 +412,18 @@ export class Membership implements Cluster {
     this.hasPeers = [...voters, ...learners, ...all.map(({ id }) => id)].some((id) => id !== this.self.id);
     this.lease.follow(this.hasPeers && this.leads);
     this.abandonSilentLeader();
-    // A node whose own state has replaced it connects to nobody, so no other node would tell it to finish its rejoin.
+    // A node that finds its own ID removed connects to nobody, so no peer would tell it to finish rejoining.
     if (this.known.removed().has(this.self.id)) this.recovery.replaced();
-    if (!this.isSettled) return; // it accepts everybody who knows the key
+    // Until the state lists this node, the list of peers is unknown, so any node with the cluster key may connect.
+    if (!this.isSettled) return;
     this.peers.update(new Map(all.map((node) => [node.id, this.addresses.of(node)])), this.known.removed());
     this.remember(all);
   }
 
   /**
-   * Ends the calls that were forwarded to a leader which has gone silent and was replaced, so that they go to the new one
-   * at once. A former leader that is still heard responds to its calls itself, and knows whether it has executed them.
+   * Disconnects from a former leader that has gone silent, so that the calls forwarded to it fail over to the new
+   * leader at once. A former leader that is still reachable is left to respond, because it knows whether it executed
+   * them.
    */
   private abandonSilentLeader(): void {
     const { leader, lastLeader } = this;
@@ -418,7 +433,7 @@ export class Membership implements Cluster {
     if (silentMs >= this.options.cluster.timing.electionTimeoutMs / 2) this.http.disconnect(lastLeader.peerAddress);
   }
 
-  /** A node has connected. */
+  /** Handles the greeting that another node sends when it connects. */
   private onHelloReceived(hello: PeerHello): void {
     this.stopped.delete(Number(hello.sender));
     this.reports.onHelloReceived(Number(hello.sender), hello.bootId);
@@ -429,11 +444,16 @@ export class Membership implements Cluster {
       return this.opened?.replica.stopNow(cause);
     }
     this.kept.keysAccepted(this.options.cluster.keys);
-    if (!isPeerAddress(hello.peerAddress)) return; // the address that is known stays in use
+    // If the reported address is invalid, the known address stays in use.
+    if (!isPeerAddress(hello.peerAddress)) return;
     this.known?.announce(factsOf(hello));
     this.addresses.found(Number(hello.sender), hello.peerAddress);
   }
 
+  /**
+   * Saves the other nodes' addresses in the cluster file. Once this node votes, it also deletes data from before a
+   * rejoin.
+   */
   private remember(all: readonly NodeState[]): void {
     const failed = (cause: Error) =>
       this.log.debug("could not save the list of cluster nodes", { error: cause.message });
@@ -443,6 +463,7 @@ export class Membership implements Cluster {
     deleteFormerData(this.options.dataDir, this.options.clock.nowMs(), this.log).catch(failed);
   }
 
+  /** Handles the message with which another node closes its connection to this node. */
   private rejected(from: number | undefined, { reason, message }: PeerGoodbye): void {
     if (reason === Reason.STOPPING) {
       if (from !== undefined) this.stopped.add(from);
@@ -455,7 +476,7 @@ export class Membership implements Cluster {
         reason: message,
       });
     if (this.recovery.replaced()) return;
-    // It leaves the groups of all shards, that of the first one last.
+    // A node is removed from shard 0 last, so the process exits only then.
     if (this.self.shard > 0) return this.log.warn("this node was removed from a shard", { shard: this.self.shard });
     this.onFatal(
       "to rejoin the cluster, start this node with an empty data directory and --join",
@@ -483,6 +504,9 @@ export class Membership implements Cluster {
 }
 
 const recentMsMax = 60_000;
-/** How often a wait for a leader checks that its client is still there. The request takes memory meanwhile. */
+/**
+ * How often a request that waits for a leader checks that its client is still connected, so that its memory can be
+ * freed.
+ */
 const wantedCheckMs = 100;
 const startMsMax = 5000;

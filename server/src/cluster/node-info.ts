@@ -9,7 +9,7 @@ import { serverVersion } from "../util/version.js";
 /** Returns a random Raft ID. The ID 1 is reserved for the node that bootstraps a cluster. */
 export const randomRaftId = (): number => 2 + Number(randomBytes(8).readBigUInt64LE() >> 12n);
 
-/** Clients reach a node at the host of its peer address, unless `--advertise` says otherwise. */
+/** Returns a node's default URL for clients, which has the host of its peer address. `--advertise` overrides it. */
 export function defaultClientUrl({ tls }: ServerOptions, peerAddress: string, port: number): string {
   return `${tls === undefined ? "http" : "https"}://${peerAddress.slice(0, peerAddress.lastIndexOf(":"))}:${port}`;
 }

@@ -1,3 +1,5 @@
+// Tests what a node reports about itself, and what it derives from the reports of the others.
+
 import { tmpdir } from "node:os";
 import { create } from "@bufbuild/protobuf";
 import { PeerReportSchema } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
@@ -45,7 +47,7 @@ it("knows the round trip to a member from its answers, without the time that it 
   two.backupMs = 5000;
   one.observe(2, say(two), clock.nowMs());
   expect(one.backupMs).toBe(5000);
-  two.backupMs = clock.nowMs() + 60_000; // its clock is wrong
+  two.backupMs = clock.nowMs() + 60_000; // This node's clock is wrong.
   clock.advance(1);
   one.observe(2, say(two), clock.nowMs());
   expect(one.backupMs).toBe(5000);
@@ -56,7 +58,7 @@ it("tells the others within which time 99 of 100 syncs of its log ended", () => 
   expect(two.ofSelf(1, clock.nowMs()).syncP99Us).toBe(0n);
   for (const ms of [...Array(98).fill(1), 20, 900]) two.syncTimes.add(ms, clock.monotonicMs());
   one.observe(2, create(PeerReportSchema, two.own(1, clock.nowMs())), clock.nowMs());
-  // Buckets are a tenth wide.
+  // The histogram's buckets are 10 % wide.
   expect(one.of(2).syncP99Us).toBeGreaterThanOrEqual(20_000n);
   expect(one.of(2).syncP99Us).toBeLessThanOrEqual(22_000n);
 });

@@ -63,12 +63,15 @@ interface Known {
   trips: bigint[];
 }
 
-/** Delays of the event loop only make a round trip longer, so the shortest of some is the best. */
+/**
+ * The number of round trips that are kept. The shortest is reported, because event loop delays only add to the true
+ * time.
+ */
 const tripsKept = 8;
 const nowUs = (clock: Clock): bigint => BigInt(Math.round(clock.monotonicMs() * 1000));
 const timeOf = (ms: bigint | undefined) => (ms ? timestamp(Number(ms)) : undefined);
 
-/** How fast an index grows, over about the last 10 s. */
+/** Measures how fast a counter grows, as a moving average over about ten seconds. */
 export class RateMeter {
   perSecond = 0;
   private last: { index: number; ms: number } | undefined;
@@ -85,8 +88,9 @@ export class RateMeter {
   }
 }
 
+/** Holds the latest report of each other node, and builds this node's own report. */
 export class NodeReports {
-  /** When any node completed the last backup, in Unix milliseconds. 0: no backup is known. */
+  /** The time of the latest backup by any node, in Unix milliseconds, or 0 if no backup is known. */
   backupMs = 0;
   /** Called when `backupMs` has changed. */
   onBackup = async (): Promise<void> => {};
@@ -94,27 +98,27 @@ export class NodeReports {
   snapshotMs = () => 0;
   /** When this node's TLS certificate expires, in Unix milliseconds, or 0 without TLS. */
   certificateExpiresMs = () => 0;
-  /** What this node has found in the archives of its shards. */
+  /** Returns the damage and the repairs in the archives of this node's shards. */
   archive = (): ArchiveStatus | undefined => undefined;
   /** The state of this node's continuous backup, if it has one. */
   continuousBackup = (): ContinuousBackupStatus | undefined => undefined;
   /** The latest forecast for this node's disk. */
   diskForecast: DiskForecast | undefined;
-  /** Syncs of the logs of all shards of this node. */
+  /** The durations of the recent log syncs in all of this node's shards. */
   readonly syncTimes = new RecentTimes();
   private readonly nodes = new Map<number, Known>();
   private readonly bootIds = new Map<number, string>();
   private readonly ownPace = new RateMeter();
   private disk = { freeBytes: 0n, bytes: 0n, atMs: Number.NEGATIVE_INFINITY };
 
-  /** `raftId`: ID of this node. */
+  /** The last argument is this node's Raft ID, which is 0 if the node cannot have peers. */
   constructor(
     private readonly dataDir: string,
     private readonly clock: Clock,
     private readonly member = 0,
   ) {}
 
-  /** A node has connected. If it has restarted, its former reports no longer apply. */
+  /** Handles a new connection from another node. If that node has restarted, its earlier report is discarded. */
   onHelloReceived(id: number, bootId: Uint8Array): void {
     const text = Buffer.from(bootId).toString("hex");
     if (this.bootIds.get(id) !== text) this.nodes.delete(id);
@@ -124,7 +128,7 @@ export class NodeReports {
   /** Records a report of another node. `nowMs` is this node's wall clock. */
   observe(id: number, report: PeerReport, nowMs: number): void {
     const known = this.nodes.get(id);
-    // Each report arrives on every connection.
+    // The same report arrives on every connection to that node, so duplicates are ignored.
     if (known !== undefined && report.sentUs !== 0n && known.report.sentUs === report.sentUs) return;
     const pace = known?.pace ?? new RateMeter();
     pace.seen(Number(report.appliedIndex), nowMs);
@@ -138,7 +142,7 @@ export class NodeReports {
     if (backupMs > this.backupMs && backupMs <= nowMs) detach("recording a backup", this.noteBackup(backupMs));
   }
 
-  /** What this node tells the others. */
+  /** Returns the report that this node sends to the others. */
   own(appliedIndex: number, nowMs: number): OwnReport {
     const { diskFreeBytes, diskBytes, syncP50Us, syncP99Us, archive } = this.ofSelf(appliedIndex, nowMs);
     const sentUs = nowUs(this.clock);
@@ -164,13 +168,15 @@ export class NodeReports {
     };
   }
 
-  /** This node or another one has completed a backup. */
+  /** Records that a backup was completed, on this node or on another one. */
   noteBackup(atMs: number): Promise<void> {
     this.backupMs = atMs;
     return this.onBackup();
   }
 
-  /** Whether another node is starting or its state is not recent. That is assumed until it has reported. */
+  /**
+   * Reports whether another node is still starting or lags behind. A node that has not reported yet counts as behind.
+   */
   isBehind(id: number): boolean {
     return this.nodes.get(id)?.report.behind !== false;
   }
@@ -245,7 +251,7 @@ export class NodeReports {
       const { bavail, blocks, bsize } = await statfs(this.dataDir, { bigint: true });
       this.disk = { freeBytes: bavail * bsize, bytes: blocks * bsize, atMs: nowMs };
     } catch {
-      // The health check reports it.
+      // A disk that cannot be measured is reported by the health check, so the error is ignored here.
     }
   }
 }

@@ -8,11 +8,11 @@ import { requestRemoval } from "./membership-changes.js";
 
 /** How long the old leader waits to learn who has taken over. */
 const leaderMsMax = 2000;
-/** How long a request waits for a drained node to hand its shards over, and how often it checks. */
+/** How long a request waits for a drained node to give up the leadership of its shards. */
 const drainMsMax = 5000;
 const drainCheckMs = 50;
 
-/** Removes a node for good. */
+/** Permanently removes a node from all shards. */
 export async function removeNode(membership: Membership | undefined, name: string) {
   const refusal = await requestRemoval(withPeers(membership), name);
   if (refusal !== undefined) throw toRpcError(refusal);
@@ -41,7 +41,9 @@ export async function transferLeadership(membership: Membership | undefined, nam
   return { status: "ok", leaderId: (await nodes.whenLeader(leaderMsMax))?.name ?? "" };
 }
 
-/** Marks a node as drained, and waits a while until other nodes lead all shards. drain.ts moves the leaders. */
+/**
+ * Marks a node as drained, and waits up to five seconds for other nodes to lead all shards. drain.ts moves the leaders.
+ */
 export async function drainNode(membership: Membership | undefined, name: string) {
   const { nodes, clock, inAllShards } = withPeers(membership);
   const refusal = await nodes.setDrained(name, true);
@@ -53,7 +55,7 @@ export async function drainNode(membership: Membership | undefined, name: string
 }
 
 export async function undrainNode(membership: Membership | undefined, name: string) {
-  // A node can still be drained after all others have been removed.
+  // The only remaining node of a cluster can still be marked as drained, so undraining it needs no peers.
   const { nodes } = membership?.isDrained(name) ? membership : withPeers(membership);
   const refusal = await nodes.setDrained(name, false);
   if (refusal !== undefined) throw toRpcError(refusal);

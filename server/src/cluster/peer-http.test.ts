@@ -1,3 +1,5 @@
+// Tests HTTP/2 requests between nodes over real connections, including peers that fail or misbehave.
+
 import { once } from "node:events";
 import { type ClientHttp2Stream, constants, type Http2Stream } from "node:http2";
 import { buffer, text } from "node:stream/consumers";
@@ -113,7 +115,7 @@ test("a ping on a connection that ends while it is being opened finds nobody", a
 
 const closed = (stream: Http2Stream) => new Promise((resolve) => stream.on("error", () => {}).once("close", resolve));
 
-/** Runs `disturb` while a request is open, which must then get its answer. */
+/** Runs `disturb` while a request is open, which must still get its response. */
 async function besideRequest(disturb: (send: PeerHttp, serve: PeerHttp, address: string) => Promise<unknown>) {
   const [one, two] = [await node(), await node()];
   two.http.on("/echo", (stream) => {

@@ -1,6 +1,6 @@
-// HTTP/2 between nodes, on the port that Raft also uses. It carries forwarded requests, snapshots and membership
-// changes. Only nodes with the cluster key pass the TLS handshake, so handlers check no credential. They must handle
-// the `error` event of their streams.
+// Provides HTTP/2 between nodes, on the port that Raft also uses. It carries forwarded requests, snapshots and
+// membership changes. Only nodes with the cluster key pass the TLS handshake, so handlers check no credential. Every
+// handler must handle the `error` event of its stream.
 import http2, { type ClientHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
 import { type Clock, repeat } from "@corvo/protocol";
@@ -10,21 +10,29 @@ import { detachChunks, keepSession, misdirected, transportLimits } from "@corvo/
 const { sessionMemoryMiB } = transportLimits;
 const protocol = "h2";
 const pingIntervalMs = 1000;
-/** How often a node looks for connections that it needs no more. */
+/** How often a node checks for idle connections that it can close. */
 const spareIntervalMs = 10_000;
-/** The other node counts as gone when this many PINGs in a row bring no data. */
+/** A connection is closed when no data has arrived during this many ping intervals in a row. */
 const unansweredMax = 3;
-/** The most connections to one node, whose port must keep room for Raft. */
+/** The most HTTP/2 connections to one node. The limit leaves room for Raft's connections at that node's peer port. */
 const connectionsMax = 32;
 /** The most concurrent streams on one connection. */
 const streamsMax = 16_384;
-/** This much waits for each client that does not read, and counts as its unread response. It allows 250 MB/s at 1 ms. */
+/**
+ * The flow-control window of one stream, which allows 250 MB/s at a round trip of 1 ms. Up to this much is buffered for
+ * a client that does not read, and counts towards that client's unread responses.
+ */
 const streamWindowBytes = 256 * 1024;
-/** An upload may use this whole window, which allows up to 200 MB/s at a round trip of 80 ms. */
+/**
+ * The flow-control window of a connection. An upload may use all of it, which allows 200 MB/s at a round trip of 80 ms.
+ */
 const sessionWindowBytes = 16 * 1024 * 1024;
-/** Room for the headers that a node adds to a request which it forwards. */
+/** The number of extra headers that are allowed, because a node adds its own when it forwards a request. */
 const addedHeadersMax = 32;
-/** Node ends a session that is to send more. The other side would end it above 144 KiB, which is nine frames. */
+/**
+ * The largest header block that may be sent, above which Node.js closes the session. It stays below 144 KiB (nine
+ * frames), at which the receiver would close the session.
+ */
 const sentHeaderBytesMax = 4 * transportLimits.headerBytesMax;
 const settings: http2.Settings = { enablePush: false, initialWindowSize: streamWindowBytes };
 
@@ -38,7 +46,10 @@ interface Connection {
   readonly address: string;
   readonly session: http2.ClientHttp2Session;
   readonly allowance: ResetAllowance;
-  /** It has rejected a stream for lack of room, and may do so forever, although it answers PINGs. */
+  /**
+   * Whether the other node has rejected a stream on this connection as overloaded. Such a connection is avoided,
+   * because it may keep rejecting streams although it responds to pings.
+   */
   isRetired: boolean;
 }
 
@@ -49,11 +60,12 @@ type OnStream = (
   rawHeaders: string[],
 ) => void;
 
-/** Lets the sender of an `upload` fill a link with a long round trip. */
+/** Enlarges the flow-control window for an `upload`, so that it stays fast on a link with a long round trip. */
 export function acceptUpload({ session }: http2.ServerHttp2Stream): void {
   if (session?.destroyed === false) session.settings({ initialWindowSize: sessionWindowBytes });
 }
 
+/** The HTTP/2 client and server for requests between nodes. It pools the outgoing connections, and closes dead ones. */
 export class PeerHttp {
   readonly #links: TlsLinks;
   readonly #clock: Clock;
@@ -70,7 +82,8 @@ export class PeerHttp {
       maxSessionMemory: sessionMemoryMiB,
       maxSendHeaderBlockLength: sentHeaderBytesMax,
       maxSessionRejectedStreams: streamsMax,
-      // What a client has sent must not end the calls of all others.
+      // Invalid frames are tolerated, because one client's forwarded request must not close the connection that all
+      // share.
       maxSessionInvalidFrames: 2 ** 32 - 1,
       maxHeaderListPairs: transportLimits.headersMax + addedHeadersMax,
       settings: { ...settings, maxConcurrentStreams: streamsMax },
@@ -82,8 +95,8 @@ export class PeerHttp {
   }
 
   /**
-   * Sends a request to a node's peer port (`host:9400`). Requests to one address share connections. The stream emits
-   * `error` when the node cannot be reached or does not answer any more.
+   * Sends a request to a node's peer port, such as `host:9400`. Requests to the same address share connections. The
+   * stream emits `error` if the node cannot be reached or stops responding.
    */
   request(
     peerAddress: string,
@@ -100,7 +113,7 @@ export class PeerHttp {
   upload(peerAddress: string, headers: http2.OutgoingHttpHeaders): http2.ClientHttp2Stream {
     const connection = this.#dial(peerAddress);
     this.#dialled.delete(connection);
-    // The connection is closed as a spare one after the request.
+    // The connection is not in the pool, so `#closeIfSpare` closes it after the request.
     return this.#send(connection, headers, { endStream: false });
   }
 
@@ -139,9 +152,9 @@ export class PeerHttp {
   }
 
   /**
-   * Returns the oldest connection with room for a request. If all allowed connections are full, only the newest is
-   * overloaded. Retired connections count toward the limit and are the last resort, because clients can keep them open
-   * with streams that never finish.
+   * Returns the oldest connection that has room for a request, and opens another one if necessary. If the limit is
+   * reached and all connections are full, the newest takes the overload. Retired connections count towards the limit
+   * and are the last resort, because clients can keep them open with streams that never finish.
    */
   #connectionTo(address: string): Connection {
     const open = [...this.#dialled].filter(
@@ -153,13 +166,15 @@ export class PeerHttp {
     return open.find(({ allowance }) => allowance.hasRoom) ?? open[connectionsMax - 1];
   }
 
-  /** Closes a connection without requests, unless it is the oldest one to its node that is not retired. */
+  /** Closes an idle connection, unless it is the oldest connection to its node that is not retired. */
   #closeIfSpare(connection: Connection): void {
     const oldest = [...this.#dialled].find(({ address, isRetired }) => address === connection.address && !isRetired);
     if (connection !== oldest && connection.allowance.isIdle) connection.session.close();
   }
 
-  /** Serves requests whose path starts with `path`, for example `/peer/copy`. The longest of all such paths counts. */
+  /**
+   * Registers a handler for the paths that start with `path`, such as `/peer/copy`. The longest matching prefix wins.
+   */
   on(path: string, handler: PeerHandler): void {
     this.#handlers.set(path, handler);
   }
@@ -170,7 +185,7 @@ export class PeerHttp {
       if (address === peerAddress) session.destroy(new Error("the other node is not responding"));
   }
 
-  /** Ends all connections, with their streams. */
+  /** Closes all connections and their streams. */
   async close(): Promise<void> {
     const closed = [...this.#sessions].map((session) => new Promise((resolve) => session.once("close", resolve)));
     for (const session of this.#sessions) session.destroy();
@@ -196,11 +211,12 @@ export class PeerHttp {
       peerMaxConcurrentStreams: streamsMax,
       settings,
     });
-    // Without an error, Node ends the streams as if this side had cancelled them.
+    // The session is destroyed with an error, because Node.js would otherwise report its streams as cancelled by this
+    // side.
     socket.prependListener("close", () => session.destroy(new Error(`the connection to ${address} was closed`)));
     const connection = { address, session, allowance: new ResetAllowance(this.#clock), isRetired: false };
     const stopTimer = repeat(this.#clock, spareIntervalMs, () => this.#closeIfSpare(connection));
-    // No new request takes a connection that ends.
+    // A connection that is closing leaves the pool, so that no new request uses it.
     const forget = (): void => {
       stopTimer();
       this.#dialled.delete(connection);
@@ -220,7 +236,7 @@ export class PeerHttp {
     else widen();
     this.#sessions.add(session);
     session.on("error", () => {
-      // Its streams report it, and `close` follows.
+      // The session's streams report the error to their callers, and the `close` event cleans up.
     });
     let read = -1;
     let pending = 0;
@@ -245,22 +261,24 @@ export class PeerHttp {
     for (const start of this.#handlers.keys()) if (path.startsWith(start) && start.length > best.length) best = start;
     const handler = this.#handlers.get(best);
     if (handler !== undefined) return handler(stream, headers, rawHeaders);
-    // A node votes, and can even be elected, before it serves calls. This status makes the other node try again.
+    // A node can vote, and even be elected, before it has registered its handlers. This status makes the sender retry.
     stream.on("error", () => {});
     stream.respond({ ":status": misdirected }, { endStream: true });
   }
 }
 
 /**
- * These stay below nghttp2's limits on resets, which are 1,000 at once and 33 a second. Node can raise those, but it has no
- * option for nghttp2's limit on malformed requests. Such requests end with a reset too, so this allowance covers both limits.
+ * The burst size and the rate of resets stay below nghttp2's limits, which are 1,000 at once and 33 a second. Node.js
+ * can raise those, but has no option for nghttp2's limit on malformed requests. Such requests end with a reset too, so
+ * this allowance covers both limits.
  */
 const resetsBurst = 800;
 const msPerReset = 1000 / 25;
 
 /**
- * A server of HTTP/2 ends a connection with all its streams when too many are cancelled. Clients decide when their
- * forwarded calls are cancelled, so a connection takes only as many streams as may all be cancelled at once.
+ * Limits the open streams of one connection, because an HTTP/2 server closes the whole connection if too many streams
+ * are reset. Clients can cancel their forwarded calls at any time, so a connection takes only as many streams as could
+ * safely be reset all at once.
  */
 class ResetAllowance {
   #open = 0;

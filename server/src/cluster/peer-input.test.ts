@@ -1,3 +1,5 @@
+// Tests that invalid data from another node is rejected or ignored before it is stored.
+
 import { EventEmitter, once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

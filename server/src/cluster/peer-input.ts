@@ -22,7 +22,7 @@ export function isPeerAddress(value: unknown): value is string {
   }
 }
 
-/** Returns an object with only the fields that have a check. */
+/** Validates the fields of an object, and returns a copy that has only the fields with a check. */
 function checked<T>(what: string, value: unknown, checks: Record<keyof T, Check>): T {
   const fields = Object.entries<Check>(checks).map(([name, isValid]) => {
     const field = (value as Record<string, unknown> | null)?.[name];
@@ -50,7 +50,9 @@ export const checkedIntroduction = (value: unknown): Introduction =>
     others: (addresses) => Array.isArray(addresses) && addresses.every(isText),
   });
 
-/** Returns the peer addresses in a cluster status, by node name. A node without a peer port has none. It never throws. */
+/**
+ * Returns the peer addresses in a cluster status, by node name, and skips nodes without a valid one. It never throws.
+ */
 export function addressesIn(status: unknown): Map<unknown, string> {
   const nodes = (status as { nodes?: unknown } | null | undefined)?.nodes;
   const listed: ({ id?: unknown; address?: unknown } | null)[] = Array.isArray(nodes) ? nodes : [];

@@ -1,3 +1,5 @@
+// Tests that a read is confirmed only by a round that began after the read arrived.
+
 import { ManualClock } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { ReadRounds } from "./read-rounds.js";

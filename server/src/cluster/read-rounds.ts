@@ -1,5 +1,5 @@
-// Makes reads linearizable in batches. One round trip to a majority confirms that this node is up to date for all reads
-// that were waiting when it began. A read never uses a round that began before the read.
+// Makes reads linearizable in batches. One round of confirmation by a majority shows that this node is up to date for
+// all the reads that were waiting when the round began. A read never relies on a round that began before it arrived.
 import { type Clock, repeat } from "@corvo/protocol";
 import { detach } from "../util/uncaught.js";
 
@@ -11,12 +11,13 @@ interface Read {
   end(isConfirmed: boolean): void;
 }
 
+/** Runs one round of confirmation at a time, and lets all waiting reads share the next round. */
 export class ReadRounds {
   #isRunning = false;
   /** The reads that wait for the next round. */
   #next = new Set<Read>();
 
-  /** `confirm`: one round with the other nodes. It must not reject. */
+  /** `confirm` runs one round of confirmation with the other nodes, and must never reject. */
   constructor(
     private readonly clock: Clock,
     private readonly confirm: () => Promise<boolean>,
@@ -47,7 +48,7 @@ export class ReadRounds {
   }
 }
 
-/** No limit counts a request that has closed, so it must not stay for a slow round. */
+/** Drops the reads whose clients have disconnected. No limit counts their memory any more, so they must not pile up. */
 function endUnwanted(reads: Set<Read>): void {
   for (const read of reads) {
     if (read.isWanted()) continue;

@@ -1,5 +1,5 @@
-// The request with which a node that has corrupt data asks the leader to replace its Raft ID with a new one, and the
-// leader's handler for it.
+// Lets a node with corrupt data ask the leader to replace its Raft ID with a new one. This file has both the client and
+// the leader's handler for that request.
 import { once } from "node:events";
 import type { ServerHttp2Stream } from "node:http2";
 import { isRefusal } from "@corvo/protocol";
@@ -13,9 +13,11 @@ const responseMsMax = 10_000;
 
 /** Asks the leader to replace the sender's old Raft ID with a new one. */
 export interface RejoinRequest {
-  /** Another cluster may have the same key, and a node with the same ID. */
+  /**
+   * The ID of the sender's cluster. It is checked because another cluster may use the same key and the same Raft IDs.
+   */
   clusterId: string;
-  /** The ID that it had. */
+  /** The Raft ID that the node had before its data was damaged. */
   former: number;
   member: NodeInfo;
 }
@@ -28,11 +30,11 @@ export interface RejoinResponse {
   reason: string;
   /** Whether a retry is pointless. */
   final?: boolean;
-  /** `host:port` of the leader, from a node that does not lead. */
+  /** The leader's peer address, which a node that is not the leader includes if it knows it. */
   leader?: string;
 }
 
-/** Sends the request to a node's peer port. Rejects if it does not answer. */
+/** Sends a rejoin request to a node's peer port. Rejects if that node does not respond. */
 export async function askToRejoin(http: PeerHttp, address: string, request: RejoinRequest): Promise<RejoinResponse> {
   const stream = http.request(address, { ":method": "POST", ":path": path }, { endStream: false });
   stream.setTimeout(responseMsMax, () => stream.destroy(new Error("no response")));
@@ -58,7 +60,8 @@ export function readmit(
     await once(stream, "close");
   };
   http.on(path, (stream) => {
-    stream.on("error", () => {}); // the reader gets it, too
+    // The same error also rejects the code that reads the stream, so it is ignored here.
+    stream.on("error", () => {});
     respond(stream).catch(() => stream.destroy());
   });
 }

@@ -1,3 +1,5 @@
+// Tests which files a damaged node sets aside, and when it is not allowed to rejoin.
+
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

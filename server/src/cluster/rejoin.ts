@@ -16,14 +16,14 @@ import { PeerHttp } from "./peer-http.js";
 import { askToRejoin, type RejoinRequest, type RejoinResponse } from "./readmit.js";
 
 /**
- * A node rejoins at most `timesMax` times within this period. More often suggests a failing disk, which needs an
- * operator.
+ * A node rejoins at most `timesMax` times within this period. More frequent damage suggests a failing disk, which needs
+ * an operator's attention.
  */
 const periodMs = 60 * 60_000;
 const timesMax = 2;
 const pauseMsFirst = 100;
 const pauseMsMax = 2000;
-/** A reason that stays the same is logged again after this time. */
+/** While the node waits for the leader, an unchanged reason for the wait is logged again after this time. */
 const sameReasonMs = 60_000;
 
 /** Matches the directories in which old data is kept until the node votes again. */
@@ -33,7 +33,7 @@ const formerData = /^before-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d)(\d{3})Z$/;
 export const rejoinsTooOften = ({ rejoinedMs = [] }: Pick<ClusterFile, "rejoinedMs">, nowMs: number): boolean =>
   rejoinedMs.filter((ms) => Math.abs(nowMs - ms) < periodMs).length >= timesMax;
 
-/** This node keeps its damaged data, and a person has to decide. The message says why. */
+/** Thrown if the node cannot rejoin by itself. It keeps its damaged data until an operator decides what to do. */
 class RejoinRejected extends Error {
   override name = "RejoinRefused";
 }
@@ -64,7 +64,7 @@ export async function rejoinCluster(
   return file;
 }
 
-/** Resolves when the leader has accepted. */
+/** Repeats the rejoin request, with a growing delay, until the leader accepts it or rejects it for good. */
 async function accepted(
   { others = [], key }: ClusterFile,
   request: RejoinRequest,
@@ -95,7 +95,7 @@ async function accepted(
   }
 }
 
-/** Asks the nodes until one leads. They know the address of the leader. */
+/** Sends the request to one node after another until it reaches the leader, and follows the followers' hints to it. */
 async function askAll(http: PeerHttp, others: readonly string[], request: RejoinRequest): Promise<RejoinResponse> {
   const targets = [...others];
   let best: RejoinResponse = { accepted: false, reason: "no other node is responding" };
@@ -109,7 +109,7 @@ async function askAll(http: PeerHttp, others: readonly string[], request: Rejoin
   return best;
 }
 
-/** Moves everything away that belongs to the old ID. Can be repeated after a crash. */
+/** Moves the node's data into a new `before-*` directory, and returns its path. It is safe to repeat after a crash. */
 export async function setAside(dataDir: string, nowMs: number): Promise<string> {
   const root = resolve(dataDir);
   const target = join(root, `before-${new Date(nowMs).toISOString().replaceAll(/[-:.]/g, "")}`);

@@ -1,6 +1,7 @@
-// Brings a command to the leader of its shard from any node. Requests of clients never need this, because they are
-// forwarded whole. It is for the few commands that a node adds by itself to a log that another node may lead: audit
-// records, the last use of keys, the shard of a new namespace, imports, and redeliveries of server-wide webhooks.
+// Sends a command from any node to the leader of its shard. Clients' requests never need this, because they are
+// forwarded as whole HTTP requests. It is for the few commands that a node creates itself for a shard that another node
+// may lead: audit records, the last use of keys, the shard of a new namespace, imports, and redeliveries of server-wide
+// webhooks.
 import type { ServerHttp2Stream } from "node:http2";
 import { buffer } from "node:stream/consumers";
 import { deserialize, serialize } from "node:v8";
@@ -21,14 +22,18 @@ interface Request {
   isDryRun: boolean;
 }
 
+/**
+ * Executes commands on a shard's leader, whether that is this node or another one, and serves those that peers relay.
+ */
 export class CommandRelay {
-  /** `membership` is undefined on a node that cannot have others. */
+  /** `membership` is undefined on a node that cannot have peers. */
   constructor(
     private readonly replica: Pick<Replica, "call" | "dryRun" | "serving">,
     private readonly membership: Pick<Membership, "clock" | "http" | "hasPeers" | "leader" | "whenLeader"> | undefined,
   ) {
     membership?.http.on(path, (stream) => {
-      stream.on("error", () => {}); // the reader gets it, too
+      // The same error also rejects the code that reads the stream, so it is ignored here.
+      stream.on("error", () => {});
       this.serve(stream).catch(() => stream.destroy());
     });
   }
@@ -38,14 +43,14 @@ export class CommandRelay {
   }
 
   /**
-   * Executes a command and returns its response or its refusal. It never rejects. If the leader is lost while it has the
-   * command, the outcome is unknown, and the command is not sent again.
+   * Executes a command, and resolves to its response or its error. The promise never rejects. If the leader fails after
+   * receiving the command, the outcome is unknown, and the command is not sent again.
    */
   call(command: Command): Promise<Outcome> {
     return this.atLeader({ command, isDryRun: false });
   }
 
-  /** Returns the refusal that the command would get, if any. */
+  /** Returns the error that the command would get, if any, without executing it. */
   async dryRun(command: Command): Promise<Refusal | undefined> {
     const outcome = await this.atLeader({ command, isDryRun: true });
     return isRefusal(outcome) ? outcome : undefined;
@@ -74,7 +79,7 @@ export class CommandRelay {
   private async serve(stream: ServerHttp2Stream): Promise<void> {
     const outcome = await this.execute(deserialize(await buffer(stream)));
     stream.respond({ ":status": 200 });
-    // The other node goes on, and can ask the next leader.
+    // SHUTTING_DOWN becomes NOT_LEADER, because the sender is not shutting down and can retry with the next leader.
     stream.end(serialize(isRefusal(outcome) && outcome.reason === "SHUTTING_DOWN" ? notLeader() : outcome));
   }
 }
@@ -82,7 +87,8 @@ export class CommandRelay {
 async function send(http: Membership["http"], address: string, { command, isDryRun }: Request): Promise<Outcome> {
   const body = serialize({ command: { ...command, mayContinue: undefined }, isDryRun } satisfies Request);
   const asked = askLeader(http, address, { ":method": "POST", ":path": path }, body, new AbortController().signal);
-  const response = await asked.catch(() => "unsent" as const); // the connection was just ending
+  // The request throws if its connection is just closing, in which case nothing was sent.
+  const response = await asked.catch(() => "unsent" as const);
   if (response === "lost") return outcomeUnknown();
   if (typeof response === "string" || Number(response.headers[":status"]) !== 200) return notLeader();
   try {

@@ -1,3 +1,5 @@
+// Tests how the flags of all nodes are combined, and how their differences are reported.
+
 import { expect, test } from "vitest";
 import { resolveServerOptions } from "../config/options.js";
 import type { Membership } from "./membership.js";

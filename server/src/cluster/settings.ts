@@ -14,7 +14,9 @@ export interface SettingsDeps {
   }[];
 }
 
-/** Each shard records the flags by itself. All of them count, because this node's replica of one shard can be behind. */
+/**
+ * Returns the flags of all nodes, as every shard has recorded them, because this node's replica of one shard can lag.
+ */
 function flagsOfNodes({ options, shards }: SettingsDeps): [node: string, flags: SharedFlags][] {
   const others = shards.flatMap(
     ({ membership }) => membership?.nodes.all().filter(({ id }) => id !== membership.self.id) ?? [],
@@ -24,11 +26,13 @@ function flagsOfNodes({ options, shards }: SettingsDeps): [node: string, flags: 
 }
 
 /**
- * Returns the values of the flags that delete data, in milliseconds and bytes. A job is deleted only when the flags of all
- * nodes allow that, and it is then erased as soon as any node asks for. A change of leader therefore changes neither.
+ * Combines the nodes' flags that control deletion, and returns the effective values in milliseconds and bytes. A job is
+ * deleted only when the flags of all nodes allow it, and is then erased within the shortest time that any node asks
+ * for. A change of leader therefore affects neither.
  *
- * Leaving out a flag never shortens a period. The last period is stored with the jobs, so it also survives a restore.
- * However, a state's period that was not longer than `--retention` follows that flag, even if it is lowered at the same time.
+ * Leaving out a flag never shortens a retention period. The last period is stored with the jobs, so it also survives a
+ * restore. However, if the period for a job state was no longer than `--retention`, it follows that flag, even if the
+ * flag is lowered at the same time.
  */
 export function deletionSettings(deps: SettingsDeps) {
   const all = flagsOfNodes(deps).map(([, flags]) => flags);
@@ -36,7 +40,7 @@ export function deletionSettings(deps: SettingsDeps) {
   const lastGeneralMs = Math.max(limits.retentionMsDefault, ...logged.map(({ generalMs }) => generalMs));
   const generalOf = (flags: SharedFlags): number => Number(flags.retention || lastGeneralMs);
   const longest = (state: "completed" | "dead" | "cancelled"): number => {
-    // Only a state's own flag can have made its period longer than the general one.
+    // A period that is longer than the general one must have come from that job state's own flag, so it is kept.
     const lastMs = logged.map(({ generalMs, [`${state}Ms` as const]: ms }) => (ms > generalMs ? ms : 0));
     const periodOf = (flags: SharedFlags) =>
       Number(flags[`retention-${state}`] || Math.max(generalOf(flags), ...lastMs));
@@ -57,7 +61,7 @@ export interface SettingDifference {
   flag: string;
   /** The formatted values, by node name. */
   values: Record<string, string>;
-  /** The value that the whole cluster uses, or an empty text if each node uses its own. */
+  /** The value that the whole cluster uses, or an empty string if each node uses its own. */
   effective: string;
 }
 

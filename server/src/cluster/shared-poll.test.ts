@@ -1,3 +1,5 @@
+// Tests that all callers who wait for a value share one poll.
+
 import { expect, it } from "vitest";
 import { runningClock } from "../../test/running-clock.js";
 import { SharedPoll } from "./shared-poll.js";

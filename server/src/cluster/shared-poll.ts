@@ -4,6 +4,7 @@ import { type Clock, sleep } from "@corvo/protocol";
 const pauseMs = 5;
 const looksMax = 20;
 
+/** Polls a value every few milliseconds for as long as any caller is waiting for it to change. */
 export class SharedPoll {
   private running: Promise<void> | undefined;
 

@@ -1,3 +1,5 @@
+// Tests that archive items survive being encoded and decoded for a transfer.
+
 import { type ArchiveItem, restOfSegment } from "@corvo/storage";
 import { expect, test } from "vitest";
 import { decodeSnapshot, encodeSnapshot } from "./snapshot-format.js";

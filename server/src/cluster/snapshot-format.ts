@@ -1,15 +1,21 @@
-// The wire format of a snapshot transfer between nodes: a header, the archive records that the follower lacks, the
-// chunks of the snapshot, and an end marker. The response for a repair has only records and the end marker.
+// Defines the wire format of a snapshot transfer between nodes: a header, the archive records that the follower lacks,
+// the chunks of the snapshot, and an end marker. The response to a repair request has only records and the end marker.
 import type { OfferedSnapshot, SnapshotTransfer } from "@corvo/replica";
 import type { ArchiveItem, ArchivePlace } from "@corvo/storage";
 
-/** The parts of a copy, in this order. Each is preceded by its kind (u8) and its length (u32, little-endian). */
+/**
+ * The kinds of parts in a transfer, in their order. Each part starts with its kind (u8) and length (u32,
+ * little-endian).
+ */
 const part = {
-  /** JSON with the snapshot's metadata and Raft's frame. */
+  /** The header is JSON with the snapshot's metadata and the Raft message that announces the snapshot. */
   head: 1,
-  /** An item of the archive: its type (u8, see `itemTypes`), segment (u32), offset (u32), sequence (f64), bytes. */
+  /**
+   * An archive item has a type (u8, see `itemTypes`), segment (u32), offset (u32) and sequence number (f64), and then
+   * its bytes.
+   */
   record: 2,
-  /** Part of the snapshot. */
+  /** A chunk holds the next bytes of the snapshot. */
   chunk: 3,
   /** Marks the transfer as complete. */
   end: 4,
@@ -19,12 +25,12 @@ const itemTypes = { job: 1, value: 2, skip: 3, lostJob: 4, lostValue: 5 } as con
 
 const headBytes = 5;
 const itemHeadBytes = 17;
-/** Longer than any record of the archive or chunk of a snapshot. */
+/** The size limit for one part, which is larger than any archive record or snapshot chunk. */
 const partBytesMax = 64 * 1024 * 1024;
-/** Small parts are sent together. */
+/** Small parts are combined into writes of at least this size. */
 const groupBytes = 256 * 1024;
 
-/** The stream is not a complete copy. */
+/** Thrown if a snapshot transfer is malformed or incomplete. */
 class InvalidSnapshot extends Error {
   override name = "InvalidSnapshot";
 }
@@ -37,7 +43,7 @@ interface CopyHead {
   frame: string;
 }
 
-/** The bytes of a copy, in groups of at least 256 KiB. */
+/** Encodes a snapshot transfer as a sequence of buffers. Each but the last has at least 256 KiB. */
 export async function* encodeSnapshot({ transfer, frame }: OfferedSnapshot): AsyncGenerator<Buffer> {
   let group: Uint8Array[] = [];
   let size = 0;
@@ -121,8 +127,8 @@ function start(kind: number, length: number): Buffer {
 }
 
 /**
- * Reads a copy while it arrives: read all records, then all chunks. Throws InvalidSnapshot if it ends too early. `received`: called after the
- * last chunk.
+ * Decodes a snapshot transfer while it arrives. The caller must read all records before the chunks. Reading throws
+ * `InvalidSnapshot` if the stream ends too early, and calls `received` after the last chunk.
  */
 export async function decodeSnapshot(
   stream: AsyncIterable<Uint8Array>,

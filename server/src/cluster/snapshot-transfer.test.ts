@@ -1,3 +1,5 @@
+// Tests sending a snapshot to a follower, including its progress and the check for disk space.
+
 import { PassThrough } from "node:stream";
 import { ManualClock } from "@corvo/protocol";
 import { TlsLinks } from "@corvo/raft";
@@ -23,7 +25,7 @@ const disk = diskWith([]);
 
 test("a member that has taken a copy starts again with it, also if the leader's connection has ended", async () => {
   const links = new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } });
-  const [leader, node] = [new PeerHttp(links, clock), new PeerHttp(links, clock)]; // the last one serves
+  const [leader, node] = [new PeerHttp(links, clock), new PeerHttp(links, clock)]; // The second one serves.
   const listener = await links.listen("127.0.0.1:0", () => ({ bytes() {}, closed() {} }));
   let ended = Promise.resolve();
   const http = {

@@ -18,7 +18,10 @@ import { decodeSnapshot, encodeSnapshot } from "./snapshot-format.js";
 const path = "/peer/copy";
 const endPath = "/peer/archive-end";
 const endHeader = "corvo-archive-end";
-/** Sizes of the leader's snapshot and of the archived records that the follower lacks, in bytes. */
+/**
+ * These two headers give the sizes of the leader's snapshot and of the archive records that the follower lacks, in
+ * bytes.
+ */
 const snapshotHeader = "corvo-snapshot-bytes";
 const archiveHeader = "corvo-archive-bytes";
 /** Extra disk space that a transfer needs, because the follower's log keeps growing meanwhile. */
@@ -28,6 +31,7 @@ const idleMs = 30_000;
 
 type ArchiveSizes = Pick<ArchiveStore, "segments" | "segmentBytes" | "storedBytes" | "erasedBytes">;
 
+/** Sends snapshots to followers while this node is the leader, and receives them while it is a follower. */
 export class SnapshotTransfers {
   /** The IDs of the nodes to which a snapshot is being sent. */
   private readonly sending = new Set<number>();
@@ -36,7 +40,10 @@ export class SnapshotTransfers {
   noRoom: string | undefined;
   /** The number of snapshots that other nodes have installed from this node. */
   sent = 0;
-  /** How much of the current copy has arrived, and its estimated size. It is undefined unless this node receives one. */
+  /**
+   * The bytes of the incoming transfer that have arrived, and its estimated size. It is undefined until a transfer
+   * begins.
+   */
   progress: { copiedBytes: number; totalBytes: number } | undefined;
 
   constructor(
@@ -59,14 +66,17 @@ export class SnapshotTransfers {
    */
   accept(received: () => void, replaced: () => void): void {
     this.http.on(endPath, (stream) => {
-      stream.on("error", () => {}); // The leader asks again.
+      // Errors are ignored here, because the leader asks again.
+      stream.on("error", () => {});
       stream.respond(responseWith(this.opened.replica.engine.archiveEnd), { endStream: true });
     });
     this.http.on(path, (stream, headers) => {
-      stream.on("error", () => {}); // the reader gets it, too
+      // The same error also rejects the code that reads the stream, so it is ignored here.
+      stream.on("error", () => {});
       if (this.receives) return stream.respond({ ":status": 409 }, { endStream: true });
       this.receives = true;
-      // Expired segments make no room, because this node can drop them only after it has installed the snapshot.
+      // Expired segments do not count as free space, because this node can drop them only after installing the
+      // snapshot.
       const totalBytes = Number(headers[snapshotHeader] ?? 0) + Number(headers[archiveHeader] ?? 0);
       const receiving = this.hasRoom(totalBytes + spareBytes).then((hasRoom) => {
         if (hasRoom) return this.receive(stream, totalBytes, received).finally(replaced);
@@ -78,7 +88,8 @@ export class SnapshotTransfers {
   }
 
   private async hasRoom(needed: number): Promise<boolean> {
-    const free = await this.disk.freeBytes().catch(() => needed); // writing shows what is wrong
+    // If the free space cannot be measured, the transfer goes ahead, and a failed write reveals the problem.
+    const free = await this.disk.freeBytes().catch(() => needed);
     const before = this.noRoom;
     this.noRoom =
       free >= needed
@@ -174,7 +185,8 @@ export class SnapshotTransfers {
         },
       );
       stream.end(taken ? "yes" : "no");
-      if (!stream.destroyed) await once(stream, "close"); // the leader may be gone
+      // The stream may already be closed if the leader has gone away.
+      if (!stream.destroyed) await once(stream, "close");
     } catch (cause) {
       this.log.warn("could not receive a snapshot from the leader", { error: (cause as Error).message });
       stream.destroy();
@@ -182,7 +194,7 @@ export class SnapshotTransfers {
   }
 }
 
-/** Returns the most disk space that the records after a place take. */
+/** Returns an upper bound on the disk space that the archive's records after this position need. */
 function bytesAfter(archive: ArchiveSizes, { segment, offset }: ArchivePlace): number {
   const rest = Math.max(0, archive.storedBytes(segment) + archive.erasedBytes(segment) - offset);
   const later = archive.segments().filter((number) => number > segment);

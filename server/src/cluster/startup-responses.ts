@@ -17,28 +17,28 @@ import { beginEventStream, isOutputEventSource } from "../util/event-source.js";
 import type { Log } from "../util/log.js";
 
 const retryAfterMs = 1000;
-/** How long responses may take to finish after the node has begun to serve. */
+/** How long this listener's last responses may take to finish after the real listener has taken over the port. */
 const graceMs = 1000;
 const metricsPaths = ["/metrics", "/api/v1/metrics"];
 /** Matches the path of an RPC method, such as `/package.Service/Method`. */
 const rpcPath = /^\/\w+(\.\w+)+\/\w+$/;
 
-/** What a node says about itself until it serves. The steps of the start update it. */
+/** The state that a starting node reports to probes and clients. Each step of the startup updates it. */
 export interface StartState {
-  /** What the node does now, in the words of a sentence: "the node is starting". */
+  /** What the node is doing now, as a clause such as "the node is starting". */
   reason: string;
   /**
    * Metrics in the text format of Prometheus. While they are set, they are served without a credential, because a node
    * that has not opened its data cannot check one.
    */
   metrics?: string;
-  /** Whether the node has no other nodes. Clients then have nowhere else to go, so `/healthz` must make them wait. */
+  /** Whether the node has no peers. Clients then have nowhere else to go, so `/healthz` must fail to make them wait. */
   isAlone: boolean;
 }
 
-/** The listener that responds until the node serves. */
+/** The listener that responds to requests until the node has finished starting. */
 export interface StartupResponder extends StartState, Closable {
-  /** From this call on, new connections wait for the next listener of the port. */
+  /** Releases the port. New connections then wait until the next listener takes it over. */
   close(): Promise<void>;
 }
 
@@ -105,7 +105,9 @@ export function respondWhileStarting(port: Port, options: ServerOptions, log: Lo
 
 const pathOf = ({ url = "" }: NodeRequest): string => url.split("?", 1)[0];
 
-/** The next request on a connection should find the node that serves. HTTP/2 has its own way to say so. */
+/**
+ * Closes an HTTP/1.1 connection after the response, so that the next request reaches the real listener or another node.
+ */
 function closeAfter(req: NodeRequest, res: NodeResponse): void {
   if (req.httpVersionMajor === 1) res.setHeader("connection", "close");
 }

@@ -1,25 +1,26 @@
-// Estimates how long this node's disk needs for a sync, so that nodes can compare their disks. A sync is timed on the main
-// thread, so it also looks slow when that thread is too busy to notice its end. The leader is always the busiest node, and
-// its successor would be just as busy, so that must not be taken for a slow disk.
+// Estimates how long this node's disk needs for a sync, so that nodes can compare their disks. A sync is timed on the
+// main thread, so it also looks slow when that thread is too busy to notice its end. That delay must not be mistaken
+// for a slow disk, because the leader is always the busiest node and its successor would be just as busy.
 
 import { monitorEventLoopDelay, performance } from "node:perf_hooks";
 import type { LogCounters } from "@corvo/storage";
 
-/** A disk is judged by this many samples. There is one for each second in which a sync has finished. */
+/** A disk is judged by this many samples. One sample is taken for each second in which a sync has finished. */
 const samplesKept = 8;
 const delayResolutionMs = 50;
-/** The main thread notices the end of a sync in the current or the next turn of its event loop. One more is a margin. */
+/** The main thread notices the end of a sync within two turns of its event loop. The third turn is a safety margin. */
 const turnsPerSync = 3;
 
 export interface MainThread {
   /**
-   * Describes the time since the previous call: the fraction in which the thread had nothing to do, and the longest time
-   * for which an event may have waited for it.
+   * Measures the time since the previous call. It returns the fraction of that time in which the thread was idle, and
+   * the longest time that an event may have had to wait for the thread.
    */
   measure(): { idleShare: number; longestDelayMs: number };
   stop?(): void;
 }
 
+/** Samples the durations of recent syncs, both as measured and with the main thread's delays subtracted. */
 export class SyncSpeed {
   private samples: { meanMs: number; diskMs: number }[] = [];
   private before: Pick<LogCounters, "syncs" | "syncMsSum">;
@@ -31,13 +32,14 @@ export class SyncSpeed {
     this.before = { ...counters };
   }
 
-  /** Call it every second. */
+  /** Takes a sample of the syncs since the previous call. Call it every second. */
   sample(): void {
     const { syncs, syncMsSum } = this.counters;
     const { idleShare, longestDelayMs } = this.mainThread.measure();
     if (syncs === this.before.syncs) return;
     const meanMs = (syncMsSum - this.before.syncMsSum) / (syncs - this.before.syncs);
-    // The second estimate also works for a thread that is never idle, as long as its turns are short.
+    // The time of the disk alone is estimated in two ways. The second also works for a thread that is never idle, as
+    // long as the turns of its event loop are short.
     const diskMs = Math.max(meanMs * idleShare, meanMs - turnsPerSync * longestDelayMs);
     this.samples = [...this.samples, { meanMs, diskMs }].slice(-samplesKept);
     this.before = { syncs, syncMsSum };
@@ -50,8 +52,9 @@ export class SyncSpeed {
   }
 
   /**
-   * How long the disk alone has needed even in its best recent second, or 0 if there have been too few syncs. It rises
-   * later than `typicalMs` and falls earlier, so no node stands out when all disks slow down or recover together.
+   * The time that the disk itself needed for a sync in its best recent second, or 0 if there have been too few syncs.
+   * It rises later than `typicalMs` and falls earlier, so no node stands out when all disks slow down or recover
+   * together.
    */
   get leastMs(): number {
     return this.samples.length < samplesKept ? 0 : Math.min(...this.samples.map(({ diskMs }) => diskMs));

@@ -1,3 +1,5 @@
+// Tests that waiting for a stream to drain leaks no listeners, and ends when the stream closes.
+
 import { PassThrough } from "node:stream";
 import { expect, test } from "vitest";
 import { whenDrained } from "./back-pressure.js";

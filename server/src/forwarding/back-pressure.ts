@@ -1,7 +1,8 @@
-// Promises for the back pressure of writable streams.
+// Lets forwarding wait for a writable stream to accept more data, so that a slow reader cannot make this node buffer
+// without limit.
 import type { Writable } from "node:stream";
 
-/** Resolves when a stream takes more data again, or has ended. Leaves no listener behind. */
+/** Resolves when a stream can take more data or has closed. It removes its listeners afterwards. */
 export function whenDrained(stream: Writable): Promise<void> {
   if (stream.destroyed || !stream.writableNeedDrain) return Promise.resolve();
   return new Promise((resolve) => {
@@ -14,8 +15,9 @@ export function whenDrained(stream: Writable): Promise<void> {
 }
 
 /**
- * Resolves when a part was written, or the stream has ended. For parts whose size a client chooses: back pressure counts only
- * bytes, so thousands of tiny writes would wait where no limit sees their memory.
+ * Writes a chunk, and resolves when it has been flushed or the stream has closed. Use it when a client chooses the size
+ * of the chunks. Ordinary back pressure counts only bytes, so thousands of tiny chunks could queue up and use memory
+ * that no limit counts.
  */
 export function written(stream: Writable, part: Uint8Array): Promise<void> {
   return new Promise((resolve) => {

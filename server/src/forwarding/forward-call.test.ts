@@ -1,3 +1,5 @@
+// Tests the memory limits and the retries of unary requests that are forwarded to the leader.
+
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { Readable } from "node:stream";
@@ -16,12 +18,12 @@ import { type ForwardedCall, forwardCall, readBody } from "./forward-call.js";
 
 const clock = runningClock();
 const budget = new Budget(100_000);
-/** Calls wait for a leader until the test names none. */
+/** In this cluster, calls wait for a leader until the test says that there is none. */
 const waiting: (() => void)[] = [];
 const cluster = {
   whenLeader: () => new Promise<undefined>((resolve) => waiting.push(() => resolve(undefined))),
 } as unknown as Cluster;
-/** Forwards each call. Returns its port. */
+/** Starts a server that forwards each call, and returns its port. */
 async function follower(cluster: Cluster, mayRetry = true, headers = {}, waitMs = 60_000): Promise<number> {
   const listener = new Listener({
     routes: [],
@@ -52,7 +54,7 @@ afterAll(async () => {
   for (const end of ends.reverse()) await end();
 });
 
-/** A member that calls itself as its leader. */
+/** Creates a node that forwards calls to itself, as if it were also the leader. */
 async function peer() {
   const links = new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } });
   const http = new PeerHttp(links, clock);

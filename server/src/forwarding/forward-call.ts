@@ -29,13 +29,22 @@ import type { RetryableRequest } from "./retryable.js";
 
 /** The pause between two attempts, because the other nodes may not know yet that the leader is gone. */
 const pauseMs = 25;
-/** A call that breaks the connection to the leader must not do so forever. */
+/**
+ * The most attempts that may end with an unknown outcome, in case the request itself breaks the connection to the
+ * leader.
+ */
 const lossesMax = 10;
-/** A longer body is read only if its caller may send it. */
+/** A body above this size is read only after its caller has been authenticated. */
 const shortBodyBytesMax = transportLimits.anonymousMessageBytesMax;
-/** Messages of gRPC have an envelope, and JSON needs more bytes than the message. The leader knows the exact limit. */
+/**
+ * This is twice the message limit, to allow for gRPC's framing and for JSON's overhead. The leader enforces the exact
+ * limit.
+ */
 const bodyBytesMax = 2 * transportLimits.messageBytesMax;
-/** All waiting calls learn of a new leader at the same moment, and Raft must be able to respond to it in between. */
+/**
+ * All waiting calls learn of a new leader at the same moment. They continue in time slices, so that they do not delay
+ * Raft.
+ */
 const turns = new SharedTurns();
 
 export interface ForwardedCall {
@@ -50,14 +59,19 @@ export interface ForwardedCall {
   count: CountForwarded;
   /** Whether the response tells the client where the leader is. */
   namesLeader?: boolean;
-  /** Returns the shard to ask, before each try: this node may learn only now which shard has the caller's namespace. */
+  /**
+   * Returns the shard to use for the next attempt, because this node may learn only later where the namespace is
+   * stored.
+   */
   reroute?: () => Cluster;
 }
 
 /** Counts forwarded requests by outcome, and their retries. */
 export type CountForwarded = (outcome: "answered" | "repeated" | "unavailable" | "unknown") => void;
 
-/** Forwards a request and relays the response. If the leader fails, it asks the next leader. */
+/**
+ * Forwards a request and relays the response. If the leader fails, it retries with the next leader when that is safe.
+ */
 export async function forwardCall(cluster: Cluster, budget: Budget, waitMs: number, call: ForwardedCall) {
   const { req, res } = call;
   const peer = peerOf(req);
@@ -117,8 +131,9 @@ async function askLeaders(
     const response = await askLeader(cluster.http, leader.peerAddress, left, body, gone);
     if (gone.aborted) return;
     if (typeof response === "object") {
-      // These rejections can come before the request ID is looked up, so they say nothing about the lost try. A client that
-      // knows of no earlier try would conclude that nothing has happened, and could send its jobs again with a new ID.
+      // The leader can reject a request like this before it looks up the request ID, so the error says nothing about
+      // the earlier attempt that was lost. Passing it on would tell the client that nothing has happened, and the
+      // client could then send its jobs again with a new ID.
       if (losses > 0 && (isNotAdmitted(response) || isRejectedFrame(req, response))) {
         count("unknown");
         throw outcomeUnknown();
@@ -130,7 +145,8 @@ async function askLeaders(
     }
     if (response === "oversized")
       throw new RpcError("invalid_argument", "", "The request headers are too large. Send fewer or shorter headers.");
-    if (response !== "unsent") untilMs += clock.monotonicMs() - askedMs; // a fetch may have waited for a job for long
+    // Time spent at the leader does not count as waiting for a leader, because a fetch can wait there for a long time.
+    if (response !== "unsent") untilMs += clock.monotonicMs() - askedMs;
     if (response === "lost" && (++losses === lossesMax || !mayRetry())) {
       count("unknown");
       throw outcomeUnknown();
@@ -140,7 +156,9 @@ async function askLeaders(
   }
 }
 
-/** A frame that was not executed has its error in a short response with a successful status. */
+/**
+ * Reports whether the leader rejected a `StreamLifecycle` frame. Such errors are in the body of a successful response.
+ */
 function isRejectedFrame({ url }: NodeRequest, response: LeaderResponse): boolean {
   if (!url?.startsWith(methodPath(WorkerService.method.streamLifecycle)) || !isSuccess(response)) return false;
   if (response.rest !== undefined || response.headers["content-encoding"] !== undefined) return false;
@@ -149,8 +167,8 @@ function isRejectedFrame({ url }: NodeRequest, response: LeaderResponse): boolea
 }
 
 /**
- * Reads the request body. `hold` accounts for the memory so far, and returns false if there is no room. The credential
- * is checked only if the body is large or the memory for anonymous callers is used up.
+ * Reads the request body. `hold` reserves memory for the bytes read so far, and returns false if there is no room. The
+ * credential is checked only if the body is large or the memory for anonymous callers is used up.
  */
 export async function readBody(
   { req, admit }: ForwardedCall,

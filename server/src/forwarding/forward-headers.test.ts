@@ -1,3 +1,5 @@
+// Tests that forwarded HTTP/1.1 headers are valid in HTTP/2.
+
 import { expect, test } from "vitest";
 import { withoutConnection } from "./forward-headers.js";
 

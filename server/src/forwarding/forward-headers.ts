@@ -49,8 +49,9 @@ export function requestHeaders(request: NodeRequest, response: NodeResponse): Ou
 }
 
 /**
- * HTTP/1 allows any host and none, but HTTP/2 resets such a request, as if the leader were lost. In protected mode, a
- * request without a host counts as one for `localhost`.
+ * Converts a Host header into a valid HTTP/2 authority. HTTP/1.1 allows any host or none, but HTTP/2 resets such a
+ * request, which would look like a lost leader. A missing host becomes `localhost`, which is how protected mode treats
+ * it.
  */
 function authorityOf(host = "localhost"): string {
   return host.replace(/[^\w.:[\]~%!$&'()*+,;=@-]|^$/g, "!");
@@ -70,12 +71,12 @@ const timeoutHeaders = [
   ["connect-timeout-ms", "connect", ""],
   ["grpc-timeout", "grpc", "m"],
 ] as const;
-/** Headers of gRPC have at most eight digits. */
+/** gRPC's timeout header allows at most eight digits, so longer timeouts are forwarded unchanged. */
 const timeoutMsMax = 100_000_000;
 
 /**
- * Drops the headers that are not forwarded, and trims the others. Node joins a repeated HTTP/1.1 header to `a, `, which
- * HTTP/2 would drop as invalid (RFC 9113 §8.2.1).
+ * Drops the headers that are not forwarded, and trims the others. Node.js joins a repeated HTTP/1.1 header with an
+ * empty value into `a, `, and HTTP/2 would drop that as invalid because of the trailing space (RFC 9113 §8.2.1).
  */
 export function withoutConnection(headers: IncomingHttpHeaders): OutgoingHttpHeaders {
   const kept = Object.entries(headers).filter(([name]) => !name.startsWith(":") && !ofConnection.has(name));

@@ -1,3 +1,5 @@
+// Tests that a relayed response counts towards the limit on unread data, and that a truncated one is detected.
+
 import { once } from "node:events";
 import { connect, constants, type ServerHttp2Stream } from "node:http2";
 import { ManualClock } from "@corvo/protocol";
@@ -10,7 +12,7 @@ import { PeerHttp } from "../cluster/peer-http.js";
 import { forwardCall } from "./forward-call.js";
 import { forwardStream } from "./forward-stream.js";
 
-/** A leader that begins each response with so many bytes. The test writes the rest to `streams`. */
+/** Starts a leader that begins each response with this many bytes. The test writes the rest to `streams`. */
 async function leaderWith(firstBytes: number) {
   const links = new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } });
   const clock = new ManualClock();
@@ -22,7 +24,7 @@ async function leaderWith(firstBytes: number) {
   });
   const streams: ServerHttp2Stream[] = [];
   http.on("/", (stream) => {
-    // As Node's response object does. Otherwise Node sends END_STREAM before a reset.
+    // This imitates Node's response object. Otherwise Node would send END_STREAM before a reset.
     stream.on("error", () => {}).respond({ ":status": 200 }, { waitForTrailers: true });
     stream.write(Buffer.alloc(firstBytes));
     streams.push(stream);
@@ -44,7 +46,10 @@ const forwarders: Record<string, (cluster: Cluster) => NodeHandler> = {
   stream: (cluster) => (req, res) => void forwardStream(cluster, req, res, false, () => {}),
 };
 
-/** Sends a request to a follower that allows 250,000 unread bytes, and reads only its headers. `closed`: with the abuse. */
+/**
+ * Sends a request to a follower that allows 250,000 unread bytes, and reads only the response headers. `closed`
+ * resolves with the limits that the follower has reported as exceeded.
+ */
 async function askWithoutReading(forward: NodeHandler): Promise<{ closed: Promise<string[]> }> {
   const abuse: string[] = [];
   const listener = new Listener({

@@ -23,7 +23,8 @@ export async function relayResponse(
   const status = isGrpc ? takeStatus(head) : undefined;
   if (rest === undefined && !isGrpc) head["content-length"] ??= parts.reduce((sum, { length }) => sum + length, 0);
   res.writeHead(Number(headers[":status"]), head);
-  for (const part of parts.splice(0)) res.write(part); // nothing would count them once they are sent
+  // The chunks are removed from `parts`, because no limit would count their memory once they have been sent.
+  for (const part of parts.splice(0)) res.write(part);
   if (rest !== undefined) setBodySource(response, rest);
   if (rest !== undefined && !(await pump(rest, res)) && !isGrpc) return cut(response);
   if (isGrpc) {
@@ -50,7 +51,7 @@ const leaderGone = { "grpc-status": "14", "grpc-message": "The leader has change
 
 /** Copies the rest of the body. Returns false if the leader went away before the response was complete. */
 async function pump(from: ClientHttp2Stream, res: ServerResponse): Promise<boolean> {
-  // Node's response object over HTTP/2 does not tell whether it has room.
+  // The HTTP/2 response object does not say whether it needs to drain, so its underlying stream is used for that.
   const out = "stream" in res ? (res.stream as ServerHttp2Stream) : res;
   if (out === res) res.flushHeaders();
   try {
@@ -61,11 +62,14 @@ async function pump(from: ClientHttp2Stream, res: ServerResponse): Promise<boole
     return false;
   }
   from.end();
-  if (!from.closed) await once(from, "close"); // trailers come before
+  // Waiting for `close` ensures that the trailers have arrived.
+  if (!from.closed) await once(from, "close");
   return true;
 }
 
-/** Tells the client that the answer is not complete. Over HTTP/2, this reset means `unavailable`. */
+/**
+ * Aborts the response to tell the client that it is incomplete. Over HTTP/2, clients read this reset as `unavailable`.
+ */
 function cut(response: NodeResponse): void {
   if ("stream" in response) resetStream(response.stream, constants.NGHTTP2_REFUSED_STREAM);
   else response.destroy();

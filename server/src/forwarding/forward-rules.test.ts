@@ -1,3 +1,5 @@
+// Tests which node serves each kind of request, and which forwarded requests may be retried.
+
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import {
   EnqueueRequestSchema,
@@ -65,7 +67,7 @@ test("a call may be repeated when it changes nothing, or has a request ID: its o
     ["none", "/api/v1/enqueue", {}, '{"queue":"q","request_id":""}'],
     ["added", "/api/v1/webhooks/q", {}, '{"request_id":"of the payload"}'],
     ["own", "/api/v1/jobs/search", {}, "{}"],
-    // Extends leases, which may happen twice; usage must not count twice.
+    // A heartbeat may extend a lease twice, but its usage must not be counted twice.
     ["own", heartbeat, proto, beat({})],
     ["none", heartbeat, proto, beat({ usage: { inputTokens: 1n } })],
     ["none", heartbeat, proto, "not a message"],

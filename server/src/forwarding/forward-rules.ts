@@ -11,7 +11,7 @@ import { WorkerStream } from "@corvo/gen/workerpb/worker_pb.js";
 import { type IncomingRequest, isSingleExchange, methodPath, type RestTable, type Route } from "@corvo/transport";
 import { type RetryableRequest, retryable } from "./retryable.js";
 
-/** The methods that report the state of the node that is asked. */
+/** The methods that report on the node which receives the request, and are therefore never forwarded. */
 const ownMethods = new Set<DescMethod>([
   ClusterService.method.getClusterStatus,
   AdminService.method.captureProfile,
@@ -19,21 +19,28 @@ const ownMethods = new Set<DescMethod>([
 ]);
 const codeqStreams = new Set<DescMethod>([ProducerStream.method.stream, WorkerStream.method.stream]);
 const copyMethods = new Set<DescMethod>([AdminService.method.backup, AdminService.method.exportJobs]);
-/** Requests to the leader that are not methods. All others are probes, metrics, profiles and documents. */
+/**
+ * The HTTP paths that need the leader although they are not RPC methods. Every other such path, such as a probe, the
+ * metrics or the documentation, is served locally.
+ */
 const leaderPaths = /^\/api\/v1\/(events|bulk\/[^/]+\/progress|admin\/restore)$/;
-/** A worker that sends it wants a stream through this node instead of the address of the leader. */
+/** A worker sends this header to have its stream proxied to the leader, instead of being told the leader's address. */
 const proxyStreamHeader = "x-corvo-proxy-stream";
 
 /**
- * Any node serves an `own` request, and also a `copy` request after it has caught up. A `read` needs the current state,
- * and only the leader can serve a `write`.
+ * Says which node can serve a request. Any node serves an `own` request. A `copy` request is a backup or an export,
+ * which any node serves once it has caught up. A `read` needs the current state, and only the leader can serve a
+ * `write`.
  */
 export type Kind = "own" | "copy" | "read" | "write";
 
+/**
+ * Finds the method that a request calls, and derives from it where the request is served and whether it can be retried.
+ */
 export class ForwardRules {
   readonly #methods: ReadonlyMap<string, DescMethod>;
 
-  /** `published`: methods of Corvo, without those about this server, like health. */
+  /** `published` has the routes of Corvo's API, without gRPC's health and reflection services. */
   constructor(
     published: readonly Route[],
     private readonly table: RestTable,
@@ -48,16 +55,19 @@ export class ForwardRules {
     if (method === undefined) return !leaderPaths.test(path) ? "own" : verb === "GET" ? "read" : "write";
     if (copyMethods.has(method)) return "copy";
     if (ownMethods.has(method)) return "own";
-    // Their token is in their first message, so their handler finds the shard and its leader.
+    // A codeQ stream has its token in its first message, so only its handler can find the shard and the shard's leader.
     if (this.shards > 1 && codeqStreams.has(method)) return "own";
     if (method === WorkerService.method.streamLifecycle && header[proxyStreamHeader] !== "1") return "own";
-    // A stream in both directions needs HTTP/2; the router says so.
+    // A bidirectional stream needs HTTP/2. Over HTTP/1.1 it is handled locally, so that the router rejects it.
     if (method.methodKind === "bidi_streaming" && header[":path"] === undefined && !isOneCall(method, header))
       return "own";
     return changesNothing(method) ? "read" : "write";
   }
 
-  /** A `write` that operators need most when there is no leader, and that needs no log. */
+  /**
+   * Reports whether a `write` request may be served without a leader. That applies only to signing in, which writes
+   * nothing to the log and which operators need most during an outage.
+   */
   worksWithoutLeader({ verb, path }: Pick<IncomingRequest, "verb" | "path">): boolean {
     return this.methodFor(verb, path) === AuthService.method.signIn;
   }
@@ -68,7 +78,7 @@ export class ForwardRules {
     return path === "/api/v1/admin/backup" ? AdminService.method.backup : this.methodOf(verb, path);
   }
 
-  /** The method that a request calls, over RPC or REST. */
+  /** Returns the method that a request calls, over RPC or REST. */
   methodOf(verb: string, path: string): DescMethod | undefined {
     return this.#methods.get(path) ?? this.table.match(path)?.verbs.get(verb)?.route.method;
   }

@@ -1,3 +1,5 @@
+// Tests the back pressure and the errors of streams that are forwarded to the leader.
+
 import { EventEmitter, once } from "node:events";
 import { createServer } from "node:http";
 import { constants } from "node:http2";

@@ -32,7 +32,8 @@ export async function forwardStream(
   const stream = http.request(leader.peerAddress, requestHeaders(req, res), { endStream: false });
   endOnlyWhenComplete(stream);
   res.once("close", () => resetStream(stream));
-  stream.on("error", () => {}); // `close` follows
+  // Errors are handled by the `close` event that follows them.
+  stream.on("error", () => {});
   detach("forwarding a stream", send(req, stream));
   const trailers = {};
   const response = { headers: {}, trailers, parts: [], rest: stream };
@@ -47,7 +48,7 @@ export async function forwardStream(
   await relayResponse({ ...response, headers }, req, res);
 }
 
-/** Ends early when the leader answers before the request is complete. */
+/** Copies the request body to the leader. It stops early if the leader responds before the request is complete. */
 async function send(req: NodeRequest, stream: ClientHttp2Stream): Promise<void> {
   try {
     for await (const part of req as AsyncIterable<Buffer>) {
@@ -61,7 +62,9 @@ async function send(req: NodeRequest, stream: ClientHttp2Stream): Promise<void> 
 }
 
 const leaderGone = (): RpcError => rejected("NOT_LEADER", "The leader has changed. Try again.", { retryAfterMs: 100 });
-/** Unlike `NOT_LEADER`, this does not promise that nothing has happened. Its code still makes clients reconnect. */
+/**
+ * Unlike `NOT_LEADER`, this error does not promise that the request had no effect. Clients still reconnect after it.
+ */
 const connectionLost = (): RpcError =>
   rejected(
     "UNAVAILABLE",

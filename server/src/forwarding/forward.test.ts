@@ -1,3 +1,5 @@
+// Tests how a follower identifies the callers of the requests that it forwards, and how long those requests wait.
+
 import { EventEmitter } from "node:events";
 import { connect } from "node:http2";
 import { setImmediate } from "node:timers/promises";

@@ -1,6 +1,6 @@
 // Decides for one shard whether this node serves a request or forwards it to the leader. The leader receives the
-// request unchanged, so that one state decides about keys, limits and names. This node checks the credential only to
-// account for the request's memory, and before it reads a large body.
+// request unchanged, so that keys, limits and names are all checked against the leader's state. This node checks the
+// credential only to account for the request's memory, and before it reads a large body.
 import type { DescMethod } from "@bufbuild/protobuf";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { sleep, sleepOrAbort } from "@corvo/protocol";
@@ -33,7 +33,7 @@ import { forwardStream } from "./forward-stream.js";
 
 /** How long a request waits for a leader. That is enough for three failed elections. */
 const leaderWaitMs = 10_000;
-/** A read is answered from this node's state when no leader was known for this time. */
+/** A read may be served from this node's possibly stale state if no leader is found within this time. */
 const readWaitMs = 500;
 /** The pause before a failed confirmation is retried. */
 const pauseMs = 25;
@@ -46,13 +46,19 @@ const noStaleHeader = "x-corvo-no-stale-reads";
 const allowStaleHeader = "x-corvo-allow-stale";
 /** This header is added to the request for a backup, to tell its handler that the node could not catch up. */
 export const staleCopyHeader = "corvo-stale-copy";
-/** A new key, or a new right, is known to this node after this time. */
+/**
+ * How long to wait before checking a rejected credential again, so that a new key or permission can reach this node.
+ */
 const newKeyMs = 1_000;
 const anonymousCaller = { anonymous: true };
 
+/**
+ * Routes the requests of one shard. The listener first asks `isHere`, which never waits, and then `decide` if
+ * necessary. If that resolves to false, it calls `forward`.
+ */
 export class Forwarding implements Placement {
   readonly #rounds: ReadRounds;
-  /** A new leader has a lease after a round trip. */
+  /** Lets requests wait for a new leader's first lease, which takes one round trip to a majority. */
   readonly #lease: SharedPoll;
 
   constructor(
@@ -85,7 +91,10 @@ export class Forwarding implements Placement {
     return kind === "read" ? this.#decideRead(request) : this.#decideWrite(request);
   }
 
-  /** Without a confirmed leader, a handler could answer from an old state, for example that a key is unknown. */
+  /**
+   * Decides where a write is served. This node serves it only while it holds the leader's lease. Otherwise a handler
+   * could respond from a stale state, for example by claiming that a new API key is unknown.
+   */
   async #decideWrite(request: IncomingRequest): Promise<boolean | RpcError> {
     const { cluster } = this;
     const arrivedMs = cluster.clock.monotonicMs();
@@ -105,8 +114,8 @@ export class Forwarding implements Placement {
   }
 
   /**
-   * Lets a backup or an export catch up first. If that fails, the request is rejected, unless the caller allows a stale
-   * copy in order to rescue the data of a lone node.
+   * Waits until this node has caught up, before it serves a backup or an export. If that fails, the request is
+   * rejected, unless the caller allows stale data in order to rescue the data of an isolated node.
    */
   async #decideCopy(request: IncomingRequest): Promise<true | RpcError> {
     const { clock } = this.cluster;
@@ -126,6 +135,10 @@ export class Forwarding implements Placement {
     );
   }
 
+  /**
+   * Decides where a read is served: here once a majority has confirmed this node, or here as a stale read, or on the
+   * leader.
+   */
   async #decideRead(request: IncomingRequest): Promise<boolean> {
     const { cluster } = this;
     const untilMs = cluster.clock.monotonicMs() + readWaitMs;
@@ -139,7 +152,8 @@ export class Forwarding implements Placement {
     }
     const isStale = cluster.isRecent && request.header[noStaleHeader] !== "1";
     if (isStale) request.addHeader(staleHeader, "true");
-    return isStale; // otherwise the request waits for a leader, and is refused without one
+    // A read that may not be stale is forwarded, so it waits for a leader and is rejected if none appears.
+    return isStale;
   }
 
   readonly forward = (req: NodeRequest, res: NodeResponse, reroute?: () => Cluster): void => {

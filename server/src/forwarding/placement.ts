@@ -1,10 +1,11 @@
-// Decides which node serves a request in a cluster with several shards. It finds the caller's namespace from the headers,
-// and leaves the rest to the `Forwarding` of that namespace's shard. The node that serves the request authenticates it
-// again, so nothing here grants access.
+// Decides which node serves a request in a cluster with several shards. It finds the caller's namespace from the
+// headers, and leaves the rest to the `Forwarding` of that namespace's shard. The node that serves the request
+// authenticates it again, so nothing here grants access.
 //
-// This node's replica of shard 0 may not have a new key, role or namespace yet. So before it gives up on a caller, it
-// catches up with shard 0. A caller that it would still reject goes to the leader of shard 0, which responds with the error.
-// A node that has got the request from another one responds itself, because the other node would only send it again.
+// This node's replica of shard 0 may not have a new key, role or namespace yet, so the node catches up with shard 0
+// before it gives up on a caller. A request that it would still reject goes to the leader of shard 0, which responds
+// with the error. If the request was already forwarded by another node, this node rejects it itself, because the other
+// node would only send it again.
 
 import type { DescMethod } from "@bufbuild/protobuf";
 import {
@@ -32,8 +33,9 @@ interface PlacementDeps extends Pick<NodeDeps, "namespaces" | "shards"> {
 
 type RequestHead = Parameters<Placement["isHere"]>[0];
 
+/** Finds the shard of each request, and delegates the routing to that shard's `Forwarding`. */
 export class ShardPlacement implements Placement {
-  /** For each request that is forwarded, by its headers: returns its shard, as far as this node knows it now. */
+  /** Maps the headers object of each request to a function that returns the request's shard, as currently known. */
   private readonly decided = new WeakMap<object, () => number>();
 
   /** `clusters` and `forwardings` have one element for each shard. */
@@ -83,7 +85,7 @@ export class ShardPlacement implements Placement {
     for (const one of this.forwardings) one.accept(listener);
   }
 
-  /** Returns the shard of a request if that takes no waiting, as it does for a known API key. */
+  /** Returns a request's shard if it can be found without waiting, which is the case for a known API key. */
   private knownShard(request: RequestHead): number | undefined {
     const method = this.rules.methodFor(request.verb, request.path);
     if (method !== undefined && belongsToServer(method)) return 0;
@@ -91,7 +93,10 @@ export class ShardPlacement implements Placement {
     return who && this.server.namespaces.shardOf(who.namespace);
   }
 
-  /** A worker's stream is served by any node, if only to name the leader. It must not be rejected for a key that is new. */
+  /**
+   * Reports whether a request that any node may serve can be served right away. If its key is unknown, this node must
+   * first catch up with shard 0, so that a worker's stream is not rejected because its key is new.
+   */
   private isKnown(request: RequestHead): boolean {
     const method = this.rules.methodFor(request.verb, request.path);
     return method === undefined || this.knownShard(request) !== undefined;
@@ -104,8 +109,8 @@ export class ShardPlacement implements Placement {
   }
 
   /**
-   * Returns the caller after its namespace has got the shard that it needs, or `rejected`. Returns undefined if this node
-   * would reject it, but could not catch up with shard 0.
+   * Identifies the caller, and waits until its namespace has a shard if the method needs one. Returns `rejected` if the
+   * credential is invalid, or undefined if it seems invalid but this node could not catch up with shard 0.
    */
   private async findCaller(
     request: IncomingRequest,
@@ -120,7 +125,7 @@ export class ShardPlacement implements Placement {
     let who = await peek();
     if (who === undefined) {
       const isCurrent = await namespaces.catchUp(() => !request.isGone());
-      // Each look at a wrong credential counts against its client, so it looks again only if that can help.
+      // Each check of a wrong credential counts against its client, so it is repeated only if shard 0 has changed.
       if (placementKey() !== before) who = await peek();
       if (who === undefined && isCurrent) return "rejected";
     }
@@ -128,7 +133,10 @@ export class ShardPlacement implements Placement {
   }
 }
 
-/** Access rules are found by the path of a method, also for REST. The event streams over HTTP have no method. */
+/**
+ * Returns the RPC path by which access rules are found, even for a REST request. HTTP event streams keep their own
+ * path.
+ */
 function pathOf({ path }: RequestHead, method: DescMethod | undefined): string {
   return method === undefined ? path : methodPath(method);
 }

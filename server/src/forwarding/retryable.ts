@@ -12,12 +12,12 @@ import { decode } from "../util/messages.js";
 
 const { retryId } = LifecycleStreamRequestSchema.field;
 
-/** A request to a method, which may go to one leader after the other. */
+/** A request that has been prepared so that it can be sent to one leader after another. */
 export interface RetryableRequest {
-  /** Headers that the leader gets in addition. */
+  /** The headers to add to the request that the leader receives. */
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array;
-  /** Whether it may be sent again although the lost leader may have executed it. */
+  /** Reports whether the request may be sent again although a failed leader may already have executed it. */
   mayRetry(): boolean;
 }
 
@@ -63,7 +63,8 @@ export function retryable(
 function mayAccumulate(message: Uint8Array, isJson: boolean): boolean {
   if (isJson) {
     const text = Buffer.from(message.buffer, message.byteOffset, message.length);
-    return /"usage"|"stream_?delta"|\\u/i.test(text.toString("latin1")); // names may be written with escapes
+    // A Unicode escape could spell one of these field names, so it counts as a match too.
+    return /"usage"|"stream_?delta"|\\u/i.test(text.toString("latin1"));
   }
   try {
     return Object.values(decode(HeartbeatRequestSchema, message).jobs).some(
@@ -77,8 +78,8 @@ function mayAccumulate(message: Uint8Array, isJson: boolean): boolean {
 const newId = (): string => `${nodeRequestIdPrefix}${randomUUID()}`;
 
 /**
- * The message with a new ID, or `given` if it has an ID, or `unknown` if it cannot be parsed and the leader will reject
- * it.
+ * The result of adding a request ID to a message. It is the new message, or `given` if the message already has an ID,
+ * or `unknown` if the ID cannot be determined, in which case the request is not retried.
  */
 type Identified = Uint8Array | "given" | "unknown";
 
@@ -87,7 +88,8 @@ function idInMessage(message: Uint8Array, { number }: DescField): Identified {
     const reader = new BinaryReader(message);
     for (let fields = 1; reader.pos < reader.len; fields++) {
       const [found, wire] = reader.tag();
-      // No other call is served meanwhile, and a group is skipped with all its fields at once.
+      // Parsing blocks the event loop, so the number of fields is limited. A group is not parsed, because it could hide
+      // any number.
       if (fields > limits.valuesMax || wire === WireType.StartGroup) return "unknown";
       if (found === number) return wire === WireType.LengthDelimited && reader.uint32() > 0 ? "given" : "unknown";
       reader.skip(wire, found);
@@ -117,10 +119,12 @@ function withEnvelope(message: Uint8Array, envelopeBytes: number): Uint8Array {
   return Buffer.concat([envelope, message]);
 }
 
-/** In a body over REST, an ID wins over the header, also an empty one. */
+/**
+ * Reports whether a REST body has an empty or unreadable request ID, which would override the `Idempotency-Key` header.
+ */
 const hasEmptyId = (json: Uint8Array): boolean => idOf(Buffer.from(json.buffer, json.byteOffset, json.length)) === "";
 
-/** Parsing more would take too long. */
+/** Larger JSON bodies are not parsed to find their request ID, because that would block the event loop for too long. */
 const jsonBytesMax = 1024 * 1024;
 
 /**
@@ -128,7 +132,7 @@ const jsonBytesMax = 1024 * 1024;
  * string or the object is too large to parse.
  */
 function idOf(json: Buffer): string | undefined {
-  // Names may be written with escapes.
+  // A Unicode escape could spell the field's name, so a body that contains one must be parsed too.
   if (!["request_id", "requestId", "\\u"].some((mention) => json.includes(mention))) return undefined;
   if (json.length > jsonBytesMax || jsonExcess(json) !== undefined) return "";
   try {

@@ -14,14 +14,18 @@ import { detach } from "../util/uncaught.js";
 
 export const archiveRunbook = "docs/operations/troubleshooting.md#records-in-the-archive-are-damaged";
 
-/** The most jobs that one log line and the status name. */
+/** The most job IDs that one log line lists. */
 const loggedJobsMax = 200;
+/** The most job IDs that the cluster status lists. */
 const statusJobsMax = 20;
 const searchMsMax = 5000;
 const requester = { client: "archive repair", isGone: () => false };
 
+/**
+ * Connects one shard's archive repair to the other nodes and the search index, and logs the damage with its job IDs.
+ */
 export class ArchiveHealth {
-  /** The IDs of damaged jobs by their sequence. Only the search index still knows the ID of a finished one. */
+  /** The IDs of damaged jobs, by sequence number. For a finished job, only the search index still knows the full ID. */
   private readonly ids = new Map<number, string>();
   /** The damaged jobs whose lookup has failed, for example because the search index was still starting. */
   private readonly unnamed = new Set<number>();
@@ -68,7 +72,7 @@ export class ArchiveHealth {
     await this.nameJobs([...this.opened.repair.damage.values()].flatMap(({ jobs, isLost }) => (isLost ? jobs : [])));
   }
 
-  /** Returns a function that logs the damage which one backup or export leaves out, once for each segment. */
+  /** Returns a function that logs the damaged records which one backup or export leaves out, once for each segment. */
   omissionLogger(): (range: DamagedRange) => void {
     let lastSegment = 0;
     return ({ segment, offset, what }) => {
@@ -119,7 +123,7 @@ export class ArchiveHealth {
   }
 }
 
-/** Sums up the archives of all shards. */
+/** Summarizes the damage and the repairs in the archives of all shards. */
 export function archiveStatus(shards: readonly { archiveHealth: ArchiveHealth }[]): ArchiveStatus {
   const status = create(ArchiveStatusSchema);
   const checkedMs = Math.min(...shards.map(({ archiveHealth }) => archiveHealth.opened.scrub.checkedMs));

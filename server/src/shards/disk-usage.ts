@@ -14,7 +14,7 @@ import { type Shard, sumOver } from "./shard.js";
 
 const measureEveryMs = 10_000;
 
-/** The bytes of each use. `DiskUsage` in cluster.proto describes them. */
+/** The disk space in bytes for each purpose. `DiskUsage` in cluster.proto describes the fields. */
 export type DiskUsage = Record<
   "unfinished" | "finished" | "reclaimable" | "log" | "snapshot" | "searchIndex" | "reserved",
   number
@@ -22,6 +22,7 @@ export type DiskUsage = Record<
 
 type FileUsage = Pick<DiskUsage, "log" | "snapshot" | "searchIndex" | "reserved">;
 
+/** Measures the data directory in the background, and reports the latest result without waiting for the disk. */
 export class DiskUsageMeter {
   readonly close: () => void;
   private files: readonly FileUsage[] = [];
@@ -59,14 +60,14 @@ function archiveUsage({ archive, replica }: Shard): Pick<DiskUsage, "unfinished"
   const { unfinishedBytes, finishedBytes } = replica.engine.archiveUsage;
   const liveBytes = unfinishedBytes + finishedBytes;
   const reclaimable = Math.max(0, sumOver(archive.segments(), (number) => archive.storedBytes(number)) - liveBytes);
-  // The rest of the files consists of indexes and partly used blocks, which count towards the jobs that need them.
+  // Indexes and partly used blocks take up the rest of the files. They are attributed to the jobs in proportion.
   const scale = liveBytes === 0 ? 0 : Math.max(1, (archive.bytes - reclaimable) / liveBytes);
   return { unfinished: Math.round(scale * unfinishedBytes), finished: Math.round(scale * finishedBytes), reclaimable };
 }
 
 async function measureFiles(dataDir: string, { stores }: Shard): Promise<FileUsage> {
   const logFiles = await allocatedIn(join(dataDir, "log"));
-  // The other space of the log's files is filled with zeros in advance.
+  // Log files are filled with zeros in advance, and that part counts as reserved space.
   const log = Math.min(logFiles, stores.log.bytes);
   return {
     log: log + (await allocatedIn(join(dataDir, "log-level"))),
@@ -76,14 +77,19 @@ async function measureFiles(dataDir: string, { stores }: Shard): Promise<FileUsa
   };
 }
 
-/** Returns the space that the files directly in a directory take. It uses one thread at a time, which the log needs too. */
+/**
+ * Returns the disk space of the files directly in a directory. It checks them one by one, to leave the thread pool to
+ * the log.
+ */
 async function allocatedIn(directory: string): Promise<number> {
   let bytes = 0;
   for (const name of await readdir(directory).catch(() => [])) bytes += await allocated(join(directory, name));
   return bytes;
 }
 
-/** Files come and go all the time, so one that is missing counts as empty. */
+/**
+ * Returns the disk space of a file. A missing file counts as empty, because files are created and deleted all the time.
+ */
 async function allocated(path: string): Promise<number> {
   const found = await stat(path).catch(() => undefined);
   return found?.isFile() ? 512 * found.blocks : 0;

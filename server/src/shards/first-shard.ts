@@ -7,14 +7,16 @@ import { LeaderLease } from "../cluster/leader-lease.js";
 import type { Membership } from "../cluster/membership.js";
 import { ReadRounds } from "../cluster/read-rounds.js";
 
-/** A change in shard 0 takes effect on every node that still serves after this time. */
+/** Within this time, a change in shard 0 takes effect on every node that is still serving requests. */
 export const lagMsMax = 5000;
-/** Open calls are checked once a second, so the lease is a second shorter than the promise. */
+/**
+ * The lease is a second shorter than `lagMsMax`, because open calls are checked for revoked keys only once a second.
+ */
 const leaseTimes = { leaseMs: lagMsMax - 1000, renewMs: 500 };
 const catchUpMsMax = 500;
 const pollMs = 25;
 
-/** Knows how current this node's replica of shard 0 is. */
+/** Tracks how current this node's replica of shard 0 is, by regularly catching up with that shard's leader. */
 export class FirstShardCopy {
   private readonly lease: LeaderLease;
   private readonly rounds: ReadRounds;
@@ -25,7 +27,7 @@ export class FirstShardCopy {
     this.applied();
   }
 
-  /** Call it after each entry of shard 0, which can add or remove the other nodes. */
+  /** Starts or stops the regular checks, which only a node with peers needs. Call it after each entry of shard 0. */
   applied(): void {
     this.lease.follow(this.membership.hasPeers);
   }
@@ -39,7 +41,7 @@ export class FirstShardCopy {
     return this.membership.clock.monotonicMs() < this.currentUntilMs;
   }
 
-  /** Waits until the replica has everything that was acknowledged before. Returns false if shard 0 has no leader. */
+  /** Waits until this node has applied all acknowledged entries of shard 0. Returns false if shard 0 has no leader. */
   async catchUp(isWanted?: () => boolean): Promise<boolean> {
     return !this.membership.hasPeers || this.rounds.wait(isWanted);
   }
@@ -49,7 +51,10 @@ export class FirstShardCopy {
   }
 }
 
-/** The cluster of a shard other than 0. Its leader serves only while its node's replica of shard 0 is current. */
+/**
+ * The `Cluster` of a shard other than 0. A node serves as this shard's leader only while its replica of shard 0 is
+ * current.
+ */
 export class DependentCluster implements Cluster {
   constructor(
     private readonly own: Membership,
@@ -75,11 +80,14 @@ export class DependentCluster implements Cluster {
     return this.own.takesWrites && this.first.isCurrent;
   }
   get leadsUntilMs(): number {
-    // After an interrupted join, shard 0 can have another node while this shard has none, and so needs no lease.
+    // After an interrupted join, shard 0 can have peers while this shard has none. This shard then needs no lease of
+    // its own.
     return Math.min(this.own.hasPeers ? this.own.leadsUntilMs : Number.POSITIVE_INFINITY, this.first.currentUntilMs);
   }
 
-  /** Reports whether the shard has a leader, so that its data change, while this node may miss changes of keys. */
+  /**
+   * Whether this shard has a leader, so that its data can change, while this node may be missing changes to API keys.
+   */
   get hasOutdatedKeys(): boolean {
     return this.own.leader !== undefined && !this.first.isCurrent;
   }

@@ -6,6 +6,7 @@ import { RateMeter } from "../cluster/node-reports.js";
 
 const sampleMs = 1000;
 
+/** Samples each shard's event counter once a second, and turns it into a rate. */
 export class ShardLoads {
   private readonly paces: RateMeter[];
   readonly close: () => void;

@@ -1,3 +1,5 @@
+// Tests how a node with several shards starts when some of its data is missing or its flags have changed.
+
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -26,7 +28,7 @@ const optionsWith = (shards: number) =>
     cluster: { peerBind: { host: "", port: 9000 }, peerAddress: "" },
   }) as unknown as ServerOptions;
 
-/** A member of a cluster with three shards. */
+/** Prepares a node of a cluster with three shards. */
 async function makeMember(): Promise<void> {
   await settleShards(optionsWith(3));
   for (let shard = 0; shard < 3; shard++) {

@@ -61,7 +61,7 @@ async function supplement(options: ServerOptions, shard: number): Promise<void> 
   }
 }
 
-/** Call it before this node stops. It hands the shards that it leads to other nodes. */
+/** Transfers the leadership of this node's shards to other nodes. Call it before this node stops. */
 export async function leaveAll(memberships: readonly Membership[], log: Log): Promise<void> {
   const led = memberships.filter(({ hasPeers, leads }) => hasPeers && leads);
   if (led.length === 0) return;
@@ -82,8 +82,8 @@ export async function whenReady(memberships: readonly Membership[]): Promise<voi
 }
 
 /**
- * Resolves when this node must start again, because a shard has got a copy of its state or must join again. Copies that
- * are arriving are not interrupted.
+ * Resolves when this node must restart, because a shard has received a snapshot or has to rejoin the cluster. It first
+ * waits for the snapshots that other shards are still receiving.
  */
 export async function whenMustReopen(memberships: readonly Membership[]): Promise<void> {
   if (memberships.length === 0) return new Promise(() => {});

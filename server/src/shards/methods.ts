@@ -1,5 +1,5 @@
-// Says which shard serves a method: shard 0 for what concerns the whole server, and otherwise the shard of the caller's
-// namespace. A new method belongs to the namespace unless it is listed here.
+// Decides which shard serves a method. Shard 0 serves the methods that concern the whole server, and the shard of the
+// caller's namespace serves all others. A new method belongs to the namespace unless it is listed here.
 import type { DescMethod } from "@bufbuild/protobuf";
 import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
@@ -26,8 +26,8 @@ export function belongsToServer(method: DescMethod): boolean {
 }
 
 /**
- * Reports whether a call gives its namespace a shard if it has none yet. A single read does not, because a namespace
- * without a shard is empty. A stream does, because it has to wait in the shard where things will happen.
+ * Reports whether a call must first assign its namespace to a shard, if it has none yet. A unary read need not, because
+ * a namespace without a shard is empty. A stream must, because it has to wait in the shard where the jobs will arrive.
  */
 export function needsShard(method: DescMethod): boolean {
   const isSingleRead =

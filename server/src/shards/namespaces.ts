@@ -1,5 +1,6 @@
-// Knows which shard has each namespace, and gives a new namespace its shard. Shard 0 records the assignment, and it never
-// changes, so a node that knows it can rely on it however far its replica of shard 0 lags behind.
+// Tracks which shard stores each namespace, and assigns new namespaces to shards. Shard 0 records the assignment, which
+// never changes. A node that knows an assignment can therefore rely on it, however far its replica of shard 0 lags
+// behind.
 import { isRefusal, Verb } from "@corvo/protocol";
 import { internalCommand } from "@corvo/replica";
 import { type RpcError, rejected } from "@corvo/transport";
@@ -8,12 +9,13 @@ import { toRpcError } from "../util/messages.js";
 import type { FirstShardCopy } from "./first-shard.js";
 import type { Shards } from "./open.js";
 
+/** Looks up the shards of namespaces in this node's replica of shard 0, and caches the results. */
 export class NamespaceShards {
   private readonly known = new Map<string, number>([[defaultNamespace, 0]]);
-  /** Calls that use a new namespace at the same time share one command. */
+  /** The assignments that are in progress, so that concurrent calls for a new namespace share one command. */
   private readonly placing = new Map<string, Promise<RpcError | undefined>>();
 
-  /** `firstCopy` is undefined unless there are several shards and this node can have others. */
+  /** `firstCopy` is undefined unless there are several shards and this node can have peers. */
   constructor(
     private readonly shards: Shards,
     private readonly firstCopy: FirstShardCopy | undefined,
@@ -29,7 +31,10 @@ export class NamespaceShards {
     return shard;
   }
 
-  /** Returns the shard that serves a caller. Shard 0 serves those without a credential, and namespaces without a shard. */
+  /**
+   * Returns the shard that serves a caller. Shard 0 serves callers without a credential, and namespaces without a
+   * shard.
+   */
   shardOfCaller(principal: unknown): number {
     return principal instanceof Principal ? (this.shardOf(principal.namespace) ?? 0) : 0;
   }
@@ -46,7 +51,10 @@ export class NamespaceShards {
     return this.firstCopy?.catchUp(isWanted) ?? true;
   }
 
-  /** Gives a namespace a shard if it has none. Resolves when this node knows the shard, or with the reason why it does not. */
+  /**
+   * Assigns a namespace to a shard if it has none. Resolves once this node knows the shard, or with an error if that
+   * fails.
+   */
   async place(namespace: string): Promise<RpcError | undefined> {
     if (this.shardOf(namespace) !== undefined) return undefined;
     let placed = this.placing.get(namespace);
@@ -57,7 +65,10 @@ export class NamespaceShards {
     return placed;
   }
 
-  /** Passes on the result of an authentication, after the caller's namespace has got a shard. It rarely has to wait. */
+  /**
+   * Passes on the result of an authentication once the caller's namespace has a shard. It waits only for a new
+   * namespace.
+   */
   withShard<T>(who: T | Promise<T>): T | Promise<T | RpcError> {
     if (who instanceof Promise) return who.then((settled) => this.withShard(settled));
     if (!(who instanceof Principal) || this.shardOf(who.namespace) !== undefined) return who;

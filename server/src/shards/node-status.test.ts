@@ -1,3 +1,5 @@
+// Tests when another node counts as reachable in the cluster status.
+
 import { ManualClock } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { isReachable } from "../cluster/group-facts.js";

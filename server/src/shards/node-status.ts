@@ -9,7 +9,7 @@ import { timestamp } from "../util/messages.js";
 import type { NodeDeps } from "./deps.js";
 import type { Shard } from "./shard.js";
 
-/** Whether something is true of the node with this name in the groups of all shards. */
+/** Reports whether a condition holds for the named node in the Raft groups of all shards. */
 function isEverywhere(groups: readonly GroupFacts[], name: string, holds: (node: NodeInGroup) => boolean): boolean {
   return groups.every(({ nodes }) => {
     const node = nodes.find((other) => other.name === name);
@@ -25,11 +25,12 @@ export function nodeRows(
   const { membership, options, reports } = deps;
   const [{ raft, replica }] = deps.shards;
   const own = {
-    ...reports.ofSelf(replica.engine.appliedIndex, deps.clock.nowMs()), // of shard 0, as the others report it
+    // The applied index is that of shard 0, as in the other nodes' reports.
+    ...reports.ofSelf(replica.engine.appliedIndex, deps.clock.nowMs()),
     ...membership?.copyProgress,
   };
   const nodes = membership?.nodes.all() ?? [];
-  // Alone, or without a copy of the state yet.
+  // A single node, or a node that has not received the cluster's state yet, lists only itself.
   if (membership === undefined || nodes.length === 0) {
     const [voter, { engineLevelMax }] = [membership?.hasPeers !== true, describeBuild(options)];
     return [{ id: options.nodeId, voter, role: state, self: true, reachable: true, engineLevelMax, ...own }];
@@ -66,7 +67,7 @@ export function nodeRows(
   });
 }
 
-/** Returns the name of the node that leads a shard, or an empty text if none is known. */
+/** Returns the name of a shard's leader, or an empty string if none is known. */
 export function leaderName({ membership }: Shard, { nodeId }: NodeDeps["options"]): string {
   return membership === undefined ? nodeId : (membership.leader?.name ?? "");
 }
@@ -77,12 +78,12 @@ export function leaderSince({
   clock,
   shards: [{ raft }],
 }: Pick<NodeDeps, "membership" | "clock" | "shards">): Timestamp | undefined {
-  // A node without a port for others has led since its process started, which is at the monotonic time 0.
+  // A node without a peer port has been the leader since its process started, which is monotonic time 0.
   const sinceMs = membership?.elections.sinceMs ?? (raft.role === "leader" ? 0 : undefined);
   return sinceMs === undefined ? undefined : timestamp(Math.round(clock.nowMs() - clock.monotonicMs() + sinceMs));
 }
 
-/** Changes of the leader, newest first. */
+/** Returns the recent leader changes of shard 0, newest first. */
 export function leaderChanges({
   membership,
   clock,

@@ -47,7 +47,7 @@ export async function openShards(given: ShardsToOpen): Promise<{ shards: Shards;
     await all(opened.map((one) => one.close()));
   };
   try {
-    // The first shard is created before the others, and none writes an entry before all exist.
+    // Shard 0 is created first, and no shard writes an entry before all exist. Any other combination means lost data.
     const isEmpty = opened.map((_, shard) => hasNothing(given, shard));
     if (isEmpty[0] && isEmpty.includes(false)) throw lost(0);
     await inShard(0, first.open({ cluster: clusterOptionsOf(0) }));
@@ -66,12 +66,13 @@ export async function openShards(given: ShardsToOpen): Promise<{ shards: Shards;
     shareMemory(shards);
     return { shards, close };
   } catch (cause) {
-    await close().catch(() => {}); // the first error is thrown
+    // An error from closing is ignored, so that it does not hide the original error.
+    await close().catch(() => {});
     throw cause;
   }
 }
 
-/** All shards of a node share `--max-memory`. */
+/** Lets each shard see the memory that the others use, because all shards of a node share `--max-memory`. */
 function shareMemory(shards: Shards): void {
   for (const shard of shards) {
     const others = shards.filter((one) => one !== shard);
@@ -87,7 +88,7 @@ function logOfShard(log: Log, shard: number): Log {
 function hasNothing({ options, cluster }: ShardsToOpen, shard: number): boolean {
   const { dataDir } = optionsOfShard(options, shard);
   if (cluster?.found[shard] !== undefined || existsSync(join(dataDir, "identity"))) return false;
-  // A first start can end after it has made the directories.
+  // Empty directories do not count as data, because the first start may have been interrupted after creating them.
   const hasFiles = (path: string): boolean =>
     statSync(path, { throwIfNoEntry: false })?.isDirectory() === true &&
     readdirSync(path, { withFileTypes: true }).some((entry) => entry.isFile());
@@ -100,13 +101,13 @@ const lost = (shard: number): Error =>
     "the directory is missing or empty, but other shards have data; put it back, or restore a backup",
   );
 
-/** Like `Promise.all`, but rejects only when all have ended, with the error of the first. */
+/** Like `Promise.all`, but waits until all promises have settled before it rejects with the first one's error. */
 async function all<T>(work: readonly Promise<T>[]): Promise<T[]> {
   await Promise.allSettled(work);
   return Promise.all(work);
 }
 
-/** Logs what the start has found in the data directory. `stores` has the files of each shard. */
+/** Logs what was found in the data directory at startup. `stores` has the files of each shard. */
 function announceData(stores: readonly Storage[], { dataDir }: ServerOptions, log: Log): void {
   const fresh = stores.every(({ found }) => found.fresh);
   const logs = stores.map(({ found }) => found.log);
@@ -137,7 +138,7 @@ export interface ShardOptions {
   log: Log;
   /** Ends the process. */
   onFatal: (cause: unknown, message?: string) => void;
-  /** Runs before the files of a shard that is in no cluster are opened. It can turn copied snapshots into a data directory. */
+  /** Runs before a shard without a cluster file is opened. It can turn copied snapshots into a data directory. */
   prepareDirectory?: (options: ServerOptions, log: Log) => Promise<void>;
 }
 
@@ -153,7 +154,7 @@ export interface ClusterIdentity {
 /** Opens, starts and closes one shard. */
 class ShardOpener {
   private readonly closers = new Closers();
-  /** It is set by `open`. */
+  /** The shard's files. They are undefined until `open` has been called. */
   stores: Storage | undefined;
   private membership: Membership | undefined;
   private isSpaceShort = false;
@@ -168,7 +169,7 @@ class ShardOpener {
     return { clusterId: this.stores?.identity.clusterId, key: this.membership?.file.key };
   }
 
-  /** Whether the shard has run before. Read it after `open`. */
+  /** Whether the shard's log has ever had an entry. It may be read only after `open`. */
   get hasEntries(): boolean {
     return this.stores!.log.lastIndex > 0;
   }
@@ -188,7 +189,7 @@ class ShardOpener {
     if (shard > 0) this.membership.followsLevel = () => this.firstLevel();
   }
 
-  /** Replays the log. Resolves when the shard serves or, in a cluster, when it is connected. */
+  /** Replays the log. Resolves when the shard accepts commands or, in a cluster, when it can connect to its peers. */
   async start(): Promise<Shard> {
     const { closers, membership } = this;
     const { options, log, onFatal } = this.shardOptions;
@@ -208,7 +209,7 @@ class ShardOpener {
     this.firstLevel = level;
   }
 
-  /** Responds to pending commands, seals the log and closes what is open. */
+  /** Responds to pending commands, seals the log, and closes everything that was opened. */
   close(): Promise<void> {
     return this.closers.close().catch((cause) => {
       if (!this.membership?.recovery.hasStopped) throw cause;

@@ -23,7 +23,9 @@ export function compileCore(): Promise<WebAssembly.Module> {
   return compiledCore;
 }
 
-/** Opens the replica and replays the log. Resolves when it serves or, with other nodes, when it is connected. */
+/**
+ * Opens the replica and replays the log. Resolves when it accepts commands or, in a cluster, can connect to its peers.
+ */
 export async function startReplica(
   stores: Storage,
   core: WebAssembly.Module,
@@ -77,8 +79,8 @@ export async function startReplica(
     },
     onDamagedSnapshot: (cause) =>
       log.warn("a snapshot is damaged; recovering from an older snapshot and the log", { error: cause.message }),
-    // A routine snapshot must not be what fills the disk. On a full disk it may take all there is, because the log before it can
-    // then be deleted.
+    // A routine snapshot must not be what fills the disk. If the disk is already full, a snapshot may use all remaining
+    // space, because the log before it can then be deleted.
     hasRoomForSnapshot: async (bytes, total) =>
       stores.space.pressure !== "none" ||
       (await freeBytesOf(join(options.dataDir, "snapshots"))) - bytes >= Math.min(total, options.archiveReserveBytes),
@@ -88,9 +90,9 @@ export async function startReplica(
       }),
     onRaftLog: (level, text) => (level >= 2 ? log.warn(text) : log.debug(text)),
   });
-  // The log is kept until the continuous backup has found out what the bucket has.
+  // The whole log is kept until the continuous backup has found out which entries the bucket already has.
   if (options.backup) opened.snapshotter.backedUpIndex = 0;
-  // Other shards and the search index may take long to open. Leases wait until the server listens.
+  // Leases are paused until the server listens, because other shards and the search index may take long to open.
   opened.replica.pauses.isReachable = () => false;
   if (options.inspect) {
     const replayed = opened.replica.whenServing();

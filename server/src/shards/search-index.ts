@@ -8,14 +8,14 @@ import type { ServerOptions } from "../config/options.js";
 import { freeBytesOf } from "../util/free-space.js";
 import type { Log } from "../util/log.js";
 
-/** Interval in which changes are collected for the search index. */
+/** How often changes are collected and written to the search index. */
 const intervalMs = 100;
 
 const directoryOf = ({ dataDir }: ServerOptions): string => resolve(dataDir, "view");
 
 /**
- * Deletes the search index if disk space is short, before the start needs any. Returns whether it is short. All shards
- * share the disk, so only one passes a log.
+ * Deletes the search index if disk space is short, so that the server has room to start, and reports whether space is
+ * short. All shards share the disk, so only one of them passes `log` for the warning.
  */
 export async function dropViewIfShort(options: ServerOptions, log?: Log): Promise<boolean> {
   if ((await spareBytes(options)) >= 0) return false;
@@ -53,13 +53,16 @@ export async function openView(
   });
 }
 
-/** Only committed entries are dropped from the log, so an entry before its start is in a snapshot. */
+/**
+ * Reports whether this node's history includes an entry. An entry before the start of the log counts as included,
+ * because only committed entries are deleted from the log.
+ */
 async function hasEntry(log: LogStore, index: number, term: number): Promise<boolean> {
   try {
     if (index >= log.firstIndex && index <= log.lastIndex)
       for await (const [entry] of log.read(index, index)) return entry.term === term;
   } catch {
-    // The entry may have been dropped while it was read. A damaged entry makes the index be rebuilt.
+    // The entry may have been deleted during the read. If it is damaged instead, the search index is rebuilt.
   }
   return index < log.firstIndex;
 }
@@ -67,10 +70,14 @@ async function hasEntry(log: LogStore, index: number, term: number): Promise<boo
 export const indexDeletedMessage =
   "deleted the search index to free disk space; searches will fail until there is enough space to rebuild it";
 
-/** Returns the free bytes beyond those that the shards need to renew their reserves. Space is short if that is negative. */
+/**
+ * Returns the free disk space minus the space that the shards need for their reserves. It is negative if space is
+ * short.
+ */
 export async function spareBytes(options: ServerOptions): Promise<number> {
   const { dataDir, shards, logSegmentBytes, archiveReserveBytes } = options;
-  // A directory that does not exist yet has nothing to give up, and `/healthz` reports one that cannot be read.
+  // Errors count as enough space: a directory that does not exist yet has no index, and `/healthz` reports an
+  // unreadable one.
   const freeBytes = await freeBytesOf(dataDir).catch(() => Number.POSITIVE_INFINITY);
   return freeBytes - 1.5 * shards * Math.max(logSegmentBytes, archiveReserveBytes);
 }

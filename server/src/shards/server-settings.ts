@@ -1,5 +1,6 @@
-// Webhooks and approval policies of the whole server act on the jobs of every shard, so every engine needs them. Shard 0
-// has the originals. The leader of each other shard copies them from its own node's replica of shard 0 into its log.
+// Copies the server-wide webhooks and approval policies to all shards, because they apply to the jobs of every shard.
+// Shard 0 has the originals. The leader of each other shard reads them from its own node's replica of shard 0, and
+// writes them to its shard's log.
 
 import { type Clock, ConditionWaits, isRefusal, Verb } from "@corvo/protocol";
 import { internalCommand } from "@corvo/replica";
@@ -10,8 +11,9 @@ import type { Shard } from "./shard.js";
 
 const retryMs = 100;
 
+/** Keeps the copies of the server-wide settings up to date in the shards that this node leads. */
 export class ServerSettings {
-  /** The version that is on its way into the log of each shard. */
+  /** For each shard, the version of the settings that has been proposed but not yet applied. */
   private readonly proposed = new Map<Shard, number>();
   private readonly waits = new ConditionWaits();
   private readonly others: Shards;
@@ -25,8 +27,8 @@ export class ServerSettings {
   }
 
   /**
-   * Call it after each entry of any shard. A new leader begins to serve with an entry, so its copy gets into the log ahead
-   * of the commands of its callers.
+   * Proposes the current settings to the shards that lack them. Call it after each entry of any shard. A new leader
+   * starts serving when it applies an entry, so its copy gets into the log before any client's command.
    */
   applied(): void {
     for (const shard of this.others) this.update(shard);
@@ -34,8 +36,8 @@ export class ServerSettings {
   }
 
   /**
-   * Resolves when the present settings apply to new jobs in all shards. A shard without a leader is not waited for longer
-   * than a node may lag behind shard 0, because its next leader will then have them.
+   * Resolves when all shards have the current settings. It waits at most `lagMsMax` for a shard without a leader,
+   * because after that time any new leader of the shard already knows the settings.
    */
   async whenCopied(): Promise<void> {
     const version = versionIn(this.shards[0]);

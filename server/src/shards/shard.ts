@@ -1,5 +1,5 @@
-// One running shard: a Raft log with its engine, archive and search index. It stores all data of the namespaces that
-// are assigned to it.
+// Represents one running shard, which is a Raft log with its engine, archive and search index. A shard stores all data
+// of the namespaces that are assigned to it.
 
 import { repeat } from "@corvo/protocol";
 import type { RaftNode } from "@corvo/raft";
@@ -16,7 +16,7 @@ import { ArchiveHealth } from "./archive-health.js";
 
 const refillMs = 1000;
 
-/** Adds up a number over the shards, or over anything else of which each shard has one. */
+/** Adds up a number over the shards, or over any list with one element for each shard. */
 export function sumOver<T>(parts: readonly T[], read: (part: T) => number): number {
   return parts.reduce((sum, part) => sum + read(part), 0);
 }
@@ -24,19 +24,19 @@ export function sumOver<T>(parts: readonly T[], read: (part: T) => number): numb
 export interface Backup {
   /** Returns the next piece of the backup, or undefined at its end. */
   next(): Promise<Uint8Array | undefined>;
-  /** Reports whether the pieces so far leave out damaged records that a repair may still bring back. */
+  /** Reports whether the backup so far leaves out damaged records that a repair may still restore. */
   omitsRepairable(): boolean;
   close(): Promise<void>;
 }
 
 export interface ShardObserver {
-  /** See `Replica.onApplied`. */
+  /** Called after the shard has applied an entry, with the arguments of `Replica.onApplied`. */
   applied(index: number, commands: number, waitedMs: number, applyMs: number): void;
   /** Reports the duration of a sync of the log. */
   synced(ms: number): void;
 }
 
-/** For status and metrics. */
+/** The state of a shard's Raft log, for the status API and the metrics. */
 export interface ShardFacts {
   role: RaftNode["role"];
   term: number;
@@ -47,6 +47,7 @@ export interface ShardFacts {
   log: Pick<LogCounters, "syncMsCounts" | "syncMsSum" | "entries" | "bytes">;
 }
 
+/** Bundles the parts of a running shard, and starts its background work: compaction, repair and the disk reserve. */
 export class Shard {
   readonly replica: OpenedReplica["replica"];
   readonly raft: OpenedReplica["raft"];
@@ -56,13 +57,19 @@ export class Shard {
   readonly reader: OpenedReplica["reader"];
   readonly repair: OpenedReplica["repair"];
   readonly archiveHealth: ArchiveHealth;
-  /** Executes commands also when another node leads. */
+  /** Executes commands on this shard's leader, even if that is another node. */
   readonly relay: CommandRelay;
-  /** With several shards, it adds the number of the shard to each line. */
+  /** The shard's logger, which adds the shard's number to each line if there are several shards. */
   readonly log: Log;
-  /** While it is true, the shard leaves free disk space to a snapshot instead of renewing its reserves. */
+  /**
+   * While this is true, the shard does not renew its disk reserve, so that a snapshot or a compaction can use the
+   * space.
+   */
   isRefillPaused = false;
-  /** It needs all shards, so it is set once they have been opened. Erasure waits until then. */
+  /**
+   * Removes text that other records quote from deleted jobs. It is set once all shards are open, and erasure waits
+   * until then.
+   */
   eraseQuotes: (() => Promise<void>) | undefined;
   private readonly stopRefilling: () => void;
 
@@ -154,7 +161,8 @@ export class Shard {
     };
     const pieces = writeBackup({ ...source, random: nodeRandom, onDamaged }, made);
     let first: ReturnType<typeof pieces.next> | undefined = pieces.next();
-    first.catch(() => {}); // `next` reports it
+    // An error is thrown by the first call of `next`, and must not count as unhandled until then.
+    first.catch(() => {});
     return {
       omitsRepairable: () => omitsRepairable,
       next: async () => {

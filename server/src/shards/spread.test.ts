@@ -1,3 +1,5 @@
+// Tests how the shard leaders are balanced over the healthy nodes.
+
 import { expect, test } from "vitest";
 import type { NodeInGroup } from "../cluster/group-facts.js";
 import { nextMove } from "./spread.js";

@@ -1,5 +1,5 @@
-// Spreads the leaders of the shards evenly over the healthy nodes, because a shard's leader does most of the work of its
-// calls. Only the leader of shard 0 decides, so there is one move at a time. Shard 0 itself never moves for this, so that
+// Spreads the shard leaders evenly over the healthy nodes, because the leader does most of a shard's work. Only the
+// leader of shard 0 decides, so there is one move at a time. Shard 0 itself is never moved, so that
 // `corvo cluster transfer` has a lasting effect.
 import { type Clock, repeat } from "@corvo/protocol";
 import { type GroupFacts, groupFacts } from "../cluster/group-facts.js";
@@ -10,9 +10,11 @@ import type { Log } from "../util/log.js";
 import { detach } from "../util/uncaught.js";
 
 const checkMs = 1000;
-/** This many checks in a row must want a move, so that a short hiccup of a node moves nothing. */
+/**
+ * A leader is moved only after this many checks in a row have called for a move, so that a brief problem moves nothing.
+ */
 const checksInRow = 3;
-/** Calls wait while a leader tries to hand a shard over, so a failed try is not repeated sooner than this. */
+/** Calls wait during a transfer of leadership, so a failed transfer is not retried sooner than this. */
 const pauseAfterFailureMs = 30_000;
 
 export interface Move {
@@ -20,7 +22,7 @@ export interface Move {
   to: string;
 }
 
-/** `memberships` has this node's membership in each shard. */
+/** Starts balancing the shard leaders. `memberships` has this node's membership in each shard. */
 export function spreadLeaders(memberships: readonly Membership[], log: Log, clock: Clock): Closable {
   let wanted = 0;
   let pausedUntilMs = 0;
@@ -43,8 +45,8 @@ export function spreadLeaders(memberships: readonly Membership[], log: Log, cloc
 }
 
 /**
- * Returns the next move, or undefined when all leaders are healthy and no node leads two shards more than another one.
- * Nothing moves while a shard elects a leader.
+ * Returns the next move, or undefined if all leaders are healthy and no node leads at least two shards more than
+ * another. Nothing moves while a shard is electing a leader.
  */
 export function nextMove(groups: readonly Pick<GroupFacts, "leader" | "nodes">[]): Move | undefined {
   const leaders = groups.flatMap(({ leader }) => leader ?? []);

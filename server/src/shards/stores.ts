@@ -1,5 +1,5 @@
-// Opens and closes the files of one shard: its log, snapshots and archive. It logs what a crash has cost, and rejects a
-// log that has lost acknowledged entries.
+// Opens and closes the files of one shard: its log, snapshots and archive. It logs any entries that were lost in a
+// crash, and rejects a log that has lost acknowledged entries.
 import { resolve } from "node:path";
 import { failpoint } from "@corvo/protocol";
 import { nodeDisk, openStorage, type Storage } from "@corvo/storage";
@@ -38,7 +38,8 @@ export async function closeStores(stores: Storage): Promise<void> {
 }
 
 /**
- * Creates missing files, and logs what was lost. Rejects with an error for people if the server cannot use the directory.
+ * Opens the shard's files, creates missing ones, and logs any lost entries. Rejects with a message for the operator if
+ * the server cannot use the directory.
  */
 async function openFiles(
   options: ServerOptions,
@@ -55,7 +56,7 @@ async function openFiles(
     logBackend: options.logBackend,
     levelPath: `${root}/log-level`,
     durable: options.durable,
-    // A node with peers gets the lost entries from them instead.
+    // Only a single node may continue without the end of its log. A node with peers gets the lost entries from them.
     acceptLostEnd: !options.durable && (clusterFile?.others ?? []).length === 0,
     segmentBytes: options.logSegmentBytes,
     archiveReserveBytes: options.archiveReserveBytes,

@@ -1,6 +1,6 @@
 // Keeps the healthy shards of a node voting while one corrupt shard waits for its leader to readmit it. Another node
-// may be waiting in the same way with another shard, and each group needs the other node's vote, so they would
-// otherwise deadlock. These shards serve no clients.
+// may be waiting in the same way for a different shard. Each Raft group would then need the other node's vote, and the
+// cluster would deadlock. The shards that are opened here only vote, and serve no clients.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { repeat } from "@corvo/protocol";
@@ -20,15 +20,18 @@ const handOverMs = 1000;
 
 interface Waiting {
   options: ServerOptions;
-  /** The number of the shard that waits. */
+  /** The number of the shard that is waiting to rejoin. */
   shard: number;
-  /** HTTP port of this node. */
+  /** This node's HTTP port. */
   port: number;
   log: Log;
   damaged: boolean;
 }
 
-/** Awaits `finding`, and lets the other shards vote if that takes long. */
+/**
+ * Waits for `finding`, which may be a shard's rejoin. If that takes long, the other shards are opened so that they can
+ * vote.
+ */
 export async function voteDuringRepair<T>(finding: Promise<T>, waiting: Waiting): Promise<T> {
   const voters = new Closers();
   let opening = Promise.resolve();
@@ -53,7 +56,7 @@ async function openVoters(voters: Closers, { options, shard: waiting, port, log,
       await openVoter(voter, optionsOfShard(options, shard), { shard, port, log, damaged });
       voters.add(voter);
     } catch (cause) {
-      // The next start shows what is wrong with it.
+      // A warning is enough, because the error recurs when the shard is opened normally.
       log.warn("a shard cannot take part in elections while another shard is waiting for repair", {
         shard,
         error: (cause as Error).message,
