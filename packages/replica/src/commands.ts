@@ -77,13 +77,13 @@ export class Batch {
   /**
    * The original commands, which are kept for the fields that the log does not store. Their bodies are no longer valid.
    */
-  readonly given: (Command | undefined)[] = [];
+  readonly submitted: (Command | undefined)[] = [];
   /** Whether one of the commands is among the `verbsThatStopFetches`, such as the revocation of an API key. */
   mayStopFetches = false;
   add(reply: Reply | undefined, command?: Command): void {
     this.mayStopFetches ||= command !== undefined && verbsThatStopFetches.has(command.verb);
     this.replies.push(reply);
-    this.given.push(command);
+    this.submitted.push(command);
   }
   get commands(): number {
     return this.replies.length;

@@ -105,7 +105,7 @@ export class Compactor {
    * The number of bytes by which the snapshots still exceeded `Engine.snapshotBytes` after the last erasure. That
    * figure is only an estimate, so new snapshots would not free these bytes either.
    */
-  private stubbornBytes = 0;
+  private unavoidableExcessBytes = 0;
   /** The applied index at which no segment was worth compacting, so that an idle node need not look again. */
   private denseIndex = -1;
   private readonly garbage: GarbageCounter;
@@ -408,7 +408,7 @@ export class Compactor {
     this.erasedIndex = Math.max(this.erasedIndex, erasure.index);
     if (erasure.index > 0) this.counters.erasures++;
     this.finishedBytesPeak = 0;
-    this.stubbornBytes = await this.excessSnapshotBytes();
+    this.unavoidableExcessBytes = await this.excessSnapshotBytes();
     return true;
   }
 
@@ -426,8 +426,8 @@ export class Compactor {
     if (snapshotter.deletableIndex < (snapshotter.latest?.index ?? 0)) return false;
     this.shrinkCheckedIndex = engine.appliedIndex;
     const excessBytes = await this.excessSnapshotBytes();
-    this.stubbornBytes = Math.min(this.stubbornBytes, excessBytes);
-    let gain = log.bytes + excessBytes - this.stubbornBytes;
+    this.unavoidableExcessBytes = Math.min(this.unavoidableExcessBytes, excessBytes);
+    let gain = log.bytes + excessBytes - this.unavoidableExcessBytes;
     // Sparse segments count too, because they can be compacted only once both snapshots are newer than they are.
     for (const number of this.sparse.keys()) if (number < engine.archiveEnd.segment) gain += this.garbageBytes(number);
     // The search index shrinks only during an erasure, so that counts as a gain once half of the finished jobs are

@@ -36,7 +36,7 @@ export class CronScheduler {
   /** The serial numbers of the schedules whose run times have been proposed but not yet applied. */
   private readonly proposed = new Set<number>();
   /** Whether a timer will continue with the schedules that did not fit into the last command. */
-  private waiting = false;
+  private willContinue = false;
 
   constructor(
     private readonly engine: Engine,
@@ -50,21 +50,21 @@ export class CronScheduler {
    */
   start(): void {
     this.proposed.clear();
-    this.waiting = false;
-    this.proposeSlots();
+    this.willContinue = false;
+    this.proposeRunTimes();
   }
 
   /** Proposes run times for the schedules that need them. Call it after entries were applied. It is cheap when idle. */
-  proposeSlots(): void {
-    if (this.waiting || !this.engine.asksForSlots) return;
+  proposeRunTimes(): void {
+    if (this.willContinue || !this.engine.asksForSlots) return;
     const awaiting = this.engine.schedulesAwaitingSlots(batchMax, this.proposed);
     if (awaiting.length === 0) return;
     const untilMs = Math.max(this.clock.nowMs(), this.engine.logTimeMs);
     const endMs = this.clock.monotonicMs() + sliceMs;
-    const slots: ReturnType<CronScheduler["slotsOf"]>[] = [];
+    const slots: ReturnType<CronScheduler["runTimesOf"]>[] = [];
     for (const one of awaiting) {
       if (slots.length > 0 && this.clock.monotonicMs() >= endMs) break;
-      slots.push(this.slotsOf(one, untilMs));
+      slots.push(this.runTimesOf(one, untilMs));
     }
     for (const { serial } of slots) this.proposed.add(serial);
     const done = (): void => {
@@ -74,14 +74,14 @@ export class CronScheduler {
     encodeScheduleSlotsCommand(w, { slots });
     this.propose(internalCommand(Verb.SCHEDULE_SLOTS, w.copy()), { respond: done, reject: done });
     if (slots.length === awaiting.length && awaiting.length < batchMax) return;
-    this.waiting = true;
+    this.willContinue = true;
     this.clock.after(0, () => {
-      this.waiting = false;
-      this.proposeSlots();
+      this.willContinue = false;
+      this.proposeRunTimes();
     });
   }
 
-  private slotsOf({ serial, revision, cron, timezone, afterMs, late }: ScheduleAwaitingSlots, nowMs: number) {
+  private runTimesOf({ serial, revision, cron, timezone, afterMs, late }: ScheduleAwaitingSlots, nowMs: number) {
     const untilMs = late ? Math.max(nowMs, afterMs) : afterMs;
     const passed = late ? this.calendar.past(cron, timezone, afterMs, untilMs, countedMax) : [];
     const nextMs = this.calendar.next(cron, timezone, untilMs);

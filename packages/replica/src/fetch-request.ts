@@ -32,7 +32,7 @@ export function requestKeyOf({ verb, namespace, requestHash, body }: Command): s
 }
 
 /** Returns how many jobs the fetching worker can start immediately. The result is at least 1. */
-export function slotsOf({ verb, body }: Command): number {
+export function freeSlotsOf({ verb, body }: Command): number {
   if (verb === Verb.FETCH) return 1;
   const r = (verb === Verb.LIFECYCLE ? frame : batch).read(body, 0, body.length);
   const count = "fetchCount" in r ? r.fetchCount : r.count;

@@ -26,7 +26,7 @@ interface Entry {
   place: number;
   lines: WaitQueue[];
   /** The number of jobs that the fetch's worker can start immediately. */
-  slots: number;
+  freeSlots: number;
   wake: Wake;
   beforeWake: (() => void) | undefined;
   cancelTimer: () => void;
@@ -41,17 +41,17 @@ interface WaitQueue {
   /** The number of entries that are not done. It is never 0, because an empty wait queue is deleted. */
   live: number;
   /** The total number of jobs that the workers of the waiting fetches can start immediately. */
-  slots: number;
+  freeSlots: number;
 }
 
 /** Divides jobs evenly among fetches, and gives those that a small fetch cannot take to the larger ones. */
 function sharesOf(entries: readonly Entry[], jobs: number): Map<Entry, number> | undefined {
   const shares = new Map<Entry, number>();
   let left = jobs;
-  for (const entry of entries.toSorted((a, b) => a.slots - b.slots)) {
+  for (const entry of entries.toSorted((a, b) => a.freeSlots - b.freeSlots)) {
     const share = Math.ceil(left / (entries.length - shares.size));
-    shares.set(entry, Math.min(share, entry.slots));
-    left -= Math.min(share, entry.slots);
+    shares.set(entry, Math.min(share, entry.freeSlots));
+    left -= Math.min(share, entry.freeSlots);
   }
   // With more jobs than the workers can start, there are no shares. Each fetch takes all it asked for, including
   // prefetch.
@@ -80,18 +80,18 @@ export class FetchWaiters {
 
   /**
    * Registers a fetch that waits for up to `waitMs`. `beforeWake` may cancel the fetch, in which case the next one is
-   * woken instead. `slots` is the number of jobs that its worker can start. Without `place`, the fetch is the last in
-   * line.
+   * woken instead. `freeSlots` is the number of jobs that its worker can start. Without `place`, the fetch is the
+   * last in line.
    */
   sleep(
     queues: FetchQueues,
     waitMs: number,
     wake: Wake,
     beforeWake?: () => void,
-    slots = 1,
+    freeSlots = 1,
     place = ++this.lastPlace,
   ): WaitingFetch {
-    const entry: Entry = { place, lines: [], slots, wake, beforeWake, cancelTimer: () => {}, done: false };
+    const entry: Entry = { place, lines: [], freeSlots, wake, beforeWake, cancelTimer: () => {}, done: false };
     entry.cancelTimer = this.clock.after(waitMs, () => {
       if (this.stillWaits(entry)) this.finish(entry, true);
     });
@@ -99,10 +99,10 @@ export class FetchWaiters {
     if ("choose" in queues) this.selections.add(queues);
     for (const queue of "choose" in queues ? [queues] : new Set(queues)) {
       let line = this.lines.get(queue);
-      if (!line) this.lines.set(queue, (line = { queue, entries: [], live: 0, slots: 0 }));
+      if (!line) this.lines.set(queue, (line = { queue, entries: [], live: 0, freeSlots: 0 }));
       line.entries.splice(line.entries.findLastIndex((other) => other.place < place) + 1, 0, entry);
       line.live++;
-      line.slots += slots;
+      line.freeSlots += freeSlots;
       entry.lines.push(line);
     }
     this.onChange?.();
@@ -117,8 +117,8 @@ export class FetchWaiters {
   }
 
   /** Returns how many jobs the fetches that wait for this queue could start. */
-  slotsFor(queue: string): number {
-    return this.linesFor(queue).reduce((sum, { slots }) => sum + slots, 0);
+  freeSlotsFor(queue: string): number {
+    return this.linesFor(queue).reduce((sum, { freeSlots }) => sum + freeSlots, 0);
   }
 
   private linesFor(queue: string): WaitQueue[] {
@@ -173,7 +173,7 @@ export class FetchWaiters {
     entry.cancelTimer();
     for (const line of entry.lines) {
       line.live--;
-      line.slots -= entry.slots;
+      line.freeSlots -= entry.freeSlots;
       if (line.live === 0 && typeof line.queue !== "string") this.selections.delete(line.queue);
       if (line.live === 0) this.lines.delete(line.queue);
       else if (line.live * 2 < line.entries.length) line.entries = line.entries.filter((e) => !e.done);

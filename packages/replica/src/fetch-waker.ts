@@ -87,7 +87,7 @@ export class FetchWaker {
 
   private wake(queue: string): void {
     if (!this.waiters.has(queue)) return;
-    const wanted = Math.min(this.waiters.slotsFor(queue), countedJobsMax);
+    const wanted = Math.min(this.waiters.freeSlotsFor(queue), countedJobsMax);
     const grantable = this.engine.fetchable([queue], this.clock.nowMs(), wanted);
     if (grantable > 0) this.waiters.wake(queue, grantable);
     else this.watchThrottles([queue]);

@@ -4,7 +4,7 @@ import type { Clock } from "@corvo/protocol";
 import { type Batch, notLeader, outcomeUnknown } from "./commands.js";
 
 /** A log entry that this node has proposed, together with the replies for its commands. */
-export interface Flight {
+export interface ProposedEntry {
   index: number;
   term: number;
   batch: Batch;
@@ -22,7 +22,7 @@ const undecidedMsMax = 10_000;
  * leader may still commit them, so their callers keep waiting until the log shows the outcome.
  */
 export class InFlight {
-  private flights: Flight[] = [];
+  private entries: ProposedEntry[] = [];
   private cancelEnd = (): void => {};
   /** The number of commands in all these entries. */
   commands = 0;
@@ -30,12 +30,12 @@ export class InFlight {
   constructor(private readonly clock: Clock) {}
 
   get length(): number {
-    return this.flights.length;
+    return this.entries.length;
   }
 
-  push(flight: Flight): void {
-    this.flights.push(flight);
-    this.commands += flight.batch.commands;
+  push(entry: ProposedEntry): void {
+    this.entries.push(entry);
+    this.commands += entry.batch.commands;
   }
 
   /**
@@ -43,16 +43,16 @@ export class InFlight {
    * entry is applied. An entry of a later term proves that the remaining entries of earlier terms will never be
    * committed, so their commands are rejected with NOT_LEADER and can safely be retried.
    */
-  decide(index: number, term: number): Flight | undefined {
-    while (this.flights.length > 0 && this.flights[0].term < term) this.take().batch.rejectAll(notLeader());
-    const first = this.flights[0];
+  decide(index: number, term: number): ProposedEntry | undefined {
+    while (this.entries.length > 0 && this.entries[0].term < term) this.take().batch.rejectAll(notLeader());
+    const first = this.entries[0];
     return first !== undefined && first.index === index && first.term === term ? this.take() : undefined;
   }
 
   /** Starts the timer after which callers whose entries are still undecided get OUTCOME_UNKNOWN. */
   leadershipEnded(): void {
     this.cancelEnd();
-    const last = this.flights.at(-1);
+    const last = this.entries.at(-1);
     if (last === undefined) return;
     const cancel = this.clock.after(undecidedMsMax, () => this.giveUp(last.term));
     this.cancelEnd = () => {
@@ -63,13 +63,13 @@ export class InFlight {
 
   /** Fails the entries up to this term with OUTCOME_UNKNOWN. */
   giveUp(term = Number.POSITIVE_INFINITY): void {
-    while (this.flights.length > 0 && this.flights[0].term <= term) this.take().batch.rejectAll(outcomeUnknown());
+    while (this.entries.length > 0 && this.entries[0].term <= term) this.take().batch.rejectAll(outcomeUnknown());
   }
 
-  private take(): Flight {
-    const flight = this.flights.shift() as Flight;
-    this.commands -= flight.batch.commands;
-    if (this.flights.length === 0) this.cancelEnd();
-    return flight;
+  private take(): ProposedEntry {
+    const entry = this.entries.shift() as ProposedEntry;
+    this.commands -= entry.batch.commands;
+    if (this.entries.length === 0) this.cancelEnd();
+    return entry;
   }
 }

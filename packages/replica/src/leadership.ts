@@ -24,7 +24,11 @@ export class Leadership {
   constructor(
     private readonly engine: Engine,
     private readonly clock: LogClock,
-    private readonly host: { add: (command: Command, reply: Reply) => void; begins: () => void; begun: () => void },
+    private readonly host: {
+      add: (command: Command, reply: Reply) => void;
+      beforeProposal: () => void;
+      onConfirmed: () => void;
+    },
   ) {}
 
   /** Resolves the next time that a LEADERSHIP command of this node is applied. */
@@ -55,7 +59,7 @@ export class Leadership {
   private proposeAs(count: number): void {
     if (!this.leads || count !== this.count) return;
     this.isProposed = true;
-    this.host.begins();
+    this.host.beforeProposal();
     const pauseMs = this.clock.leadFrom(this.engine.logTimeMs);
     this.host.add(internalCommand(Verb.LEADERSHIP, leadershipBody(pauseMs)), {
       respond: () => this.confirmed(count),
@@ -67,6 +71,6 @@ export class Leadership {
     if (!this.leads || count !== this.count) return;
     this.isConfirmed = true;
     for (const run of this.callbacks.splice(0)) run();
-    this.host.begun();
+    this.host.onConfirmed();
   }
 }

@@ -4,7 +4,7 @@ import type { Engine } from "@corvo/engine";
 import { isRefusal, type Refusal } from "@corvo/protocol";
 import { alsoCalling, type Command, type Reply } from "./commands.js";
 import type { FetchPermits } from "./fetch-permits.js";
-import { type ChosenFetch, chooseQueues, requestKeyOf, slotsOf, withCount } from "./fetch-request.js";
+import { type ChosenFetch, chooseQueues, freeSlotsOf, requestKeyOf, withCount } from "./fetch-request.js";
 import type { FetchQueues, FetchWaiters, WaitingFetch, Wake } from "./fetch-waiters.js";
 import { FetchWaker } from "./fetch-waker.js";
 import type { LogClock } from "./log-clock.js";
@@ -111,7 +111,7 @@ export class LongPolls {
       const refusal = this.host.notServing();
       if (refusal !== undefined) return reply.reject(refusal);
       this.waker.watchThrottles(watched());
-      const wait = (wake: Wake) => this.waiters.sleep(wanted, leftMs, wake, reply.beforeWake, slotsOf(own), place);
+      const wait = (wake: Wake) => this.waiters.sleep(wanted, leftMs, wake, reply.beforeWake, freeSlotsOf(own), place);
       const copyGranted = (): void => attempt(false, undefined, undefined, true);
       onSleep(key === undefined ? wait(attempt) : this.waitAsCopy(key, wait, attempt, copyGranted));
     };

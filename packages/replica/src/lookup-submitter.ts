@@ -52,7 +52,7 @@ export class LookupSubmitter {
     const seq = others === undefined ? this.finishedJob(command) : undefined;
     if (others === undefined && seq === undefined && !mayNeedArchive(command.verb))
       return this.host.add(command, reply);
-    this.add({ ...withLastingLoss(command), body: command.body.slice() }, reply, others, seq, 0);
+    this.add({ ...withPermanentAccessLoss(command), body: command.body.slice() }, reply, others, seq, 0);
   }
 
   /** Returns the sequence number of the finished job whose record the command needs, if any. */
@@ -75,7 +75,7 @@ export class LookupSubmitter {
    * command's body until then.
    */
   async dryRun(given: Command, nowMs: () => number): Promise<Refusal | undefined> {
-    const command = withLastingLoss(given);
+    const command = withPermanentAccessLoss(given);
     for (let tries = 0; ; tries++) {
       const reason = this.host.notServing();
       if (reason !== undefined) return reason;
@@ -221,7 +221,7 @@ function asDependent(command: Command): Command {
  * Returns a command whose `mayContinue` stays false once it has been false. A caller can regain its permission, but a
  * lookup that has stopped early is still incomplete.
  */
-function withLastingLoss(command: Command): Command {
+function withPermanentAccessLoss(command: Command): Command {
   const { mayContinue } = command;
   let may = true;
   return mayContinue === undefined ? command : { ...command, mayContinue: () => (may &&= mayContinue()) };

@@ -23,20 +23,20 @@ export class PartialCommands {
     private readonly leadership: Leadership,
     private readonly lookups: Submitter,
     private readonly handingOver: HandOver,
-    private readonly fair: FairShare,
+    private readonly fairShare: FairShare,
   ) {}
 
   /** Returns the receiver for the engine's outcomes of the commands in one entry. */
-  sinkOf({ replies, given }: Batch): OutcomeSink {
+  sinkOf({ replies, submitted }: Batch): OutcomeSink {
     return {
       respond: (i, bytes, granted, remainder) => {
         const reply = replies[i];
         if (remainder === undefined || reply === undefined) reply?.respond(bytes, granted);
-        else this.submitRemainder(given[i]!, bytes, remainder, reply);
+        else this.submitRemainder(submitted[i]!, bytes, remainder, reply);
       },
       reject: (i, refusal) => replies[i]?.reject(refusal),
       leftOut: (i, body) => {
-        const command = { ...given[i]!, body: new Uint8Array(body) };
+        const command = { ...submitted[i]!, body: new Uint8Array(body) };
         if (!this.leadership.isConfirmed) replies[i]?.reject(notLeader());
         else if (!this.handingOver.hold(command, replies[i])) this.leftOut.push({ command, reply: replies[i] });
       },
@@ -48,7 +48,7 @@ export class PartialCommands {
     const { leftOut } = this;
     if (leftOut.length === 0) return 0;
     this.leftOut = [];
-    this.fair.putBack(leftOut);
+    this.fairShare.putBack(leftOut);
     return leftOut.length;
   }
 

@@ -5,7 +5,7 @@
 // While any job is leased, the leader logs an entry at least once a second, but only after the previous entry has been
 // committed. Every kind of stall therefore shows up as a long gap between two entries.
 
-import { markMs } from "./ticker.js";
+import { timeRecordIntervalMs } from "./ticker.js";
 
 /**
  * This much of each gap still counts against leases, so that the leases of dead workers expire even on a server that
@@ -20,7 +20,7 @@ export class Pauses {
   /** The log time of the last entry that this node has proposed. */
   lastEntryMs = 0;
 
-  constructor(private readonly pauseMsMin = 1.5 * markMs) {}
+  constructor(private readonly pauseMsMin = 1.5 * timeRecordIntervalMs) {}
 
   /** Returns how much of the time between the last entry and a new one at `nowMs` must not count against leases. */
   before(nowMs: number): number {

@@ -56,7 +56,7 @@ export interface ReplicaOptions {
 }
 
 /** How long a stopping node waits to learn whether a new leader has committed its last entries. */
-export const decidedMs = 1000;
+export const outcomeWaitMs = 1000;
 /**
  * An entry of this size is worth proposing while another is in flight, because applying it takes as long as a disk
  * sync.

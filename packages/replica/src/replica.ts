@@ -25,7 +25,7 @@ import { LookupSubmitter } from "./lookup-submitter.js";
 import { PartialCommands } from "./partial-commands.js";
 import { Pauses } from "./pauses.js";
 import type { RepairingReader } from "./repairing-reader.js";
-import { decidedMs, newCounters, overlapBytesMin, type ReplicaOptions } from "./replica-options.js";
+import { newCounters, outcomeWaitMs, overlapBytesMin, type ReplicaOptions } from "./replica-options.js";
 import { StateHashes } from "./state-hashes.js";
 import { Ticker } from "./ticker.js";
 import { commandForUndelivered } from "./unreadable-values.js";
@@ -55,9 +55,9 @@ export class Replica {
   private readonly partialCommands: PartialCommands;
   private readonly clock: LogClock;
   private readonly ticker: Ticker;
-  private readonly fair = new FairShare();
+  private readonly fairShare = new FairShare();
   private readonly calls: CallContinuer;
-  private readonly slots: CronScheduler | undefined;
+  private readonly cronScheduler: CronScheduler | undefined;
   /** The replies for the entry that is being collected, or undefined if no command is waiting to be proposed. */
   private gathering: Batch | undefined;
   /** The encoded form of the entry that is being collected. It has one command for each reply in `gathering`. */
@@ -74,7 +74,7 @@ export class Replica {
   /** The error for submitted commands while `close` is in effect. */
   private closed: Refusal | undefined;
   /** Whether a fatal error has stopped the replica. It then applies no entries and sends no replies. */
-  private dead = false;
+  private hasFailed = false;
   /** The error for all commands, once `freeze` has been called. */
   frozen: Refusal | undefined;
   private readonly hashes: StateHashes;
@@ -94,14 +94,14 @@ export class Replica {
     this.inFlight = new InFlight(clock);
     this.hashes = new StateHashes(engine, options.stateHashEntries);
     const add = (command: Command, reply: Reply | undefined): void => this.add(command, reply);
-    const begun = (): void => {
-      this.slots?.start();
+    const onConfirmed = (): void => {
+      this.cronScheduler?.start();
       this.calls.propose();
       this.membershipChanged();
     };
     this.level = new Level(engine, options.levels);
-    const begins = (): void => this.level.begin(this.raft as RaftNode);
-    this.leadership = new Leadership(engine, clock, { add, begins, begun });
+    const beforeProposal = (): void => this.level.begin(this.raft as RaftNode);
+    this.leadership = new Leadership(engine, clock, { add, beforeProposal, onConfirmed });
     this.handingOver = new HandOver(clock, () => this.isDrained, this.leadership, add);
     this.waiters = new FetchWaiters(clock);
     const permits = options.fetchesInFlightMax ? new FetchPermits(options.fetchesInFlightMax) : undefined;
@@ -123,7 +123,7 @@ export class Replica {
       fail: (cause) => this.stopNow(cause),
       soon: (run) => clock.soon(run),
     });
-    this.partialCommands = new PartialCommands(this.leadership, this.lookups, this.handingOver, this.fair);
+    this.partialCommands = new PartialCommands(this.leadership, this.lookups, this.handingOver, this.fairShare);
     this.ticker = new Ticker(
       clock,
       () => this.tick(),
@@ -131,7 +131,7 @@ export class Replica {
     );
     this.calls = new CallContinuer(engine, clock, () => this.serving, this.submit.bind(this));
     if (options.calendar) {
-      this.slots = new CronScheduler(engine, options.calendar, clock, (command, reply) => {
+      this.cronScheduler = new CronScheduler(engine, options.calendar, clock, (command, reply) => {
         if (this.serving) add(command, reply);
         else reply.reject(notLeader());
       });
@@ -148,7 +148,7 @@ export class Replica {
    * Whether this node accepts commands, which means that it is the confirmed leader and is neither stopping nor frozen.
    */
   get serving(): boolean {
-    return this.leadership.isConfirmed && !this.stopping && !this.dead && this.frozen === undefined;
+    return this.leadership.isConfirmed && !this.stopping && !this.hasFailed && this.frozen === undefined;
   }
 
   /** Returns the error for commands if this node is not serving. */
@@ -159,7 +159,9 @@ export class Replica {
 
   /** The number of commands that have no response yet. */
   get pending(): number {
-    return this.inFlight.commands + (this.gathering?.commands ?? 0) + this.fair.waiting + this.handingOver.commands;
+    return (
+      this.inFlight.commands + (this.gathering?.commands ?? 0) + this.fairShare.waiting + this.handingOver.commands
+    );
   }
 
   /** How long the next timer (of a lease, a retry, a schedule or an expiry) has been overdue. Only a leader runs timers. */
@@ -207,7 +209,7 @@ export class Replica {
       logFullRefusal(command, this.options.logRoomBytes?.());
     if (reason !== undefined) return reply.reject(reason);
     // A client's own waiting commands count double, so that one client can fill only half of `pendingMax`.
-    const waiting = Math.max(this.pending, 2 * this.fair.waitingOf(command.client));
+    const waiting = Math.max(this.pending, 2 * this.fairShare.waitingOf(command.client));
     if (waiting >= this.options.pendingMax) {
       this.counters.overloaded++;
       return reply.reject(overloaded(waiting, this.options.pendingMax));
@@ -237,7 +239,7 @@ export class Replica {
 
   /** Applies committed entries in order, and responds to the callers. */
   committed(entries: readonly CommittedEntry[]): void {
-    if (this.dead) return;
+    if (this.hasFailed) return;
     try {
       for (const entry of entries) this.applyEntry(entry);
     } catch (cause) {
@@ -247,10 +249,10 @@ export class Replica {
     if (this.membersVersion !== this.engine.membersVersion) this.membershipChanged();
     if (this.engine.appliedTerm === this.raft?.term) this.leadership.propose();
     if (this.leadership.leads) this.ticker.setDeadline(this.engine.nextTimerMs());
-    if (this.serving) this.slots?.proposeSlots();
+    if (this.serving) this.cronScheduler?.proposeRunTimes();
     this.calls.propose();
     if (this.gathering) this.planFlush();
-    else if (this.fair.waiting > 0) this.fair.next(this.clock.monotonicMs(), this.gather.bind(this));
+    else if (this.fairShare.waiting > 0) this.fairShare.next(this.clock.monotonicMs(), this.gather.bind(this));
     this.waits.check();
   }
 
@@ -280,9 +282,9 @@ export class Replica {
     this.waits.check();
     this.ticker.stop();
     this.endLongPolls();
-    await this.waits.until(() => this.isDrained || this.dead || !this.leadership.leads);
-    await waitUntil(this.clock, () => this.isDrained || this.dead, decidedMs);
-    if (!this.dead) this.inFlight.giveUp();
+    await this.waits.until(() => this.isDrained || this.hasFailed || !this.leadership.leads);
+    await waitUntil(this.clock, () => this.isDrained || this.hasFailed, outcomeWaitMs);
+    if (!this.hasFailed) this.inFlight.giveUp();
   }
 
   private get isDrained(): boolean {
@@ -331,8 +333,8 @@ export class Replica {
 
   /** Stops the replica after a fatal error. Pending commands get no response, because their outcome is unknown. */
   stopNow(cause: unknown): void {
-    if (this.dead) return;
-    this.dead = true;
+    if (this.hasFailed) return;
+    this.hasFailed = true;
     this.ticker.stop();
     this.waits.check();
     this.options.onFatal(cause);
@@ -344,7 +346,7 @@ export class Replica {
    */
   private add(command: Command, reply: Reply | undefined): void {
     if (this.handingOver.hold(command, reply)) return;
-    if (this.fair.admit(command, reply, this.clock.monotonicMs())) this.gather(command, reply);
+    if (this.fairShare.admit(command, reply, this.clock.monotonicMs())) this.gather(command, reply);
   }
 
   /** Writes a command into the entry that is being collected, and starts a new entry if necessary. */
@@ -387,8 +389,11 @@ export class Replica {
    * worth the cost of an extra call into the Raft core and an extra write.
    */
   private mayPropose(): boolean {
-    const under = this.inFlight.length;
-    return under === 0 || (under < this.options.entriesInFlightMax && this.entry.bytes >= overlapBytesMin);
+    const entriesInFlight = this.inFlight.length;
+    return (
+      entriesInFlight === 0 ||
+      (entriesInFlight < this.options.entriesInFlightMax && this.entry.bytes >= overlapBytesMin)
+    );
   }
 
   /** Lets waiting fetches join the entry that has their jobs, so that storing and leasing a job take a single sync. */
@@ -405,7 +410,7 @@ export class Replica {
   private flush(force: boolean): void {
     if (!force) this.addWaitingFetches();
     const batch = this.gathering;
-    if (!batch || !this.raft || this.dead || (!force && !this.mayPropose())) return;
+    if (!batch || !this.raft || this.hasFailed || (!force && !this.mayPropose())) return;
     this.gathering = undefined;
     const hash = this.hashes.next(this.raft);
     if (hash !== undefined) {
@@ -425,7 +430,7 @@ export class Replica {
       this.pauses.lastEntryMs = nowMs + stepMs;
       this.inFlight.push({ index: place.index, batch, term: place.term, sinceMs: this.gatheringSinceMs });
     } else batch.rejectAll(notLeader());
-    this.fair.next(this.clock.monotonicMs(), (command, reply) => this.gather(command, reply));
+    this.fairShare.next(this.clock.monotonicMs(), (command, reply) => this.gather(command, reply));
     this.waits.check();
   }
 
@@ -447,26 +452,26 @@ export class Replica {
 
   /** Applies a committed entry to the engine, and responds to its callers if this node proposed it. */
   private applyEntry(entry: CommittedEntry): void {
-    const mine = this.inFlight.decide(entry.index, entry.term);
+    const proposed = this.inFlight.decide(entry.index, entry.term);
     // Raft's own entries, which are empty or change the configuration, only advance the engine's index.
     if (entry.data.length === 0 || entry.type !== 0) {
       if (entry.type !== 0) this.membersVersion = 0;
       return this.engine.skip(entry.index, entry.term);
     }
-    this.engine.measured.isLeader = mine !== undefined;
-    if (mine) {
+    this.engine.measured.isLeader = proposed !== undefined;
+    if (proposed) {
       failpoint("apply-before");
       const startMs = this.clock.monotonicMs();
       this.hashes.isApplying = true;
-      this.engine.apply(entry.data, entry.index, entry.term, this.partialCommands.sinkOf(mine.batch));
+      this.engine.apply(entry.data, entry.index, entry.term, this.partialCommands.sinkOf(proposed.batch));
       this.hashes.isApplying = false;
       failpoint("apply-after");
       this.afterFetches();
-      const commands = mine.batch.commands - this.partialCommands.putBack();
+      const commands = proposed.batch.commands - this.partialCommands.putBack();
       this.counters.appliedCommands += commands;
       this.counters.appliedEntries++;
       const nowMs = this.clock.monotonicMs();
-      this.onApplied?.(entry.index, commands, nowMs - mine.sinceMs, nowMs - startMs);
+      this.onApplied?.(entry.index, commands, nowMs - proposed.sinceMs, nowMs - startMs);
       return;
     }
     this.engine.apply(entry.data, entry.index, entry.term);
@@ -513,7 +518,7 @@ export class Replica {
     this.inFlight.leadershipEnded();
     this.gathering?.rejectAll(notLeader());
     this.gathering = undefined;
-    for (const reply of this.fair.takeAll()) reply?.reject(notLeader());
+    for (const reply of this.fairShare.takeAll()) reply?.reject(notLeader());
     this.handingOver.rejectHeld();
     this.waiters.wakeAll();
     this.waits.check();

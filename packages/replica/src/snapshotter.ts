@@ -66,22 +66,24 @@ export class Snapshotter {
   private logBytesAtLast: number;
   private valueBytesAtLast = 0;
   /** The size of the log at startup, plus the size of all entries that have been applied since. */
-  private appended = 0;
-  /** The value of `appended` at some recent entries, from which the size of the log after `backedUpIndex` is estimated. */
+  private appendedBytes = 0;
+  /** Samples of `appendedBytes` at recent entries, for estimating the size of the log after `backedUpIndex`. */
   private readonly marks: { index: number; bytes: number }[];
   /** The monotonic time after which a new snapshot is worth its cost, however small the log is. */
   private oldMs: number;
   private readonly cancelFirst: () => void;
 
-  constructor(private readonly o: SnapshotterOptions) {
-    this.latest = o.latest;
-    this.kept = o.latest ? 1 : 0;
-    this.lastIndex = o.latest?.index ?? 1;
+  constructor(private readonly options: SnapshotterOptions) {
+    this.latest = options.latest;
+    this.kept = options.latest ? 1 : 0;
+    this.lastIndex = options.latest?.index ?? 1;
     this.logBytesAtLast = 0;
-    this.appended = o.log.bytes;
-    this.marks = [{ index: o.engine.appliedIndex, bytes: this.appended }];
-    this.oldMs = o.clock.monotonicMs() + oldAfterMs;
-    this.cancelFirst = o.latest ? () => {} : o.clock.after(firstAfterMs, () => void (this.latest ?? this.cut()));
+    this.appendedBytes = options.log.bytes;
+    this.marks = [{ index: options.engine.appliedIndex, bytes: this.appendedBytes }];
+    this.oldMs = options.clock.monotonicMs() + oldAfterMs;
+    this.cancelFirst = options.latest
+      ? () => {}
+      : options.clock.after(firstAfterMs, () => void (this.latest ?? this.cut()));
   }
 
   /**
@@ -90,7 +92,7 @@ export class Snapshotter {
    */
   get deletableIndex(): number {
     const uploadedBytes = this.marks.findLast(({ index }) => index <= this.backedUpIndex)?.bytes ?? 0;
-    const waitingBytes = Math.min(this.o.log.bytes, this.appended - uploadedBytes);
+    const waitingBytes = Math.min(this.options.log.bytes, this.appendedBytes - uploadedBytes);
     return waitingBytes > backupLogBytesMax ? Infinity : this.backedUpIndex;
   }
 
@@ -99,9 +101,9 @@ export class Snapshotter {
    * applied.
    */
   entriesApplied(index: number, bytes: number): void {
-    this.appended += bytes;
-    if (this.appended - this.marks.at(-1)!.bytes >= backupLogBytesMax / marksMax) {
-      this.marks.push({ index, bytes: this.appended });
+    this.appendedBytes += bytes;
+    if (this.appendedBytes - this.marks.at(-1)!.bytes >= backupLogBytesMax / marksMax) {
+      this.marks.push({ index, bytes: this.appendedBytes });
       if (this.marks.length > marksMax) this.marks.shift();
     }
     if (this.running || this.holds > 0 || !this.hasEnoughEntries(index) || !this.isWorthwhile()) return;
@@ -113,8 +115,8 @@ export class Snapshotter {
    * disk.
    */
   private hasEnoughEntries(index: number): boolean {
-    const { thresholdEntries, logBytesMin } = this.o;
-    const isLong = logBytesMin > 0 && this.appended - this.logBytesAtLast >= 8 * logBytesMin;
+    const { thresholdEntries, logBytesMin } = this.options;
+    const isLong = logBytesMin > 0 && this.appendedBytes - this.logBytesAtLast >= 8 * logBytesMin;
     return isLong || index - this.lastIndex >= thresholdEntries;
   }
 
@@ -122,9 +124,9 @@ export class Snapshotter {
    * Reports whether a snapshot, which writes the whole state, would cost less than replaying the log that it replaces.
    */
   private isWorthwhile(): boolean {
-    const { logBytesMin, engine, clock } = this.o;
-    const valueBytes = (this.o.valueBytes?.() ?? 0) - this.valueBytesAtLast;
-    const since = this.appended - this.logBytesAtLast - (1 - valueWeight) * valueBytes;
+    const { logBytesMin, engine, clock } = this.options;
+    const valueBytes = (this.options.valueBytes?.() ?? 0) - this.valueBytesAtLast;
+    const since = this.appendedBytes - this.logBytesAtLast - (1 - valueWeight) * valueBytes;
     return (
       logBytesMin === 0 || (since >= logBytesMin && since >= engine.stateBytes) || clock.monotonicMs() >= this.oldMs
     );
@@ -135,17 +137,17 @@ export class Snapshotter {
    * old log is deleted, or when the attempt has failed. With `isQuiet`, a full disk is not reported to `onNoRoom`.
    */
   cut({ isQuiet = false } = {}): Promise<void> {
-    const startMs = this.o.clock.monotonicMs();
+    const startMs = this.options.clock.monotonicMs();
     this.running ??= this.cutOnce()
       .catch((cause: unknown) => {
         // A full disk prevents this snapshot, but does not stop the node. The log is kept, and the next attempt follows
         // after the usual number of entries.
-        if (!isDiskFull(cause)) this.o.onFatal(cause);
-        else if (!isQuiet) this.o.onNoRoom?.(cause);
+        if (!isDiskFull(cause)) this.options.onFatal(cause);
+        else if (!isQuiet) this.options.onNoRoom?.(cause);
       })
       .finally(() => {
         this.running = undefined;
-        const endMs = this.o.clock.monotonicMs();
+        const endMs = this.options.clock.monotonicMs();
         this.oldMs = endMs + Math.max(oldAfterMs, 50 * (endMs - startMs));
       });
     return this.running;
@@ -159,7 +161,7 @@ export class Snapshotter {
    */
   async freeSpace(makeRoom: () => Promise<boolean>): Promise<void> {
     const isBusy = (): boolean => this.isStopped || this.holds > 0 || this.running !== undefined;
-    const { clock, engine } = this.o;
+    const { clock, engine } = this.options;
     if (isBusy()) return;
     if (this.deletableIndex < (this.latest?.index ?? 0)) {
       // A working backup will upload these entries in a moment, and deleting them now would leave a gap in its history.
@@ -179,7 +181,7 @@ export class Snapshotter {
   /** Deletes the older snapshot, and the log entries that the latest snapshot covers, up to `indexMax` at most. */
   async dropFallback(indexMax = this.deletableIndex): Promise<void> {
     while (this.running !== undefined) await this.running;
-    this.trimming = this.trim(indexMax).catch(this.o.onFatal);
+    this.trimming = this.trim(indexMax).catch(this.options.onFatal);
     await this.trimming;
   }
 
@@ -187,9 +189,9 @@ export class Snapshotter {
     const index = this.latest?.index ?? 0;
     if (index <= this.trimmedIndex) return;
     const through = (this.trimmedIndex = Math.min(index, indexMax));
-    await this.o.snapshots.prune(index);
+    await this.options.snapshots.prune(index);
     this.kept = 1;
-    await this.o.raft.compact(through, 0);
+    await this.options.raft.compact(through, 0);
   }
 
   /** Makes the next `cut` write a new snapshot, because the latest one cannot be read any more. */
@@ -228,7 +230,7 @@ export class Snapshotter {
   }
 
   private async cutOnce(): Promise<void> {
-    const { engine, raft, archive, snapshots, hasRoom } = this.o;
+    const { engine, raft, archive, snapshots, hasRoom } = this.options;
     const index = engine.appliedIndex;
     const term = engine.appliedTerm;
     if (index <= (this.latest?.index ?? 1)) return;
@@ -236,9 +238,9 @@ export class Snapshotter {
     const conf = raft.confState;
     const history = raft.historyThrough(index);
     this.lastIndex = index;
-    const logBytes = this.appended - this.logBytesAtLast;
-    this.logBytesAtLast = this.appended;
-    this.valueBytesAtLast = this.o.valueBytes?.() ?? 0;
+    const logBytes = this.appendedBytes - this.logBytesAtLast;
+    this.logBytesAtLast = this.appendedBytes;
+    this.valueBytesAtLast = this.options.valueBytes?.() ?? 0;
     const previous = this.latest;
     this.cutLogTimeMs = engine.logTimeMs;
     const cut = engine.cut();
@@ -250,14 +252,14 @@ export class Snapshotter {
           if (hasRoom !== undefined && !(await hasRoom(chunk.length, total))) throw new DiskFull();
           await writer.write(chunk);
           failpoint("snapshot-mid-write");
-          await new Promise<void>((resolve) => this.o.clock.soon(resolve));
+          await new Promise<void>((resolve) => this.options.clock.soon(resolve));
         }
         failpoint("archive-sync-before");
         await archive.sync();
         failpoint("archive-sync-after");
         failpoint("snapshot-before-finish");
         this.latest = await writer.finish();
-        this.latestMs = this.o.clock.nowMs();
+        this.latestMs = this.options.clock.nowMs();
         failpoint("snapshot-after-finish");
       } catch (cause) {
         await writer.abort().catch(() => {

@@ -5,7 +5,7 @@ import type { Clock } from "@corvo/protocol";
 /**
  * Calls `run` when the engine's next deadline is reached, at most a few milliseconds late. Two calls are at least
  * `spacingMs` apart, so that a million leases do not cause a million entries. While it waits for a deadline, the ticker
- * checks the clock every second in case it has jumped. It then also calls `run` if `needsMark` returns true, which
+ * checks the clock every second in case it has jumped. It then also calls `run` if `mustRecordTime` returns true, which
  * means that the log should record the current time.
  */
 export class Ticker {
@@ -17,7 +17,7 @@ export class Ticker {
   constructor(
     private readonly clock: Clock,
     private readonly run: () => void,
-    private readonly needsMark: () => boolean = () => false,
+    private readonly mustRecordTime: () => boolean = () => false,
     /** The shortest time between two calls of `run`. The default is well below the documented precision of 20 ms. */
     private readonly spacingMs = 5,
   ) {}
@@ -32,7 +32,7 @@ export class Ticker {
     if (deadlineMs === Number.POSITIVE_INFINITY) return;
     const nowMs = this.clock.nowMs();
     const waitMs = Math.max(deadlineMs - nowMs, this.notBeforeMs - this.clock.monotonicMs(), 0);
-    this.cancel = this.clock.after(Math.min(waitMs, markMs), () => this.onTimer());
+    this.cancel = this.clock.after(Math.min(waitMs, timeRecordIntervalMs), () => this.onTimer());
   }
 
   stop(): void {
@@ -46,7 +46,7 @@ export class Ticker {
     this.cancel = undefined;
     if (this.stopped) return;
     const deadlineMs = this.scheduledAtMs;
-    if (this.clock.nowMs() < deadlineMs && !this.needsMark()) {
+    if (this.clock.nowMs() < deadlineMs && !this.mustRecordTime()) {
       this.scheduledAtMs = Number.NaN;
       return this.setDeadline(deadlineMs);
     }
@@ -57,4 +57,4 @@ export class Ticker {
 }
 
 /** How often the log records the time while jobs are leased. A restart extends leases by at most this much. */
-export const markMs = 1000;
+export const timeRecordIntervalMs = 1000;

@@ -65,7 +65,7 @@ export async function offerSnapshot(
   return {
     meta: { index: at, term, conf, history },
     records: archive.records(until, { from: archiveEnd }),
-    chunks: behind(first.value, chunks),
+    chunks: prepend(first.value, chunks),
   };
 }
 
@@ -79,7 +79,7 @@ async function* chunksOf({ snapshots, snapshotter }: TransferSource, snapshot: S
   }
 }
 
-async function* behind(first: Uint8Array, rest: AsyncIterator<Uint8Array>): AsyncIterable<Uint8Array> {
+async function* prepend(first: Uint8Array, rest: AsyncIterator<Uint8Array>): AsyncIterable<Uint8Array> {
   yield first;
   for (let next = await rest.next(); !next.done; next = await rest.next()) yield next.value;
 }

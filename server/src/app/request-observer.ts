@@ -13,17 +13,17 @@ import { logRequest } from "../monitoring/request-log.js";
 import type { RpcDeps } from "../rpc/deps.js";
 
 /** The HTTP method and path with which a route is labelled in the metrics. */
-interface Place {
+interface RouteLabel {
   verb: string;
   path: string;
 }
 
-const unknownPlace: Place = { verb: "POST", path: "unknown" };
+const unknownLabel: RouteLabel = { verb: "POST", path: "unknown" };
 
 /** Provides the callbacks through which the transport reports finished requests, errors and misbehaving clients. */
 export class RequestObserver {
-  private readonly rpcPlaces = new Map<Route, Place>();
-  private readonly restPlaces = new Map<Route, Place>();
+  private readonly rpcLabels = new Map<Route, RouteLabel>();
+  private readonly restLabels = new Map<Route, RouteLabel>();
   readonly observer: Observer;
 
   constructor(
@@ -34,7 +34,7 @@ export class RequestObserver {
     this.observer = {
       failed: this.connectionFailed,
       call: (route, protocol, _code, status, ms) => {
-        const { verb, path } = (protocol === "rest" ? this.restPlaces : this.rpcPlaces).get(route) ?? unknownPlace;
+        const { verb, path } = (protocol === "rest" ? this.restLabels : this.rpcLabels).get(route) ?? unknownLabel;
         metrics.requestEnded(verb, path, status, ms);
       },
       unknownInput: (method, route) => metrics.unknownInput.inc({ method, route }),
@@ -54,9 +54,9 @@ export class RequestObserver {
 
   /** Registers the names under which routes appear in the metrics. */
   nameRoutes(routes: readonly Route[], rest: RestHandler["table"]): void {
-    for (const route of routes) this.rpcPlaces.set(route, { verb: "POST", path: methodPath(route.method) });
+    for (const route of routes) this.rpcLabels.set(route, { verb: "POST", path: methodPath(route.method) });
     for (const { route, binding } of rest.endpoints)
-      this.restPlaces.set(route, { verb: binding.verb, path: binding.template });
+      this.restLabels.set(route, { verb: binding.verb, path: binding.template });
   }
 
   readonly connectionFailed = (cause: unknown, where: string, peer = ""): void => {

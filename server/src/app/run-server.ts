@@ -200,10 +200,10 @@ export async function startServer(
         "restore a backup into a new directory, and inspect that without cluster flags",
       );
     if (isMember) port ??= await openPort(options, log);
-    const early =
+    const startup =
       port && isMember ? closers.add(respondWhileStarting(port, options, log, await startsAlone(options))) : undefined;
-    if (health && early) health.whyNotReady = () => early.reason;
-    const found = port && early && (await findClusters(options, port.address.port, log, signal, early, damaged));
+    if (health && startup) health.whyNotReady = () => startup.reason;
+    const found = port && startup && (await findClusters(options, port.address.port, log, signal, startup, damaged));
     const cluster = port && found && { port: port.address.port, found };
     const wasEmpty =
       options.backup !== undefined && (await prepareEmptyDirectory(options, options.backup, log, signal));
@@ -230,7 +230,7 @@ export async function startServer(
     const { reclaimer } = closers.add(startReclaiming(services));
     for (const deps of services) closers.add(watchMissingDependencies(deps));
     closers.add(startArtifactSweeps(wiring.ofShards.map(({ codeq }) => codeq)));
-    void early?.close();
+    void startup?.close();
     const listening = closers.add(await listen(wiring, observers, restart, port));
     if (health) health.whyNotReady = listening.whyNotReady;
     const { address, connectionFailed } = listening;

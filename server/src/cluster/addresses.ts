@@ -30,10 +30,10 @@ export class Addresses {
   private readonly moved = new Map<number, { from: string; to: string }>();
   readonly stop: () => void;
 
-  constructor(private readonly given: AddressesOptions) {
-    this.stop = repeat(given.options.clock, askMs, () => {
-      if (given.hasLeader()) return;
-      for (const url of given.options.cluster.join) detach("looking up the addresses of other nodes", this.ask(url));
+  constructor(private readonly deps: AddressesOptions) {
+    this.stop = repeat(deps.options.clock, askMs, () => {
+      if (deps.hasLeader()) return;
+      for (const url of deps.options.cluster.join) detach("looking up the addresses of other nodes", this.ask(url));
     });
   }
 
@@ -44,18 +44,18 @@ export class Addresses {
 
   /** Records the address that a node has reported. A leader will soon write it to the replicated state. */
   found(id: number, address: string): void {
-    const node = this.given.nodes().find((one) => one.id === id);
+    const node = this.deps.nodes().find((one) => one.id === id);
     if (node === undefined || this.of(node) === address) return;
     this.moved.set(id, { from: node.peerAddress, to: address });
     // The callback is deferred, because the connection that reported the address is still being set up.
-    setImmediate(this.given.changed);
+    setImmediate(this.deps.changed);
   }
 
   private async ask(url: string): Promise<void> {
-    const addresses = addressesIn(await statusOf(url, this.given.options).catch(() => undefined));
-    for (const { id, name } of this.given.nodes()) {
+    const addresses = addressesIn(await statusOf(url, this.deps.options).catch(() => undefined));
+    for (const { id, name } of this.deps.nodes()) {
       const there = addresses.get(name);
-      if (there !== undefined && !this.given.isConnected(id)) this.found(id, addressOfShard(there, this.given.shard));
+      if (there !== undefined && !this.deps.isConnected(id)) this.found(id, addressOfShard(there, this.deps.shard));
     }
   }
 }

@@ -47,10 +47,10 @@ export async function admit(
  * can ask the others for their data if its own gets corrupted. This node first saves the new node's address for the
  * same reason.
  */
-async function introduction({ nodes, kept, keyForNew }: Membership, added: NodeInfo): Promise<Introduction> {
+async function introduction({ nodes, fileStore, keyForNew }: Membership, added: NodeInfo): Promise<Introduction> {
   const all = nodes.all();
-  await kept.saveNodes(all);
-  const { clusterId, founders } = kept.content;
+  await fileStore.saveNodes(all);
+  const { clusterId, founders } = fileStore.content;
   return { clusterId, founders, key: keyForNew, others: addressesWithout(added.id, all) };
 }
 

@@ -53,15 +53,21 @@ export async function findCluster(
   port: number,
   log: Log,
   signal: AbortSignal,
-  early: StartState,
+  startup: StartState,
   damaged = false,
 ): Promise<ClusterFile | undefined> {
   const { dataDir, cluster } = options;
   const known = await readClusterFile(dataDir);
   if (mustRejoin(known, damaged)) {
-    early.reason = "this node's data is damaged, and it is waiting to copy the data from the leader";
-    early.metrics = raised(damagedGauge);
-    return await rejoinCluster({ ...whereItListens(known, options), rejoin: known.rejoin }, options, port, log, signal);
+    startup.reason = "this node's data is damaged, and it is waiting to copy the data from the leader";
+    startup.metrics = raised(damagedGauge);
+    return await rejoinCluster(
+      { ...withCurrentPeerAddress(known, options), rejoin: known.rejoin },
+      options,
+      port,
+      log,
+      signal,
+    );
   }
   if (known?.hasData && !existsSync(resolve(dataDir, "identity")))
     throw new DataDirectoryError(
@@ -78,11 +84,11 @@ export async function findCluster(
     });
     return undefined;
   }
-  if (!early.isAlone) early.reason = joining;
-  const found = await joinOrBootstrap(options, port, log, signal, early);
+  if (!startup.isAlone) startup.reason = joining;
+  const found = await joinOrBootstrap(options, port, log, signal, startup);
   if (found === undefined) return undefined;
   const joined = { ...found, peerBind: joinHostPort(cluster.peerBind) };
-  early.reason = "the node is joining its cluster and copying the data from the leader";
+  startup.reason = "the node is joining its cluster and copying the data from the leader";
   await setSnapshotsAside(dataDir, log);
   await writeClusterFile(dataDir, joined);
   log.info("joined the cluster", { cluster_id: joined.clusterId, addr: joined.peerAddress });
@@ -131,11 +137,11 @@ async function joinOrBootstrap(
   port: number,
   log: Log,
   signal: AbortSignal,
-  early: StartState,
+  startup: StartState,
 ): Promise<ClusterFile | undefined> {
   const joinAt = (nodes: readonly string[]): Promise<ClusterFile> => {
-    early.isAlone = false;
-    early.reason = joining;
+    startup.isAlone = false;
+    startup.reason = joining;
     return joinCluster(options, nodes, port, log, signal);
   };
   const { bootstraps, join, discover: wanted, keys, peerBind } = options.cluster;
@@ -173,7 +179,8 @@ export async function openMembership(
   /** The cluster key, if another shard of this node has already generated it. */
   key?: string,
 ): Promise<Membership> {
-  const file = known === undefined ? bootstrapFile(stores.identity, options, key) : whereItListens(known, options);
+  const file =
+    known === undefined ? bootstrapFile(stores.identity, options, key) : withCurrentPeerAddress(known, options);
   const opened = { ...file, hasData: true, unsynced: options.durable ? undefined : machineBootId() };
   if (!file.others?.length && isKeyReplaced(options.cluster.keys, file)) opened.key = "";
   if (!file.hasData || file.unsynced !== opened.unsynced || file.key !== opened.key)
@@ -196,7 +203,7 @@ export async function openMembership(
 }
 
 /** Returns the cluster file with its peer address updated, if `--raft-bind` has changed since the last start. */
-function whereItListens(file: ClusterFile, { cluster: { peerBind } }: ServerOptions): ClusterFile {
+function withCurrentPeerAddress(file: ClusterFile, { cluster: { peerBind } }: ServerOptions): ClusterFile {
   if (file.peerBind === undefined || file.peerBind === joinHostPort(peerBind)) return file;
   const host = isAnyHost(peerBind.host) ? parseBind(file.peerAddress).host : peerBind.host;
   return { ...file, peerAddress: joinHostPort({ host, port: peerBind.port }), peerBind: joinHostPort(peerBind) };

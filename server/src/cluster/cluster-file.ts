@@ -145,13 +145,13 @@ export const addressesWithout = (raftId: number, all: readonly Place[]): readonl
 export class ClusterFileStore {
   private written: Promise<void> = Promise.resolve();
   /** The addresses that were last saved, with the promise of that write. It is undefined after a failed write. */
-  private noted: { others: string; written: Promise<void> } | undefined;
+  private savedNodes: { others: string; written: Promise<void> } | undefined;
 
   constructor(
     private readonly dataDir: string,
     public content: ClusterFile,
   ) {
-    this.noted = { others: (content.others ?? []).join(), written: this.written };
+    this.savedNodes = { others: (content.others ?? []).join(), written: this.written };
   }
 
   change(changes: Partial<ClusterFile>): Promise<void> {
@@ -168,12 +168,12 @@ export class ClusterFileStore {
    */
   saveNodes(all: readonly Place[]): Promise<void> {
     const others = addressesWithout(this.content.member, all);
-    if (this.noted?.others === others.join()) return this.noted.written;
+    if (this.savedNodes?.others === others.join()) return this.savedNodes.written;
     const written = this.change({ others });
-    this.noted = { others: others.join(), written };
+    this.savedNodes = { others: others.join(), written };
     written.catch(() => {
       // After a failed write, the next call tries again.
-      this.noted = undefined;
+      this.savedNodes = undefined;
     });
     return written;
   }

@@ -1,6 +1,6 @@
 // Distinguishes the server's own files from anything else in its data directory.
 
-const own =
+const dataFilePattern =
   /^(identity|hard-state|log|log-level|snapshots|view|shards\.json|source\.json|shard-\d+|cluster\.json)(\.(copy|tmp|damaged))*$/;
 
 /**
@@ -8,5 +8,5 @@ const own =
  * directory can also contain backups, certificates or `lost+found`.
  */
 export function isDataFile(name: string): boolean {
-  return own.test(name);
+  return dataFilePattern.test(name);
 }

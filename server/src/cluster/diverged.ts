@@ -16,15 +16,15 @@ export async function waitIfDiverged(
   options: ServerOptions,
   log: Log,
   signal: AbortSignal,
-  early: StartState,
+  startup: StartState,
 ): Promise<void> {
   for (let shard = 0; shard < options.shards; shard++) {
     const reason = (await readClusterFile(optionsOfShard(options, shard).dataDir))?.diverged;
     if (reason === undefined) continue;
-    early.metrics = raised(divergedGauge);
-    early.reason = "this node has stopped, because it holds committed entries that the leader lacks";
+    startup.metrics = raised(divergedGauge);
+    startup.reason = "this node has stopped, because it holds committed entries that the leader lacks";
     for (;;) {
-      log.error(early.reason, {
+      log.error(startup.reason, {
         reason,
         ...(options.shards > 1 && { shard }),
         data_dir: options.dataDir,

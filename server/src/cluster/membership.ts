@@ -37,7 +37,7 @@ import { Lag } from "./lag.js";
 import { LeaderHealth } from "./leader-health.js";
 import { LeaderLease, LeaderLeaseTimes } from "./leader-lease.js";
 import { acceptChanges } from "./membership-changes.js";
-import { defaultClientUrl, describeBuild, factsOf } from "./node-info.js";
+import { defaultClientUrl, describeBuild, nodeInfoOf } from "./node-info.js";
 import { NodeReports } from "./node-reports.js";
 import { PeerHttp } from "./peer-http.js";
 import { isPeerAddress } from "./peer-input.js";
@@ -76,14 +76,14 @@ export class Membership implements Cluster {
    * could promote this node to a voter just as it becomes unavailable.
    */
   private isLeaving = false;
-  readonly kept: ClusterFileStore;
+  readonly fileStore: ClusterFileStore;
   readonly recovery: CorruptionRecovery;
   /** Whether this process has already started deleting the damaged data that was set aside for a rejoin. */
-  private formerDeleted = false;
+  private hasDeletedFormerData = false;
   private opened: OpenedReplica | undefined;
   /** The median of the nodes' clocks, so that one wrong clock cannot change the time of the log. */
   readonly clock: ClusterClock;
-  private known: ClusterNodes | undefined;
+  private clusterNodes: ClusterNodes | undefined;
   private agreement: Agreement | undefined;
   private acknowledgements: Acknowledgements | undefined;
   /** Sends and receives snapshots. It is undefined until `begin` has been called. */
@@ -93,7 +93,7 @@ export class Membership implements Cluster {
   /** Watches the health of this node and its peers. It is undefined until `begin` has been called. */
   health: LeaderHealth | undefined;
   private readonly lag = new Lag();
-  private readonly elected: SharedPoll;
+  private readonly leaderPoll: SharedPoll;
   private readonly lease: LeaderLease;
   private readonly leaseTimes = new LeaderLeaseTimes();
   /** The most recent leader that this node has known. It keeps its value during an election. */
@@ -119,11 +119,11 @@ export class Membership implements Cluster {
     clientUrl: string,
   ) {
     this.clock = new ClusterClock(options.clock);
-    this.elected = new SharedPoll(options.clock, () => this.takesWrites || this.nodes.leader?.id);
+    this.leaderPoll = new SharedPoll(options.clock, () => this.takesWrites || this.nodes.leader?.id);
     const { electionTimeoutMs } = options.cluster.timing;
     this.leaseTimes.consider(electionTimeoutMs);
     this.lease = new LeaderLease(options.clock, (timeoutMs) => this.confirm(timeoutMs), this.leaseTimes);
-    this.kept = new ClusterFileStore(options.dataDir, file);
+    this.fileStore = new ClusterFileStore(options.dataDir, file);
     this.reports = new NodeReports(options.dataDir, options.clock, file.member);
     const keys = clusterKeys(options.cluster.keys, file);
     if (keys.length === 0) throw new Error("This node was set up with --cluster-key. Start it with the same key.");
@@ -157,7 +157,7 @@ export class Membership implements Cluster {
       clock: this.options.clock,
       self: this.self,
       report: () => this.report(),
-      hasLeader: () => this.isSettled && this.opened?.raft.leaderId !== 0,
+      hasLeader: () => this.isListedInState && this.opened?.raft.leaderId !== 0,
       onHello: (hello) => this.onHelloReceived(hello),
       onReport: (from, report) => {
         this.reports.observe(from, report, this.options.clock.nowMs());
@@ -168,17 +168,17 @@ export class Membership implements Cluster {
           this.lag.observe(Number(report.appliedIndex), this.clock.monotonicMs());
         this.agreement?.compare(from, report.stateHashes);
       },
-      onGoodbye: (from, goodbye) => this.rejected(from, goodbye),
+      onGoodbye: (from, goodbye) => this.onGoodbyeReceived(from, goodbye),
       onBadFrame: (from, error) =>
         log.warn("received an invalid message from another node", { node: this.nameOf(from), error: error.message }),
     });
     this.addresses = new Addresses({
       options,
       shard: stores.identity.shard,
-      nodes: () => this.known?.all() ?? [],
+      nodes: () => this.clusterNodes?.all() ?? [],
       hasLeader: () => !this.hasPeers || this.opened?.raft.leaderId !== 0,
       isConnected: (id) => this.peers.isConnected(id),
-      changed: () => this.follow(),
+      changed: () => this.onClusterChanged(),
     });
     this.network = {
       send: (to, frame) => {
@@ -192,17 +192,17 @@ export class Membership implements Cluster {
     const fallSilent = (): void => {
       this.isLeaving = true;
     };
-    this.recovery = new CorruptionRecovery(this, this.kept, log, fallSilent, this.reopen, onFatal);
+    this.recovery = new CorruptionRecovery(this, this.fileStore, log, fallSilent, this.reopen, onFatal);
   }
 
   get file(): ClusterFile {
-    return this.kept.content;
+    return this.fileStore.content;
   }
 
   /** The nodes of the cluster. Reading this throws before `begin`. */
   get nodes(): ClusterNodes {
-    if (this.known === undefined) throw new Error("this node is still loading its data");
-    return this.known;
+    if (this.clusterNodes === undefined) throw new Error("this node is still loading its data");
+    return this.clusterNodes;
   }
 
   /** Advertises this host to the other nodes from now on. Returns false if a flag has fixed the address. */
@@ -211,18 +211,18 @@ export class Membership implements Cluster {
     const { peerBind, clientUrl } = cluster;
     if (cluster.peerAddress !== "" || !isAnyHost(peerBind.host)) return false;
     const peerAddress = `${host}:${peerBind.port}`;
-    await this.kept.change({ peerAddress, peerBind: joinHostPort(peerBind) });
+    await this.fileStore.change({ peerAddress, peerBind: joinHostPort(peerBind) });
     if (clientUrl === "")
       this.self.clientUrl = defaultClientUrl(this.options, peerAddress, Number(new URL(this.self.clientUrl).port));
     this.self.peerAddress = peerAddress;
     this.log.info("this node now advertises a new address to the other nodes", { advertise: peerAddress });
-    this.nodes.announce(factsOf(this.self));
+    this.nodes.announce(nodeInfoOf(this.self));
     return true;
   }
 
   /** Sends a snapshot to another node. Raft calls this when that node needs entries that the log no longer has. */
   readonly snapshotWanted = (wanted: SnapshotWanted): void => {
-    const to = this.known?.all().find(({ id }) => id === wanted.to);
+    const to = this.clusterNodes?.all().find(({ id }) => id === wanted.to);
     detach("sending a snapshot to another node", this.copies?.send(wanted, to?.peerAddress));
   };
 
@@ -249,7 +249,7 @@ export class Membership implements Cluster {
     this.agreement = new Agreement({ replica, raft });
     this.acknowledgements = new Acknowledgements(raft);
     const lastSeenMs = (id: number): number => this.peers.lastSeenMs(id);
-    this.known = new ClusterNodes({
+    this.clusterNodes = new ClusterNodes({
       replica,
       raft,
       clock: this.options.clock,
@@ -257,14 +257,14 @@ export class Membership implements Cluster {
       followsLevel: this.followsLevel,
       isDrained: (name) => this.isDrained(name),
     });
-    this.known.onChanged = () => this.follow();
-    this.known.announce(factsOf(this.self));
-    readmit(this.http, this.self.clusterId, this.known, ({ name }) =>
+    this.clusterNodes.onChanged = () => this.onClusterChanged();
+    this.clusterNodes.announce(nodeInfoOf(this.self));
+    readmit(this.http, this.self.clusterId, this.clusterNodes, ({ name }) =>
       this.log.info("accepted a damaged node back into the cluster; sending it a copy of the data", { node: name }),
     );
     serveArchiveRanges(this.http, this.self, opened.repair);
-    acceptChanges(this.http, this.known);
-    this.follow();
+    acceptChanges(this.http, this.clusterNodes);
+    this.onClusterChanged();
     if (this.hasPeers || this.options.cluster.peerPortGiven) {
       this.listensOn = await this.peers.listen(joinHostPort(this.options.cluster.peerBind));
     }
@@ -300,8 +300,8 @@ export class Membership implements Cluster {
   }
 
   /** Whether this node's state lists the node itself. That is false after a join, until the first snapshot arrives. */
-  private get isSettled(): boolean {
-    return this.known?.all().some(({ id }) => id === this.self.id) === true;
+  private get isListedInState(): boolean {
+    return this.clusterNodes?.all().some(({ id }) => id === this.self.id) === true;
   }
 
   get leads(): boolean {
@@ -318,7 +318,7 @@ export class Membership implements Cluster {
 
   /** Whether this node is receiving its state from the leader, or still waiting for it. */
   get receivesCopy(): boolean {
-    return this.copies?.receiving === true || (this.hasPeers && !this.isSettled);
+    return this.copies?.receiving === true || (this.hasPeers && !this.isListedInState);
   }
 
   /** The progress of the copies that this node is receiving, summed over all shards. */
@@ -342,7 +342,7 @@ export class Membership implements Cluster {
   }
 
   get leader(): NodeState | undefined {
-    return this.known?.leader;
+    return this.clusterNodes?.leader;
   }
 
   async whenLeader(timeoutMs: number, isWanted = () => true): Promise<NodeState | undefined> {
@@ -352,7 +352,7 @@ export class Membership implements Cluster {
       if (leader !== undefined && (leader.id !== this.self.id || this.takesWrites)) return leader;
       if (this.clock.monotonicMs() >= untilMs || !isWanted()) return undefined;
       // This node was elected, but accepts writes only once its first entry has been applied.
-      if (leader !== undefined) await this.elected.changed();
+      if (leader !== undefined) await this.leaderPoll.changed();
     }
   }
 
@@ -380,7 +380,7 @@ export class Membership implements Cluster {
   }
 
   private nameOf(id: number | undefined): string | undefined {
-    return this.known?.all().find((node) => node.id === id)?.name ?? id?.toString();
+    return this.clusterNodes?.all().find((node) => node.id === id)?.name ?? id?.toString();
   }
 
   /** Transfers leadership to another node because this node is unhealthy. */
@@ -396,28 +396,28 @@ export class Membership implements Cluster {
     this.health?.stop();
     this.stopDraining?.();
     this.addresses.stop();
-    this.known?.stop();
+    this.clusterNodes?.stop();
     this.lease.stop();
     await this.peers.close();
     await this.http.close();
-    await this.kept.settled();
+    await this.fileStore.settled();
   }
 
   /** Updates the lease and the connections after the leader, the list of nodes or an address has changed. */
-  private follow(): void {
-    if (this.opened === undefined || this.known === undefined) return;
+  private onClusterChanged(): void {
+    if (this.opened === undefined || this.clusterNodes === undefined) return;
     this.elections.seen(this.opened.raft.leaderId, this.clock.monotonicMs());
     const { voters, learners } = this.opened.raft.nodes;
-    const all = this.known.all();
+    const all = this.clusterNodes.all();
     this.hasPeers = [...voters, ...learners, ...all.map(({ id }) => id)].some((id) => id !== this.self.id);
     this.lease.follow(this.hasPeers && this.leads);
     this.abandonSilentLeader();
     // A node that finds its own ID removed connects to nobody, so no peer would tell it to finish rejoining.
-    if (this.known.removed().has(this.self.id)) this.recovery.replaced();
+    if (this.clusterNodes.removed().has(this.self.id)) this.recovery.replaced();
     // Until the state lists this node, the list of peers is unknown, so any node with the cluster key may connect.
-    if (!this.isSettled) return;
-    this.peers.update(new Map(all.map((node) => [node.id, this.addresses.of(node)])), this.known.removed());
-    this.remember(all);
+    if (!this.isListedInState) return;
+    this.peers.update(new Map(all.map((node) => [node.id, this.addresses.of(node)])), this.clusterNodes.removed());
+    this.updateFiles(all);
   }
 
   /**
@@ -443,10 +443,10 @@ export class Membership implements Cluster {
     } catch (cause) {
       return this.opened?.replica.stopNow(cause);
     }
-    this.kept.keysAccepted(this.options.cluster.keys);
+    this.fileStore.keysAccepted(this.options.cluster.keys);
     // If the reported address is invalid, the known address stays in use.
     if (!isPeerAddress(hello.peerAddress)) return;
-    this.known?.announce(factsOf(hello));
+    this.clusterNodes?.announce(nodeInfoOf(hello));
     this.addresses.found(Number(hello.sender), hello.peerAddress);
   }
 
@@ -454,17 +454,17 @@ export class Membership implements Cluster {
    * Saves the other nodes' addresses in the cluster file. Once this node votes, it also deletes data from before a
    * rejoin.
    */
-  private remember(all: readonly NodeState[]): void {
+  private updateFiles(all: readonly NodeState[]): void {
     const failed = (cause: Error) =>
       this.log.debug("could not save the list of cluster nodes", { error: cause.message });
-    this.kept.saveNodes(all).catch(failed);
-    if (this.formerDeleted || !all.some(({ id, voter }) => voter && id === this.self.id)) return;
-    this.formerDeleted = true;
+    this.fileStore.saveNodes(all).catch(failed);
+    if (this.hasDeletedFormerData || !all.some(({ id, voter }) => voter && id === this.self.id)) return;
+    this.hasDeletedFormerData = true;
     deleteFormerData(this.options.dataDir, this.options.clock.nowMs(), this.log).catch(failed);
   }
 
   /** Handles the message with which another node closes its connection to this node. */
-  private rejected(from: number | undefined, { reason, message }: PeerGoodbye): void {
+  private onGoodbyeReceived(from: number | undefined, { reason, message }: PeerGoodbye): void {
     if (reason === Reason.STOPPING) {
       if (from !== undefined) this.stopped.add(from);
       return;

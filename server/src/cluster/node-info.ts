@@ -19,7 +19,7 @@ export function describeBuild({ levels = buildLevels }: ServerOptions): Pick<Nod
   return { version: serverVersion, engineLevelMax: levels.max };
 }
 
-export function factsOf(self: Self | PeerHello): NodeInfo {
+export function nodeInfoOf(self: Self | PeerHello): NodeInfo {
   const { name, peerAddress, clientUrl, version, engineLevelMax, settings } = self;
   const id = Number("sender" in self ? self.sender : self.id);
   return { id, name, peerAddress, clientUrl, version, engineLevelMax, settings };

@@ -54,7 +54,7 @@ type OwnReport = Pick<
   | "syncP99Us"
 >;
 
-interface Known {
+interface ReportedNode {
   pace: RateMeter;
   report: PeerReport;
   lastSeenMs: number;
@@ -106,7 +106,7 @@ export class NodeReports {
   diskForecast: DiskForecast | undefined;
   /** The durations of the recent log syncs in all of this node's shards. */
   readonly syncTimes = new RecentTimes();
-  private readonly nodes = new Map<number, Known>();
+  private readonly nodes = new Map<number, ReportedNode>();
   private readonly bootIds = new Map<number, string>();
   private readonly ownPace = new RateMeter();
   private disk = { freeBytes: 0n, bytes: 0n, atMs: Number.NEGATIVE_INFINITY };

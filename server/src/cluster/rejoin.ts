@@ -55,7 +55,13 @@ export async function rejoinCluster(
   const peerAddress = options.cluster.peerAddress || known.peerAddress;
   const clientUrl = options.cluster.clientUrl || defaultClientUrl(options, peerAddress, port);
   const node = { id: rejoin.member, name: options.nodeId, peerAddress, clientUrl, ...describeBuild(options) };
-  await accepted(known, { clusterId: known.clusterId, former: known.member, member: node }, options, log, signal);
+  await waitUntilAccepted(
+    known,
+    { clusterId: known.clusterId, former: known.member, member: node },
+    options,
+    log,
+    signal,
+  );
   const moved_to = await setAside(options.dataDir, options.clock.nowMs());
   const { rejoin: _, hasData: __, unsynced: ___, ...rest } = known;
   const file = { ...rest, member: rejoin.member, rejoinedMs: [...rejoinedMs, options.clock.nowMs()] };
@@ -65,7 +71,7 @@ export async function rejoinCluster(
 }
 
 /** Repeats the rejoin request, with a growing delay, until the leader accepts it or rejects it for good. */
-async function accepted(
+async function waitUntilAccepted(
   { others = [], key }: ClusterFile,
   request: RejoinRequest,
   { cluster, clock }: ServerOptions,

@@ -49,14 +49,14 @@ export interface StartupResponder extends StartState, Closable {
 export function respondWhileStarting(port: Port, options: ServerOptions, log: Log, isAlone: boolean): StartupResponder {
   const probes: Record<string, () => [status: number, body: object]> = {
     "/livez": () => [200, { status: "ok" }],
-    "/healthz": () => [early.isAlone ? 503 : 200, { status: "starting", leader: false, reason: early.reason }],
-    "/readyz": () => [503, { error: early.reason, code: "UNHEALTHY" }],
+    "/healthz": () => [startup.isAlone ? 503 : 200, { status: "starting", leader: false, reason: startup.reason }],
+    "/readyz": () => [503, { error: startup.reason, code: "UNHEALTHY" }],
   };
   const probe: NodeHandler = (req, res) => {
     closeAfter(req, res);
     if (metricsPaths.includes(pathOf(req))) {
       res.setHeader("content-type", "text/plain; version=0.0.4; charset=utf-8");
-      res.end(early.metrics ?? "");
+      res.end(startup.metrics ?? "");
       return;
     }
     const [status, body] = probes[pathOf(req)]();
@@ -65,7 +65,7 @@ export function respondWhileStarting(port: Port, options: ServerOptions, log: Lo
     res.end(JSON.stringify(body));
   };
   const refuse: NodeHandler = (req, res) => {
-    const error = rejected("UNAVAILABLE", `${early.reason}; try again, or use another node`, {
+    const error = rejected("UNAVAILABLE", `${startup.reason}; try again, or use another node`, {
       retryAfterMs,
     });
     closeAfter(req, res);
@@ -77,7 +77,7 @@ export function respondWhileStarting(port: Port, options: ServerOptions, log: Lo
   };
   const placement: Placement = {
     active: true,
-    isHere: ({ path }) => Object.hasOwn(probes, path) || (early.metrics !== undefined && metricsPaths.includes(path)),
+    isHere: ({ path }) => Object.hasOwn(probes, path) || (startup.metrics !== undefined && metricsPaths.includes(path)),
     decide: async () => false,
     forward: refuse,
   };
@@ -92,7 +92,7 @@ export function respondWhileStarting(port: Port, options: ServerOptions, log: Lo
     onError: (cause, where) => log.error("internal error", { where, error: cause as Error }),
   });
   listener.attach(port);
-  const early: StartupResponder = {
+  const startup: StartupResponder = {
     reason: "the node is starting",
     isAlone,
     close() {
@@ -100,7 +100,7 @@ export function respondWhileStarting(port: Port, options: ServerOptions, log: Lo
       return listener.close({ graceMs });
     },
   };
-  return early;
+  return startup;
 }
 
 const pathOf = ({ url = "" }: NodeRequest): string => url.split("?", 1)[0];

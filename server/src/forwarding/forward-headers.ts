@@ -20,7 +20,7 @@ export const decodeNames = (value: string): string[] => new URLSearchParams(valu
  * Headers that are not forwarded, because they belong to one connection (RFC 9113 §8.2.2) or this node sets them
  * itself.
  */
-const ofConnection = new Set([
+const connectionHeaders = new Set([
   "connection",
   "expect",
   "host",
@@ -79,7 +79,7 @@ const timeoutMsMax = 100_000_000;
  * empty value into `a, `, and HTTP/2 would drop that as invalid because of the trailing space (RFC 9113 §8.2.1).
  */
 export function withoutConnection(headers: IncomingHttpHeaders): OutgoingHttpHeaders {
-  const kept = Object.entries(headers).filter(([name]) => !name.startsWith(":") && !ofConnection.has(name));
+  const kept = Object.entries(headers).filter(([name]) => !name.startsWith(":") && !connectionHeaders.has(name));
   return Object.fromEntries(kept.map(([name, value]) => [name, typeof value === "string" ? trimmed(value) : value]));
 }
 

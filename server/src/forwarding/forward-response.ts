@@ -26,7 +26,7 @@ export async function relayResponse(
   // The chunks are removed from `parts`, because no limit would count their memory once they have been sent.
   for (const part of parts.splice(0)) res.write(part);
   if (rest !== undefined) setBodySource(response, rest);
-  if (rest !== undefined && !(await pump(rest, res)) && !isGrpc) return cut(response);
+  if (rest !== undefined && !(await pump(rest, res)) && !isGrpc) return abortResponse(response);
   if (isGrpc) {
     const trailers = { ...status, ...withoutConnection(reply.trailers) };
     res.addTrailers(("grpc-status" in trailers ? trailers : leaderGone) as Record<string, string>);
@@ -70,7 +70,7 @@ async function pump(from: ClientHttp2Stream, res: ServerResponse): Promise<boole
 /**
  * Aborts the response to tell the client that it is incomplete. Over HTTP/2, clients read this reset as `unavailable`.
  */
-function cut(response: NodeResponse): void {
+function abortResponse(response: NodeResponse): void {
   if ("stream" in response) resetStream(response.stream, constants.NGHTTP2_REFUSED_STREAM);
   else response.destroy();
 }

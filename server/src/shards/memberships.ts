@@ -23,18 +23,18 @@ export async function findClusters(
   port: number,
   log: Log,
   signal: AbortSignal,
-  early: StartState,
+  startup: StartState,
   damaged: boolean,
 ): Promise<Found> {
   await settleShards(options);
-  await waitIfDiverged(options, log, signal, early);
+  await waitIfDiverged(options, log, signal, startup);
   const found: (ClusterFile | undefined)[] = [];
   for (let shard = 0; shard < options.shards; shard++) {
     const own = optionsOfShard(options, shard);
     await mkdir(own.dataDir, { recursive: true });
-    await supplement(options, shard);
+    await deriveClusterFile(options, shard);
     const bootstraps = shard > 0 && found[0] === undefined;
-    const finding = bootstraps ? readClusterFile(own.dataDir) : findCluster(own, port, log, signal, early, damaged);
+    const finding = bootstraps ? readClusterFile(own.dataDir) : findCluster(own, port, log, signal, startup, damaged);
     found.push(await inShard(shard, voteDuringRepair(finding, { options, shard, port, log, damaged })));
   }
   return found;
@@ -44,7 +44,7 @@ export async function findClusters(
  * Gives a shard without data the cluster file of another shard. Either this node has just joined through shard 0, or
  * the shard has lost its data, which `findCluster` then notices.
  */
-async function supplement(options: ServerOptions, shard: number): Promise<void> {
+async function deriveClusterFile(options: ServerOptions, shard: number): Promise<void> {
   const dirOf = (one: number): string => optionsOfShard(options, one).dataDir;
   if (existsSync(join(dirOf(shard), "identity")) || (await readClusterFile(dirOf(shard))) !== undefined) return;
   for (let other = 0; other < options.shards; other++) {

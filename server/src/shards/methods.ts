@@ -8,7 +8,7 @@ import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { NamespaceService } from "@corvo/gen/corvo/v1/namespace_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 
-const ofServer = new Set<DescMethod>([
+const serverMethods = new Set<DescMethod>([
   ...AuthService.methods,
   ...NamespaceService.methods,
   ...AdminService.methods,
@@ -22,7 +22,7 @@ const ofServer = new Set<DescMethod>([
 
 /** Reports whether shard 0 serves a method for the callers of all namespaces. */
 export function belongsToServer(method: DescMethod): boolean {
-  return ofServer.has(method);
+  return serverMethods.has(method);
 }
 
 /**

@@ -22,7 +22,7 @@ export class Acknowledgements {
 
   /** Returns the value of `PeerReport.acknowledged`, which is empty unless this node is the leader. */
   report(): { member: bigint; term: bigint; index: bigint }[] {
-    this.check();
+    this.recordProgress();
     if (this.raft.role !== "leader") return [];
     return [...this.known].map(([raftId, { term, index }]) => {
       return { member: BigInt(raftId), term: BigInt(term), index: BigInt(index) };
@@ -37,7 +37,7 @@ export class Acknowledgements {
 
   /** Returns the last entry that a node is known to have acknowledged. */
   by(raftId: number): Acknowledged | undefined {
-    this.check();
+    this.recordProgress();
     return this.known.get(raftId);
   }
 
@@ -53,7 +53,7 @@ export class Acknowledgements {
   }
 
   /** On the leader, records how far each node's log matches, according to Raft. */
-  private check(): void {
+  private recordProgress(): void {
     const { raft } = this;
     if (raft.role !== "leader") return;
     for (const { id, match } of raft.status().progress) if (match > 0) this.note(id, { term: raft.term, index: match });

@@ -79,7 +79,7 @@ export class ClusterNodes {
   /** The checks of the callers of `until`, which run whenever the nodes or the leader change. */
   private readonly waiting = new Set<() => void>();
   /** Whether a node's announcement is being written to the log. Only one is written at a time. */
-  private logging = false;
+  private isLoggingNode = false;
   /**
    * The engine's node records are decoded only when they change, because every forwarded request looks up the leader.
    */
@@ -132,7 +132,7 @@ export class ClusterNodes {
   announce(node: NodeInfo): void {
     this.announced.set(node.id, { ...node });
     this.levelRise.observe(node.id, node.engineLevelMax);
-    this.follow();
+    this.reconcile();
   }
 
   /**
@@ -175,7 +175,8 @@ export class ClusterNodes {
     const known = records.find(({ id }) => id === node.id);
     // If the new ID is already known, the node is retrying its request, perhaps because the response was lost. But if
     // that ID already votes, the node's disk must have been rolled back and it has forgotten its votes.
-    if (known?.standing === Standing.member && !raft.nodes.voters.includes(node.id)) return this.mustKeepData(former);
+    if (known?.standing === Standing.member && !raft.nodes.voters.includes(node.id))
+      return this.dataLossRefusal(former);
     const old = records.find(({ id, standing }) => id === former && standing === Standing.member);
     if (known !== undefined || old === undefined)
       return refuse("NOT_FOUND", `Node ${node.name} was removed from the cluster or replaced by another node.`, {
@@ -198,11 +199,11 @@ export class ClusterNodes {
           field: "name",
         },
       );
-    return (await this.mustKeepData(former)) ?? this.set({ ...node, name: old.name });
+    return (await this.dataLossRefusal(former)) ?? this.set({ ...node, name: old.name });
   }
 
   /** Returns an error unless a majority of the voters has every committed entry, without counting `voter`. */
-  private async mustKeepData(voter: number): Promise<Refusal | undefined> {
+  private async dataLossRefusal(voter: number): Promise<Refusal | undefined> {
     const { raft, clock } = this.options;
     const { voters } = raft.nodes;
     const { commitIndex } = raft;
@@ -224,7 +225,7 @@ export class ClusterNodes {
     if (!replica.serving) return notLeader();
     const node = this.records().find((one) => one.name === name && one.standing === Standing.member);
     if (node === undefined) return unknownNode(name);
-    const refusal = this.mustStay(node);
+    const refusal = this.removalRefusal(node);
     if (refusal !== undefined) return refusal;
     const w = new Writer(16);
     encodeRemoveMemberCommand(w, { id: node.id });
@@ -315,7 +316,7 @@ export class ClusterNodes {
   }
 
   /** Returns an error if removing this node would leave the cluster without a reachable majority. */
-  private mustStay({ id, name }: MemberRecord): Refusal | undefined {
+  private removalRefusal({ id, name }: MemberRecord): Refusal | undefined {
     const { raft } = this.options;
     if (!raft.nodes.voters.includes(id)) return undefined;
     const former = new Set(this.records().flatMap((one) => (one.standing === Standing.member ? [] : one.id)));
@@ -341,11 +342,11 @@ export class ClusterNodes {
   private changed(): void {
     this.onChanged();
     for (const check of [...this.waiting]) check();
-    this.follow();
+    this.reconcile();
   }
 
   /** On the leader, logs what nodes have announced, and changes the Raft group to match the nodes in the state. */
-  private follow(): void {
+  private reconcile(): void {
     const { raft, replica, clock } = this.options;
     if (!replica.serving) return this.catchUp.reset();
     if (raft.nodes.learners.length === 0) this.catchUp.reset();
@@ -354,17 +355,17 @@ export class ClusterNodes {
     const changes = nextChange(records, raft.nodes, (id) => this.catchUp.isDone(id));
     if (changes.some(({ type, id }) => id === raft.id && type === ConfChangeType.Remove)) void this.handOver();
     else if (changes.length > 0) raft.changeMembers(changes);
-    const isLogged = !this.logging && !records.some((one) => this.hasNewSettings(one));
+    const isLogged = !this.isLoggingNode && !records.some((one) => this.hasNewSettings(one));
     const isSettled = changes.length === 0 && raft.nodes.learners.length === 0 && isLogged;
     if (isSettled || this.cancelCheck !== undefined) return;
     this.cancelCheck = clock.after(checkMs, () => {
       this.cancelCheck = undefined;
-      this.follow();
+      this.reconcile();
     });
   }
 
   private logAnnounced(): void {
-    if (this.logging) return;
+    if (this.isLoggingNode) return;
     const records = this.records();
     const { voters } = this.options.raft.nodes;
     for (const node of this.announced.values()) {
@@ -374,11 +375,11 @@ export class ClusterNodes {
       const isHeard = node.id === this.options.raft.id || this.isReachable(node.id);
       const logsSettings = known === undefined || (isHeard && this.hasNewSettings(known));
       if (!isInitialNode && (known?.standing !== Standing.member || (isSame(known, node) && !logsSettings))) continue;
-      this.logging = true;
+      this.isLoggingNode = true;
       void this.set(logsSettings ? node : { ...node, settings: undefined }).then((refusal) => {
-        this.logging = false;
+        this.isLoggingNode = false;
         if (refusal !== undefined && this.options.replica.serving) this.announced.delete(node.id);
-        this.follow();
+        this.reconcile();
       });
       return;
     }
