@@ -18,7 +18,7 @@ interface Host {
   overloaded(): void;
 }
 
-/** The caller of a fetch. */
+/** Receives the outcome of a fetch, which can also be that it found no job. */
 export interface FetchReply extends Reply {
   /** Called if no job became available. */
   none(): void;

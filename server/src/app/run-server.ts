@@ -65,7 +65,7 @@ export interface RunningServer {
   readonly restart: Promise<Port>;
   /**
    * Resolves when the log, the search index, bulk tasks, event streams, audit records and webhooks have caught up with all requests
-   * that have been answered. It does not wait for work that is due later, such as the retry of a webhook.
+   * that have had a response. It does not wait for work that is due later, such as the retry of a webhook.
    */
   idle(): Promise<void>;
   /**

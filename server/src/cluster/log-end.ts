@@ -54,7 +54,7 @@ export function machineBootId(): string {
   try {
     return readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
   } catch {
-    // Only Linux has this file.
+    // Systems other than Linux have no such file in /proc.
     return "";
   }
 }

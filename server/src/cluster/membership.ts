@@ -113,7 +113,7 @@ export class Membership implements Cluster {
     readonly options: ServerOptions,
     private readonly stores: Pick<Storage, "log" | "space" | "identity">,
     private readonly log: Log,
-    /** Ends the process. */
+    /** Logs a fatal error and exits the process. */
     private readonly onFatal: (cause: Error | string, message?: string) => void,
     /** The URL at which clients reach this node. */
     clientUrl: string,

@@ -28,7 +28,7 @@ export interface RejoinResponse {
   leads?: boolean;
   /** Why the request was rejected, for operators. */
   reason: string;
-  /** Whether a retry is pointless. */
+  /** Whether the rejection is permanent, so that the node must stop retrying. */
   final?: boolean;
   /** The leader's peer address, which a node that is not the leader includes if it knows it. */
   leader?: string;

@@ -70,7 +70,7 @@ export async function rejoinCluster(
   return file;
 }
 
-/** Repeats the rejoin request, with a growing delay, until the leader accepts it or rejects it for good. */
+/** Repeats the rejoin request, with a growing delay, until the leader accepts it or permanently rejects it. */
 async function waitUntilAccepted(
   { others = [], key }: ClusterFile,
   request: RejoinRequest,

@@ -59,7 +59,7 @@ export function deletionSettings(deps: SettingsDeps) {
 
 export interface SettingDifference {
   flag: string;
-  /** The formatted values, by node name. */
+  /** Each node's value of the flag, formatted for people and keyed by the node's name. */
   values: Record<string, string>;
   /** The value that the whole cluster uses, or an empty string if each node uses its own. */
   effective: string;

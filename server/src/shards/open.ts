@@ -136,7 +136,7 @@ export interface ShardOptions {
   /** The server's options with this shard's directory and peer port. */
   options: ServerOptions;
   log: Log;
-  /** Ends the process. */
+  /** Logs a fatal error and exits the process. */
   onFatal: (cause: unknown, message?: string) => void;
   /** Runs before a shard without a cluster file is opened. It can turn copied snapshots into a data directory. */
   prepareDirectory?: (options: ServerOptions, log: Log) => Promise<void>;

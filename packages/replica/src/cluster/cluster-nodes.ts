@@ -165,8 +165,8 @@ export class ClusterNodes {
   /**
    * Replaces the Raft ID `former` of a node whose data is damaged with the new ID in `node`. It must be called on the
    * leader. The request is rejected while another node is rejoining, and unless a majority of the voters is reachable
-   * and has every committed entry without this node. A node that was still voting asks a second time after it has left
-   * Raft, and only then sets its data aside. The error NOT_FOUND means that the node was removed from the cluster.
+   * and has every committed entry without this node. The node may set its data aside only after this has succeeded.
+   * The error NOT_FOUND means that the node was removed from the cluster.
    */
   async rejoin(former: number, node: NodeInfo): Promise<Refusal | undefined> {
     const { replica, raft } = this.options;
