@@ -4,7 +4,10 @@ import { readCertificates, watchCertificates } from "../config/certificates.js";
 import type { ServerOptions } from "../config/options.js";
 import type { Log } from "../util/log.js";
 
-/** Opens the port of `--bind`. Connections wait until a listener serves it. `beside`: shares its limit with that port. */
+/**
+ * Opens the port of `--bind`. Connections wait until a listener is attached. If `beside` is given, the two ports share
+ * one connection limit.
+ */
 export async function openPort(
   { port, host, connectionsMax, tls, clock }: ServerOptions,
   log: Log,

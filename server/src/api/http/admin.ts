@@ -35,14 +35,15 @@ import { goroutines, type PprofPage, type Wait, waits } from "../../monitoring/p
 import { captureProfile, pprofCpu, pprofHeap } from "../../monitoring/profiling/profile.js";
 import { chosenNamespace } from "../../rpc/admin-caller.js";
 
+/** What the administrative HTTP routes need from the server. */
 export interface AdminHttp extends BackupDeps {
-  /** Authenticates callers. Receives the path of the method, as for RPC. */
+  /** Authenticates a caller. It receives the path of the equivalent RPC method. */
   authenticate: Authenticate | undefined;
-  /** Memory of bodies, shared with all other requests. */
+  /** The memory budget for request bodies, which all requests share. */
   budget: Budget;
-  /** Whether a caller who may read jobs may also read the complete archive. */
+  /** Reports whether a caller who may export jobs may also download the full backup. */
   maySaveAll(who: Principal | undefined): boolean;
-  /** What has delayed the event loop since the start. */
+  /** Returns the event loop delays and the garbage collection pauses since the server started. */
   waited(): { loop: readonly Wait[]; gc: readonly Wait[] };
   /** Counts a finished request. */
   ended(method: string, route: string, status: number, ms: number): void;
@@ -51,6 +52,7 @@ export interface AdminHttp extends BackupDeps {
   onError: OnError;
 }
 
+/** The state of one request to an administrative route. */
 interface Request {
   req: NodeRequest;
   res: NodeResponse;
@@ -60,33 +62,34 @@ interface Request {
   who?: Principal;
   /** The access rule of the route. */
   access?: Access;
-  /** Aborted when the caller has left, or has lost access. */
+  /** This controller is aborted when the caller disconnects or loses access. */
   over: AbortController;
   /** Stops watching the caller's access. */
   unwatch?: () => void;
-  /** Why the caller may not have it any more. */
+  /** Returns the error to send if the caller has lost access since the request started. */
   lostAccess(): RpcError | undefined;
-  /** The data of the node were replaced. */
+  /** This is set once a restore has replaced the node's data. */
   restored?: true;
-  /** Jobs were enqueued, whatever the response is. */
+  /** This is set once an import has enqueued jobs, even if the request fails afterwards. */
   imported?: true;
 }
 
+/** An administrative route: its HTTP method, the permission that it needs, and its handler. */
 interface Place {
   verb: "GET" | "POST";
-  /** Method of AdminService whose permission is needed. */
+  /** Returns the name of the `AdminService` method whose access rule applies to the request. */
   method(query: URLSearchParams): string;
-  /** Code for errors without their own code. */
+  /** The REST error code for errors that have no code of their own. */
   code: string;
   serve(context: AdminHttp, call: Request, caller: Call): Promise<void>;
 }
 
-/** A client that reads nothing for this time is disconnected, because a backup keeps old files. */
+/** A client that reads nothing for this long is disconnected, because a running backup keeps old files on disk. */
 const stalledMs = 60_000;
-/** Maximum size of one write. A slow client finishes it long before it counts as stalled. */
+/** The maximum size of one write. Even a slow client reads this much long before it counts as stalled. */
 const pieceBytesMax = 64 * 1024;
 
-/** A profile that is recorded during the request. */
+/** Creates a route that records a profile during the request and streams it to the caller. */
 function profile(
   make: (
     call: Request,
@@ -111,7 +114,9 @@ const chromeProfile = profile((call, seconds, gone) => {
   return ["application/json", `corvo.${end}`, captureProfile(kind, seconds, gone)];
 });
 
-/** Data that are available at once: text with `?debug=1` or `2`, otherwise a profile. */
+/**
+ * Creates a pprof route whose data needs no recording. It sends text with `?debug=1` or `2`, and otherwise a profile.
+ */
 const pprofPage = (name: string, make: (context: AdminHttp) => PprofPage): Place => ({
   verb: "GET",
   method: () => "CaptureProfile",
@@ -180,7 +185,7 @@ const places: Record<string, Place> = {
   "/debug/pprof/mutex": pprofPage("mutex", ({ waited }) => waits("mutex", waited().gc)),
 };
 
-/** Returns the handler of these routes. It returns false for any other path. */
+/** Returns the handler of the backup, restore and profile routes. The handler returns false for any other path. */
 export function adminHttp(context: AdminHttp): (req: NodeRequest, res: NodeResponse) => boolean {
   return (req, res) => {
     const url = req.url ?? "/";
@@ -211,16 +216,17 @@ async function serve(context: AdminHttp, place: Place, call: Request): Promise<v
   const who = await allow(context, call, place.verb, place.method(call.query));
   call.who = principalOf(who);
   watch(context, call, who.method);
-  const recorded = withAccessOfNow(who); // the role in a record decides who may read it
+  // The audit record keeps the caller's current role, because that role decides who may read the record.
+  const recorded = withAccessOfNow(who);
   const audit = (status: number): void => {
-    // After a restore, the log has been closed. Dry runs change nothing.
+    // A full restore gets no audit record here, because it has closed the log. A dry run changes nothing.
     if (place.verb === "POST" && !call.restored && !isDryRun(call.query)) context.audit(recorded, status, call.startMs);
   };
   try {
     await place.serve(context, call, who);
   } catch (cause) {
     const { status } = restError(cause, { errorCode: place.code });
-    // An internal error may hide a change that happened.
+    // A failed request is audited too if it has imported jobs, or if an internal error may hide a change.
     if (call.imported || (status >= 500 && !callerLeft(cause))) audit(status);
     throw cause;
   } finally {
@@ -229,7 +235,7 @@ async function serve(context: AdminHttp, place: Place, call: Request): Promise<v
   audit(200);
 }
 
-/** Ends the call as soon as its caller may not call this method any more, also while it waits for that caller. */
+/** Ends the request as soon as its caller loses access to `method`, even while the request waits for the client. */
 function watch({ guard }: AdminHttp, call: Request, method: DescMethod): void {
   call.access = accessOf(method, restExtensions);
   call.unwatch?.();
@@ -240,6 +246,7 @@ function watch({ guard }: AdminHttp, call: Request, method: DescMethod): void {
   });
 }
 
+/** Checks that the caller may use the named `AdminService` method, and returns the request as a call of that method. */
 async function allow(
   context: AdminHttp,
   { req, over: { signal } }: Request,
@@ -275,8 +282,8 @@ async function allow(
 }
 
 /**
- * A complete backup replaces all data of the node. JSON jobs are added to it. After the response, new connections use
- * the restored data.
+ * Serves a restore. A full backup replaces all of the node's data, while a JSON export adds its jobs to that data.
+ * After the response, new connections use the restored data.
  */
 async function restore(context: AdminHttp, call: Request, caller: Call): Promise<void> {
   const { req } = call;
@@ -331,8 +338,8 @@ async function restore(context: AdminHttp, call: Request, caller: Call): Promise
 }
 
 /**
- * Produces the first part before the head is sent, so that early errors have a status. Later errors break the
- * connection, and the file has no end record.
+ * Streams a download. The first piece is produced before the headers are sent, so that an early error gets an HTTP
+ * status. A later error breaks the connection, which leaves the file without its end record.
  */
 async function stream(
   call: Request,
@@ -366,7 +373,8 @@ function assertAccess(call: Request): void {
 
 /** Resolves when the client has read enough, or has disconnected. A stalled client is disconnected. */
 async function drained({ res, clock }: Request): Promise<void> {
-  const over = new AbortController(); // also removes the listener of the event that did not occur
+  // Aborting this controller removes the listener of whichever event did not occur.
+  const over = new AbortController();
   const cancelTimer = clock.after(stalledMs, () => breakOff(res));
   try {
     await Promise.race([once(res, "drain", over), once(res, "close", over)]);
@@ -376,12 +384,12 @@ async function drained({ res, clock }: Request): Promise<void> {
   }
 }
 
-/** Without an error, a stream of HTTP/2 would end as if the response were complete. */
+/** Aborts a response. An HTTP/2 stream needs an error for that, or it would end as if the response were complete. */
 function breakOff(res: NodeResponse): void {
   res.destroy("stream" in res ? new Error("the response is incomplete") : undefined);
 }
 
-/** The connection was closed during the request body. */
+/** Reports whether an error means that the client disconnected while it sent the request body. */
 function callerLeft(cause: unknown): boolean {
   return ["ECONNRESET", "ERR_STREAM_PREMATURE_CLOSE"].includes((cause as { code?: string }).code ?? "");
 }

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
 import { sharedRun } from "../../util/shared-run.js";
 
-/** Where `npm run build` puts the pages. */
+/** The folder in which `npm run build` puts the dashboard. */
 const built = new URL("../../../../packages/dashboard/dist/ui/", import.meta.url);
 
 const types: Readonly<Record<string, string>> = {
@@ -14,14 +14,14 @@ const types: Readonly<Record<string, string>> = {
 };
 
 /**
- * Pages load nothing from elsewhere, run no inline scripts and cannot be framed. Styles that scripts set on elements are not
- * inline styles in this sense.
+ * The content security policy. Pages load nothing from other origins, run no inline scripts and cannot be framed.
+ * Scripts can still set styles on elements, because those do not count as inline styles.
  */
 const policy = "default-src 'self'; base-uri 'self'; form-action 'self'; frame-ancestors 'none'; object-src 'none'";
 
 export interface PageResponse {
   status: number;
-  /** Header `Content-Type`. */
+  /** The value of the `Content-Type` header. */
   type: string;
   headers: Record<string, string>;
   body: Uint8Array;
@@ -31,10 +31,10 @@ export function isPage(path: string): boolean {
   return path === "/ui" || path.startsWith("/ui/");
 }
 
-/** Serves the dashboard: static files with compressed copies, and one document for all its addresses. */
+/** Serves the dashboard's static files, compressed if the browser allows it, and one HTML page for all other paths. */
 export class Dashboard {
   readonly #files = new Map<string, Promise<Buffer>>();
-  /** Both are read again, because a new build replaces them. */
+  /** The HTML page and the list of assets are not cached, because a new build replaces them. */
   readonly #index = sharedRun(() => readFile(new URL("index.html", this.folder), "utf8"));
   readonly #assetNames = sharedRun(() => readdir(new URL("assets/", this.folder)));
 
@@ -47,7 +47,7 @@ export class Dashboard {
 
   /** Returns the file for a path below `/ui`. `accepted` is the value of the `Accept-Encoding` header. */
   async get(path: string, accepted: string): Promise<PageResponse> {
-    // Relative, because a proxy may have removed the beginning of the path.
+    // The redirect is relative, because a proxy may have removed a prefix from the path.
     if (path === "/ui") return { status: 301, type: "text/plain", headers: { location: "ui/" }, body: nothing };
     const asset = /^\/ui\/assets\/([\w-][\w.-]*)\.(js|css|svg|png)$/.exec(path);
     if (path.startsWith("/ui/assets/")) return asset ? this.asset(asset[1], asset[2], accepted) : notFound;
@@ -60,7 +60,7 @@ export class Dashboard {
     const body = await this.read(`${name}.${type}${suffix}`).catch(() => undefined);
     if (body === undefined) return notFound;
     const headers: Record<string, string> = {
-      // The name contains a hash of the content.
+      // An asset can be cached for ever, because its name contains a hash of its content.
       "cache-control": "public, max-age=31536000, immutable",
       vary: "accept-encoding",
       "x-content-type-options": "nosniff",

@@ -1,3 +1,5 @@
+// Tests the handler of the HTTP requests that are not RPCs.
+
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

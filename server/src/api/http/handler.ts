@@ -37,6 +37,7 @@ import { outputJobId } from "../../util/event-source.js";
 import { serverVersion } from "../../util/version.js";
 import { type Dashboard, isPage } from "./dashboard.js";
 
+/** What the HTTP handler needs from the server. */
 export interface HttpContext {
   clock: Clock;
   replica: Replica;
@@ -65,13 +66,13 @@ export interface HttpContext {
   failed?: (cause: unknown, where: string, peer: string) => void;
 }
 
-/** Handles all requests except RPC: probes, metrics, documents, REST. */
+/** Returns the handler for every request that is not an RPC, such as health checks, metrics and REST. */
 export function httpHandler(context: HttpContext): NodeHandler {
   const routes = textRoutes(context);
   const streams = streamRoutes(context);
   const { producer, worker } = context.options.codeq;
   const ofCodeq = producer !== undefined || worker !== undefined;
-  /** For unknown paths, any valid credential suffices. */
+  /** Checks the caller's access to the named route. For an unknown path, any valid credential is enough. */
   const admit = (req: IncomingMessage, name: string | undefined): Admitted | Promise<Admitted> => {
     const peer = peerOf(req);
     return name === undefined
@@ -90,7 +91,8 @@ export function httpHandler(context: HttpContext): NodeHandler {
     const stream = Object.hasOwn(streams, name) ? streams[name] : undefined;
     const isOutput = outputJobId(path) !== undefined;
     const isKnown = route !== undefined || stream !== undefined || isOutput;
-    if (!isKnown && context.rest(req, res)) return; // counts the request itself
+    // The REST handler counts its requests in the metrics itself.
+    if (!isKnown && context.rest(req, res)) return;
     const method = req.method ?? "";
     res.once("close", () =>
       context.metrics.requestEnded(
@@ -102,12 +104,13 @@ export function httpHandler(context: HttpContext): NodeHandler {
     );
     const send: Send = (status, type, body, headers) =>
       write(res, context.clock.monotonicMs() - startMs, status, type, body, headers);
-    // As codeQ does. The prefix keeps the address on this server.
+    // Like codeQ, we redirect a path with a trailing slash. The fixed prefix keeps the target on this server.
     if (path.startsWith("/v1/codeq/") && path.endsWith("/")) {
       const location = path.slice(0, -1) + url.slice(path.length);
       return send(method === "GET" ? 301 : 307, "text/plain", nothing, { location });
     }
-    // The guard of the connection only sees exceptions before the first wait. A later one would end the process.
+    // The transport catches only synchronous exceptions. An asynchronous exception would end the process, so it is
+    // caught here.
     const failed = (cause: unknown): void => {
       context.failed?.(cause, "HTTP request", peerOf(req));
       res.destroy();
@@ -136,7 +139,8 @@ export function httpHandler(context: HttpContext): NodeHandler {
     };
     const needed = method !== "OPTIONS" && isGuarded(path);
     let admitted = needed ? admit(req, isKnown ? name : undefined) : undefined;
-    // Scrapers of codeQ send no credential, and get only its series. A wrong credential is still an error.
+    // codeQ's scrapers send no credential, so such a request gets only the codeQ metrics. A wrong credential is still
+    // an error.
     if (ofCodeq && path === "/metrics" && admitted instanceof RpcError && credentialOf(headerOf(req)) === "") {
       admitted = undefined;
       route = async (send) => sendMetrics(send, await context.codeqMetrics.text());
@@ -153,7 +157,10 @@ function routeName(path: string): string {
   return progressTask(path) === undefined ? path : bulkProgressRoute;
 }
 
-/** Metrics of many queues take long, so callers take turns as with other reads. Meanwhile they can leave, or lose their access. */
+/**
+ * Serves a route once it is the caller's turn to read, because metrics for many queues are slow to render. The caller
+ * can disconnect or lose access during the wait.
+ */
 async function respondInTurn(
   { readTurns, guard }: HttpContext,
   { req, res, asked, name }: { req: IncomingMessage; res: ServerResponse; asked: Principal; name: string },
@@ -164,20 +171,21 @@ async function respondInTurn(
   try {
     await readTurns.first({ principal: asked, peer: peerOf(req), aborted: false, onAbort });
   } catch {
-    return; // the caller has left
+    // The caller has disconnected.
+    return;
   }
   const lost = guard.lost(asked, httpAccess(name));
   if (lost === undefined) await respond(route, send);
   else sendRefusal(send, lost);
 }
 
-/** Probes, metrics and documents, by path. */
+/** Returns the routes for health checks, metrics and the API documentation, by path. */
 function textRoutes(context: HttpContext): Record<string, TextRoute> {
   const runtime = runtimeFacts();
   const routes: Record<string, TextRoute> = {
     "/healthz": async (send) => sendJson(send, 200, await health(context)),
-    // Succeeds if the event loop runs. If it depended on anything else, a supervisor would restart a node that only
-    // waits.
+    // The liveness check succeeds whenever the event loop runs. If it depended on anything else, a supervisor would
+    // restart a node that is only waiting.
     "/livez": (send) => sendJson(send, 200, { status: "ok" }),
     "/readyz": (send) => {
       const error = context.whyNotReady();
@@ -196,7 +204,7 @@ function textRoutes(context: HttpContext): Record<string, TextRoute> {
     routes["/docs"] = (send) => send(200, "text/html; charset=utf-8", page, { "cache-control": "public, max-age=300" });
   }
   const names = `${context.dashboard ? "/ui/ " : ""}${context.docs ? "/docs /openapi.json " : ""}`;
-  // Browsers are redirected to the first page that there is; curl gets a line of text.
+  // The root redirects to the dashboard, or else to the API documentation. The body is a line of text for curl.
   const first = context.dashboard ? "ui/" : context.docs && "docs";
   routes["/"] = (send) =>
     send(
@@ -208,7 +216,7 @@ function textRoutes(context: HttpContext): Record<string, TextRoute> {
   return routes;
 }
 
-/** Routes that write their response themselves, without a time limit. */
+/** Returns the routes of the event streams, which write their own responses and have no time limit. */
 function streamRoutes({ eventSources, namespaces }: HttpContext): Record<string, Stream> {
   const sourceOf = (who: Principal) => eventSources[namespaces.shardOfCaller(who)];
   const inShard = (who: Principal) => (eventSources.length === 1 ? who : confined(who));
@@ -222,7 +230,7 @@ function streamRoutes({ eventSources, namespaces }: HttpContext): Record<string,
   };
 }
 
-/** Below /api, authentication comes first, even for unknown paths. Probes and documents need none. */
+/** Reports whether a path needs authentication. Below /api, even an unknown path needs it. */
 function isGuarded(path: string): boolean {
   return path.startsWith("/api/") || path.startsWith("/debug/") || path === "/metrics";
 }
@@ -237,7 +245,7 @@ function sendRefusal(send: Send, refusal: RpcError): void {
   );
 }
 
-/** A failed scrape must get a response. */
+/** Runs a route, and sends status 500 if it throws, so that a failed scrape still gets a response. */
 async function respond(route: TextRoute, send: Send): Promise<void> {
   try {
     await route(send);
@@ -262,7 +270,7 @@ function pageRoute(
 const nothing = new Uint8Array(0);
 const rootText = (docs: string): string =>
   `Corvo ${serverVersion}: ${docs}/api/v1 /api/v1/metrics /healthz /livez /readyz\n`;
-/** Labels in metrics. Other methods share one label. */
+/** The HTTP methods that have their own label in metrics. All other methods share the label `other`. */
 const methods = new Set(["GET", "HEAD", "POST", "PUT", "DELETE", "OPTIONS", "PATCH"]);
 
 type Admitted = Principal | RpcError;
@@ -300,7 +308,10 @@ function sendJson(send: Send, status: number, value: unknown): void {
   send(status, "application/json", Buffer.from(`${JSON.stringify(value)}\n`));
 }
 
-/** Response of `GET /api/v1/debug/runtime`, with the names that load generators read. */
+/**
+ * Returns a function that builds the response of `GET /api/v1/debug/runtime`. The fields have the names that load
+ * generators expect from a Go server.
+ */
 function runtimeFacts(): () => Record<string, number> {
   const pauses: number[] = [];
   new PerformanceObserver((list) => {
@@ -309,7 +320,8 @@ function runtimeFacts(): () => Record<string, number> {
   }).observe({ entryTypes: ["gc"] });
   const loop = monitorEventLoopDelay({ resolution: 5 });
   return () => {
-    loop.enable(); // by the first request, because it needs 200 timers per second
+    // The monitor starts only with the first request, because it runs 200 timers a second.
+    loop.enable();
     const longestMs = Math.max(0, loop.max / 1e6 - 5);
     loop.reset();
     const memory = process.memoryUsage();
@@ -321,7 +333,7 @@ function runtimeFacts(): () => Record<string, number> {
       heap_inuse_bytes: memory.rss,
       stack_inuse_bytes: 0,
       gc_pause_p99_ns: Math.round((sorted[Math.floor(sorted.length * 0.99)] ?? 0) * 1e6),
-      // Longest delay of the event loop since the last request. 0 for the first one.
+      // This is the longest event loop delay since the previous request, or 0 for the first request.
       event_loop_delay_max_ns: Math.round(longestMs * 1e6),
       cpu_user_ns: cpu.user * 1000,
       cpu_sys_ns: cpu.system * 1000,
@@ -329,7 +341,7 @@ function runtimeFacts(): () => Record<string, number> {
   };
 }
 
-/** Responses of /openapi.json and /docs. */
+/** The response bodies of /openapi.json and /docs. */
 export interface Documents {
   openapi: Uint8Array;
   page: Uint8Array;

@@ -12,9 +12,9 @@ import { decisions, watchChanges } from "../../rpc/changes.js";
 import { callIn } from "../../util/call-context.js";
 
 /**
- * Records changes that administrators make. Rejected requests and dry runs change nothing and get no record, so that
- * bad input causes no log entries. An internal error may hide a change that happened, and a call that works in steps
- * may be rejected after the first ones.
+ * Records the changes that administrators make. Rejected requests and dry runs change nothing and get no record, so bad
+ * input causes no log entries. A failed call is still recorded if it had already changed something, or if an internal
+ * error may hide a change.
  */
 export const audit =
   (guard: Pick<Guard, "audit" | "directory" | "noteDenied">): Interceptor =>
@@ -24,7 +24,8 @@ export const audit =
     if (request.stream || principalOf(call) === undefined || !isAudited(request.method)) return next(request);
     const startedMs = guard.audit.clock.monotonicMs();
     const caller = principalOf(call)!;
-    // The key itself can be given in place of its hash, also in the URL. The record must show neither it nor that it is one.
+    // A caller can send an API key in place of its hash, even in the URL. The audit record must neither contain such a
+    // key nor reveal that it is valid.
     const { keyHash = "" } = request.message as { keyHash?: string };
     const named = guard.directory.identityOf(keyHash);
     const mayBeKey = keyHash !== "" && (named === undefined || !sees(caller, named));
@@ -49,9 +50,10 @@ export const audit =
     } finally {
       decision ??= decisions.get(call);
       const { validateOnly, note } = request.message as { validateOnly?: boolean; note?: string };
-      // SignIn sets the principal.
+      // `SignIn` replaces the call's principal, and the record then names the new principal.
       const principal = principalOf(call) === caller ? recorded : principalOf(call)!;
-      // Callers without a credential could fill the log: who signs out without a session changes nothing.
+      // Anonymous calls, such as signing out without a session, are not recorded, because anyone could use them to fill
+      // the log.
       if (
         !principal.anonymous &&
         (status < 400 || status >= 500 || hasChanged()) &&
@@ -62,7 +64,10 @@ export const audit =
     }
   };
 
-/** Workers declare their schedules several times a minute. Only a declaration that changes one is recorded. */
+/**
+ * Reports whether a response belongs to a schedule declaration that changed nothing. Workers repeat their declarations
+ * several times a minute, so those are not recorded.
+ */
 function repeatsDeclaration(response: unknown): boolean {
   return (
     isMessage(response, DeclareSchedulesResponseSchema) && response.created + response.updated + response.deleted === 0
@@ -70,8 +75,9 @@ function repeatsDeclaration(response: unknown): boolean {
 }
 
 /**
- * The caller as it is before the call: role and namespace of a record decide who may read it. Changes of the whole server
- * belong to `default`, even if an admin has selected another namespace. Imports add jobs to the selected one.
+ * Returns the caller as it is before the call, because a record's role and namespace decide who may read it. A change
+ * to the whole server is recorded in `default`, even if an admin has selected another namespace. An import is recorded
+ * in the selected namespace, which receives the jobs.
  */
 function recordedAs(call: Call): Principal {
   const who = principalOf(withAccessOfNow(call))!;
@@ -86,10 +92,14 @@ const withoutUrl = ({ method, rest }: Call): Pick<Call, "method" | "rest"> => ({
   rest: rest && { verb: rest.verb, url: methodPath(method) },
 });
 
-/** Fields that identify an object. Others may be secrets. */
+/**
+ * Matches the names of fields that identify an object. Other fields are not recorded, because they may hold secrets.
+ */
 const identifying = /^(id|name|queue|pattern|key_hash|.+_id)$/;
 
-/** The object that a call changes: the first field of its request, if it identifies one. */
+/**
+ * Returns the ID or name of the object that a call changes, which is the request's first field, or "" if there is none.
+ */
 function subjectOf({ input }: DescMethod, message: object): string {
   const field = input.fields.find(({ number }) => number === 1);
   const value = field && identifying.test(field.name) ? message[field.localName as keyof typeof message] : "";
@@ -104,7 +114,7 @@ function isAudited(method: DescMethod): boolean {
   return found;
 }
 
-/** HTTP status of REST for successful calls. */
+/** Returns the HTTP status that the REST API sends when the method succeeds. */
 function successStatusOf(method: DescMethod): number {
   return restBindings(method, restExtensions)[0]?.rules.successStatus || 200;
 }

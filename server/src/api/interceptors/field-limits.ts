@@ -10,7 +10,10 @@ import { toRpcError } from "../../util/messages.js";
 import { readsEngine, reportsIndex } from "./log-index.js";
 
 const ofChanges = new FieldLimits();
-/** Reads wait, and a long list of short texts takes several times its counted bytes. No read needs so many items. */
+/**
+ * Lists in reads have a lower limit. A read waits for its turn, and meanwhile a long list of short strings uses several
+ * times the memory that is counted for it.
+ */
 const ofReads = new FieldLimits(10_000);
 
 /** Rejects requests that are outside the limits that the protos set on their fields. */
@@ -26,7 +29,7 @@ export const fieldLimits =
     throw new RpcError(code, reason, message, { ...more, restCode: restCodeOf(request.method) });
   };
 
-/** The code that REST reports for all errors of a method, if it has one. */
+/** Returns the code that the REST API reports for every error of a method, if the method has such a code. */
 function restCodeOf(method: DescMethod): string | undefined {
   return restBindings(method, restExtensions).find(({ rules }) => rules.errorCodeAlways)?.rules.errorCode;
 }

@@ -1,4 +1,5 @@
-// The interceptor that lets a read identify its job by a key. Commands keep the key, and the engine resolves it when it applies them.
+// The interceptor that lets a read identify its job by a key. A command keeps the key instead, and the engine resolves
+// it when it applies the command.
 import { getOption } from "@bufbuild/protobuf";
 import type { Interceptor } from "@connectrpc/connect";
 import { field as fieldRules } from "@corvo/gen/corvo/options/v1/options_pb.js";

@@ -1,3 +1,5 @@
+// Tests the interceptor that lets clients read their own writes.
+
 import { ManualClock } from "@corvo/protocol";
 import { type Call, OpenLimit } from "@corvo/transport";
 import { expect, it } from "vitest";

@@ -8,9 +8,9 @@ import { applied, setLogIndex } from "../../rpc/index-waits.js";
 import { callIn } from "../../util/call-context.js";
 
 /**
- * Reads of the engine wait for the log index that the caller asks for. They report the index that they have seen in the
- * header `Corvo-Log-Index`, also with an error, and in `log_index` where the response has that field. Other calls report
- * an index that contains what they have changed.
+ * Makes a read of the engine wait for the log index that the caller asks for. The read reports the index that it saw in
+ * the `Corvo-Log-Index` header, even with an error, and in `log_index` if the response has that field. A write reports
+ * an index that includes its changes.
  */
 export const logIndex =
   (deps: RpcDeps): Interceptor =>
@@ -41,7 +41,9 @@ export function reportsIndex(method: DescMethod): boolean {
   return readsEngine(method) && !methodsThatSetIndex.has(method.name);
 }
 
-/** They read the view, whose index they report themselves, or nothing that is in the log. */
+/**
+ * These methods either read the search index and report its log index themselves, or read nothing that is in the log.
+ */
 const methodsThatSetIndex = new Set([
   ...["SearchJobs", "SearchFulltext", "CountJobs", "CompareErrorGroup", "PreviewBulk", "GetChildren"],
   ...["Bulk", "GetServerInfo", "CaptureProfile"],

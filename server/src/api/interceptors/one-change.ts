@@ -20,7 +20,10 @@ export const oneChange =
     });
   };
 
-/** Signing in and out gives no rights that the credential does not have. */
+/**
+ * Reports whether a method can change access. Signing in and out does not count, because it grants nothing beyond the
+ * credential.
+ */
 function changesAccess(method: DescMethod): boolean {
   return (
     method.idempotency !== MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS &&

@@ -7,7 +7,7 @@ import type { RpcDeps } from "../../rpc/deps.js";
 import type { LongRead } from "../../rpc/read-turns.js";
 import { callIn } from "../../util/call-context.js";
 
-/** Reads run when it is their caller's turn, see ReadTurns. */
+/** Makes a read wait for its caller's turn in `ReadTurns`. */
 export const readTurns =
   ({ readTurns, guard }: RpcDeps): Interceptor =>
   (next) =>
@@ -17,9 +17,11 @@ export const readTurns =
     const call = callIn(request.contextValues);
     await readTurns.first(call);
     if (call.aborted) throw new RpcError("canceled", "", "The client cancelled the request before it finished.");
-    guard.checkAgain(call); // it may have waited for seconds
+    // The caller may have lost access while the read waited for its turn.
+    guard.checkAgain(call);
     const response = await next(request);
-    guard.checkAgain(call); // the read itself may have waited too, and found what was added after a revocation
+    // The read itself may have waited too, and may have found data that was added after the caller lost access.
+    guard.checkAgain(call);
     return response;
   };
 

@@ -10,7 +10,10 @@ import { principalOf } from "../../auth/principal.js";
 import { forbidden } from "../../auth/refusals.js";
 import { callIn } from "../../util/call-context.js";
 
-/** With values of this size, a browser's unread signals always leave room for those of the application. */
+/**
+ * The maximum size of a signal's value from a job token. At this size, a browser's unread signals always leave room for
+ * the application's signals.
+ */
 const valueBytesMax = 4096;
 
 export const tokenSignals: Interceptor = (next) => (request) => {
@@ -32,7 +35,8 @@ export const tokenSignals: Interceptor = (next) => (request) => {
       { field: "value_json" },
     );
   message.fromToken = true;
-  // A namespace shares its request IDs, so a browser could otherwise take one that the application is going to use.
+  // Request IDs are shared within a namespace. Without this hash, a browser could use up an ID that the application is
+  // going to send.
   if (message.requestId !== "")
     message.requestId = createHash("sha256").update(`${message.jobId} ${message.requestId}`).digest("base64url");
   return next(request);

@@ -1,3 +1,6 @@
+// Finds the problems that the dashboard's overview asks a person to look at, such as a queue without workers or a disk
+// that is filling up.
+
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { ReasonCode } from "@corvo/engine";
 import type { AttentionSchema } from "@corvo/gen/corvo/v1/live_pb.js";
@@ -19,16 +22,18 @@ type Item = MessageInitShape<typeof AttentionSchema>;
 
 const itemsMax = 20;
 const hourMs = 3_600_000;
+/** A held job is reported once it has waited this long for approval. */
 const heldMsMax = 86_400_000;
 const heldSearched = 500;
-/** A queue that grows by fewer jobs in ten minutes is no problem. */
+/** A queue is reported as growing only if it has gained at least this many pending jobs in ten minutes. */
 const growthMin = 100;
+/** The number of samples of a queue's size. They are a minute apart, so they span ten minutes. */
 const growthMinutes = 11;
-/** Groups of errors that are searched for deaths, the latest first. */
+/** How many of the most recent error groups are searched for jobs that have died. */
 const groupsSearched = 100;
 
 /**
- * The alerts for the overview that the caller may see, most serious first. `queues` are the queues that it may list.
+ * Returns the overview's alerts that the caller may see, most serious first. `queues` are the queues that it may list.
  */
 export function attention(deps: LiveDeps, call: Call, queues: readonly QueueRow[], nowMs: number): Item[] {
   const parts = overviewPartsOf(call);
@@ -90,8 +95,8 @@ function noWorker(queue: QueueRow, nowMs: number): Item[] {
 }
 
 /**
- * Queues in which jobs died within the last hour and that still have dead jobs, with the latest group of errors that
- * killed some and is neither resolved nor muted.
+ * Returns an alert for each queue in which jobs died within the last hour and that still has dead jobs. The alert names
+ * the most recent error group that has dead jobs and is neither resolved nor muted.
  */
 function recentlyFailing(deps: LiveDeps, call: Call, queues: readonly QueueRow[], nowMs: number): Item[] {
   const deadNow = new Map(queues.filter(({ dead }) => dead > 0).map(({ name, dead }) => [name, dead]));
@@ -109,7 +114,7 @@ function recentlyFailing(deps: LiveDeps, call: Call, queues: readonly QueueRow[]
     const died = points.reduce((sum, { dead }) => sum + dead, 0);
     const jobs = Math.min(died, left);
     const rest = left < died ? ` (${left} still dead)` : "";
-    // A group keeps only its first message, whose details can differ from those of the latest.
+    // An error group keeps only its first message, so the alert calls it an example.
     const [example] = one.sample.trim().split(/[\r\n]/, 1);
     const message = `${died} ${died === 1 ? "job" : "jobs"} died in queue ${name} in the last hour${rest}. Example error: ${example}`;
     const since = timestamp(points[0].atMs);

@@ -1,9 +1,12 @@
+// Caches the rows of a live topic, such as the list of queues, and finds the changes that each subscriber has not seen
+// yet. Such a cache is called a board.
+
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { WatchResponseSchema } from "@corvo/gen/corvo/v1/live_pb.js";
 import { type Access, accessOf, type Call, restExtensions } from "@corvo/transport";
 import { LongRead, type ReadTurns } from "../../rpc/read-turns.js";
 
-/** Some fields of a response. Protobuf merges messages that follow each other. */
+/** Some of the fields of a `WatchResponse`. Encoded parts can be concatenated, because protobuf merges them. */
 export type Part = MessageInitShape<typeof WatchResponseSchema>;
 
 export function encodePart(part: Part): Uint8Array {
@@ -12,28 +15,33 @@ export function encodePart(part: Part): Uint8Array {
 
 type Rows<Row> = Iterable<readonly [key: string, row: Row]>;
 
-/** Where the rows of a topic come from, for one tenant. */
+/** Describes how to read and encode the rows of one topic for one tenant. */
 export interface Topic<Row extends object> {
   /** Callers need permission for this method to receive the rows. */
   readonly method: Parameters<typeof accessOf>[0];
   /** The minimum time between two refreshes. If undefined, any new log entry allows a refresh. */
   readonly everyMs?: number;
-  /** The current rows by key. `read`: for parts that take long. */
+  /** Returns the current rows by key. A slow topic uses `read` to yield to other work. */
   rows(call: Call, read: LongRead): Rows<Row> | Promise<Rows<Row>>;
+  /** Returns the message that announces a new or changed row. */
   changed(row: Row, call: Call): Part;
+  /** Returns the message that announces the removal of rows. */
   gone(keys: string[]): Part;
 }
 
+/** A cached row, together with its encoded message. */
 interface Kept {
   row: object;
   bytes: Uint8Array;
-  /** Version of the board at which it changed. */
+  /** The version of the board in which the row last changed. */
   version: number;
+  /** The last refresh that found the row. Rows that a refresh does not find are removed. */
   round: number;
 }
 
+/** A topic without `everyMs` is refreshed after this long, even if the log has no new entry. */
 const quietMs = 1_000;
-/** More keys of removed rows are not remembered. */
+/** A board remembers at most this many removed rows. Beyond that, subscribers that are behind get all rows again. */
 const goneMax = 10_000;
 
 /**
@@ -42,17 +50,19 @@ const goneMax = 10_000;
  */
 export class Board {
   readonly access: Access;
-  /** Rises with each change. */
+  /** The version rises with each refresh that changes a row. */
   version = 1;
   private readonly rows = new Map<string, Kept>();
+  /** Maps the key of each removed row to the version in which it was removed. */
   private gone = new Map<string, number>();
-  /** Removed rows up to this version are forgotten. */
+  /** The board no longer knows which rows were removed up to and including this version. */
   private forgotten = 0;
   private round = 0;
   private refreshedMs = Number.NEGATIVE_INFINITY;
   private refreshedIndex = -1;
-  /** The rows contain at least this log index. -1: they were never read. */
+  /** The rows reflect at least this log index. It is -1 until they have been read for the first time. */
   index = -1;
+  /** The last result of `since`, which is reused because most subscribers ask for the same changes. */
   private last = { from: -1, to: -1, parts: [] as Uint8Array[] };
 
   private refreshing: Promise<number> | undefined;
@@ -73,7 +83,7 @@ export class Board {
     const nowMs = this.turns.clock.monotonicMs();
     const sinceMs = nowMs - this.refreshedMs;
     const { everyMs } = this.topic;
-    // Rates and waiting workers change without an entry.
+    // Rates and waiting workers change without a log entry, so the rows are also refreshed as time passes.
     if (sinceMs < (everyMs ?? quietMs) && (everyMs !== undefined || index <= this.refreshedIndex)) return 0;
     this.refreshedMs = nowMs;
     this.refreshedIndex = index;
@@ -102,7 +112,7 @@ export class Board {
     return read.ranMs;
   }
 
-  /** True: the row is new or has changed. */
+  /** Stores a row, and returns true if it is new or has changed. */
   private put(key: string, row: object, call: Call, version: number): boolean {
     const known = this.rows.get(key);
     if (known !== undefined) known.round = this.round;
@@ -129,12 +139,12 @@ export class Board {
     this.forgotten = version;
   }
 
-  /** True: a reader that has seen this version can get the changes since then. Otherwise it needs all rows. */
+  /** Reports whether the board still knows all changes since `version`. If not, the subscriber needs all rows again. */
   remembers(version: number): boolean {
     return version >= this.forgotten;
   }
 
-  /** What has changed since a version. 0: all rows. */
+  /** Returns the encoded changes since a version. Version 0 returns all rows. */
   since(version: number): readonly Uint8Array[] {
     if (version === this.version) return [];
     const { last } = this;
@@ -147,7 +157,7 @@ export class Board {
   }
 }
 
-/** True if two values have the same content. */
+/** Reports whether two values are deeply equal. */
 export function same(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;

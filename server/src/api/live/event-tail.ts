@@ -1,3 +1,5 @@
+// Follows the event log for one subscriber of the dashboard's live updates.
+
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type EventLog, eventTypes } from "@corvo/engine";
 import type { SubscribeEventSchema, SubscribeRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
@@ -6,17 +8,24 @@ import { EventFilter } from "../../features/events/filter.js";
 import { eventMessage } from "../services/event.js";
 import type { Part } from "./board.js";
 
-/** Maximum number of events in one response. With four responses a second, a reader keeps up with 2,000 events a second. */
+/**
+ * The maximum number of events in one response. At four responses a second, a subscriber can keep up with 2,000 events
+ * a second.
+ */
 const shownMax = 500;
-/** Events that one step checks. If more are waiting, the oldest are left out. */
+/** The maximum number of events that are checked against the filter for one response. */
 const checkedMax = 2_000;
+/** A subscriber that is more than this many events behind skips all but the newest `checkedMax`. */
 const waitingMax = 10_000;
 
 /** Streams events to one subscriber. If it falls far behind, it skips events and reports how many. */
 export class EventTail {
   private seenSeq: number;
 
-  /** `afterIndex`: where to continue if the request names no position. 0: see SubscribeRequest. */
+  /**
+   * The request's `last_event_id` says where to continue. Without it, the stream continues after the log index
+   * `afterIndex`. If that is 0 too, `from_now` chooses between the newest and the oldest stored event.
+   */
   constructor(
     private readonly events: EventLog,
     private readonly request: SubscribeRequest,
@@ -28,7 +37,7 @@ export class EventTail {
     else this.seenSeq = request.fromNow ? events.lastSeq : events.firstSeq - 1;
   }
 
-  /** The next events. Undefined: none match. */
+  /** Returns the next events that match the filter, or undefined if none match and none were skipped. */
   next(view: EventView | undefined): Part | undefined {
     const { events } = this;
     const from = this.seenSeq;
@@ -48,7 +57,10 @@ export class EventTail {
   }
 }
 
-/** The last event up to a log index, or the one before the first stored event. */
+/**
+ * Returns the sequence number of the last event at or before a log index. If no such event is stored, it returns the
+ * number before the first stored event.
+ */
 function lastSeqAt(events: EventLog, index: number): number {
   let low = events.firstSeq - 1;
   let high = events.lastSeq;

@@ -1,28 +1,30 @@
+// Uses the event log to find out which of the jobs that dashboards are showing have changed.
+
 import { type EventLog, EventType } from "@corvo/engine";
 
-/** Events that concern many jobs without naming them. */
+/** The types of events that affect many jobs without naming them. */
 const affectsManyJobs: ReadonlySet<number> = new Set([
   EventType.queueCleared,
   EventType.queueDeleted,
   EventType.purged,
 ]);
 
-/** A job on the screen of a user. */
+/** A job that at least one dashboard is showing. */
 export interface WatchedJob {
-  /** Number of readers. */
+  /** The number of subscribers that watch the job. */
   readers: number;
-  /** Sequence number of the last event that may concern it. */
+  /** The sequence number of the last event that may have changed the job. */
   changedSeq: number;
 }
 
-/** Finds out which watched jobs have changed: checks each event once for all readers. */
+/** Tracks which watched jobs have changed. Each event is checked once for all subscribers. */
 export class JobChanges {
   private readonly watched = new Map<number, WatchedJob>();
   private seenSeq = 0;
 
   constructor(private readonly events: EventLog) {}
 
-  /** `seq`: the creation sequence of the job. */
+  /** Starts to watch the job with the sequence number `seq`. Each call needs a matching call of `release`. */
   watch(seq: number): WatchedJob {
     if (this.watched.size === 0) this.seenSeq = this.events.lastSeq;
     let job = this.watched.get(seq);
@@ -36,7 +38,7 @@ export class JobChanges {
     if (job !== undefined && --job.readers === 0) this.watched.delete(seq);
   }
 
-  /** Checks the new events. */
+  /** Marks the jobs that new events have changed. If some of those events are no longer stored, it marks all jobs. */
   refresh(): void {
     const { events, watched } = this;
     const last = events.lastSeq;

@@ -1,3 +1,5 @@
+// Tests the hub that sends live updates to dashboards.
+
 import { create } from "@bufbuild/protobuf";
 import { WatchRequestSchema } from "@corvo/gen/corvo/v1/live_pb.js";
 import { ManualClock } from "@corvo/protocol";

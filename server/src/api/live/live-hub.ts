@@ -1,3 +1,6 @@
+// Schedules the live updates of all open dashboards, and limits how much of the event loop they use. In this folder, a
+// tenant is a group of callers who may see exactly the same data.
+
 import type { LiveTopic } from "@corvo/gen/corvo/v1/live_pb.js";
 import { type Call, type RpcError, rejected } from "@corvo/transport";
 import { principalOf, withAccessOfNow } from "../../auth/principal.js";
@@ -17,22 +20,22 @@ const stepMs = 250;
  * at most 4 % of the event loop, and only delays its own subscribers.
  */
 const pauseFactor = 24;
-/** Other work runs after this time of a round. */
+/** A round yields to other work whenever it has run for this long. */
 const sliceMs = 2;
-/** How long a reader may leave a response unread. */
+/** A subscriber that leaves a response unread for this long is disconnected. */
 const stuckMsMax = 60_000;
 
-/** Boards are kept for the next poll. */
+/** After a poll, the cached rows are kept this long, so that the next poll can reuse them. */
 const keptMs = 10_000;
 
-/** Receives the responses of one reader. */
+/** Receives the responses for one subscriber. */
 interface LiveSink {
-  /** Returns a promise if the reader is slow. */
+  /** Sends a response. If the subscriber is slow, it returns a promise that resolves when more can be sent. */
   send(response: Uint8Array): void | Promise<void>;
   end(error: RpcError): void;
 }
 
-/** `call`: with the access that belongs to the tenant. */
+/** A tenant's boards, and a call that has the tenant's access, with which the boards are refreshed. */
 type TenantView = Pick<Sources, "tenant" | "boards"> & { call: Call };
 
 /**
@@ -64,7 +67,7 @@ export class LiveHub {
     };
   }
 
-  /** The whole state once. */
+  /** Returns the complete state once, for a poll. */
   async read(call: Call, request: Request): Promise<Uint8Array> {
     const watcher = new Watcher(this.deps, this.changes, call, request);
     try {
@@ -102,7 +105,7 @@ export class LiveHub {
     const nowMs = this.deps.clock.monotonicMs();
     costMs += nowMs - sinceMs;
     for (const [tenant, untilMs] of this.cooldowns) if (untilMs < nowMs) this.cooldowns.delete(tenant);
-    // Boards without readers are dropped.
+    // Boards that no subscriber used in this round are dropped.
     this.tenants = used;
     this.notBeforeMs = nowMs + pauseAfter(costMs, before);
     this.isRunning = false;
@@ -114,7 +117,8 @@ export class LiveHub {
     const view = this.viewOf(watcher, used);
     if (watcher.busySinceMs !== 0) {
       if (nowMs - watcher.busySinceMs > stuckMsMax) this.end(watcher, sink, notReading());
-      return; // it gets the latest state when it has read the last response
+      // The subscriber gets the latest state once it has read the previous response.
+      return;
     }
     watcher.busySinceMs = nowMs;
     try {
@@ -123,7 +127,8 @@ export class LiveHub {
       if (!this.readers.has(watcher)) return;
       for (const response of await watcher.next(sources)) {
         await sink.send(response);
-        await this.deps.readTurns.next(watcher.call); // a long state in JSON takes long
+        // Encoding a large state as JSON is slow, so other reads get a turn between responses.
+        await this.deps.readTurns.next(watcher.call);
       }
     } catch (cause) {
       this.end(watcher, sink, cause as RpcError);
@@ -136,13 +141,13 @@ export class LiveHub {
     if (this.readers.delete(watcher)) sink.end(error);
   }
 
-  /** True: another node leads, and knows rates and workers. */
+  /** Reports whether another node has become the leader. Only the leader knows the rates and the workers. */
   private hasMoved(): boolean {
     const { cluster } = this.deps;
     return cluster?.hasPeers === true && !cluster.leads && cluster.leader !== undefined;
   }
 
-  /** Boards of the reader's tenant. Those in `used` are kept until the next round. */
+  /** Returns the boards that a subscriber needs, and adds them to `used`, which keeps them until the next round. */
   private viewOf({ call, request }: Watcher, used: Map<string, Map<LiveTopic, Board>>): TenantView {
     const tenant = tenantOf(call);
     const known = used.get(tenant) ?? this.tenants.get(tenant) ?? new Map<LiveTopic, Board>();
@@ -157,7 +162,10 @@ export class LiveHub {
     return { tenant, boards, call: withAccessOfNow(call) };
   }
 
-  /** The boards as they are, if those of the tenant took long to read. Other parts of a response stay current. */
+  /**
+   * Returns the tenant's boards without refreshing them if the tenant is in a cooldown, and otherwise undefined. The
+   * parts of a response that do not come from boards stay current.
+   */
   private duringCooldown({ tenant, boards }: TenantView): Sources | undefined {
     if (!this.cooldowns.has(tenant)) return undefined;
     const seen = [...boards.values()].map(({ index }) => index);
@@ -165,7 +173,7 @@ export class LiveHub {
     return index === -1 ? undefined : { tenant, boards, index };
   }
 
-  /** Brings boards up to date. */
+  /** Refreshes a tenant's boards, and starts a cooldown for the tenant if that was slow. */
   private async refresh({ tenant, boards, call }: TenantView): Promise<Sources> {
     const index = this.deps.replica.engine.appliedIndex;
     const before = process.cpuUsage();
@@ -177,15 +185,15 @@ export class LiveHub {
 }
 
 /**
- * The pause that follows `tookMs` of work. It is based on CPU time, because on a busy machine the elapsed time would
- * cause pauses so long that clients would reconnect.
+ * Returns the length of the pause that follows `tookMs` of work. It is based on CPU time, because on a busy machine the
+ * elapsed time would cause pauses so long that clients would reconnect.
  */
 function pauseAfter(tookMs: number, before: NodeJS.CpuUsage): number {
   const { user, system } = process.cpuUsage(before);
   return Math.min(tookMs, (user + system) / 1000) * pauseFactor;
 }
 
-/** A key that is equal for callers who may see exactly the same data. */
+/** Returns a key that is equal for callers who may see exactly the same data. */
 function tenantOf(call: Call): string {
   const who = principalOf(call);
   if (who === undefined) return "";

@@ -1,3 +1,5 @@
+// Counts the jobs that match a dashboard's filter, so that the dashboard can announce new ones.
+
 import { fromBinary } from "@bufbuild/protobuf";
 import { type SearchFilter, SearchJobsResponseSchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import type { Call, RpcError } from "@corvo/transport";
@@ -8,7 +10,7 @@ import type { LiveDeps } from "./deps.js";
 const everyMs = 2_000;
 const countMsMax = 1_000;
 
-/** Counts the jobs that match a filter, from time to time. */
+/** Counts the jobs that match one subscriber's filter, at most once every two seconds. */
 export class NewJobs {
   private count: bigint | undefined;
   private sent: bigint | undefined;
@@ -21,7 +23,7 @@ export class NewJobs {
     private readonly filter: SearchFilter,
   ) {}
 
-  /** The count, if it has changed. `wait`: also if it must be counted first. */
+  /** Returns the count if it has changed. With `wait`, it first waits for a count that is in progress. */
   async next(call: Call, wait: boolean): Promise<Part | undefined> {
     const nowMs = this.deps.clock.monotonicMs();
     if (this.running === undefined && nowMs - this.startedMs >= everyMs) {
@@ -42,7 +44,7 @@ export class NewJobs {
       const page = await queryView(this.deps, call, (by) => viewOf(this.deps).page(query, countMsMax, by));
       this.count = fromBinary(SearchJobsResponseSchema, page).total;
     } catch (cause) {
-      // The next attempt may be faster, or find a view that is ready.
+      // A transient error is ignored, because the next attempt may be faster or find the search index ready.
       if (!isTransient(cause)) this.failure = cause;
     } finally {
       this.running = undefined;

@@ -1,3 +1,5 @@
+// Decides which parts of the dashboard's overview a caller may see.
+
 import type { DescMethod } from "@bufbuild/protobuf";
 import { BudgetService } from "@corvo/gen/corvo/v1/budget_pb.js";
 import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
@@ -11,7 +13,7 @@ import { principalOf } from "../../auth/principal.js";
 
 const access = (method: DescMethod): Access => accessOf(method, restExtensions);
 
-/** What the overview is made of, each with the method that returns the same data. */
+/** Each part of the overview has the access rule of the method that returns the same data. */
 const needs = {
   cluster: access(ClusterService.method.getClusterStatus),
   queues: access(QueueService.method.listQueues),
@@ -26,7 +28,7 @@ export type OverviewPart = keyof typeof needs;
 
 const parts = Object.keys(needs) as OverviewPart[];
 
-/** The parts that the caller may read. Only callers with the same ones can share an overview. */
+/** Returns the parts that the caller may read. Only callers with the same parts can share a cached overview. */
 export function overviewPartsOf(call: Call): OverviewPart[] {
   const who = principalOf(call);
   return parts.filter((part) => who === undefined || denied(who, needs[part]) === undefined);

@@ -1,3 +1,5 @@
+// The live topic for the dashboard's overview page.
+
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { histogramBoundsMs } from "@corvo/engine";
 import type { LiveTotalsSchema } from "@corvo/gen/corvo/v1/live_pb.js";
@@ -12,11 +14,13 @@ import type { Part, Topic } from "./board.js";
 import type { LiveDeps } from "./deps.js";
 import { overviewPartsOf } from "./overview-parts.js";
 
-/** The usage ledger of a day can be long. */
+/** Today's spending is added up only this often, because a day can have many usage records. */
 const spentEveryMs = 10_000;
 const waitSpanMs = 120_000;
 
-/** Totals of all queues, and problems that need a person, once per second. */
+/**
+ * Returns the topic with the totals of all queues and the problems that need attention. It is refreshed once a second.
+ */
 export function overviewTopic(deps: LiveDeps): Topic<Part> {
   let spent = { usd: 0, atMs: Number.NEGATIVE_INFINITY };
   return {
@@ -59,7 +63,10 @@ function totalsOf(queues: readonly QueueRow[]): MessageInitShape<typeof LiveTota
   };
 }
 
-/** From the histogram of waiting times, so these are upper bounds of its buckets. */
+/**
+ * Returns the median and the 95th percentile of recent waiting times. They come from a histogram, so each is the upper
+ * bound of a bucket.
+ */
 function waits(deps: LiveDeps, call: Call, nowMs: number): MessageInitShape<typeof LiveTotalsSchema> {
   const buckets = new Array<number>(histogramBoundsMs.length + 1).fill(0);
   for (const { wait } of readsOf(deps, call).counts("", nowMs - waitSpanMs, nowMs))

@@ -1,3 +1,5 @@
+// Implements `LiveService`, which gives the dashboard the current state, either as a stream of changes or by polling.
+
 import { create } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
 import { LiveService, PollResponseSchema, type WatchRequest, WatchRequestSchema } from "@corvo/gen/corvo/v1/live_pb.js";
@@ -11,12 +13,15 @@ import { LiveHub } from "./live-hub.js";
 const jobIdsMax = 200;
 const bulkIdsMax = 20;
 const topicsMax = 20;
-/** Of each list in the filter of events, as in ListEvents. */
+/** The maximum length of each list in the event filter. `ListEvents` has the same limit. */
 const eventFilterMax = 100;
-/** As much as fits the IDs and a filter. The server keeps it while the stream is open. */
+/**
+ * The maximum size of a `Watch` request, which stays in memory while the stream is open. It has room for the IDs and a
+ * filter.
+ */
 const requestBytesMax = 64 * 1024;
 
-/** The state as it changes. Both methods share what they read. */
+/** Returns the `Watch` and `Poll` methods. They share one hub, and therefore its cached rows. */
 export function liveService(deps: LiveDeps): { watch: Route; poll: Pick<ServiceImpl<typeof LiveService>, "poll"> } {
   const hub = new LiveHub(deps);
   return {
@@ -69,7 +74,10 @@ function watchHandler(deps: LiveDeps, hub: LiveHub): ServerStreamHandler {
   };
 }
 
-/** Poll has no limit of bytes, and its lists are read in one turn of the event loop. */
+/**
+ * Rejects a request whose lists are too long. `Poll` has no size limit of its own, and its lists are read without
+ * yielding to other work.
+ */
 function check({ topics, jobIds, bulkIds, events }: WatchRequest): void {
   const atMost = (field: string, list: readonly unknown[] = [], max: number): void => {
     if (list.length > max) throw rejected("TOO_LARGE", `${field} exceeds maximum of ${max} items`, { field });

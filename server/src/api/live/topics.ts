@@ -1,3 +1,5 @@
+// Defines the topics that a dashboard can subscribe to, and where the rows of each topic come from.
+
 import type { ErrorGroupRecord, MarkedJob } from "@corvo/engine";
 import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { LiveTopic } from "@corvo/gen/corvo/v1/live_pb.js";
@@ -20,7 +22,7 @@ import { overviewTopic } from "./overview.js";
 const heldMax = 500;
 const errorGroupsMax = 500;
 
-/** A board of each topic, for one tenant. */
+/** Creates a tenant's board for a topic. Returns undefined if the topic is unknown. */
 export function boardOf(deps: LiveDeps, topic: LiveTopic): Board | undefined {
   const make = makers[topic as keyof typeof makers];
   return make && new Board(make(deps) as Topic<object>, deps.readTurns);
@@ -35,7 +37,9 @@ const makers = {
   [LiveTopic.ERRORS]: errors,
 };
 
-/** Reading workers takes longer than reading queues, and their jobs change with every fetch. */
+/**
+ * Workers are read only this often, because that is slower than reading queues and their jobs change with every fetch.
+ */
 const workersEveryMs = 1_000;
 
 function queues(deps: LiveDeps): Topic<QueueRow> {

@@ -1,3 +1,5 @@
+// Sends a subscriber the changes of the jobs that it watches by ID.
+
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { JobSummarySchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import { parseJobId } from "@corvo/protocol";
@@ -9,17 +11,18 @@ import type { Part } from "./board.js";
 import type { LiveDeps } from "./deps.js";
 import type { JobChanges, WatchedJob } from "./job-changes.js";
 
+/** A watched job, and what the subscriber has been told about it. */
 interface Shown {
   id: string;
   seq: number;
   job: WatchedJob;
-  /** As of this event. */
+  /** The subscriber has the job's state as of the event with this sequence number, or no state if it is -1. */
   sentSeq: number;
-  /** The reader knows that there is no such job. */
+  /** This is true once the subscriber has been told that the job does not exist. */
   isGone: boolean;
 }
 
-/** The jobs that one reader watches by their IDs. */
+/** Tracks the jobs that one subscriber watches by ID. */
 export class WatchedJobs {
   private readonly unknown: string[] = [];
   private readonly shown: Shown[] = [];
@@ -40,7 +43,7 @@ export class WatchedJobs {
     }
   }
 
-  /** Sends everything again. */
+  /** Makes the next response include every watched job again. */
   restart(): void {
     for (const one of this.shown) {
       one.sentSeq = -1;
@@ -48,7 +51,7 @@ export class WatchedJobs {
     }
   }
 
-  /** What has changed since the last call. Undefined: nothing. */
+  /** Returns the jobs that have changed or disappeared since the last call, or undefined if there are none. */
   async next(call: Call): Promise<Part | undefined> {
     const changed = this.shown.filter(({ job, sentSeq }) => job.changedSeq > sentSeq);
     const goneJobIds = this.unknown.splice(0);
@@ -57,12 +60,13 @@ export class WatchedJobs {
     for (const one of changed) {
       one.sentSeq = one.job.changedSeq;
       const id = parseJobId(one.id)!;
-      // Live jobs are in memory.
+      // Unfinished jobs are in memory, so only a finished job needs the slower lookup.
       const record = readsOf(this.deps, call).findLive(id) ?? (await findJob(this.deps, call, one.id));
       const wasGone = one.isGone;
       one.isGone = record === undefined || record.id !== one.id;
       if (record !== undefined && !one.isGone) jobs.push(jobSummary(record));
-      // Only once: the ID may be that of another tenant's job, and the caller may not see when that one changes.
+      // A missing job is reported only once. The ID may belong to another tenant's job, and repeated reports would
+      // reveal when that job changes.
       else if (!wasGone) goneJobIds.push(one.id);
     }
     return jobs.length + goneJobIds.length === 0 ? undefined : { jobs, goneJobIds };

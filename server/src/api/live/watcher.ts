@@ -1,3 +1,5 @@
+// Builds the responses for one subscriber of the dashboard's live updates.
+
 import type { DescMethod, MessageInitShape } from "@bufbuild/protobuf";
 import { BulkService, type BulkTaskSchema } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import type { WatchRequest } from "@corvo/gen/corvo/v1/live_pb.js";
@@ -20,7 +22,7 @@ import { WatchedJobs } from "./watched-jobs.js";
 
 /** The longest time between two responses. An empty response serves as a keepalive. */
 const keepaliveMs = 5_000;
-/** A larger state is sent in several responses. */
+/** A state that is larger than this is split into several responses. */
 const responseBytesMax = 128 * 1024;
 
 const access = (method: DescMethod): Access => accessOf(method, restExtensions);
@@ -30,17 +32,19 @@ const eventsAccess = access(WorkerService.method.subscribe);
 
 /** What a watcher needs from the hub. */
 export interface Sources {
-  /** Boards of the caller's tenant, up to date. */
+  /** The boards of the caller's tenant, by topic. */
   boards: ReadonlyMap<number, Board>;
   /** Identifies what the caller may see. If it changes, the whole state is sent again. */
   tenant: string;
+  /** The log index that the boards reflect. */
   index: number;
 }
 
-/** One reader: what it watches, and what it has seen. */
+/** Holds what one subscriber watches, and which changes it has already been sent. */
 export class Watcher {
-  /** Since when it has been busy with a response, in monotonic time. 0: it is not. */
+  /** The monotonic time at which the hub began the current response, or 0 if no response is in progress. */
   busySinceMs = 0;
+  /** For each topic, the version of the board that the subscriber has been sent. */
   private readonly versions = new Map<number, number>();
   private readonly jobs: WatchedJobs;
   private readonly events: EventTail | undefined;
@@ -62,7 +66,7 @@ export class Watcher {
     this.newJobs = newJobs && new NewJobs(deps, newJobs);
   }
 
-  /** It has had no response yet. */
+  /** Reports whether the subscriber has not been sent any response yet. */
   get isNew(): boolean {
     return this.sent.index === -1;
   }
@@ -72,8 +76,8 @@ export class Watcher {
   }
 
   /**
-   * The next responses, encoded. Empty: there is nothing to say. `whole`: waits for everything, because no other response
-   * follows. Throws if the caller may not read something.
+   * Returns the next encoded responses, or an empty list if nothing has changed. A poll sets `whole` to wait for every
+   * part and get a single response. Throws if the caller may not read something that it watches.
    */
   async next({ boards, tenant, index }: Sources, whole = false): Promise<Uint8Array[]> {
     this.checkAccess(boards);
@@ -140,13 +144,13 @@ export class Watcher {
   }
 }
 
-/** Name of the leader. Empty: none is known. */
+/** Returns the leader's name, or an empty string if no leader is known. */
 function leaderOf({ membership, replica, options }: LiveDeps): string {
   if (membership !== undefined) return membership.leader?.name ?? "";
   return replica.serving || replica.frozen ? options.nodeId : "";
 }
 
-/** Joins parts to as few responses as their size permits. */
+/** Joins parts into as few responses as `bytesMax` allows. */
 function inResponses(head: Part, whole: boolean, parts: readonly Uint8Array[], bytesMax: number): Uint8Array[] {
   const responses: Uint8Array[] = [];
   let open = [encodePart({ ...head, whole })];

@@ -1,4 +1,4 @@
-// Declares what the hot methods of workers and producers need in addition to `RpcDeps`.
+// Declares what the hot methods, which run once for every job, need in addition to `RpcDeps`.
 
 import type { EventHub } from "../../features/events/event-hub.js";
 import type { LeaseWatches } from "../../features/workers/lease-watches.js";

@@ -20,7 +20,8 @@ const responseReader = new EnqueueResponseReader();
 const w = new Writer(1024);
 
 /**
- * Enqueue. Newer clients of Corvo expect an object for the job. They only use REST, so only REST responses contain it.
+ * Returns the handler of `Enqueue`. Some REST clients expect a job object, which only responses to `POST /enqueue`
+ * contain.
  */
 export function enqueueHandler(deps: NativeDeps): UnaryHandler {
   return commandHandler(deps, commandRule(Verb.ENQUEUE), (response, call, request) =>
@@ -28,7 +29,7 @@ export function enqueueHandler(deps: NativeDeps): UnaryHandler {
   );
 }
 
-/** The call was sent to `POST /enqueue`. */
+/** Reports whether the call was sent to `POST /enqueue`. */
 function isNewerRoute({ rest }: Call): boolean {
   return rest !== undefined && (rest.url.endsWith("/enqueue") || rest.url.includes("/enqueue?"));
 }
@@ -53,7 +54,7 @@ function withJob(response: Uint8Array, request: Uint8Array): Uint8Array {
 const reader = new EnqueueBatchResponseReader();
 
 /**
- * EnqueueBatch. Newer clients of Corvo send it to `POST /enqueue` and expect objects for the jobs, so only these
+ * Returns the handler of `EnqueueBatch`. Clients that send a batch to `POST /enqueue` expect job objects, so only those
  * responses contain them.
  */
 export function enqueueBatchHandler(deps: NativeDeps): UnaryHandler {

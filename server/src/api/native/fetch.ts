@@ -15,14 +15,17 @@ import type { NativeDeps } from "./deps.js";
 
 type FetchDeps = RpcDeps & Pick<NativeDeps, "workerCommands">;
 
-/** Parameters of a fetch besides its command. */
+/** The fields of a fetch request that the server needs in order to wait for jobs. */
 export interface FetchQuery {
   queues: string[];
   /** A fetch with a pattern names no queues, and takes them from `selection`. */
   pattern?: string;
   selection?: QueueSelection;
   leaseSeconds: number;
-  /** The worker has no free slot and only fetches ahead, so it must not take the place of a worker that waits. */
+  /**
+   * This is true if the worker has no free slot and only prefetches. Such a fetch does not wait, so that it cannot take
+   * a job from an idle worker.
+   */
   isOnlyAhead?: boolean;
   workerId: string;
   hostname: string;
@@ -97,7 +100,7 @@ export function fetchJobs(
       over = true;
       if (waiting?.cancel()) deps.guard.watched.later(() => fail(why));
     };
-    // Nothing announces that a key or a session expires.
+    // No event announces that a key or a session has expired, so access is checked before a waiting fetch takes a job.
     const beforeWake = (): void => {
       const lost = lostAccess();
       if (lost !== undefined) end(lost);
@@ -108,7 +111,7 @@ export function fetchJobs(
         started.cancel();
         onResponse(undefined);
       };
-      // Access can have ended while a command was in flight.
+      // The caller may have lost access while the fetch command was in flight.
       const lost = lostAccess();
       if (lost !== undefined) {
         started.cancel();
@@ -122,16 +125,17 @@ export function fetchJobs(
           return reject(tooMany);
         }
         call.onAbort(() => stop?.());
-        // A stream is ended as a whole.
+        // A stream needs no watch here, because the whole stream ends when its caller loses access.
         if (who && isUnary) unwatch = deps.guard.watch(who, deps.guard.ruleOf(call), end);
         awake = deps.workerCommands.sleeps(asked.namespace ?? "", { workerId, hostname, queues: wanted }, () => {
           over = true;
-          if (waiting?.cancel()) onResponse(undefined); // otherwise a command is in flight, and its result is returned
+          // If the wait cannot be cancelled, a fetch command is in flight, and its result becomes the response.
+          if (waiting?.cancel()) onResponse(undefined);
         });
       }
       waiting = started;
       over ||= deps.workerCommands.isOutdated(command, names, workerId, queues);
-      // the caller disconnected while a command was in flight that returned nothing
+      // The caller may have disconnected while a fetch command that found no job was in flight.
       if (over || call.aborted) stop();
     };
     const reply = {
@@ -140,13 +144,15 @@ export function fetchJobs(
       none: () => onResponse(undefined),
       beforeWake,
     };
-    const lost = lostAccess(); // a claim of codeQ fetches several times
+    // A codeQ claim calls this function several times, so its caller may have lost access in between.
+    const lost = lostAccess();
     if (lost === undefined)
       deps.replica.fetch(command, selection && command === asked ? selection : queues, forMs, reply, onWaiting);
     else fail(lost);
   });
 }
 
+/** Returns how long a fetch may wait for a job. The wait ends shortly before the call's deadline. */
 function waitMs(clock: Clock, call: Call, leaseSeconds: number): number {
   const askedMs = leaseSeconds <= 0 ? limits.longPollMsDefault : Math.min(leaseSeconds * 1000, limits.longPollMsMax);
   const adjustedMs = askedMs === 30_000 ? 29_500 : askedMs;

@@ -1,3 +1,5 @@
+// Tests how the errors of a frame's invalid items are merged into its response.
+
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { LifecycleStreamRequestSchema, LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { FrameCheck, refuse } from "@corvo/protocol";

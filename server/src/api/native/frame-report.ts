@@ -25,22 +25,22 @@ import {
 
 const reader = new LifecycleStreamResponseReader();
 
-/** Validates a frame, and builds its response from the results of validation and engine. */
+/** Validates a frame, and builds its response from the validation errors and the engine's results. */
 export class FrameReport {
   /** The error if the bytes are not a valid frame. */
   readonly refusal: Refusal | undefined;
-  /** The part of the frame for the log. */
+  /** The part of the frame that goes into the log, without the rejected items. */
   readonly body: Uint8Array;
   /** The first error of the frame, or an empty string if there is none. */
   error: string;
-  /** Hash of the whole frame, if it can be retried. */
+  /** The hash of `body`, by which the engine recognizes a retry. Only frames with a retry ID have it. */
   readonly requestHash: Uint8Array | undefined;
   readonly waitMs: number;
   /** How many jobs the worker can start at once, if the frame says so. */
   readonly freeSlots: number | undefined;
   /** The lease revision that the worker knows, if the frame only waits for the worker to lose a lease. */
   readonly watchedRevision: number | undefined;
-  /** The client can send the frame again, as our SDKs do. */
+  /** This is true if the client can safely send the frame again, as our SDKs do. */
   readonly hasRetryId: boolean;
   /** The reason why the new jobs were removed from the frame, if they were. */
   readonly jobsRejected: Refusal | undefined;
@@ -91,22 +91,22 @@ export class FrameReport {
     this.hasWork = this.fetches || writes;
   }
 
-  /** ID of the frame within its stream. */
+  /** The ID that identifies the frame within its stream. */
   get requestId(): bigint {
     return (BigInt(this.requestIdHi) << 32n) | BigInt(this.requestIdLo);
   }
 
-  /** One of its jobs depends on other jobs. */
+  /** Reports whether any of the frame's new jobs depends on other jobs. */
   get dependsOn(): boolean {
     return this.check.dependsOn;
   }
 
-  /** True if the frame adds jobs. */
+  /** Reports whether the frame adds jobs. */
   get adds(): boolean {
     return this.enqueues > 0;
   }
 
-  /** Queues to fetch from. */
+  /** The names of the queues that the frame fetches from. */
   get queues(): string[] {
     const { frame } = this.check;
     const names: string[] = [];
@@ -122,7 +122,7 @@ export class FrameReport {
     return fromBinary(QueueSetSchema, frame.buf.subarray(frame.queueSetStart, frame.queueSetEnd));
   }
 
-  /** The worker that fetches. */
+  /** The ID of the worker that sent the frame. */
   get workerId(): string {
     const { frame } = this.check;
     return this.text(frame.workerIdStart, frame.workerIdEnd);
@@ -142,7 +142,7 @@ export class FrameReport {
     );
   }
 
-  /** The frame without its fetch, for a worker that may not fetch. */
+  /** Returns the frame without its fetch, for a worker that may not fetch. */
   withoutFetch(): Uint8Array {
     const message = fromBinary(LifecycleStreamRequestSchema, this.body);
     message.fetchCount = 0;
@@ -150,8 +150,9 @@ export class FrameReport {
   }
 
   /**
-   * True if the frame contains a fetch and nothing was leased, completed or added. Its response is delayed, so that its
-   * client does not spin. A worker that reports its free slots waits for jobs with a frame of its own instead.
+   * Reports whether a frame that leased no jobs asked for some, and neither acknowledged nor added any. Such a response
+   * is delayed, so that the client does not poll in a tight loop. A worker that reports its free slots is exempt,
+   * because it waits for jobs in a separate frame.
    */
   isIdle(response: Uint8Array): boolean {
     return (
@@ -203,8 +204,8 @@ export class FrameReport {
   }
 
   /**
-   * The response if replica or engine rejected the whole frame. Nothing was executed, so nothing has an outcome, not
-   * even what is invalid: its client sends the frame again.
+   * Returns the response for a frame that the replica or the engine rejected as a whole. Nothing was executed and the
+   * client sends the frame again, so not even the invalid items get an outcome.
    */
   rejectionResponse(refusal: Refusal): Uint8Array {
     const what = this.fetches ? "fetch" : this.enqueues + this.rejectedJobs > 0 ? "enqueue" : "ack";
@@ -219,7 +220,10 @@ function frameError({ code, message, reason, field, retryAfterMs }: Refusal): Fr
   return create(FrameErrorSchema, { code, message, reason, field, retryAfterMs });
 }
 
-/** Inserts the items that validation took out, at their `positions`, into the outcomes and errors of the executed ones. */
+/**
+ * Merges the items that validation removed, at their original `positions`, with the outcomes and errors of the executed
+ * items.
+ */
 function withInvalid<Outcome>(
   executed: Outcome[],
   executedErrors: FrameError[],
@@ -232,7 +236,7 @@ function withInvalid<Outcome>(
   for (let at = 0, invalid = 0, failed = 0; at < executed.length + positions.length; at++) {
     if (positions[invalid] === at) {
       outcomes.push(rejected);
-      // A list that is far too long must not get an even longer response.
+      // The number of errors is limited, so that an oversized request cannot cause an even larger response.
       if (invalid < limits.itemsMax) errors.push(frameError(faults[invalid] ?? faults[0]));
       invalid++;
     } else {
@@ -243,7 +247,7 @@ function withInvalid<Outcome>(
   return [outcomes, errors];
 }
 
-/** Order in which the parts of a frame are processed. Only the first error is reported. */
+/** Returns the position of an error's part in the order in which a frame is processed: acks, fetch, enqueues. */
 function partOf(error: string): number {
   return ["ack", "fetch", "enqueue"].indexOf(/^(?:OVERLOADED: )?(\w+):/.exec(error)?.[1] ?? "");
 }

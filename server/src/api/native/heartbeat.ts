@@ -21,7 +21,7 @@ import type { NativeDeps } from "./deps.js";
 const reader = new HeartbeatRequestReader();
 const rule = commandRule(Verb.HEARTBEAT);
 
-/** Heartbeat. The part about jobs is a command; the part about the worker is stored here. */
+/** Returns the handler of `Heartbeat`, which renews the leases and stores the worker's details in `table`. */
 export function heartbeatHandler(deps: NativeDeps, table: WorkerRegistry): UnaryHandler {
   const plain = commandHandler(deps, rule);
   return {
@@ -53,7 +53,7 @@ export function heartbeatHandler(deps: NativeDeps, table: WorkerRegistry): Unary
 const nothing = new Uint8Array(0);
 const w = new Writer(512);
 
-/** The engine's response with the order for the worker. */
+/** Adds the operator's command for the worker, if there is one, to the engine's response. */
 function withCommand(response: Uint8Array, command: string): Uint8Array {
   if (command === "") return response;
   w.reset();
@@ -62,9 +62,11 @@ function withCommand(response: Uint8Array, command: string): Uint8Array {
 }
 
 /**
- * The last heartbeat of a worker removes it from the list. It also removes its order, because the next worker with this
- * name may fetch. An order names only an ID, which any key can report, so a key with a queue scope removes none.
- * The worker then stays listed, so that operators see the order.
+ * Handles a worker's last heartbeat. It removes the worker from the list, and clears any operator's command for it, so
+ * that the next worker with this ID may fetch.
+ *
+ * A command names only a worker ID, which any key can report, so a key with a queue scope may not clear it. The worker
+ * then stays in the list, where operators can see the command.
  */
 async function leave(deps: NativeDeps, table: WorkerRegistry, call: Call, facts: WorkerFacts): Promise<void> {
   const { workerId: id, hostname, queues } = facts;
@@ -92,6 +94,7 @@ function reportsFacts(request: Uint8Array): boolean {
   try {
     return reader.read(request, 0, request.length).hasWorker;
   } catch {
-    return false; // malformed: validation reports it
+    // The request is malformed, which validation will report.
+    return false;
   }
 }

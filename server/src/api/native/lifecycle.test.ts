@@ -1,3 +1,5 @@
+// Tests the handler of lifecycle streams.
+
 import { create, toBinary } from "@bufbuild/protobuf";
 import { LifecycleStreamRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { ManualClock, refuse } from "@corvo/protocol";

@@ -31,6 +31,7 @@ import type { NativeDeps } from "./deps.js";
 import { FrameReport, withoutQueueSet, withQueueSetId } from "./frame-report.js";
 import { Slots } from "./slots.js";
 
+/** Each consecutive frame with an error, called a strike, delays the stream's next frame by this much more. */
 const strikeMs = 5;
 const strikesDelayMsMax = 500;
 const notServing = refuse("NOT_LEADER", "This node is not the leader. Try again.", { retryAfterMs: 100 });
@@ -67,7 +68,9 @@ export function lifecycleHandler(context: NativeDeps, counters: StreamCounters):
   };
 }
 
-/** Ends a stream so that its client goes on at the leader. `requestId`: of the frame that was not executed. */
+/**
+ * Ends a stream and tells its client to continue at the leader. `requestId` identifies the frame that was not executed.
+ */
 function endWithLeader({ leader }: Cluster, out: MessageSink, requestId = 0n): void {
   const leaderAddr = leader?.clientUrl ?? "";
   void out.send(
@@ -79,7 +82,10 @@ function endWithLeader({ leader }: Cluster, out: MessageSink, requestId = 0n): v
   out.end();
 }
 
-/** The command of a frame. `queues`: those of the worker's queues that it may fetch from. */
+/**
+ * A frame's command and the details of its fetch. `wanted` has the queues that the worker asked for, and `queues` has
+ * those that it may fetch from.
+ */
 interface LifecycleQuery {
   command: Command;
   queues: readonly string[];
@@ -87,28 +93,32 @@ interface LifecycleQuery {
   workerId: string;
   hostname: string;
   set?: KnownQueueSet;
-  /** False if an operator has told the worker to fetch nothing. */
+  /** This is false if an operator has told the worker to stop fetching. */
   mayFetch?: boolean;
 }
 
+/** Receives the outcome of a frame that only fetches. */
 interface FetchReply {
-  /** Jobs were leased. `bytes`: response of the engine. */
+  /** Called with the engine's response when jobs were leased. */
   granted(bytes: Uint8Array): void;
   respond(bytes: Uint8Array): void;
   reject(refusal: Refusal): void;
-  /** No job was found. */
+  /** Called when the fetch has ended without a job. */
   idle(): void;
 }
 
+/** Processes the frames of one lifecycle stream, one after another. */
 class LifecycleStream implements BidiStream {
   private readonly check = new FrameCheck();
   private readonly namespace: string;
+  /** The number of consecutive frames that had an error. */
   private strikes = 0;
   private lastFrameMs = Number.NEGATIVE_INFINITY;
   private isClosed = false;
   private holdsSlot = false;
+  /** While a frame is waiting, this function ends the wait and sends the frame's response. */
   private stopSleeping: (() => void) | undefined;
-  /** Trace context of the stream, for jobs without their own. */
+  /** The stream's trace context, which applies to new jobs that have none of their own. */
   private readonly traceparent: string | undefined;
   private readonly contexts: Pick<Reads, "traceparentOfLive"> = {
     traceparentOfLive: (id) => readsOf(this.context, this.call).traceparentOfLive(id),
@@ -120,7 +130,7 @@ class LifecycleStream implements BidiStream {
     private readonly slots: Slots,
     private readonly call: Call,
     private readonly out: MessageSink,
-    /** Frees the call's place in the limit that counts it. */
+    /** Releases the call's place in the limit on open streams or waiting fetches. */
     private leave: (() => void) | undefined,
   ) {
     this.traceparent = traceparentOf(call);
@@ -145,7 +155,7 @@ class LifecycleStream implements BidiStream {
     this.stopSleeping?.();
   }
 
-  /** Delay before this frame: frames are at least 1/fps apart, and invalid frames add a delay. */
+  /** Returns how long to delay this frame. Frames are spaced out to `framesPerSecondMax`, and strikes add a delay. */
   private paceMs(): number {
     const nowMs = this.context.clock.monotonicMs();
     const spacingMs = this.context.options.framesPerSecondMax > 0 ? 1000 / this.context.options.framesPerSecondMax : 0;
@@ -182,20 +192,22 @@ class LifecycleStream implements BidiStream {
       if (turn) await turn;
       this.holdsSlot = true;
       if (this.call.aborted) return;
-      // The caller was checked when the frame arrived. Not each loss of access cuts a stream at once.
+      // The caller was checked when the frame arrived, but may have lost access while the frame waited. Not every loss
+      // of access ends a stream at once.
       if (wasDelayed || turn || json instanceof Promise) this.context.guard.checkUnchanged(this.call);
       await (report.fetches && !hasRoomForResponse(this.call.principal) ? this.putOff(report) : this.work(report));
     } finally {
       this.releaseSlot();
-      // The transport counts a frame only until here.
+      // The transport stops counting the frame's memory here, so the stream must drop its references to the frame.
       this.check.forget();
       this.stopSleeping = undefined;
     }
   }
 
   /**
-   * An error for a single job says that no copy of its frame has added it, so a client may send the job in a new frame.
-   * If an earlier copy has been executed or may still be on its way, the frame must be rejected as a whole instead.
+   * Reports whether a frame whose new jobs were rejected must be rejected as a whole. An error for a single job
+   * promises that no copy of the frame has added it, so the client may send it in a new frame. That promise cannot be
+   * made if an earlier copy has been executed or may still be on its way.
    */
   private rejectsWholeFrame({ hasRetryId, body }: FrameReport, { reason, retryAfterMs }: Refusal): boolean {
     if (!hasRetryId) return reason === "RATE_LIMITED";
@@ -203,7 +215,7 @@ class LifecycleStream implements BidiStream {
     return retryAfterMs !== undefined || engine.remembers(Verb.LIFECYCLE, callerOf(this.call).namespace, body);
   }
 
-  /** A single frame is not counted as a stream, so its long poll must be counted like any other. */
+  /** Counts a frame in its own POST request as a waiting fetch, because such a request is not counted as a stream. */
   private countLongPoll(): void {
     if (!this.isClosed && isSingleExchange(this.call.header("content-type")))
       this.leave = this.context.open.waitingFetches.enter(this.call);
@@ -240,21 +252,28 @@ class LifecycleStream implements BidiStream {
     if (!this.isClosed) return this.out.send(bytes);
   }
 
-  /** Executes nothing of a frame. Its client sends it again. */
+  /**
+   * Rejects a frame without executing any of it, because there is no room for its response. The client sends it again.
+   */
   private putOff(report: FrameReport): void | Promise<void> {
     this.counters.overloaded++;
     this.releaseSlot();
     return this.respond(report, report.rejectionResponse(noRoom));
   }
 
-  /** Called when a frame is finished or only waits, so that waiting fetches do not block others. */
+  /**
+   * Frees the frame's slot. This also happens when a frame starts to wait, so that waiting fetches do not block other
+   * frames.
+   */
   private releaseSlot(): void {
     if (!this.holdsSlot) return;
     this.holdsSlot = false;
     this.slots.release(this.namespace);
   }
 
-  /** The command and the fetch of a frame. If the worker may not fetch, only the rest is executed. */
+  /**
+   * Returns a frame's command and the details of its fetch. If the worker may not fetch, the command leases no jobs.
+   */
   private allowed(report: FrameReport): LifecycleQuery {
     const command = toCommand(this.context, this.call, Verb.LIFECYCLE, report.body, report);
     if (!report.fetches) return { command, queues: [], wanted: [], workerId: "", hostname: "" };
@@ -288,7 +307,10 @@ class LifecycleStream implements BidiStream {
     replica.submit(chosen.command, chosen.reporting(reply));
   }
 
-  /** A frame with only a fetch can wait. It ends when the order of its worker changes. */
+  /**
+   * Submits a frame that only fetches, and lets it wait for jobs. The wait also ends if the operator's command for the
+   * worker changes.
+   */
   private fetch(
     report: FrameReport,
     { command, queues, wanted, workerId, hostname, set, mayFetch }: LifecycleQuery,
@@ -314,12 +336,14 @@ class LifecycleStream implements BidiStream {
     };
     const stopWaiting = (): void => {
       over = true;
-      if (waiting?.cancel()) none(); // otherwise a command is in flight, and its result is returned
+      // If the wait cannot be cancelled, a fetch command is in flight, and its result becomes the response.
+      if (waiting?.cancel()) none();
     };
     const onWaiting = (started: WaitingFetch): void => {
       waiting = started;
       this.releaseSlot();
-      // V8 allocates a function literal in the old generation if it is assigned directly to a property, which would keep the request alive.
+      // V8 allocates a function literal in the old generation if it is assigned directly to a property, which would
+      // keep the request alive.
       const stopSleeping = (): void => {
         started.cancel();
         none();
@@ -334,7 +358,8 @@ class LifecycleStream implements BidiStream {
       if (over || this.isClosed) this.stopSleeping();
     };
     const { guard, replica } = this.context;
-    // Nothing announces that a key expires. The stream ends with its next frame, or within a second.
+    // No event announces that a key has expired, so access is checked before a waiting fetch takes a job. The stream
+    // itself ends with its next frame, or within a second.
     const beforeWake = (): void => {
       const who = principalOf(this.call);
       if (who && guard.denial(who, guard.ruleOf(this.call))) stopWaiting();
@@ -348,7 +373,9 @@ class LifecycleStream implements BidiStream {
     );
   }
 
-  /** Resolves when the response was sent. Rejects if the stream must end. */
+  /**
+   * Executes a valid frame. The promise resolves when the response has been sent, and rejects if the stream must end.
+   */
   private work(report: FrameReport): Promise<void> {
     return new Promise((done, reject) => {
       const query = this.allowed(report);
@@ -360,7 +387,8 @@ class LifecycleStream implements BidiStream {
       if (this.check.frame.hasQueueSet) query.command = { ...query.command, body: withoutQueueSet(query.command.body) };
       const resolve = (bytes: Uint8Array): void => {
         const sent = this.respond(report, query.set?.id ? withQueueSetId(bytes, query.set.id) : bytes);
-        this.releaseSlot(); // a worker that does not read must not hold up the frames of others
+        // The slot is freed at once, so that a worker that does not read its responses cannot hold up other workers.
+        this.releaseSlot();
         done(sent);
       };
       const rejected = (refusal: Refusal): void => {
@@ -368,7 +396,7 @@ class LifecycleStream implements BidiStream {
         const { cluster } = this.context;
         if (refusal.reason === "NOT_LEADER" && cluster?.hasPeers) {
           endWithLeader(cluster, this.out, report.requestId);
-          // The transport reports nothing after an end without an error.
+          // The transport does not call back when a stream ends without an error, so the stream cleans up here.
           this.stopSleeping = undefined;
           this.closed();
           return done();
@@ -397,7 +425,8 @@ class LifecycleStream implements BidiStream {
           reject: rejected,
           idle,
         });
-      // These jobs may now be stored, so revoking the key must not fail the call: the client would take them as rejected.
+      // These jobs may now be stored, so revoking the key must not fail the call. The client would conclude that they
+      // were rejected.
       if (report.adds && isSingleExchange(this.call.header("content-type")))
         this.context.guard.finishing.add(this.call);
       this.submit(query, {

@@ -1,3 +1,5 @@
+// Tests the limit on the lifecycle frames that are processed at the same time.
+
 import { setImmediate } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { Slots } from "./slots.js";

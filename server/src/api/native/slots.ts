@@ -2,8 +2,9 @@
 import { FairQueue } from "@corvo/protocol";
 
 /**
- * Frames that are worked on at a time. The others wait, and their namespaces take turns. A frame can keep its slot for long, for
- * example while finished jobs are read for it, so each namespace can have 1/32 of the number even when others have all of it.
+ * Gives each frame a slot while it is processed. When all slots are taken, frames wait and their namespaces take turns.
+ * A frame can hold its slot for a long time, for example while it reads the archive. Each namespace can therefore use
+ * 1/32 of `max` even when other namespaces hold all the slots.
  */
 export class Slots {
   private readonly waiting = new FairQueue<{ namespace: string; start: () => void }>();
@@ -14,6 +15,7 @@ export class Slots {
     private readonly counters: { frames: number; framesInFlight: number },
   ) {}
 
+  /** Takes a slot. If none is free, it returns a promise that resolves once the frame has one. */
   take(namespace: string): void | Promise<void> {
     this.counters.frames++;
     if (this.counters.framesInFlight < this.max || this.hasFew(namespace)) return this.count(namespace, 1);

@@ -9,10 +9,13 @@ import { setLogIndex } from "../../rpc/index-waits.js";
 import { decode } from "../../util/messages.js";
 import type { NativeDeps } from "./deps.js";
 
-/** A sign of life, as v0.3 sends it. */
+/** The empty event that serves as a keepalive, as in Corvo 0.3. */
 const keepalive = toBinary(SubscribeEventSchema, create(SubscribeEventSchema));
 
-/** As much as fits the URL of an event stream. The server keeps the filter while the stream is open. */
+/**
+ * The maximum size of a filter, which stays in memory while the stream is open. It matches what fits in an event
+ * stream's URL.
+ */
 const filterBytesMax = 32 * 1024;
 
 /** Returns the handler of Subscribe. A client that reads too slowly gets a `gap` once its events are no longer kept. */
@@ -32,7 +35,8 @@ export function subscribeHandler(deps: NativeDeps): ServerStreamHandler {
       const after =
         query.lastEventId > BigInt(Number.MAX_SAFE_INTEGER) ? Number.MAX_SAFE_INTEGER : Number(query.lastEventId);
       setLogIndex(call, deps.replica.engine.appliedIndex);
-      call.addHeader("x-accel-buffering", "no"); // otherwise nginx holds events back until its buffer is full
+      // Without this header, nginx holds events back until its buffer is full.
+      call.addHeader("x-accel-buffering", "no");
       const leave = deps.open.eventStreams.enter(call);
       return new Promise<void>((resolve) => {
         let waiting = false;
@@ -53,7 +57,7 @@ export function subscribeHandler(deps: NativeDeps): ServerStreamHandler {
             write: (bytes) => wait(sendAll(out, bytes)),
             keepalive: () => wait(out.send(keepalive)),
             end: () => {
-              // The transport tells its streams.
+              // There is nothing to do, because the transport ends its own streams.
             },
             giveUp: resolve,
           },
@@ -67,7 +71,9 @@ export function subscribeHandler(deps: NativeDeps): ServerStreamHandler {
   };
 }
 
-/** Messages in envelopes, as they are where that is possible. */
+/**
+ * Sends messages that are already in envelopes. They are unpacked only if the protocol cannot send envelopes directly.
+ */
 function sendAll(out: MessageSink, envelopes: Buffer): void | Promise<void> {
   if (out.sendEnvelopes !== undefined) return out.sendEnvelopes(envelopes, 1);
   let last: Promise<void> | undefined;

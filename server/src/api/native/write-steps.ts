@@ -1,5 +1,6 @@
-// Serves `WriteSteps`. A request carries the updates of many jobs, and one bad update must not fail the others. An update
-// that the server rejects is therefore left out of the command, and its error is merged into the engine's response.
+// Serves `WriteSteps`. A request carries the updates of many jobs, and one bad update must not fail the others. An
+// update that the server rejects is therefore left out of the command, and its error is merged into the engine's
+// response.
 import { beginMessage, endMessage, putBytes, putRange, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { WriteStepsRequestRules } from "@corvo/gen/corvo/field-rules.js";
 import {
@@ -32,7 +33,7 @@ const update = new StepUpdateReader();
 const write = new StepWriteReader();
 const response = new WriteStepsResponseReader();
 
-/** One update as a request of its own, or the reason why it is rejected. */
+/** A part is one update as a request of its own, or the reason why that update is rejected. */
 type Part = ValidRequest | Refusal;
 
 export function writeStepsHandler(deps: RpcDeps): UnaryHandler {
@@ -73,7 +74,10 @@ function submit(deps: RpcDeps, call: Call, valid: ValidRequest): Promise<Uint8Ar
   );
 }
 
-/** A text that is not UTF-8 has no field in its error, but it too leaves the other updates intact. */
+/**
+ * Reports whether a validation error concerns a single update, so that the others can still be executed. That includes
+ * invalid UTF-8, although its error names no field.
+ */
 function isAboutOneUpdate({ field, reason }: Refusal, bytes: Uint8Array): boolean {
   if (reason !== "INVALID_MESSAGE") return field?.startsWith("updates[") === true;
   return (
@@ -81,7 +85,9 @@ function isAboutOneUpdate({ field, reason }: Refusal, bytes: Uint8Array): boolea
   );
 }
 
-/** Validates each update by itself. Errors then name their fields from the update on, as those of the engine do. */
+/**
+ * Validates each update separately. Field names in the errors are relative to the update, as in the engine's errors.
+ */
 function split(deps: RpcDeps, call: Call, bytes: Uint8Array): Part[] {
   const { updatesCount, updatesStart, updatesEnd } = request.read(bytes);
   return Array.from({ length: updatesCount }, (_, i) => {

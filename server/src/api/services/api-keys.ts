@@ -238,7 +238,8 @@ function generateKey({ guard, nowMs }: RpcDeps, who: Principal, namespace: strin
 }
 
 /**
- * Hashes a request ID for the log. The data directory contains everything else from which a generated key is derived.
+ * Hashes a request ID for the log. A generated key is derived from the plain ID, and everything else that is needed to
+ * derive it is already in the data directory.
  */
 function storedId(requestId: string): string {
   if (requestId === "") return "";
@@ -253,8 +254,8 @@ export async function ensureAuthSecret(deps: RpcDeps, call: Call): Promise<void>
 
 /**
  * Applies the rate limit for guessing credentials. Trying to create or revoke a secret reveals whether another
- * namespace already uses it. Only admins are exempt, and only for keys that they can see. For anyone else, an exemption
- * would itself confirm a guess once the limit is reached.
+ * namespace already uses it. Admins of the whole server are exempt, and so are other admins for keys that they can see.
+ * For anyone else, an exemption would itself confirm a guess once the limit is reached.
  */
 function limitGuesses(guard: Guard, who: Principal, keyHash: string): void {
   const known = guard.directory.identityOf(keyHash);

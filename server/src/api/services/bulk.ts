@@ -156,7 +156,10 @@ async function bulk(deps: BulkContext, call: Call, request: pb.BulkRequest): Pro
   return { ...queued(call, started, chosen.seqs.length), skipped, damagedJobIds: chosen.damagedJobIds };
 }
 
-/** Stores the selected jobs under the request ID. If another try of the request was faster, it returns that selection. */
+/**
+ * Stores the selected jobs under the request ID. If another attempt of the same request was faster, it returns that
+ * attempt's selection.
+ */
 function rememberSelection(
   deps: BulkContext,
   call: Call,
@@ -180,7 +183,9 @@ function rememberSelection(
   );
 }
 
-/** Runs an action on a stored selection. The jobs that an earlier try has handled keep their outcomes. */
+/**
+ * Runs an action on a stored selection. Jobs that an earlier attempt of the request has handled keep their outcomes.
+ */
 function runRemembered(
   deps: BulkContext,
   call: Call,
@@ -189,7 +194,8 @@ function runRemembered(
 ): Promise<BulkResponse> {
   const { jobs, unknownIds: unknown, damagedJobIds, unchangedSinceFence, unchangedSinceIndex } = immediate!;
   const since = { fence: Number(unchangedSinceFence), index: Number(unchangedSinceIndex) };
-  // With the same prefix, the derived IDs are in the same share of the engine's table, and are forgotten after the selection.
+  // The derived ID keeps the request ID's prefix, so the engine stores both in the same part of its table and forgets
+  // the selection first.
   const id = `${request.requestId.slice(0, 20)}/${hash("sha256", `${logIndex}/${request.requestId}`, "base64url")}`;
   return runNow(
     deps,
@@ -434,6 +440,7 @@ async function logStart(
   return fromBinary(BulkStartedSchema, response);
 }
 
+/** Returns the action's argument: the target queue of a move, the new priority, or the `force` flag. */
 function moreOf({ action, moveToQueue, priority, force }: pb.BulkRequest): string | boolean {
   return action === "move" ? moveToQueue : action === "change_priority" ? priority : force;
 }

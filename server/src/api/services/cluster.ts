@@ -93,7 +93,8 @@ export function clusterStatus(
   const showsShards = shards.length > 1 && (who === undefined || who.overAll || listsAllNamespaces(who));
   const showsNames = who === undefined || denied(who, listNamespacesAccess) === undefined;
   const role = roleNames[raft.role];
-  const nodes = nodeRows(deps, role); // first, so that the health is as recent
+  // The nodes are read first, so that the health status below is at least as recent as they are.
+  const nodes = nodeRows(deps, role);
   const snapshot = snapshotter.latest;
   const leads = role === "Leader";
   const leader = membership ? membership.leader : { name: leads ? options.nodeId : "", peerAddress: "" };

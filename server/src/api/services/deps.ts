@@ -14,14 +14,14 @@ import type { ServerSettings } from "../../shards/server-settings.js";
 import type { Shard } from "../../shards/shard.js";
 import type { RecentTimes } from "../../util/recent-times.js";
 
-/** For the methods that list workers, send them commands or describe the server to them. */
+/** What the methods need that list workers, send them commands or describe the server to them. */
 export interface WorkerServiceDeps extends RpcDeps {
   readonly workers: WorkerRegistry;
   readonly workerCommands: WorkerCommands;
   readonly clusterId: string;
 }
 
-/** For the services that work on the jobs, queues and webhooks of one shard. */
+/** What the services need that work on the jobs, queues and webhooks of one shard. */
 export interface ServiceDeps extends WorkerServiceDeps, SearchDeps {
   readonly events: EventHub;
   readonly bulkRunner: BulkRunner;
@@ -31,7 +31,7 @@ export interface ServiceDeps extends WorkerServiceDeps, SearchDeps {
   readonly serverSettings: ServerSettings;
 }
 
-/** For the services that describe or change the cluster and its namespaces. */
+/** What the services need that describe or change the cluster and its namespaces. */
 export interface ClusterServiceDeps extends WorkerServiceDeps, NodeDeps {
   readonly view: View | undefined;
   /** Returns the events per second of each shard over about the last 10 s, or an empty list if there is only one shard. */

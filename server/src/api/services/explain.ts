@@ -42,7 +42,10 @@ export const explainService = (deps: ServiceDeps): Handlers<typeof ExplainServic
   },
 });
 
-/** Returns what keeps a job from finishing. That it is cancelling only introduces its other reasons. */
+/**
+ * Returns the reason that keeps a job from finishing. It skips the reason "cancelling" if there are others, because
+ * those name the actual cause.
+ */
 function causeIn({ reasons }: Explanation): Reason {
   return reasons.find(({ code }) => code !== ReasonCode.cancelling) ?? reasons[0];
 }
@@ -59,7 +62,10 @@ const lasting: ReadonlySet<number> = new Set([
   ReasonCode.leaseWaitsForWorker,
 ]);
 
-/** A wait has a remedy if it is for a signal or an answer. */
+/**
+ * Reports whether a reason lasts until someone acts. A step's wait counts if it has a remedy, which means that it waits
+ * for a signal or an answer.
+ */
 function needsAction({ code, remedy, detail }: Reason): boolean {
   if (code === ReasonCode.limit) return detail === "paused";
   return code === ReasonCode.waitsForStep ? remedy !== undefined : lasting.has(code);
@@ -78,7 +84,10 @@ async function followWaits(deps: ServiceDeps, call: Call, { id, reasons }: Expla
   return { jobId: root.id, queue: root.found.queue, reason, viaJobIds: root.viaIds };
 }
 
-/** The engine knows only that a dependency is not live. If the archive does not have it either, no retry can help. */
+/**
+ * Finds out whether a failed dependency was deleted, and updates the reason's remedy. The engine knows only that the
+ * dependency is not live. If the archive does not have it either, no retry can help.
+ */
 async function nameMissingDependency(deps: ServiceDeps, call: Call, { id, reasons }: Explanation): Promise<void> {
   const reason = reasons.find(({ code }) => code === ReasonCode.dependencyFailed);
   if (reason === undefined) return;
@@ -96,8 +105,9 @@ async function nameMissingDependency(deps: ServiceDeps, call: Call, { id, reason
 const parentsMax = 32;
 
 /**
- * Recommends the retry that continues a job, which for a child can be that of an ancestor. Only a person can decide whether
- * recorded steps may happen again, so such a job's remedy is to look at them.
+ * Sets the reason's remedy to the retry that continues a job. For a child, that can be the retry of an ancestor. If a
+ * plain retry is not possible, the remedy is to look at the steps, because only a person can decide whether they may
+ * run again.
  */
 async function recommendRetry(deps: ServiceDeps, call: Call, jobId: string, reason: Reason, depth = 0): Promise<void> {
   const preview = await previewRetry(deps, call, jobId);
@@ -120,7 +130,10 @@ async function recommendRetry(deps: ServiceDeps, call: Call, jobId: string, reas
 
 type Steps = readonly Pick<PreviewedStep, "name" | "kind" | "state">[];
 
-/** A cancellation can arrive at a step that no `catch` block covers, or at the refund itself. */
+/**
+ * Describes the work that a cancelled job has left half done, because it was cancelled during its rollback or undid
+ * nothing.
+ */
 function describeLeftWork({ repeatedSteps, keptSteps }: { repeatedSteps: Steps; keptSteps: Steps }): string {
   if (keptSteps.some(({ kind }) => kind === StepKind.ROLLBACK))
     return " Its rollback was stopped, and a retry continues it.";

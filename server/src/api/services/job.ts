@@ -62,7 +62,10 @@ function textBytes(r: JobRecord): number {
   return [...documents, ...errors, ...artifacts].reduce((sum, text) => sum + text.length, 0);
 }
 
-/** To show a new job option, give `Job` a field with the same name and type as in `EnqueueRequest`. */
+/**
+ * The enqueue options that `GetJob` shows. To show a new one, give `Job` a field with the same name and type as in
+ * `EnqueueRequest`.
+ */
 const shownOptions = [...copiedOptions, EnqueueRequestSchema.field.creator].filter(
   ({ localName }) => localName in JobSchema.field,
 );
@@ -103,7 +106,10 @@ export function jobSummary(record: JobRecord): JobSummary {
   return toMessage(JobSummarySchema, summary);
 }
 
-/** A list leaves out a payload that cannot be read, so that it can still show the other jobs. `GetJob` has the error. */
+/**
+ * Returns the payload, or an empty string if it cannot be read, so that a list can still show the other jobs. `GetJob`
+ * reports the error.
+ */
 function listedPayload(record: JobRecord): Uint8Array | string {
   try {
     return record.payload;

@@ -1,3 +1,5 @@
+// Lists, creates and deletes namespaces, and manages their rate limits.
+
 import * as pb from "@corvo/gen/corvo/v1/namespace_pb.js";
 import { type Call, type RpcError, rejected } from "@corvo/transport";
 import { defaultNamespace, type Principal } from "../../auth/principal.js";
@@ -54,7 +56,7 @@ export const namespaceService = (deps: ClusterServiceDeps): Handlers<typeof pb.N
   };
 };
 
-/** Returns the memory that a namespace uses and, with several shards, where it is. */
+/** Returns the memory that a namespace uses and, if there are several shards, its shard and that shard's leader. */
 function storageOf({ shards, namespaces, options }: ClusterServiceDeps, name: string) {
   const shard = shards[namespaces.shardOf(name) ?? 0];
   const memoryBytes = BigInt(shard.replica.engine.memoryOf(name));

@@ -1,3 +1,5 @@
+// Manages custom roles, and assigns them to API keys.
+
 import * as pb from "@corvo/gen/corvo/v1/auth_pb.js";
 import { rejected } from "@corvo/transport";
 import type { Directory } from "../../auth/key-directory.js";

@@ -153,7 +153,8 @@ async function nextRuns(reads: Reads, request: pb.NextRunsRequest, nowMs: number
   const fault = interval > 0 ? undefined : calendarFault(cron, timezone);
   if (fault) throw rejected("INVALID_VALUE", fault.text, { field: fault.field });
   const runs: number[] = [];
-  const turn = new Turn(); // the next date may be decades away
+  // The search yields to other work, because the next date may be decades away.
+  const turn = new Turn();
   for (let at = fromMs; runs.length < count; ) {
     at =
       interval > 0

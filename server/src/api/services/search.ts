@@ -120,7 +120,7 @@ async function countJobs(deps: ServiceDeps, call: Call, request: CountJobsReques
   return response;
 }
 
-/** Adds when leases expire. The search index omits them because heartbeats keep changing them. */
+/** Adds the lease expiry to each active job. The search index omits it, because heartbeats keep changing it. */
 function withLive(engine: Engine, page: SearchJobsResponse): SearchJobsResponse {
   for (const job of page.jobs) {
     const id = job.state === JobState.ACTIVE ? parseJobId(job.id) : undefined;
@@ -160,7 +160,8 @@ export async function ask(
   const leftMs = (call.deadlineMs ?? Number.POSITIVE_INFINITY) - deps.clock.monotonicMs();
   setLogIndex(call, view.index);
   const found = await queryView(deps, call, (by) => run(view, Math.max(1, Math.min(searchMsMax, leftMs)), by));
-  await deps.readTurns.next(call); // the answer is large
+  // The result can be large, so the caller waits for another turn before it processes it.
+  await deps.readTurns.next(call);
   return found;
 }
 

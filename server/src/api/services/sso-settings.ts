@@ -1,3 +1,5 @@
+// Reads and changes the single sign-on settings that are stored in the log, and checks who may change which of them.
+
 import { isDeepStrictEqual } from "node:util";
 import { create, fromBinary } from "@bufbuild/protobuf";
 import * as pb from "@corvo/gen/corvo/v1/auth_pb.js";
@@ -57,6 +59,7 @@ export const ssoMethods = (deps: RpcDeps): Handlers<typeof pb.AuthService> => ({
   },
 });
 
+/** The settings that decide who a user is, as opposed to which roles the user gets. */
 const identifying = ["provider", "oidcIssuerUrl", "oidcClientId", "oidcGroupClaim", "samlEnabled"] as const;
 
 /** Reports whether a request changes the effective settings. The formatting of its JSON does not matter. */

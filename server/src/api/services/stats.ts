@@ -1,3 +1,5 @@
+// Serves statistics for charts, and lists and compares error groups.
+
 import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import type { Reads } from "@corvo/engine";
 import { type ErrorGroupRecord, histogramBoundsMs } from "@corvo/engine";

@@ -68,7 +68,8 @@ export const webhookService = (deps: ServiceDeps): Handlers<typeof WebhookServic
       assertMayChange(deps, callOf(context), request.id);
       return changes.testWebhook(request, context);
     },
-    // A retry has another random secret, so the engine would reject its request ID as reused.
+    // A retry would carry a different random secret, which the engine would reject as a reused request ID. The ID is
+    // therefore dropped.
     revealCallbackSecret: (request, context) =>
       changes.revealCallbackSecret({ ...request, initialSecret: newSecret(), requestId: "" }, context),
     listWebhookDeliveries({ id, state, limit }, context) {
@@ -159,9 +160,9 @@ function assertMayChange(deps: ServiceDeps, call: Call, id: string): void {
 }
 
 /**
- * Callers of `default` may choose the ID of a new webhook. An engine rejects the IDs of other namespaces in its own shard,
- * and this rejects those in other shards. Otherwise an admin who meant to change a tenant's webhook would create one in
- * `default`.
+ * Throws if a webhook ID belongs to a namespace in another shard. Callers in `default` may choose the ID of a new
+ * webhook, so an admin who meant to change a tenant's webhook would otherwise create one in `default`. The engine makes
+ * the same check within its own shard.
  */
 function assertIdIsNotElsewhere({ shard, shards }: ServiceDeps, id: string): void {
   if (id === "" || shard.number !== 0) return;
